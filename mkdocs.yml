@@ -39,6 +39,7 @@ nav:
       - operating/configuration.md
       - operating/resources.md
       - operating/cluster.md
+      - operating/regions.md
       - security.md
       - operating/access-control.md
       - operating/identity.md
@@ -70,6 +71,7 @@ nav:
       - internals/flow-control.md
       - internals/topology.md
       - internals/transfers.md
+      - internals/regions.md
       - internals/multi-key.md
       - internals/ring.md
       - internals/liveness.md

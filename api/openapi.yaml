@@ -68,6 +68,7 @@ paths:
         - { $ref: "#/components/parameters/r" }
         - { $ref: "#/components/parameters/pr" }
         - { $ref: "#/components/parameters/consistency" }
+        - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/timeout" }
         - { name: member, in: query, schema: { type: string }, description: 'Sets: returns {"member":"a"}, with Ouro-Expires if it expires, or 404. Excludes limit and cursor.' }
         - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Sets: the most members of a page, from 1 to 10000; default 1000." }
@@ -115,6 +116,7 @@ paths:
         - { $ref: "#/components/parameters/durability" }
         - { $ref: "#/components/parameters/sloppy" }
         - { $ref: "#/components/parameters/consistency" }
+        - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
@@ -154,6 +156,7 @@ paths:
         - { $ref: "#/components/parameters/durability" }
         - { $ref: "#/components/parameters/sloppy" }
         - { $ref: "#/components/parameters/consistency" }
+        - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
         - { $ref: "#/components/parameters/expected_type" }
@@ -189,6 +192,7 @@ paths:
         - { $ref: "#/components/parameters/durability" }
         - { $ref: "#/components/parameters/sloppy" }
         - { $ref: "#/components/parameters/consistency" }
+        - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
@@ -219,6 +223,7 @@ paths:
         - { $ref: "#/components/parameters/durability" }
         - { $ref: "#/components/parameters/sloppy" }
         - { $ref: "#/components/parameters/consistency" }
+        - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/expected_type" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
@@ -252,6 +257,7 @@ paths:
         - { name: partial, in: query, schema: { enum: ["0", "1"] }, description: "If 1 and fewer than r replicas respond, use the available replicas and hints, and mark the response as partial." }
         - { $ref: "#/components/parameters/r" }
         - { $ref: "#/components/parameters/consistency" }
+        - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/timeout" }
       responses:
         "200":
@@ -275,6 +281,7 @@ paths:
         - { $ref: "#/components/parameters/durability" }
         - { $ref: "#/components/parameters/sloppy" }
         - { $ref: "#/components/parameters/consistency" }
+        - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" } }
@@ -559,9 +566,11 @@ paths:
         placement and type can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
         bucket that appears empty cannot change n or placement (409, naming the node), because that node may hold keys.
         A bucket becomes strong only while it has no keys and all members respond (409); afterwards only n, ttl and value_max can change, and watch can be turned on.
+      parameters:
+        - { name: dry_run, in: query, schema: { enum: ["0", "1", "false", "true"] }, description: "Change nothing, and return the plan." }
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
       responses:
-        "200": *bucket
+        "200": { description: "Its properties, or the plan of a dry run.", content: { application/json: { schema: { oneOf: [{ $ref: "#/components/schemas/Bucket" }, { $ref: "#/components/schemas/BucketPlan" }] } } } }
         "201": *bucket
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
@@ -598,10 +607,20 @@ paths:
                   time_us: { type: integer, description: Microseconds since 1970. }
                   time_state: { enum: [steady, unconfirmed, stepped], description: "unconfirmed: not yet observed for two minutes. stepped: it has jumped, and records can be neither read nor restored." }
                   era: { type: integer, description: The highest era that a strong bucket was given. }
-                  nodes: { type: integer, description: The number of nodes that own data. }
+                  nodes: { type: integer, description: "The number of nodes that own data; with regions, in the first region." }
                   nodes_down: { type: integer, description: How many of them this node cannot reach. }
                   feature_level: { type: integer }
                   unreachable: { type: array, items: { type: string }, description: Members that this node cannot reach and that are not declared lost. }
+                  regions:
+                    type: array
+                    description: The first region, then the others. Absent in a cluster without named regions.
+                    items:
+                      type: object
+                      required: [name, nodes, nodes_down]
+                      properties:
+                        name: { type: string }
+                        nodes: { type: integer, description: The number of its nodes that own data. }
+                        nodes_down: { type: integer, description: How many of them this node cannot reach. }
                   last_backup:
                     type: object
                     description: The last successful backup; absent if none is recorded. GET /v1/overview has it too.
@@ -675,6 +694,7 @@ paths:
       summary: List the buckets that have properties, keys or hints
       parameters:
         - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
+        - { name: scope, in: query, schema: { enum: [each, local], default: each }, description: "local: succeed even if the first region, which stores the buckets that are not configured, has no read quorum." }
       responses:
         "200":
           description: A page of names. A name can occur more than once.
@@ -686,6 +706,7 @@ paths:
                 properties:
                   buckets: { type: array, items: { type: string } }
                   missed: { type: array, items: { type: string }, description: Nodes that did not respond. }
+                  missed_regions: { type: array, items: { type: string }, description: Regions without a read quorum. Absent if there are none. }
                   cursor: { type: string, description: Absent on the last page. }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
@@ -753,6 +774,7 @@ paths:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
         - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
         - { name: leased, in: query, schema: { enum: [0, 1] }, description: "1: include the leased keys of a strong bucket, without expiry times." }
+        - { name: scope, in: query, schema: { enum: [each, local], default: each }, description: "each: an arc needs a read quorum in every region of the bucket. local: in one of them, and the page names the others. Ignored for a strong bucket." }
       responses:
         "200": { description: "A record page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -816,6 +838,7 @@ paths:
                 down: { type: array, items: { type: string } }
                 join: { type: array, items: { type: [string, object], additionalProperties: true } }
                 leave: { type: array, items: { type: string } }
+                lost_region: { type: string, description: Report what declaring this region lost would destroy. Excludes the other fields. }
       responses: &open
         "200": { description: Success., content: { application/json: { schema: { type: object, additionalProperties: true } } } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -880,7 +903,7 @@ paths:
   /v1/hints:
     get: { operationId: get_hints, tags: [repair], summary: Get the hints waiting for delivery, parameters: [{ $ref: "#/components/parameters/node" }], responses: &nodes { "200": { description: One document per node., content: { application/json: { schema: { $ref: "#/components/schemas/NodeDocuments" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } } }
   /v1/hints/pause:
-    post: { operationId: pause_hints, tags: [repair], summary: Pause hint delivery, requestBody: &target { required: false, content: { application/json: { schema: { type: object, properties: { target: { type: string }, timeout_ms: { type: integer } } } } } }, responses: *open }
+    post: { operationId: pause_hints, tags: [repair], summary: Pause hint delivery, requestBody: &target { required: false, content: { application/json: { schema: { type: object, properties: { target: { type: string }, region: { type: string, description: "Only for a sync, in place of target." }, timeout_ms: { type: integer } } } } } }, responses: *open }
   /v1/hints/resume:
     post: { operationId: resume_hints, tags: [repair], summary: Resume hint delivery, requestBody: *target, responses: *open }
   /v1/hints/sync:
@@ -1284,6 +1307,7 @@ components:
     pr: { name: pr, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of r must be primaries. }
     pw: { name: pw, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of w must be primaries. }
     consistency: { name: consistency, in: query, schema: { enum: [one, quorum, all, strict] }, description: "Sets both r and w; strict counts primaries only." }
+    scope: { name: scope, in: query, schema: { enum: [local, global, each] }, description: "Where quorums count: in the serving region, over all replicas, or in every region. Default: the bucket's. Strong buckets reject it." }
     durability: { name: durability, in: query, schema: { enum: [disk, os, memory] }, description: How durable the write must be before a replica acknowledges it. }
     sloppy: { name: sloppy, in: query, schema: { enum: ["true", "false"] }, description: "Whether fallback nodes may accept the write for unavailable primaries." }
     timeout: { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Milliseconds, up to 60000; default 5000." }
@@ -1456,6 +1480,7 @@ components:
         name: { const: ouro }
         version: { type: string }
         node: { type: string }
+        region: { type: string }
         links: { type: object, additionalProperties: { type: string } }
 
     Sibling:
@@ -1695,6 +1720,9 @@ components:
         siblings_max: { type: integer, minimum: 1 }
         value_max: { type: integer, minimum: 1 }
         placement: { type: string, description: "A delimiter, such as /. Keys that are equal up to it are stored together, in order. Can change only while the bucket is empty. Responses omit it below feature level 3." }
+        regions: { type: [string, "null"], description: "Replicas by region, such as eu:3,us:3; n is their sum. Empty or null: n replicas in the first region. Responses have regions, scope and home only in a cluster with regions." }
+        scope: { enum: [local, global, each], description: Where quorums count by default. Not for strong buckets. }
+        home: { type: [string, "null"], description: The region of a strong bucket's preferred leaders. }
         name: { type: string, description: "Ignored in a request, like configured, so that a GET response can be sent back." }
         configured: { type: boolean }
         warnings: { type: array, items: { type: string }, description: "Present only if there are warnings, such as fewer nodes than n. Ignored in a request." }
@@ -1707,6 +1735,7 @@ components:
             w: *quorum
             pr: { type: integer }
             pw: { type: integer }
+            regions: { type: string }
             since: { $ref: "#/components/schemas/Time" }
             aborting: { type: boolean }
             arcs_done: { type: integer }
@@ -1715,6 +1744,16 @@ components:
       type: object
       required: &all [n, r, w, pr, pw, conflict, durability, sloppy, require_context, watch, ttl, siblings_max, value_max, placement]
       properties: *properties
+    BucketPlan:
+      type: object
+      required: [bucket, from, to, crossings, metadata, warnings]
+      properties:
+        bucket: { type: string }
+        from: { type: string }
+        to: { type: string }
+        crossings: { type: array, description: The bytes that are copied between regions., items: { type: object, properties: { from: { type: string }, to: { type: string }, bytes: { type: [integer, "null"] } } } }
+        metadata: { type: object, properties: { votes: { type: object, additionalProperties: { type: integer } }, majority: { type: [string, "null"] } } }
+        warnings: { type: array, items: { type: string } }
     Buckets:
       type: object
       required: [epoch, defaults, buckets]
@@ -1737,6 +1776,7 @@ components:
         owners: { $ref: "#/components/schemas/Names" }
         target: { $ref: "#/components/schemas/Names", description: "The future owners, while a change runs." }
         phases: { type: array, items: { enum: [before, write_both, read_new, after] } }
+        regions: { type: array, description: "The ring of each region. The top-level owners and target are the first region's.", items: { type: object, required: [name, first, owners], properties: { name: { type: string }, first: { type: boolean }, owners: { $ref: "#/components/schemas/Names" }, target: { $ref: "#/components/schemas/Names" } } } }
     Place:
       type: object
       required: [bucket, token, arc, epoch, primary, preference_list, fallbacks]
@@ -1755,6 +1795,7 @@ components:
         reads: { $ref: "#/components/schemas/Names" }
         writes: { $ref: "#/components/schemas/Names" }
         fallbacks: { $ref: "#/components/schemas/Names" }
+        regions: { type: array, items: { type: object, required: [name, replicas, fallbacks], properties: { name: { type: string }, replicas: { $ref: "#/components/schemas/Names" }, fallbacks: { $ref: "#/components/schemas/Names" } } } }
     Cluster:
       type: object
       required: [cluster, epoch, as_of, self, members, metadata, staged, change]
@@ -1774,7 +1815,9 @@ components:
       type: object
       required: [action]
       properties:
-        action: { enum: [leave, replace, weight, zone, unstage, lost, feature_level] }
+        action: { enum: [leave, replace, weight, zone, unstage, lost, feature_level, rename_region] }
+        region: { type: string, description: "For rename_region, and for lost in place of nodes." }
+        name: { type: string, description: The region's new name. }
         node: { type: string }
         nodes: { type: array, items: { type: string } }
         with: { type: string }

@@ -4,6 +4,7 @@
 #include "ring/ring.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <vector>
 
@@ -13,6 +14,8 @@ namespace ouro::ring {
 class PreferenceTable {
  public:
   PreferenceTable(const Ring& ring, std::size_t n);
+  /// Each arc's list is the concatenation of its lists in `tables`, which have `arcs` arcs.
+  PreferenceTable(std::span<const PreferenceTable> tables, std::uint32_t arcs);
 
   /// Ring::preference_list(arc, n).
   std::span<const NodeId> list(Arc arc) const {
@@ -20,7 +23,7 @@ class PreferenceTable {
   }
 
  private:
-  std::size_t length_;  // the same for all arcs: n, or all owners if there are fewer
+  std::size_t length_ = 0;  // the same for all arcs: n, or all owners if there are fewer
   std::vector<NodeId> nodes_;
 };
 

@@ -6,6 +6,7 @@ namespace ouro {
 namespace {
 
 constexpr std::uint64_t record_page_version = 1;
+constexpr std::uint64_t record_page_regions_version = 2;  // has missed regions
 constexpr std::uint64_t record_values_max = 4096;
 constexpr std::uint64_t missed_nodes_max = 65'536;
 
@@ -47,18 +48,23 @@ Status RecordIterator::status() const {
 
 std::string encode_record_page(const RecordPage& page) {
   std::string bytes;
-  put_varint(bytes, record_page_version);
+  const bool has_regions = !page.missed_regions.empty();
+  put_varint(bytes, has_regions ? record_page_regions_version : record_page_version);
   put_sized(bytes, page.cursor);
   put_fixed(bytes, page.token);
   put_varint(bytes, page.missed.size());
   for (const std::string& node : page.missed) put_sized(bytes, node);
+  if (has_regions) put_varint(bytes, page.missed_regions.size());
+  for (const std::string& region : page.missed_regions) put_sized(bytes, region);
   put_sized(bytes, page.records);
   return bytes;
 }
 
 Result<RecordPage> decode_record_page(std::string bytes) {
   Reader reader(bytes);
-  if (const std::uint64_t version = reader.varint(); reader.ok() && version != record_page_version)
+  const std::uint64_t version = reader.varint();
+  const bool has_regions = version == record_page_regions_version;
+  if (reader.ok() && version != record_page_version && !has_regions)
     return Error{ErrorCode::unsupported, "the node sent a page of version " +
                                              std::to_string(version) + "; use a newer ouro"};
   RecordPage page;
@@ -66,6 +72,9 @@ Result<RecordPage> decode_record_page(std::string bytes) {
   page.token = reader.fixed<std::uint64_t>();
   const std::uint64_t missed = reader.varint_up_to(missed_nodes_max);
   while (page.missed.size() < missed && reader.ok()) page.missed.emplace_back(reader.sized());
+  const std::uint64_t regions = has_regions ? reader.varint_up_to(missed_nodes_max) : 0;
+  while (page.missed_regions.size() < regions && reader.ok())
+    page.missed_regions.emplace_back(reader.sized());
   const std::size_t size = reader.sized().size();
   if (!reader.finished()) return Error{ErrorCode::corruption, "a page of records does not decode"};
   bytes.erase(0, bytes.size() - size);

@@ -63,6 +63,8 @@ struct RecordPage {
   /// Nodes that were not read. They may hold hints or writes that no other node has.
   std::vector<std::string> missed{};
   std::string records{};
+  /// Regions that had no read quorum. Only in the response to a read with the scope `local`.
+  std::vector<std::string> missed_regions{};
 };
 
 std::string encode_record_page(const RecordPage& page);

@@ -93,7 +93,7 @@ void append_frame_start(std::string& out, const FrameHeader& header, const Messa
   put(header.deadline_ms);
   put(message.kind);
   put(static_cast<std::uint8_t>(header.type));
-  put(std::uint8_t{0});
+  put(header.flags);
   put(start_checksum({bytes.data(), bytes.size()}, message.meta));
   out.append(bytes.data(), bytes.size()).append(message.meta);
 }
@@ -119,7 +119,7 @@ std::string encode_attachment_end(const Message& message) {
   return out;
 }
 
-Result<FrameHeader> decode_frame_header(std::string_view bytes) {
+Result<FrameHeader> decode_frame_header(std::string_view bytes, std::uint8_t wire_version) {
   Reader reader(bytes);
   FrameHeader header;
   header.meta_size = reader.fixed<std::uint32_t>();
@@ -128,10 +128,14 @@ Result<FrameHeader> decode_frame_header(std::string_view bytes) {
   header.deadline_ms = reader.fixed<std::uint32_t>();
   header.kind = reader.fixed<std::uint16_t>();
   header.type = static_cast<FrameType>(reader.fixed<std::uint8_t>());
-  const auto zero = reader.fixed<std::uint8_t>();
+  header.flags = reader.fixed<std::uint8_t>();
   header.checksum = reader.fixed<std::uint64_t>();
   if (!reader.finished()) return Error{ErrorCode::corruption, "a frame's header is truncated"};
-  if (zero != 0) return Error{ErrorCode::corruption, "a frame's header has an unknown flag"};
+  const unsigned known_flags = wire_version >= wire_version_compressed
+                                   ? frame_meta_compressed | frame_attachment_compressed
+                                   : 0;
+  if ((header.flags & ~known_flags) != 0)
+    return Error{ErrorCode::corruption, "a frame's header has an unknown flag"};
   if (header.meta_size > meta_size_max)
     return Error{ErrorCode::corruption, "a frame claims " + std::to_string(header.meta_size) +
                                             " bytes of metadata, the limit is " +

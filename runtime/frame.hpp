@@ -18,7 +18,10 @@
 namespace ouro {
 
 constexpr std::uint8_t wire_version_min = 1;
-constexpr std::uint8_t wire_version_max = 1;
+/// Frames may be compressed (runtime/frame_compression.hpp). A node offers this version only to
+/// peers in other regions, and accepts it from any member.
+constexpr std::uint8_t wire_version_compressed = 2;
+constexpr std::uint8_t wire_version_max = wire_version_compressed;
 
 /// The first bytes each side sends on a new connection, in a layout that never changes:
 /// magic "OURO", u8 wire version min, u8 max, u8 lane, u8 loop position, u64 cluster id, u32 node
@@ -29,7 +32,7 @@ struct Hello {
   Boot boot = 0;
   PeerLane lane = PeerLane::foreground;
   std::uint8_t version_min = wire_version_min;
-  std::uint8_t version_max = wire_version_max;
+  std::uint8_t version_max = wire_version_min;
   std::uint8_t loop_position = 0;  ///< Of the dialling loop, from feature level 3 on; 0: unknown.
 };
 constexpr std::size_t hello_size = 32;
@@ -41,10 +44,14 @@ Result<Hello> decode_hello(std::string_view bytes);
 
 enum class FrameType : std::uint8_t { request = 1, reply = 2, ping = 3, pong = 4, error = 5 };
 
+/// The bits of FrameHeader::flags. Both need wire_version_compressed.
+constexpr std::uint8_t frame_meta_compressed = 1;
+constexpr std::uint8_t frame_attachment_compressed = 2;
+
 /// The fixed start of every frame (little-endian, 32 bytes): u32 meta size, u32 attachment size,
-/// u64 stream, u32 deadline in ms, u16 kind, u8 type, u8 zero, u64 checksum. The checksum is hash64
-/// of the meta bytes, seeded with hash64 of the 24 bytes before it. The attachment is followed by 8
-/// bytes, its own hash64, when it is not empty.
+/// u64 stream, u32 deadline in ms, u16 kind, u8 type, u8 flags, u64 checksum. The checksum is
+/// hash64 of the meta bytes, seeded with hash64 of the 24 bytes before it. The attachment is
+/// followed by 8 bytes, its own hash64, when it is not empty.
 struct FrameHeader {
   FrameType type = FrameType::request;
   std::uint16_t kind = 0;
@@ -53,6 +60,7 @@ struct FrameHeader {
   std::uint32_t meta_size = 0;
   std::uint32_t attachment_size = 0;
   std::uint64_t checksum = 0;
+  std::uint8_t flags = 0;
 };
 constexpr std::size_t frame_header_size = 32;
 constexpr std::size_t attachment_checksum_size = 8;
@@ -66,10 +74,12 @@ void set_deadline(char* frame_start, std::uint32_t deadline_ms);
 /// The bytes after the attachment: its checksum, or nothing when it is empty.
 std::string encode_attachment_end(const Message& message);
 
-/// Error corruption when a size is above meta_size_max or attachment_size_max. The checksum is not
+/// Error corruption for a flag that `wire_version` lacks, and
+/// when a size is above meta_size_max or attachment_size_max. The checksum is not
 /// checked yet. The type may be one that this build does not know: ask is_known(), skip the frame
 /// by its sizes and answer it with an error, so that newer nodes can speak to older ones.
-Result<FrameHeader> decode_frame_header(std::string_view bytes);
+Result<FrameHeader> decode_frame_header(std::string_view bytes,
+                                        std::uint8_t wire_version = wire_version_min);
 bool is_known(FrameType type);
 /// Checks header and meta against the header's checksum.
 bool frame_start_is_intact(std::string_view header_bytes, std::string_view meta);

@@ -164,6 +164,9 @@ enum class MessageKind : std::uint16_t {
   /// Waits until a leaving node has applied an epoch and keeps nothing for others. Answered like
   /// reach: with a lower epoch after a timeout, and with cannot_part if its disk rejects writes.
   part = 154,
+  /// Asks any member for the committed entries after an index. Answered by a Raft append or
+  /// install_snapshot, or refused. Only in clusters with regions.
+  fetch_log = 155,
 };
 
 }  // namespace cluster

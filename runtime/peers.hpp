@@ -6,6 +6,7 @@
 #include "base/result.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
+#include "runtime/region_link.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -126,6 +127,10 @@ class Peers {
   /// dials, so that it reaches the loop of each peer that has the same arcs. An open connection is
   /// replaced once it is idle.
   virtual void set_loop_position(std::uint8_t /*position*/) {}
+
+  /// Replaces the set of peers that are in other regions. Their traffic is compressed and counted,
+  /// and they may be silent for a round trip longer.
+  virtual void set_remote(const RemotePeers& /*peers*/) {}
 
   /// The fingerprint of this node's current TLS key; empty without TLS.
   virtual std::string own_key() const { return {}; }

@@ -28,11 +28,11 @@ LAYERS = {
     "base": Layer(others=RESULT + ("xxhash.h",), narrow=((r"aead|sha256", ("openssl/",)),)),
     "ring": Layer(("base",), RESULT),
     "engine": Layer(("base",), RESULT + ("lz4",)),
-    "runtime": Layer(("base",), ASIO),
+    "runtime": Layer(("base",), ASIO, ((r"frame_compression", ("lz4",)),)),
     "net": Layer(("base", "runtime"), ("boost/", "curl/", "openssl/")),
     "sim": Layer(("base", "runtime"), ASIO),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
-    "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/",)),
+    "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/", "boost/container/small_vector.hpp")),
     "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/", "boost/container/small_vector.hpp")),
     "src/strong": Layer(CORE + ("src/cluster", "src/raft", "src/kv"), ASIO + ("fmt/",)),
     "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",),
@@ -102,7 +102,7 @@ FOLDERS = {
     },
     "net": in_order("os", "disk", "tls", "peer", "http"),
     "src/api": in_order("http", "data", "admin", "strong", "monitoring", "backup", "access"),
-    "src/cluster": in_order("relay", "swim", "state", "apply", "planning"),
+    "src/cluster": in_order("state", "swim", "relay", "apply", "planning"),
 }
 # Public headers keep their released paths and count as part of a folder.
 PUBLIC = {"src/kv/coordinator.hpp": "model", "src/kv/request.hpp": "model", "src/kv/journey.hpp": "model"}

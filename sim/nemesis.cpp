@@ -19,8 +19,14 @@ std::string number(NodeId node) { return std::to_string(to_integer(node)); }
 
 std::string_view name(Trouble trouble) {
   constexpr std::array<std::string_view, trouble_count> names{
-      "kill",      "power_loss", "pause", "partition", "one_way_cut", "isolate",
-      "slow_link", "noise",      "clock", "slow_disk", "broken_link", "delays"};
+      "kill",           "power_loss",
+      "pause",          "partition",
+      "one_way_cut",    "isolate",
+      "slow_link",      "noise",
+      "clock",          "slow_disk",
+      "broken_link",    "delays",
+      "region_cut",     "one_way_region_cut",
+      "long_region_cut"};
   return names[static_cast<std::size_t>(trouble)];
 }
 
@@ -36,6 +42,7 @@ Nemesis::Nemesis(Scheduler& scheduler, Network& network, Victims& victims,
       quality_(network.options().quality) {
   for (std::size_t i = 0; i < trouble_count; ++i) {
     const auto trouble = static_cast<Trouble>(i);
+    if (trouble >= Trouble::region_cut && sites().size() < 2) break;
     const bool wanted = random_.one_in(2);
     if (wanted && !options_.never.contains(trouble)) enabled_.push_back(trouble);
   }
@@ -103,7 +110,7 @@ void Nemesis::cause(Trouble trouble) {
       return take_down(trouble);
     case Trouble::pause: {
       const NodeId node = pick();
-      if (down_.contains(node)) return;
+      if (down_.contains(node) || !victims_.machine(node).running()) return;
       note(trouble, number(node));
       return victims_.machine(node).pause(draw(10ms, 5s));
     }
@@ -125,6 +132,10 @@ void Nemesis::cause(Trouble trouble) {
       return broken_link();
     case Trouble::delays:
       return note(trouble, add_random_delays(network_, nodes_, random_));
+    case Trouble::region_cut:
+    case Trouble::one_way_region_cut:
+    case Trouble::long_region_cut:
+      return region_cut(trouble);
   }
 }
 
@@ -215,6 +226,37 @@ void Nemesis::broken_link() {
   link_broken_until_ = scheduler_.now() + time;
   note(Trouble::broken_link, break_random_link(network_, nodes_, random_, time) + " for " +
                                  std::to_string(time / 1ms) + " ms");
+}
+
+std::vector<Site> Nemesis::sites() const {
+  std::set<Site> all;
+  for (const NodeId node : nodes_) all.insert(network_.site_of(node));
+  return {all.begin(), all.end()};
+}
+
+void Nemesis::region_cut(Trouble trouble) {
+  std::vector<Site> others = sites();
+  if (others.size() < 2 || scheduler_.now() < region_cut_until_) return;
+  const bool is_long = trouble == Trouble::long_region_cut;
+  const Duration time = is_long ? draw(options_.long_cut_least, options_.long_cut_most)
+                                : draw(options_.trouble_least, options_.trouble_most);
+  region_cut_until_ = scheduler_.now() + time;
+  const Site site = others[random_.below(others.size())];
+  std::erase(others, site);
+  if (!is_long && random_.one_in(3)) others = {others[random_.below(others.size())]};
+  const bool one_way = trouble == Trouble::one_way_region_cut;
+  const bool outgoing = !one_way || random_.one_in(2);
+  const bool incoming = !one_way || !outgoing;
+  std::string whom = "site " + std::to_string(site) +
+                     (!one_way   ? " and"
+                      : outgoing ? " to"
+                                 : " from");
+  for (const Site other : others) {
+    if (outgoing) network_.cut_sites(site, other, time);
+    if (incoming) network_.cut_sites(other, site, time);
+    whom += " " + std::to_string(other);
+  }
+  note(trouble, whom + " for " + std::to_string(time / 1ms) + " ms");
 }
 
 }  // namespace ouro::sim

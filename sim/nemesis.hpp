@@ -27,8 +27,12 @@ enum class Trouble : std::uint8_t {
   slow_disk,    ///< One machine's blocking work takes up to 100 ms.
   broken_link,  ///< One link at a time fails for tens of seconds, in one direction or in both.
   delays,       ///< Each pair of nodes has a round trip of up to 300 ms, from the start.
+  // Only if the nodes are in several sites of the network. One of these is in effect at a time.
+  region_cut,          ///< One site is cut off from one other or from all, in both directions.
+  one_way_region_cut,  ///< The same in one direction.
+  long_region_cut,     ///< One site is cut off from all others for a long time.
 };
-constexpr std::size_t trouble_count = 12;
+constexpr std::size_t trouble_count = 15;
 std::string_view name(Trouble trouble);
 
 struct NemesisOptions {
@@ -36,6 +40,8 @@ struct NemesisOptions {
   Duration calm_most = std::chrono::seconds(4);
   Duration trouble_least = std::chrono::milliseconds(100);  ///< How long one lasts.
   Duration trouble_most = std::chrono::seconds(8);
+  Duration long_cut_least = std::chrono::seconds(15);  ///< Of Trouble::long_region_cut.
+  Duration long_cut_most = std::chrono::seconds(60);
   std::size_t max_down = 1;  ///< Nodes that are down at once, at most.
   std::set<Trouble> never;   ///< What no seed may enable.
 };
@@ -90,6 +96,8 @@ class Nemesis {
   void clock();
   void slow_disk();
   void broken_link();
+  std::vector<Site> sites() const;
+  void region_cut(Trouble trouble);
   void note(Trouble trouble, const std::string& whom);
 
   Scheduler& scheduler_;
@@ -103,6 +111,7 @@ class Nemesis {
   std::vector<Trouble> enabled_;
   std::vector<Trouble> recurring_;  // of those, the ones that act() draws from
   Instant link_broken_until_{};
+  Instant region_cut_until_{};
   std::set<NodeId> down_;
   std::vector<std::string> log_;
 };

@@ -37,7 +37,38 @@ Duration Network::delay(NodeId from, NodeId to, std::size_t size) {
   if (link.bytes_per_second > 0) total += Duration(size * 1'000'000'000 / link.bytes_per_second);
   if (const auto added = added_delays_.find({from, to}); added != added_delays_.end())
     total += added->second;
+  if (const auto way = site_links_.find({site_of(from), site_of(to)}); way != site_links_.end())
+    total += way->second.link.delay;
   return total;
+}
+
+Duration Network::queueing_time(NodeId from, NodeId to, PeerLane lane, std::size_t size) {
+  const auto found = site_links_.find({site_of(from), site_of(to)});
+  if (found == site_links_.end() || found->second.link.bytes_per_second == 0) return {};
+  SiteWay& way = found->second;
+  const Duration own(size * 1'000'000'000 / way.link.bytes_per_second);
+  way.busy_until = std::max(way.busy_until, scheduler_.now()) + own;
+  return lane == PeerLane::control ? own : way.busy_until - scheduler_.now();
+}
+
+Site Network::site_of(NodeId machine) const {
+  const auto found = sites_.find(machine);
+  return found == sites_.end() ? 0 : found->second;
+}
+
+Traffic Network::traffic(NodeId from, NodeId to) const {
+  const auto found = traffic_.find({from, to});
+  return found == traffic_.end() ? Traffic() : found->second;
+}
+
+Traffic Network::site_traffic(Site from, Site to) const {
+  Traffic sum;
+  for (const auto& [machines, sent] : traffic_) {
+    if (site_of(machines.first) != from || site_of(machines.second) != to) continue;
+    sum.frames += sent.frames;
+    sum.bytes += sent.bytes;
+  }
+  return sum;
 }
 
 EndpointId Network::attach(NodeId node, Endpoint& endpoint) {
@@ -134,6 +165,7 @@ void Network::establish(EndpointId from, NodeId peer, Target target, std::uint64
   made.ends[1] = to;
   made.nodes[0] = self;
   made.nodes[1] = peer;
+  made.lane = target.lane;
   find(to)->accepted(id);
   dialler->dialled(ticket, id);
 }
@@ -145,6 +177,10 @@ void Network::send(ConnectionId id, EndpointId from, std::string bytes) {
   Connection& connection = found->second;
   const int end = connection.ends[0] == from ? 1 : 0;
   const NodeId source = connection.nodes[1 - end], target = connection.nodes[end];
+  Traffic& sent = traffic_[{source, target}];
+  ++sent.frames;
+  sent.bytes += bytes.size();
+  if (tap_) tap_(source, target, connection.lane, bytes);
   const LinkQuality& link = quality(source, target);
   if (random_.below(1'000'000) < link.reset_per_million) return reset(id);
   if (random_.below(1'000'000) < link.corrupt_per_million) {
@@ -152,8 +188,10 @@ void Network::send(ConnectionId id, EndpointId from, std::string bytes) {
     byte = static_cast<char>(byte ^ (1 << random_.below(8)));
   }
   Way& way = connection.ways[end];
-  way.last_arrival = std::max(way.last_arrival + Duration(1),
-                              scheduler_.now() + delay(source, target, bytes.size()));
+  const Instant leaves =
+      scheduler_.now() + queueing_time(source, target, connection.lane, bytes.size());
+  way.last_arrival =
+      std::max(way.last_arrival + Duration(1), leaves + delay(source, target, bytes.size()));
   at(way.last_arrival,
      [this, id, end, bytes = std::move(bytes)]() mutable { arrive(id, end, std::move(bytes)); });
 }

@@ -9,9 +9,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,6 +28,23 @@ struct LinkQuality {
   unsigned reset_per_million = 0;      ///< Frames that break their connection instead of arriving.
   unsigned corrupt_per_million = 0;    ///< Frames with one bit inverted.
   std::uint64_t bytes_per_second = 0;  ///< 0: no limit.
+};
+
+/// A group of machines, such as a region. Machines are in site 0 unless they are placed elsewhere.
+using Site = unsigned;
+
+/// One direction between two sites, in addition to the LinkQuality of the machines.
+struct SiteLink {
+  Duration delay{};
+  /// Shared by all connections in the order of sending. The control lane does not queue, as a thin
+  /// flow gets its share of a real link. 0: no limit.
+  std::uint64_t bytes_per_second = 0;
+};
+
+/// What was sent, Hellos included, whether or not it arrived.
+struct Traffic {
+  std::uint64_t frames = 0;
+  std::uint64_t bytes = 0;
 };
 
 struct NetworkOptions {
@@ -93,6 +112,21 @@ class Network {
   /// noise.
   void heal();
 
+  // Sites and their links are no faults: heal() keeps them.
+  void set_site(NodeId machine, Site site) { sites_[machine] = site; }
+  Site site_of(NodeId machine) const;
+  void set_site_link(Site from, Site to, SiteLink link) { site_links_[{from, to}].link = link; }
+  /// Cuts one direction between all machines of two sites, also those that are placed later, for
+  /// `time` or until mend_sites() or heal().
+  void cut_sites(Site from, Site to, Duration time = Duration::max());
+  void mend_sites(Site from, Site to);
+
+  Traffic traffic(NodeId from, NodeId to) const;
+  Traffic site_traffic(Site from, Site to) const;
+  /// Sees every frame and Hello when it is sent. It must not call the network.
+  using Tap = std::function<void(NodeId from, NodeId to, PeerLane lane, std::string_view bytes)>;
+  void set_tap(Tap tap) { tap_ = std::move(tap); }
+
   bool blocked(NodeId from, NodeId to) const;
   /// Whether a connection that `from` dials to `to` carries frames both ways.
   bool connects(NodeId from, NodeId to) const;
@@ -139,6 +173,12 @@ class Network {
     Way ways[2];  ///< To ends[0], to ends[1].
     Instant silent_since = Instant::max();
     bool half_dead = false;  ///< One end lost power.
+    PeerLane lane = PeerLane::foreground;
+  };
+  struct SiteWay {
+    SiteLink link;
+    Instant busy_until{};
+    Instant cut_until{};
   };
   struct Late {  // what outlived its connection
     ConnectionId id;
@@ -153,6 +193,7 @@ class Network {
   bool filtered(NodeId from, NodeId to) const;
   bool blocked_towards(const Connection& connection, int end) const;
   Duration delay(NodeId from, NodeId to, std::size_t size);
+  Duration queueing_time(NodeId from, NodeId to, PeerLane lane, std::size_t size);
   Endpoint* find(EndpointId id);
   EndpointId listener(NodeId node, Target target);
   void connect(EndpointId from, NodeId peer, Target target, std::uint64_t ticket);
@@ -178,6 +219,10 @@ class Network {
   std::map<std::pair<NodeId, NodeId>, Instant> filtered_until_;
   std::map<std::pair<NodeId, NodeId>, Duration> added_delays_;
   std::map<std::pair<NodeId, NodeId>, LinkQuality> qualities_;
+  std::map<NodeId, Site> sites_;
+  std::map<std::pair<Site, Site>, SiteWay> site_links_;
+  std::map<std::pair<NodeId, NodeId>, Traffic> traffic_;
+  Tap tap_;
   std::set<NodeId> powerless_;
   std::map<std::string, NodeId> names_;
 

@@ -33,6 +33,19 @@ void Network::unite(const std::set<NodeId>& one, const std::set<NodeId>& other) 
   roads_changed();
 }
 
+void Network::cut_sites(Site from, Site to, Duration time) {
+  Instant& until = site_links_[{from, to}].cut_until;
+  until = time == Duration::max() ? Instant::max() : std::max(until, scheduler_.now() + time);
+  roads_changed();
+  if (until != Instant::max())
+    scheduler_.add(life_, until, Scheduler::Handler([this] { roads_changed(); }));
+}
+
+void Network::mend_sites(Site from, Site to) {
+  site_links_[{from, to}].cut_until = {};
+  roads_changed();
+}
+
 void Network::isolate(NodeId node) {
   isolated_.insert(node);
   roads_changed();
@@ -87,6 +100,7 @@ void Network::heal() {
   filtered_until_.clear();
   added_delays_.clear();
   qualities_.clear();
+  for (auto& [sites, way] : site_links_) way.cut_until = {};
   options_.quality.reset_per_million = 0;
   options_.quality.corrupt_per_million = 0;
   roads_changed();
@@ -94,6 +108,10 @@ void Network::heal() {
 
 bool Network::blocked(NodeId from, NodeId to) const {
   if (cuts_.contains({from, to}) || isolated_.contains(from) || isolated_.contains(to)) return true;
+  if (!site_links_.empty()) {
+    const auto way = site_links_.find({site_of(from), site_of(to)});
+    if (way != site_links_.end() && way->second.cut_until > scheduler_.now()) return true;
+  }
   const auto stalled = [&](NodeId node) {
     const auto found = stalled_until_.find(node);
     return found != stalled_until_.end() && found->second > scheduler_.now();

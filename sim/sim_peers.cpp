@@ -44,6 +44,8 @@ class SimPeers::Call {
     return Error{code, name_of(key_.first) + " did not answer in time"};
   }
 
+  LinkKey key() const { return key_; }
+
   Scheduler::Ticket ticket;
   std::string frame;  // empty once sent
   std::optional<Result<Message>> result;
@@ -188,7 +190,15 @@ void SimPeers::realign(Link& link) {
   link.realigned = true;
 }
 
+void SimPeers::count(LinkKey key, Counter RegionLink::*counter, std::size_t size) {
+  RegionLink* const link = link_to(end_.remote, key.first);
+  if (link == nullptr) return;
+  (link->*counter).add(size);
+  if (key.second == PeerLane::bulk) link->charge_bulk(size, end_.clock.now());
+}
+
 void SimPeers::transmit(Link& link, Call& call) {
+  count(call.key(), &RegionLink::bytes_sent, call.frame.size());
   end_.network.send(link.connection, end_.endpoint, std::move(call.frame));
   call.frame.clear();
 }
@@ -303,9 +313,9 @@ void SimPeers::received(ConnectionId connection, std::string bytes) {
   Entry* const entry = find_link(connection);
   if (!entry) return;
   if (entry->second.state == LinkState::greeting)
-    greeted(entry->first, entry->second, bytes);
-  else
-    answered(entry->second, bytes);
+    return greeted(entry->first, entry->second, bytes);
+  count(entry->first, &RegionLink::bytes_received, bytes.size());
+  answered(entry->second, bytes);
 }
 
 void SimPeers::answered(Link& link, const std::string& bytes) {

@@ -45,6 +45,8 @@ class SimPeers final : public Peers, private Endpoint {
   void serve(PeerHandler& handler) override { server_.serve(handler); }
   void set_addresses(std::vector<PeerAddress> peers) override;
   void set_loop_position(std::uint8_t position) override { loop_position_ = position; }
+  /// Their traffic is counted, but not compressed.
+  void set_remote(const RemotePeers& peers) override { end_.remote = peers; }
 
   /// The process ended (by a kill or a loss of power). Nothing arrives any more.
   void detach();
@@ -84,6 +86,7 @@ class SimPeers final : public Peers, private Endpoint {
   void greeted(LinkKey key, Link& link, const std::string& bytes);
   void answered(Link& link, const std::string& bytes);
   void transmit(Link& link, Call& call);
+  void count(LinkKey key, Counter RegionLink::*counter, std::size_t size);
   void realign(Link& link);
   void drop(NodeId peer, const std::string& why);
   void fail_calls(Link& link, ErrorCode code, const std::string& why);

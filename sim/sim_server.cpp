@@ -38,6 +38,8 @@ bool SimServer::received(ConnectionId connection, const std::string& bytes) {
   const auto found = sessions_.find(connection);
   if (found == sessions_.end()) return false;
   if (found->second.greeted) {
+    if (RegionLink* const link = link_to(end_.remote, found->second.peer))
+      link->bytes_received.add(bytes.size());
     found->second.unread.push_back(bytes);
     read(connection);
   } else {
@@ -134,10 +136,12 @@ void SimServer::request_arrived(ConnectionId connection, Session& session,
 }
 
 void SimServer::reply(ConnectionId connection, std::string frame) {
+  const std::size_t size = frame.size();
   end_.network.send(connection, end_.endpoint, std::move(frame));
   const auto found = sessions_.find(connection);
-  if (found != sessions_.end() && found->second.stranger)
-    end_.network.finish(connection, end_.endpoint);
+  if (found == sessions_.end()) return;
+  if (RegionLink* const link = link_to(end_.remote, found->second.peer)) link->bytes_sent.add(size);
+  if (found->second.stranger) end_.network.finish(connection, end_.endpoint);
 }
 
 void SimServer::refuse(ConnectionId connection, std::uint64_t stream, const Error& error) {

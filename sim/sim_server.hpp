@@ -26,6 +26,7 @@ struct SimEnd {
   Life life;
   EndpointId endpoint = 0;
   PeerIdentity identity = {};
+  RemotePeers remote = {};
 };
 
 /// For use in the life's handlers only. As in production, each connection has a ServedBudget.

@@ -252,6 +252,23 @@ tests:
             exp_annotations:
               summary: A shard led by n1 has more than 4 GiB
               fix: Delete keys, or copy the bucket into one with more shards
+  - name: a region that lags for five minutes alerts once, whichever node is furthest behind
+    interval: 1m
+    input_series:
+      - {series: 'ouro_region_lag_seconds{job="cut",instance="n1",region="us"}', values: "0+60x20"}
+      - {series: 'ouro_region_lag_seconds{job="cut",instance="n2",region="us"}', values: "0+30x20"}
+      - {series: 'ouro_region_lag_seconds{job="cut",instance="n4",region="eu"}', values: "0.3x20"}
+      - {series: 'ouro_region_lag_seconds{job="brief",instance="n1",region="us"}', values: "0x6 70 130 190 0x10"}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: OuroRegionLag}
+      - eval_time: 9m
+        alertname: OuroRegionLag
+        exp_alerts:
+          - exp_labels: {severity: warning, job: cut, region: us}
+            exp_annotations:
+              summary: Writes of region us are 9m 0s late in another region
+              fix: Run ouro cluster status, and check the link between the regions
+
   - name: a backup alerts after eight days, unless a node knows a newer one or the record is cleared
     interval: 1m
     input_series:

@@ -31,6 +31,14 @@ groups:
         annotations:
           summary: "Nodes have been at different metadata epochs for a minute"
           fix: "Run ouro cluster status to find the nodes that are down or behind"
+      - alert: OuroRegionLag
+        # The label region names the source of the writes that the instance lacks.
+        expr: max by (job, region) (ouro_region_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes of region {{ $labels.region }} are {{ $value | humanizeDuration }} late in another region"
+          fix: "Run ouro cluster status, and check the link between the regions"
       - alert: OuroIndeterminateWrites
         expr: sum by (job) (rate(ouro_indeterminate_total[5m])) > 0
         for: 5m

@@ -68,7 +68,7 @@ Status FrameReader::read_frames(std::vector<Frame>& frames) {
 Result<bool> FrameReader::read_start() {
   if (unread().size() < frame_header_size) return false;
   const std::string_view header_bytes = unread().substr(0, frame_header_size);
-  const Result<FrameHeader> header = decode_frame_header(header_bytes);
+  const Result<FrameHeader> header = decode_frame_header(header_bytes, wire_version_);
   if (!header) return header.error();
   if (header->meta_size > meta_max_ || header->attachment_size > attachment_max_)
     return Error{ErrorCode::corruption, "a frame exceeds the size limit for this peer"};

@@ -41,6 +41,9 @@ class FrameReader {
     attachment_max_ = attachment;
   }
 
+  /// From now on frames may have the flags of this version. They are returned as they arrived.
+  void set_wire_version(std::uint8_t version) { wire_version_ = version; }
+
   /// `count` bytes were put into the space. Appends the frames they completed. Error corruption
   /// means that the stream cannot be trusted from here on: close it.
   Status received(std::size_t count, std::vector<Frame>& frames);
@@ -56,6 +59,7 @@ class FrameReader {
   std::size_t capacity_ = 0;
   std::size_t meta_max_ = meta_size_max;
   std::size_t attachment_max_ = attachment_size_max;
+  std::uint8_t wire_version_ = wire_version_min;
   std::size_t begin_ = 0;  // of what is not cut yet
   std::size_t end_ = 0;
 

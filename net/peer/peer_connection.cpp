@@ -4,6 +4,7 @@
 #include "net/peer/host_resolver.hpp"
 #include "net/peer/peer_keys.hpp"
 #include "net/tls/tls_endpoint.hpp"
+#include "runtime/frame_compression.hpp"
 #include "runtime/hello.hpp"
 
 #include <boost/asio/connect.hpp>
@@ -44,10 +45,19 @@ PeerConnection::PeerConnection(PeerContext& context, Events& events)
 
 void PeerConnection::dial(const std::string& host, std::uint16_t port, NodeId expected,
                           PeerLane lane) {
-  expected_ = expected;
+  peer_ = expected;
+  offered_version_ = version_to_offer();
   lane_ = lane;
   loop_position_ = context_.loop_position;
   begin_dial(host, port);
+}
+
+std::uint8_t PeerConnection::version_to_offer() const {
+  return region_link() != nullptr ? wire_version_max : wire_version_min;
+}
+
+bool PeerConnection::is_aligned() const {
+  return loop_position_ == context_.loop_position && offered_version_ == version_to_offer();
 }
 
 void PeerConnection::introduce(const std::string& host, std::uint16_t port) {
@@ -58,6 +68,13 @@ void PeerConnection::introduce(const std::string& host, std::uint16_t port) {
 
 void PeerConnection::begin_dial(const std::string& host, std::uint16_t port) {
   dialled_ = true;
+  for (const AddressMapping& mapping : context_.options.address_map)
+    if (mapping.host == host && mapping.port == port)
+      return resolve_and_connect(mapping.dial_host, mapping.dial_port);
+  resolve_and_connect(host, port);
+}
+
+void PeerConnection::resolve_and_connect(const std::string& host, std::uint16_t port) {
   error_code not_an_address;
   const auto address = asio::ip::make_address(host, not_an_address);
   if (!not_an_address) {
@@ -113,6 +130,7 @@ void PeerConnection::dial_tls(const tcp::endpoint& endpoint) {
 void PeerConnection::greet() {
   Hello hello = hello_of(identity(), lane_);
   hello.loop_position = loop_position_;
+  hello.version_max = offered_version_;
   send_hello(hello, [this] { read_hello(); });
 }
 
@@ -231,7 +249,7 @@ void PeerConnection::answer_arrived(const Result<Hello>& hello) {
   if (!hello)
     fits = hello.error();
   else
-    fits = check_answer(identity(), *hello, expected_, lane_);
+    fits = check_answer(identity(), *hello, peer_, lane_);
   if (fits) fits = check_key(*hello);
   if (fits) {
     become_open(*hello);
@@ -255,6 +273,10 @@ void PeerConnection::caller_arrived(const Result<Hello>& hello) {
     if (fits) fits = events_->admit(*hello);
     if (!fits) answer = refusal(identity(), lane_);
   }
+  // Strangers get no compression, so that the limits on their frames hold for memory too.
+  if (fits && !is_stranger(*hello))
+    offered_version_ = std::min(hello->version_max, wire_version_max);
+  answer.version_max = hello ? offered_version_ : wire_version_max;
   if (fits) {
     send_hello(answer, [this, peer = *hello] { become_open(peer); });
     return;
@@ -284,6 +306,10 @@ void PeerConnection::hand_over(const std::function<void(HandedOver)>& to) {
 
 void PeerConnection::become_open(const Hello& peer) {
   open_ = true;
+  peer_ = peer.node;
+  const std::uint8_t version = std::min(offered_version_, peer.version_max);
+  reader_.set_wire_version(version);
+  compresses_ = version >= wire_version_compressed;
   heard_ = sent_ = context_.clock.now();
   context_.counters.connections_opened.add();
   if (context_.options.tls != nullptr && stream_.tls() == nullptr)
@@ -296,8 +322,26 @@ void PeerConnection::become_open(const Hello& peer) {
 void PeerConnection::send(const FrameHeader& header, const Message& message, Instant deadline) {
   if (closed() || last_queued_) return;
   only_pongs_ = only_pongs_ && header.type == FrameType::pong;
-  queue_.add(header, message, deadline);
+  if (context_.remote.empty())
+    queue_.add(header, message, deadline);
+  else
+    enqueue(header, message, deadline);
   schedule_write();
+}
+
+// Frames that are queued before the Hellos have settled the version stay uncompressed.
+void PeerConnection::enqueue(FrameHeader header, const Message& message, Instant deadline) {
+  const std::uint64_t begin = queue_.end();
+  if (compresses_) {
+    const CompressedMessage compressed = compress_message(message);
+    header.flags = compressed.flags;
+    queue_.add(header, compressed.message, deadline);
+  } else {
+    queue_.add(header, message, deadline);
+  }
+  if (RegionLink* const link = region_link();
+      link != nullptr && dialled_ && lane_ == PeerLane::bulk)
+    link->charge_bulk(queue_.end() - begin, context_.clock.now());
 }
 
 void PeerConnection::send_no_more() {
@@ -336,6 +380,10 @@ void PeerConnection::arrived(std::size_t count) {
   heard_ = arrived_at_ = context_.clock.now();
   if (count >= long_piece) taking_ = heard_;
   context_.counters.bytes_received.add(count);
+  if (RegionLink* const link = region_link()) {
+    link->bytes_received.add(count);
+    if (dialled_ && lane_ == PeerLane::bulk) link->charge_bulk(count, heard_);
+  }
   const Status intact = reader_.received(count, arrived_);
   deliver();
   if (intact || closed()) return;
@@ -353,7 +401,14 @@ void PeerConnection::deliver() {
   delivered_ = 0;
 }
 
+// Decompressing here, and not in the reader, expands only the frames that the budget has room for.
 void PeerConnection::frame_arrived(Frame frame) {
+  if (frame.header.flags != 0) {
+    if (const Status whole = decompress_message(frame.message, frame.header.flags); !whole) {
+      context_.counters.frames_damaged.add();
+      return fail(whole.error());
+    }
+  }
   FrameHeader answer;
   answer.stream = frame.header.stream;
   switch (frame.header.type) {
@@ -414,6 +469,8 @@ void PeerConnection::write() {
                              self->context_.wake_at(self->due());
                              self->context_.counters.writes.add();
                              self->context_.counters.bytes_sent.add(count);
+                             if (RegionLink* const link = self->region_link())
+                               link->bytes_sent.add(count);
                              self->write();
                              if (!self->reading_) self->resume();
                            });
@@ -427,8 +484,11 @@ Duration PeerConnection::heartbeat() const {
 
 // When the silence will have lasted too long.
 Instant PeerConnection::given_up_at() const {
-  const Duration silence_max = context_.options.silence_max;
-  if (!open_) return heard_ + silence_max;
+  const RegionLink* const link = region_link();
+  const Duration round_trip = link != nullptr ? link->round_trip() : Duration();
+  const Duration silence_max = context_.options.silence_max + round_trip;
+  // TCP, TLS and the Hello take a round trip each.
+  if (!open_) return heard_ + silence_max + 2 * round_trip;
   if (!reading_) return Instant::max();
   const Instant idle = heard_ + silence_max + context_.idle_heartbeat - context_.options.heartbeat;
   return asked_ > heard_ ? std::min(idle, asked_ + silence_max) : idle;

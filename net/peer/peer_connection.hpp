@@ -40,6 +40,7 @@ struct PeerContext {
   /// the more peers there are, so that all of them cost no more in a larger cluster.
   Duration idle_heartbeat = options.heartbeat;
   PeerKeys keys{};
+  RemotePeers remote{};
   std::uint8_t loop_position = 0;  ///< For the Hellos that this loop dials with.
   /// Where accepted connections that name a loop position go, by loop. This loop's entry is empty.
   std::vector<std::function<void(HandedOver)>> data_loops{};
@@ -53,7 +54,8 @@ constexpr std::uint64_t farewell_stream = 0;
 /// operations keep it alive; after close() it calls nobody any more. All frames that were queued
 /// during one turn of the loop leave in one write, and so do all that gathered while it lasted.
 ///
-/// Nothing arriving for silence_max (while it reads at all) closes it; so that the other side sees
+/// Nothing arriving for silence_max (while it reads at all; plus the round trip to another region)
+/// closes it; so that the other side sees
 /// the same of us, a ping goes out after `heartbeat` without a write. In a large cluster an idle
 /// connection is pinged less often, and its end is noticed that much later, or as soon as something
 /// is asked on it.
@@ -121,8 +123,9 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   /// The fingerprint of the peer's TLS key; empty without TLS.
   const std::string& peer_key() const noexcept { return peer_key_; }
 
-  /// What a dialled connection's Hello names.
-  std::uint8_t loop_position() const noexcept { return loop_position_; }
+  /// Whether a dialled connection's Hello says what a new one would: the loop's position, and
+  /// compression if the peer is in another region.
+  bool is_aligned() const;
 
   bool open() const noexcept { return open_; }
   bool closed() const noexcept { return events_ == nullptr; }
@@ -133,6 +136,7 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
 
  private:
   void begin_dial(const std::string& host, std::uint16_t port);
+  void resolve_and_connect(const std::string& host, std::uint16_t port);
   void set_socket_options();
   void connect(const std::vector<asio::ip::tcp::endpoint>& endpoints, bool with_tls);
   void first_byte_arrived(bool is_tls);
@@ -155,6 +159,10 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   void frame_arrived(Frame frame);
   void schedule_write();
   void write();
+  void enqueue(FrameHeader header, const Message& message, Instant deadline);
+  /// Null unless the peer is in another region.
+  RegionLink* region_link() const { return link_to(context_.remote, peer_); }
+  std::uint8_t version_to_offer() const;
   Duration heartbeat() const;
   Instant given_up_at() const;
 
@@ -167,9 +175,11 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
 
   bool dialled_ = false;
   bool stranger_ = false;  // says so of itself
-  NodeId expected_{};      // of a dialled one
+  NodeId peer_{};          // expected if it was dialled; otherwise known once it is open
   PeerLane lane_ = PeerLane::foreground;
   std::uint8_t loop_position_ = 0;
+  std::uint8_t offered_version_ = wire_version_min;
+  bool compresses_ = false;
   bool open_ = false;
   std::string hello_out_;
   std::array<char, hello_size> hello_in_{};

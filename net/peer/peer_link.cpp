@@ -85,9 +85,10 @@ void PeerLink::dial() {
   context_.wake_at(connection_->due());
 }
 
-/// Replaces an idle connection that was dialled before the loop had its position.
+/// Replaces an idle connection that was dialled before the loop knew its position or the peer's
+/// region.
 void PeerLink::realign() {
-  if (!connection_ || connection_->loop_position() == context_.loop_position) return;
+  if (!connection_ || connection_->is_aligned()) return;
   if (!connection_->open() || parting_ || calls_.size() > 0 || connection_->queued() > 0) return;
   std::exchange(connection_, nullptr)->close();
   realigned_ = true;

@@ -11,11 +11,20 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace ouro::net {
 
 class HostResolver;
 class TlsEndpoint;
+
+/// A peer that advertises `host` and `port` is dialed at `dial_host` and `dial_port`.
+struct AddressMapping {
+  std::string host;
+  std::uint16_t port = 0;
+  std::string dial_host;
+  std::uint16_t dial_port = 0;
+};
 
 struct PeerOptions {
   PeerLane kept = PeerLane::foreground;                  ///< Dialled at once and always again.
@@ -36,6 +45,7 @@ struct PeerOptions {
   TlsEndpoint* tls = nullptr;
   /// With TLS: accepted connections that are not open yet. One more closes the oldest.
   std::size_t handshakes_max = 256;
+  std::vector<AddressMapping> address_map{};
 };
 
 /// May be read from any thread.

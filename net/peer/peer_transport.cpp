@@ -247,6 +247,8 @@ void PeerTransport::set_loop_position(std::uint8_t position) {
   impl_->context.loop_position = position;
 }
 
+void PeerTransport::set_remote(const RemotePeers& peers) { impl_->context.remote = peers; }
+
 void PeerTransport::tell_arrivals_to(PeerTransport& other) {
   impl_->told.push_back([executor = other.impl_->context.executor,
                          weak = other.impl_->weak_from_this()](NodeId peer) {

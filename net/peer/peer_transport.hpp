@@ -55,6 +55,7 @@ class PeerTransport final : public Peers {
   void serve(PeerHandler& handler) override;
   void set_addresses(std::vector<PeerAddress> peers) override;
   void set_loop_position(std::uint8_t position) override;
+  void set_remote(const RemotePeers& peers) override;
   std::string own_key() const override;
   void set_keys(const PeerKeys& keys) override;
 

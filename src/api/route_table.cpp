@@ -16,11 +16,12 @@ constexpr HttpMethod post = HttpMethod::post;
 constexpr HttpMethod del = HttpMethod::del;
 constexpr HttpMethod patch = HttpMethod::patch;
 
-constexpr std::string_view reading = "r pr consistency timeout member limit cursor";
-constexpr std::string_view writing = "w pw durability sloppy consistency timeout";
-constexpr std::string_view adding = "add w pw durability sloppy consistency timeout";
+constexpr std::string_view reading = "r pr consistency scope timeout member limit cursor";
+constexpr std::string_view writing = "w pw durability sloppy consistency scope timeout";
+constexpr std::string_view adding = "add w pw durability sloppy consistency scope timeout";
 constexpr std::string_view listing =
-    "prefix start end limit cursor values reverse order partial r consistency timeout snapshot";
+    "prefix start end limit cursor values reverse order partial r consistency scope timeout "
+    "snapshot";
 
 constexpr std::string_view value_headers =
     "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-* If-Match If-None-Match If-Fence Ouro-Lease";
@@ -83,17 +84,17 @@ constexpr std::array table{
     Route{put, "/v1/buckets", allow::bucket(Verb::bucket_admin), put_defaults, "",
           operator_body_max},
     Route{get, "/v1/buckets/{bucket}", allow::bucket_member, get_bucket},
-    Route{put, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), put_bucket, "",
+    Route{put, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), put_bucket, "dry_run",
           operator_body_max},
     Route{del, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), delete_bucket, "keep"},
 
     Route{get, "/v1/backup", backup_users, get_backup_info},
-    Route{get, "/v1/backup/buckets", backup_users, get_backup_buckets, "cursor"},
+    Route{get, "/v1/backup/buckets", backup_users, get_backup_buckets, "cursor scope"},
     Route{get, "/v1/backup/buckets/{bucket}", backup_users, get_backup_bucket, "empty"},
     Route{put, "/v1/backup/buckets/{bucket}", backup_users, put_bucket, "", operator_body_max},
     Route{del, "/v1/backup/buckets/{bucket}", backup_users, delete_bucket, "keep"},
     Route{get, "/v1/backup/records/{bucket}", backup_users.as_data_access(), get_backup_records,
-          "generation first last limit cursor leased"},
+          "generation first last limit cursor leased scope"},
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
           "generation repeated append remove restore", restore_body_max},
     Route{post, "/v1/backup/era", backup_users, post_backup_era, "", operator_body_max},

@@ -13,16 +13,23 @@
 
 namespace ouro::backup {
 
+struct RegionInfo {
+  std::string name{};
+  unsigned nodes = 0;  ///< That own data.
+  unsigned nodes_down = 0;
+};
+
 struct ClusterInfo {
   std::uint64_t id = 0;
   WallTime time = 0;
   std::uint64_t era = 0;  ///< The highest issued to a strong bucket.
-  unsigned nodes = 1;     ///< That own data.
+  unsigned nodes = 1;     ///< That own data, in the first region.
   unsigned feature_level = 2;
   std::vector<std::string> unreachable{};    ///< Members that are not declared lost.
   std::uint64_t founding = 0;                ///< 0: the node does not report it.
   TimeState time_state = TimeState::steady;  ///< Also if the node does not report it.
   unsigned nodes_down = 0;                   ///< Of `nodes`.
+  std::vector<RegionInfo> regions{};         ///< The first region comes first. Empty: it has none.
 
   /// False if the two are known to describe different clusters.
   bool may_be(const ClusterInfo& other) const {
@@ -41,6 +48,7 @@ struct NamePage {
   std::vector<std::string> names{};  ///< A name can recur.
   std::string cursor{};              ///< Empty: this is the last page.
   std::vector<std::string> missed{};
+  std::vector<std::string> missed_regions{};
 };
 
 struct BucketState {
@@ -56,6 +64,7 @@ struct PageRequest {
   std::size_t limit = 10'000;
   std::string cursor{};
   bool leased = false;  ///< Include the keys that are attached to leases. Needs feature level 3.
+  bool local = false;   ///< One region with a read quorum is enough. Needs a cluster with regions.
 };
 
 struct RecordBatch {
@@ -78,7 +87,8 @@ class Cluster {
   virtual Result<ClusterInfo> info() = 0;
   /// Whether any node that responds encrypts its files.
   virtual Result<bool> encrypts_at_rest() = 0;
-  virtual Result<NamePage> bucket_names(const std::string& cursor) = 0;
+  /// `local`: as PageRequest::local.
+  virtual Result<NamePage> bucket_names(const std::string& cursor, bool local) = 0;
   virtual Result<BucketState> bucket(const std::string& name, bool check_empty) = 0;
   virtual Result<RecordPage> read(const PageRequest& request) = 0;
   /// Users and roles, as JSON.

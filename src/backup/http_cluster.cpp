@@ -67,6 +67,8 @@ class HttpCluster final : public Cluster {
       if (time_state == "unconfirmed") info.time_state = TimeState::unconfirmed;
       if (time_state == "stepped") info.time_state = TimeState::stepped;
       info.nodes_down = json.value("nodes_down", static_cast<unsigned>(info.unreachable.size()));
+      for (const nlohmann::json& region : json.value("regions", nlohmann::json::array()))
+        info.regions.push_back({region.at("name"), region.at("nodes"), region.at("nodes_down")});
       return info;
     });
   }
@@ -85,13 +87,15 @@ class HttpCluster final : public Cluster {
     return **known;
   }
 
-  Result<NamePage> bucket_names(const std::string& cursor) override {
-    const std::string query = cursor.empty() ? "" : "?cursor=" + percent_encode(cursor, false);
+  Result<NamePage> bucket_names(const std::string& cursor, bool local) override {
+    std::string query = cursor.empty() ? "" : "?cursor=" + percent_encode(cursor, false);
+    if (local) query += query.empty() ? "?scope=local" : "&scope=local";
     return parse_response<NamePage>(
         send("GET", "/v1/backup/buckets" + query), [](const nlohmann::json& json) {
           return NamePage{json.at("buckets").get<std::vector<std::string>>(),
                           json.value("cursor", ""),
-                          json.at("missed").get<std::vector<std::string>>()};
+                          json.at("missed").get<std::vector<std::string>>(),
+                          json.value("missed_regions", std::vector<std::string>())};
         });
   }
 
@@ -112,6 +116,7 @@ class HttpCluster final : public Cluster {
                                      request.range.first, request.range.last, request.limit);
     if (!request.cursor.empty()) target += "&cursor=" + percent_encode(request.cursor, false);
     if (request.leased) target += "&leased=1";
+    if (request.local) target += "&scope=local";
     Result<std::string> response = send("GET", target);
     if (!response) return response.error();
     return decode_record_page(*std::move(response));

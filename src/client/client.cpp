@@ -181,6 +181,7 @@ std::string key_target(std::string_view bucket, std::string_view key, const Opti
   if (options.r) add("r", std::to_string(*options.r));
   if (options.w) add("w", std::to_string(*options.w));
   if (!options.consistency.empty()) add("consistency", options.consistency);
+  if (!options.scope.empty()) add("scope", options.scope);
   if (options.timeout != Options().timeout) add("timeout", std::to_string(options.timeout.count()));
   return target;
 }

@@ -28,6 +28,7 @@ struct Options {
   std::optional<std::uint64_t> ttl_seconds;  ///< For put: so long the value stays.
   /// More header fields for put and remove, such as If-Match.
   std::vector<std::pair<std::string, std::string>> fields{};
+  std::string scope{};  ///< "local", "global" or "each"; empty: the bucket's.
 };
 
 /// What a node answered.

@@ -11,6 +11,7 @@
 #include "runtime/task.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -49,9 +50,10 @@ class Administration {
   /// What committing all that is staged would do, made of the newest state. Errors:
   /// plan_change()'s; timeout; would_block: too many plans are asked for.
   virtual Task<Result<TopologyPlan>> plan(Instant deadline) = 0;
-  /// The same for another state than the present one: see what_if.hpp.
-  virtual Task<Result<TopologyPlan>> plan_for(std::shared_ptr<const State> imagined,
-                                              Instant deadline) = 0;
+  /// Runs on another thread, so it must own what it reads.
+  using Planner = std::function<Result<TopologyPlan>(const PlanKnowledge&)>;
+  /// Any other plan, from what is known of the members now. Errors: the planner's; would_block.
+  virtual Task<Result<TopologyPlan>> plan_with(Planner planner, Instant deadline) = 0;
   /// What the running change has still to copy, as far as the members tell in time.
   virtual Task<Outstanding> outstanding(Instant deadline) = 0;
   /// Commits the plan if it is still the one of that hash; error stale_epoch if it is not.

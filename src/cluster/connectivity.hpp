@@ -1,4 +1,4 @@
-// How much of the cluster a node reaches.
+// How much of its region a node reaches.
 #pragma once
 
 #include "base/node_id.hpp"
@@ -9,12 +9,12 @@
 
 namespace ouro::cluster {
 
-/// Counts the members that hold data, including the node itself if it does.
+/// Counts the members of the node's region that hold data, including the node itself if it does.
 struct Connectivity {
   std::size_t reached = 0;
   std::size_t members = 0;
 
-  /// Exactly half is enough: then no other part of the cluster is larger, so clients would gain
+  /// Exactly half is enough: then no other part of the region is larger, so clients would gain
   /// nothing by leaving this node.
   bool has_quorum() const { return 2 * reached >= members; }
 };

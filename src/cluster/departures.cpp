@@ -36,18 +36,43 @@ bool is_ending(const Change& change) {
 std::vector<NodeId> leaving_now(const State& state) {
   std::vector<NodeId> leaving;
   if (!state.change || !is_ending(*state.change)) return leaving;
-  for (const auto& [node, seat] : state.table.seats)
-    if (!state.change->target.seats.contains(node)) leaving.push_back(node);
+  for (const auto& [node, seat] : state.table.seats) {
+    // A node whose weight becomes 0 stays a member, but must hand over its hints too.
+    const auto next = state.change->target.seats.find(node);
+    if (next == state.change->target.seats.end() || (seat.weight > 0 && next->second.weight == 0))
+      leaving.push_back(node);
+  }
   return leaving;
 }
 
-std::size_t fewest_holders(const State& state, const ArcLists& lists) {
+std::size_t fewest_holders(const State& state, const ArcLists& lists,
+                           std::optional<RegionId> region) {
   std::size_t fewest = std::numeric_limits<std::size_t>::max();
   for (const unsigned family : lists.families()) {
-    const std::size_t list = lists.lists(0, family).old_list.size();  // it is as long in every arc
-    if (list > 0) fewest = std::min(fewest, least_writes(state, family, list));
+    const std::vector<NodeId> owners = lists.lists(0, family).old_list;  // as many in every arc
+    for (const CountedList& list : counted_lists(state, owners)) {
+      if (list.nodes.empty() || (list.span == Span::region) != region.has_value()) continue;
+      if (region && region_of(state, list.nodes.front()) != *region) continue;
+      fewest = std::min(fewest, least_writes(state, family, list.nodes.size(), list.span));
+    }
   }
   return fewest;
+}
+
+bool may_leave_silently(const State& state, const ArcLists& lists,
+                        const std::vector<NodeId>& silent) {
+  std::map<RegionId, std::size_t> absent;
+  for (const NodeId node : silent) ++absent[region_of(state, node)];
+  std::size_t all = silent.size();
+  for (const auto& [node, member] : state.members) {
+    if (!member.lost) continue;
+    ++all;
+    if (const auto at = absent.find(region_of(state, node)); at != absent.end()) ++at->second;
+  }
+  return all < fewest_holders(state, lists, std::nullopt) &&
+         std::ranges::all_of(absent, [&](const auto& entry) {
+           return entry.second < fewest_holders(state, lists, entry.first);
+         });
 }
 
 Departures::Departures(Parts parts)
@@ -58,20 +83,18 @@ bool Departures::are_settled(const State& state, const ArcLists& lists) {
   if (leaving.empty()) return true;
   const Epoch since = ending_since(state);
   const Duration grace = state.change->aborting ? Duration() : dead_for;
-  std::size_t silent = 0;
+  std::vector<NodeId> silent;
   bool waits = false;
   for (const NodeId node : leaving) {
     if (state.members.at(node).lost || settled_[node] >= since) continue;
     const bool tells = !stuck_.contains(node) && !is_dead(node, grace);
     waits = waits || tells;
-    silent += !tells;
+    if (!tells) silent.push_back(node);
     if (asked_.insert(node).second) nursery_.spawn(ask(node, state.epoch));
   }
   // They stay members, and hand it on when they are back.
-  if (waits || silent == 0 || state.change->aborting) return !waits;
-  const auto lost = [](const auto& entry) { return entry.second.lost; };
-  silent += static_cast<std::size_t>(std::ranges::count_if(state.members, lost));
-  return silent < fewest_holders(state, lists);
+  if (waits || silent.empty() || state.change->aborting) return !waits;
+  return may_leave_silently(state, lists, silent);
 }
 
 Task<void> Departures::close() { return nursery_.close(); }

@@ -12,6 +12,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -23,8 +24,13 @@ bool is_ending(const Change& change);
 /// newcomers may die before they have taken anything over, and then it is turned round. At the end
 /// of one that was turned round: the newcomers, who wait to be let in again.
 std::vector<NodeId> leaving_now(const State& state);
-/// On how few nodes a write may be that was acknowledged before the change.
-std::size_t fewest_holders(const State& state, const ArcLists& lists);
+/// On how few nodes a write may be that was acknowledged before the change: by a quorum in
+/// `region`, or by one over several regions if none is given.
+std::size_t fewest_holders(const State& state, const ArcLists& lists,
+                           std::optional<RegionId> region = RegionId{});
+/// Whether the `silent` nodes and the lost ones are too few to have had a write for themselves.
+bool may_leave_silently(const State& state, const ArcLists& lists,
+                        const std::vector<NodeId>& silent);
 
 /// Asks them, for the leader. For use on the control loop; borrows its parts.
 class Departures {

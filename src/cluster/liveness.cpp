@@ -1,10 +1,12 @@
 #include "cluster/liveness.hpp"
 
+#include "cluster/state/view.hpp"
 #include "cluster/swim/coding.hpp"
 #include "runtime/inbox.hpp"
 
 #include <algorithm>
 #include <optional>
+#include <string>
 
 namespace ouro::cluster {
 namespace {
@@ -80,6 +82,19 @@ void Liveness::set_members(swim::Zones members) {
   std::erase_if(connected_, [this](NodeId node) { return !swim_.members().find(node); });
   publish();
   timer_->wake();
+}
+
+void Liveness::set_members(const View& view) {
+  swim::Zones zones;
+  swim::Regions regions;
+  for (const Node& node : view.nodes()) {
+    std::string& zone = zones[node.id] = node.zone;
+    if (!view.has_regions()) continue;
+    regions.emplace(node.id, node.region);
+    zone += "/" + std::to_string(static_cast<unsigned>(node.region));  // regions may reuse names
+  }
+  swim_.set_regions(std::move(regions));
+  set_members(std::move(zones));
 }
 
 void Liveness::set_applied(Epoch epoch) {
@@ -195,7 +210,11 @@ void Liveness::publish() {
   next->local_health = swim_.local_health();
   next->superseded = swim_.superseded();
   next->members.reserve(swim_.members().size());
-  for (const swim::Member& member : swim_.members().all()) next->members.push_back(seen(member));
+  for (const swim::Member& member : swim_.members().all()) {
+    MemberLiveness& added = next->members.emplace_back(seen(member));
+    added.remote = swim_.is_remote(member.id);
+    added.distance = swim_.distance(member.id);
+  }
   view_.publish(std::move(next));
 }
 

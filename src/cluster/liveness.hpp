@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/published.hpp"
+#include "cluster/swim/liveness_view.hpp"
 #include "cluster/swim/swim.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
@@ -15,35 +16,7 @@
 
 namespace ouro::cluster {
 
-/// What this node last saw and heard of another member. Observations, not decisions: the metadata
-/// log alone says who is a member.
-struct MemberLiveness {
-  NodeId id{};
-  swim::State state = swim::State::alive;
-  Instant since;                            ///< When it came to look like this.
-  swim::Incarnation incarnation = 0;        ///< 0: nothing was heard of it yet.
-  bool slow = false;                        ///< It answers this node slowly.
-  swim::Health health = swim::health_good;  ///< What it finds wrong with itself.
-  Duration round_trip_last{};               ///< Of this node's probes; 0 before the first answer.
-  Duration round_trip_median{};             ///< Of the last five.
-  Epoch epoch = 0;                          ///< Of the metadata that it had applied,
-  std::uint64_t run = 0;                    ///< the number of its run,
-  Instant reported;                         ///< and when that was heard, perhaps from a third node.
-
-  /// It lives, but should not be asked first.
-  bool degraded() const { return slow || health != swim::health_good; }
-  bool operator==(const MemberLiveness&) const = default;
-};
-
-/// All other members at one moment.
-struct LivenessView {
-  std::vector<MemberLiveness> members;  ///< Sorted by id, without this node.
-  unsigned local_health = 0;            ///< 0 when nothing speaks against this node itself.
-  bool superseded = false;              ///< A later run of this node is about; it should stop.
-
-  /// Null if it is no member.
-  const MemberLiveness* find(NodeId node) const;
-};
+class View;
 
 /// Runs the failure detector on one loop, the control loop; everything is for use on that loop
 /// only, except view(). The loop's peers carry its messages; the owner's PeerHandler hands in the
@@ -62,6 +35,7 @@ class Liveness {
 
   // Before or after start(), and again whenever it changes:
   void set_members(swim::Zones members);  ///< Including this node.
+  void set_members(const View& view);     ///< The same with their regions.
   void set_applied(Epoch epoch);          ///< The metadata that this node has applied.
   void set_registered();                  ///< The cluster knows this run as the node's.
   void set_health(swim::Health health);   ///< What the owner finds wrong with this node.

@@ -2,7 +2,7 @@ cluster_units = {
   'cluster_view': files(
     'connectivity.cpp',
     'liveness.cpp',
-    'relay/relay_peers.cpp',
+    'relay/bulk_gate.cpp', 'relay/region_links.cpp', 'relay/relay_peers.cpp',
     'relay/relay_wire.cpp',
     'relay/relay_world.cpp',
     'relay/route_table.cpp',
@@ -10,6 +10,7 @@ cluster_units = {
     'state/arc_lists.cpp',
     'state/boot_numbers.cpp',
     'state/identity.cpp',
+    'state/layouts.cpp',
     'state/next_owners.cpp',
     'state/quorum_needs.cpp',
     'state/rules.cpp',
@@ -19,6 +20,7 @@ cluster_units = {
   'cluster_control': files(
     'cluster_wire.cpp',
     'departures.cpp',
+    'metadata_fetcher.cpp',
     'replicated_metadata.cpp',
     'sightings.cpp',
     'steward.cpp',
@@ -30,6 +32,7 @@ cluster_units = {
     'apply/apply_change.cpp',
     'apply/apply_members.cpp',
     'apply/apply_names.cpp',
+    'apply/apply_regions.cpp',
     'apply/apply_staging.cpp',
     'apply/apply_strong.cpp',
     'planning/bucket_quorums.cpp',

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <deque>
 #include <memory>
@@ -29,6 +30,8 @@ constexpr Duration look_again = 50ms;
 /// A leader that does not answer for so long is asked no more; the next one may be elected by then.
 constexpr Duration forward_time = 3s;
 constexpr Duration asking_time = 1s;
+/// A new connection with TLS takes four round trips.
+constexpr Duration asking_time_with_regions = 1500ms;
 /// A voter that does not take over in that time is busy: the next one is asked.
 constexpr Duration handing_over_time = 500ms;
 /// Outcomes are looked up right after their entry was applied.
@@ -120,6 +123,8 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
   void publish(std::shared_ptr<const State> next) {
     const std::shared_ptr<const View> before = shared_view();
     current = next;
+    // A region that restarts without a leader has only its own disks to go by.
+    group.set_durable_commit(has_regions(*next));
     view.publish(std::make_shared<const StripedView>(
         std::make_shared<const View>(view_of(*next, before.get()))));
     state.publish(std::move(next));
@@ -165,7 +170,8 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     const std::string where = known->host + ":" + std::to_string(known->peer_port);
     bool runs = before == ProcessName{parts.self, parts.run};
     if (!runs) {
-      const Instant end = parts.loop.clock().now() + asking_time;
+      const Instant end = parts.loop.clock().now() +
+                          (has_regions(*current) ? asking_time_with_regions : asking_time);
       const auto reply =
           co_await parts.loop.peers().introduce(known->host, known->peer_port, encode_who(), end);
       if (!reply) co_return Status();
@@ -280,7 +286,14 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     co_return encode_epoch(MessageKind::reached, current != nullptr ? current->epoch : 0);
   }
 
+  Message answer_fetch(NodeId from, const Message& request) const {
+    const Result<raft::Index> index = decode_epoch(MessageKind::fetch_log, request);
+    if (!index) return refused_message();
+    return group.committed_after(*index, from).value_or(refused_message());
+  }
+
   Parts parts;
+  std::atomic<Epoch> awaited = 0;
   Published<StripedView> view;
   Published<State> state;
   std::shared_ptr<const State> current;  // the control loop's
@@ -337,6 +350,23 @@ Status ReplicatedMetadata::health() const { return impl_->health; }
 raft::Group& ReplicatedMetadata::group() { return impl_->group; }
 const raft::Group& ReplicatedMetadata::group() const { return impl_->group; }
 
+void ReplicatedMetadata::note_awaited(Epoch epoch) const {
+  impl_->awaited.store(epoch, std::memory_order_relaxed);
+}
+
+Epoch ReplicatedMetadata::take_awaited() {
+  return impl_->awaited.exchange(0, std::memory_order_relaxed);
+}
+
+Task<Status> ReplicatedMetadata::fetch_from(NodeId node, Instant deadline) {
+  Message request = encode_epoch(MessageKind::fetch_log, impl_->group.status().commit);
+  const auto reply = co_await impl_->parts.loop.peers().call(node, PeerLane::control,
+                                                             std::move(request), deadline);
+  if (!reply) co_return reply.error();
+  impl_->group.take_from_peer(node, *reply);
+  co_return Status();
+}
+
 Task<Result<Applied>> ReplicatedMetadata::propose(Command command, Instant deadline) {
   return impl_->propose(std::move(command), deadline, true);
 }
@@ -366,6 +396,7 @@ Task<Message> ReplicatedMetadata::answer(NodeId from, Message request, Instant d
   }
   if (kind == MessageKind::reach && !stranger)
     co_return co_await impl_->answer_reach(std::move(request), deadline);
+  if (kind == MessageKind::fetch_log && !stranger) co_return impl_->answer_fetch(from, request);
   co_return refused_message();
 }
 
@@ -408,7 +439,8 @@ raft::Members first_members(const State& founding) {
     const Seat* const place = seat(founding, id);
     // Founders that were absent are admitted through the log, so the others must be its majority.
     const VoterHealth health = member.instance != 0 ? VoterHealth::healthy : VoterHealth::away;
-    candidates.push_back({id, place != nullptr ? place->zone : std::string(), health, false});
+    candidates.push_back({id, place != nullptr ? place->zone : std::string(), health, false,
+                          region_of(founding, id)});
   }
   raft::Members members;
   members.voters = choose_voters(std::move(candidates));

@@ -53,6 +53,13 @@ class ReplicatedMetadata final : public Metadata {
   /// Null only on a node that joins and has not heard from the leader yet, in its whole life.
   std::shared_ptr<const View> view() const override;
   std::shared_ptr<const State> state() const;
+  void note_awaited(Epoch epoch) const override;
+  /// The last epoch that note_awaited() was given since the previous call; 0 if there was none.
+  Epoch take_awaited();
+
+  /// Asks `node`, which need not lead, for committed entries that this node lacks. They are applied
+  /// once they are durable. Errors as those of Peers::call.
+  Task<Status> fetch_from(NodeId node, Instant deadline);
 
   /// An error if the log has an entry that this build cannot carry out: the node must stop.
   Status health() const;

@@ -99,6 +99,7 @@ Task<void> Steward::keep_members() {
     VoterCandidate candidate;
     candidate.node = id;
     if (const Seat* const place = seat(*state, id)) candidate.zone = place->zone;
+    candidate.region = region_of(*state, id);
     candidate.health = health_of(id, now);
     candidate.votes = votes(id);
     candidates.push_back(std::move(candidate));

@@ -23,6 +23,10 @@ constexpr std::size_t content_type_size_max = 256;
 constexpr std::size_t siblings_max = 64;
 constexpr std::size_t siblings_size_max = std::size_t{32} << 20;
 
+/// As a request's `r`, `w`, `pr` or `pw`: a majority of each list in which it counts. Used only in
+/// a cluster with regions, where those lists differ in size.
+constexpr unsigned majority_of_each = 100;
+
 /// A key in its bucket. Both are 1 byte or more, of any bytes for the key; bucket names have
 /// letters, digits, '.', '_' and '-' only.
 struct KeyName {
@@ -43,6 +47,7 @@ struct WriteTerms {
   std::optional<WallTime> restored_expiry{};
   /// The value takes over the expiry of the values that it replaces, if there are any.
   bool keep_ttl = false;
+  std::optional<cluster::Scope> scope{};  ///< Where W and `pw` are counted.
 };
 
 /// What a Put does with its value. Failure wrong_type if the bucket's type lacks the operation.
@@ -83,6 +88,7 @@ struct Get {
   std::optional<unsigned> r;  ///< Replicas that must agree; default: the bucket's.
   Instant deadline;
   std::optional<unsigned> pr{};  ///< How many of them must be primaries; default: the bucket's.
+  std::optional<cluster::Scope> scope{};  ///< Where `r` and `pr` count; default: the bucket's.
 };
 
 /// One of the values that a key has at the same time.

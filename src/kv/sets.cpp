@@ -199,6 +199,7 @@ Task<Outcome<Members>> Sets::list(MemberList request) {
   list.limit = request.limit;
   list.cursor = std::move(request.cursor);
   list.r = request.r;
+  list.scope = request.scope;
   Members found;
   do {
     Outcome<Listing> page = co_await lister_.list(list);
@@ -218,6 +219,7 @@ Task<Outcome<Written>> Sets::remove(Remove request) {
   List list = scan_of_members(request.name, request.deadline);
   list.limit = set_update_members_max;
   list.r = 0;  // a majority
+  list.scope = request.terms.scope;
   list.partial = request.w == 1U;
   SetUpdate removal{request.name, {}, {}, request.w, request.deadline, std::move(request.terms)};
   // A repeat removes whatever it finds, and a record for each member would slow down later scans.

@@ -35,6 +35,7 @@ struct MemberList {
   std::string cursor;
   std::optional<unsigned> r;
   Instant deadline;
+  std::optional<cluster::Scope> scope{};
 };
 
 /// In byte order. A first page without members and without `more` means that there is no such set.

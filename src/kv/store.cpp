@@ -5,6 +5,7 @@
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -22,6 +23,16 @@ WritePipeline::Done deliver_to(const std::shared_ptr<WriteResults>& inbox) {
   return [weak = std::weak_ptr(inbox)](std::vector<WriteResult> results) {
     if (const auto waiting = weak.lock()) waiting->send(std::move(results));
   };
+}
+
+bool waits_for_other_region(const cluster::View& view, const WriteOrder& order, NodeId self) {
+  const cluster::BucketProperties& bucket = view.bucket(order.name.bucket);
+  const auto is_remote = [&](NodeId node) { return !view.same_region(node, self); };
+  const cluster::ListParts lists =
+      view.quorum_lists(view.replicas(0, bucket.family()).writes,
+                        order.terms.scope.value_or(bucket.scope), view.region_of(self));
+  return std::ranges::any_of(lists,
+                             [&](auto list) { return std::ranges::any_of(list, is_remote); });
 }
 
 template <class Answer>
@@ -182,6 +193,8 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
   pending.reserve(writes.size());
   names.reserve(writes.size());
   std::size_t bytes = 0;
+  bool remote = false;
+  std::shared_ptr<const cluster::View> view = with_.metadata.view();
   for (Write& write : writes) {
     pending.push_back(std::make_shared<writing::PendingWrite>(
         std::visit([](auto& each) { return order_of(std::move(each)); }, write), deadline, false));
@@ -189,11 +202,14 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
     if (span) order.trace = span.context();
     names.push_back(order.name);
     bytes += size_of_none + order.value.size();
+    remote = remote || (view->has_regions() && waits_for_other_region(*view, order, with_.self));
   }
+  view.reset();
+  LoopSemaphore& room = remote ? together_remote_ : together_;
   const Instant began = with_.loop.clock().now();
-  LoopSemaphore::Permit permit = together_.try_acquire(bytes);  // saves a coroutine
+  LoopSemaphore::Permit permit = room.try_acquire(bytes);  // saves a coroutine
   if (!permit.granted())
-    permit = co_await together_.acquire(with_.loop.clock(), bytes, began + (deadline - began) / 2);
+    permit = co_await room.acquire(with_.loop.clock(), bytes, began + (deadline - began) / 2);
   if (!permit.granted()) {
     const Failure busy = local_failure(
         {ErrorCode::busy, "too many batches are in progress on this node: try again later"});

@@ -27,6 +27,7 @@ class Store final : public Coordinator, public EagerReader, public Together {
         load_(with.loop.clock().now()),
         reads_(with, tracer, load_),
         together_(together_max, waiting_max),
+        together_remote_(together_max, waiting_max),
         pipeline_(with, tracer, load_),
         writes_(with, pipeline_),
         replica_(with, tracer, load_, writes_) {}
@@ -66,7 +67,8 @@ class Store final : public Coordinator, public EagerReader, public Together {
   Tracer& tracer_;
   ArcLoad load_;
   ReadPath reads_;
-  LoopSemaphore together_;  // of writes that go together, by their bytes
+  LoopSemaphore together_;         // of writes that go together, by their bytes
+  LoopSemaphore together_remote_;  // the same for those that wait for another region
   WritePipeline pipeline_;
   WriteDispatcher writes_;
   ReplicaService replica_;

@@ -20,7 +20,9 @@ constexpr std::size_t busy_loops_max = 4;
 
 using Planned = Result<cluster::TopologyPlan>;
 
-void NodeAdministration::set_rate(kv::Pace::Limits pace, std::size_t loops) {
+void NodeAdministration::set_rate(kv::Pace::Limits pace, std::size_t loops,
+                                  std::uint64_t region_rate) {
+  region_bytes_per_second_ = region_rate;
   const std::uint64_t busy = std::min(loops, busy_loops_max);
   bytes_per_second_ = pace.most;
   control_.sizes().set_rate({kv::Pace(pace).bytes_per_second() * busy, pace.most * busy});
@@ -55,9 +57,8 @@ Task<Planned> NodeAdministration::plan(Instant deadline) {
   return on_executor(loop_.executor(), plan_here(deadline));
 }
 
-Task<Planned> NodeAdministration::plan_for(std::shared_ptr<const cluster::State> imagined,
-                                           Instant deadline) {
-  return on_executor(loop_.executor(), plan_for_here(std::move(imagined), deadline));
+Task<Planned> NodeAdministration::plan_with(Planner planner, Instant deadline) {
+  return on_executor(loop_.executor(), plan_with_here(std::move(planner), deadline));
 }
 
 Task<cluster::Outstanding> NodeAdministration::outstanding(Instant deadline) {
@@ -105,6 +106,9 @@ Task<cluster::PlanKnowledge> NodeAdministration::knowledge(Instant deadline, boo
   const Instant soon = std::min(deadline, loop_.clock().now() + measuring_time);
   cluster::PlanKnowledge knowledge = co_await control_.sizes().of_cluster(soon, fresh);
   knowledge.bytes_per_second = bytes_per_second_;
+  knowledge.region_bytes_per_second = region_bytes_per_second_;
+  const raft::GroupStatus group = control_.metadata().group().status();
+  knowledge.voters.insert(group.configuration.voters.begin(), group.configuration.voters.end());
   for (const cluster::MemberLiveness& member : liveness()->members)
     if (member.state == cluster::swim::State::dead) knowledge.silent.insert(member.id);
   co_return knowledge;
@@ -114,20 +118,21 @@ Task<Planned> NodeAdministration::plan_here(Instant deadline) {
   const Instant soon = std::min(deadline, loop_.clock().now() + leader_time);
   const Status caught_up = co_await control_.metadata().catch_up(soon);
   if (!caught_up) co_return caught_up.error();
-  Planned plan = co_await plan_for_here(state(), deadline);
+  Planner planner = [present = state()](const cluster::PlanKnowledge& known) {
+    return plan_change(*present, known);
+  };
+  Planned plan = co_await plan_with_here(std::move(planner), deadline);
   if (plan) shown_ = commit_of(*plan);
   co_return plan;
 }
 
-Task<Planned> NodeAdministration::plan_for_here(std::shared_ptr<const cluster::State> state,
-                                                Instant deadline) {
+Task<Planned> NodeAdministration::plan_with_here(Planner planner, Instant deadline) {
   const cluster::PlanKnowledge known = co_await knowledge(deadline, true);
   const LoopSemaphore::Permit permit = co_await plans_.acquire(loop_.clock(), 1, deadline);
   if (!permit.granted())
     co_return Error{ErrorCode::would_block, "too many plan requests are queued: retry shortly"};
   auto start = [&](Reply<Planned> reply) {
-    lane_.post(
-        [state, known, reply = std::move(reply)]() mutable { reply(plan_change(*state, known)); });
+    lane_.post([planner, known, reply = std::move(reply)]() mutable { reply(planner(known)); });
   };
   auto planning = await_reply<Planned>(start);
   co_return co_await std::move(planning);

@@ -26,8 +26,8 @@ class NodeAdministration final : public cluster::Administration {
         plans_(1, plans_waiting_max) {}
 
   /// On the control loop.
-  /// `pace` holds for each of `loops`.
-  void set_rate(kv::Pace::Limits pace, std::size_t loops);
+  /// `pace` holds for each of `loops`. `region_rate` limits transfers to another region; 0: none.
+  void set_rate(kv::Pace::Limits pace, std::size_t loops, std::uint64_t region_rate);
 
   std::shared_ptr<const cluster::State> state() const override;
   std::shared_ptr<const cluster::LivenessView> liveness() const override;
@@ -37,8 +37,7 @@ class NodeAdministration final : public cluster::Administration {
                                            Instant deadline) override;
   Task<void> announce(Epoch epoch, Instant deadline) override;
   Task<Result<cluster::TopologyPlan>> plan(Instant deadline) override;
-  Task<Result<cluster::TopologyPlan>> plan_for(std::shared_ptr<const cluster::State> imagined,
-                                               Instant deadline) override;
+  Task<Result<cluster::TopologyPlan>> plan_with(Planner planner, Instant deadline) override;
   Task<cluster::Outstanding> outstanding(Instant deadline) override;
   Task<Result<cluster::Applied>> commit(std::uint64_t hash, std::string who,
                                         Instant deadline) override;
@@ -54,8 +53,7 @@ class NodeAdministration final : public cluster::Administration {
                                               Instant deadline);
   Task<cluster::PlanKnowledge> knowledge(Instant deadline, bool fresh);
   Task<Result<cluster::TopologyPlan>> plan_here(Instant deadline);
-  Task<Result<cluster::TopologyPlan>> plan_for_here(std::shared_ptr<const cluster::State> state,
-                                                    Instant deadline);
+  Task<Result<cluster::TopologyPlan>> plan_with_here(Planner planner, Instant deadline);
   Task<cluster::Outstanding> outstanding_here(Instant deadline);
   Task<Result<cluster::Applied>> commit_here(std::uint64_t hash, std::string who, Instant deadline);
 
@@ -63,6 +61,7 @@ class NodeAdministration final : public cluster::Administration {
   Control& control_;
   Lane& lane_;
   std::uint64_t bytes_per_second_;
+  std::uint64_t region_bytes_per_second_ = 0;
   LoopSemaphore plans_;
   /// What the last plan that this node showed would commit: the log judges by its hash whether it
   /// still fits, so it need not be made again.

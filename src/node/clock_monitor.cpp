@@ -183,6 +183,7 @@ void ClockMonitor::publish() {
   const kv::ClockComparison comparison = survey_.compare(now);
   agreed_ = comparison.agreed;
   for (const auto& [peer, state] : probes_) {
+    if (!view_->same_region(peer, self_)) continue;  // no request waits for another region
     const bool overdue = state.sent && now - *state.sent > kv::ClusterClock::confirm_within;
     if (!agreed_ && !state.failed && !overdue && !survey_.has_heard(peer, now))
       estimate.awaited.push_back(peer);

@@ -1,7 +1,9 @@
 #include "node/control.hpp"
 
 #include "cluster/cluster_wire.hpp"
+#include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/state_view.hpp"
+#include "kv/model/run_counters.hpp"
 #include "node/bootstrap/founding_record.hpp"
 #include "node/join.hpp"
 #include "runtime/hello.hpp"
@@ -25,6 +27,8 @@ constexpr Duration first_look = 20ms;
 constexpr Duration look_at_hints = 50ms;
 constexpr Duration registering_time = 5s;
 constexpr Duration catching_up_max = 5s;
+/// With regions, the log on disk has all that this node has applied.
+constexpr Duration catching_up_max_with_regions = 3s;
 constexpr Duration no_view_warning_interval = 5s;
 constexpr Duration handing_over_max = 1s;
 /// So soon members of a cluster find whoever founds another at the address of one of theirs. Who
@@ -41,6 +45,10 @@ bool same_place(const PeerAddress& one, const PeerAddress& other) {
 }
 
 Task<Message> respond_with(Message response) { co_return response; }
+
+bool is_superseded(const cluster::Member& registered, const cluster::Identity& own) {
+  return cluster::is_superseded(registered.boot, own.boot, own.earlier_boots);
+}
 
 Error refused_as_removed() {
   return {ErrorCode::denied,
@@ -130,21 +138,26 @@ Task<Status> Control::begin(const bool& closing) {
   if (const Status let_in = co_await wait_for_view(closing); !let_in) co_return let_in.error();
   // After a restart the log on disk may end before what this node had shown to others. It serves
   // with what it has only if nobody can tell it more.
-  const Instant enough = loop.clock().now() + catching_up_max;
-  static_cast<void>(co_await metadata_.catch_up(enough));
+  const Duration patience =
+      metadata_.view()->has_regions() ? catching_up_max_with_regions : catching_up_max;
+  found_leader_ = (co_await metadata_.catch_up(loop.clock().now() + patience)).has_value();
   steward_.start();
   nursery_.spawn(look_regularly());
   co_return Status();
 }
 
 // The leader sends the log to the registered address. A node that has no log yet and is elsewhere
-// now must therefore register first.
+// now must therefore register first. A new node waits for the entry of its own join, because the
+// earlier ones may lack any bucket or revocation.
 Task<Status> Control::wait_for_view(const bool& closing) {
   Loop& loop = parts_.world.control();
   const Seed own{parts_.config.host, parts_.config.peer_port};
   Instant next_attempt = loop.clock().now();
   Instant next_warning = next_attempt + no_view_warning_interval;
-  while (!metadata_.view() && !closing) {
+  const auto has_joined = [this] {
+    return metadata_.view() && self() < metadata_.state()->next_node;
+  };
+  while (!has_joined() && !closing) {
     if (loop.clock().now() >= next_attempt && monitor_.registered_address().value_or(own) != own) {
       std::vector<PeerAddress> members;
       for (const auto& [id, address] : hearsay_) members.push_back(address);
@@ -162,7 +175,7 @@ Task<Status> Control::wait_for_view(const bool& closing) {
     }
     co_await sleep_until(loop.clock(), loop.clock().now() + first_look);
   }
-  if (!metadata_.view())
+  if (!has_joined())
     co_return Error{ErrorCode::closed, "the node shut down before it joined the cluster"};
   co_return Status();
 }
@@ -191,14 +204,17 @@ void Control::serve(kv::TransferHomes& homes) {
       kv::Mover::Parts{metadata_, liveness_, parts_.world.control(), parts_.identity.node, homes});
   mover_->start();
   nursery_.spawn(register_run());
+  if (!found_leader_) start_unregistered();
 }
 
 bool Control::is_settled(Instant patience) const {
   if (!fence_.may_mint()) return false;
   Loop& loop = parts_.world.control();
   std::size_t reached = 0, others = 0;
+  // A region serves without the others, so they are awaited only briefly.
+  const bool awaits_regions = fence_.is_registered() && loop.clock().now() < patience;
   for (const auto& [id, address] : present_) {
-    if (id == parts_.identity.node) continue;
+    if (id == self() || !(awaits_regions || metadata_.view()->same_region(id, self()))) continue;
     ++others;
     reached += loop.peers().reachable(id);
   }
@@ -216,6 +232,7 @@ Task<void> Control::close() {
   registering_->wake();
   // First, for the others wait for what they asked of it.
   co_await metadata_.close();
+  co_await fetcher_.close();
   co_await monitor_.close();
   if (mover_) co_await mover_->close();
   co_await sizes_.close();
@@ -320,9 +337,8 @@ void Control::state_changed() {
   if (!state) return;
   adopt(*state);
   const std::shared_ptr<const cluster::View> view = metadata_.view();
-  cluster::swim::Zones members;
-  for (const cluster::Node& node : view->nodes()) members.emplace(node.id, node.zone);
-  liveness_.set_members(std::move(members));
+  liveness_.set_members(*view);
+  parts_.world.set_regions(*view, parts_.identity.node);
   liveness_.set_applied(state->epoch);
   std::erase_if(hearsay_, [&](const auto& entry) {
     return state->members.contains(entry.first) || state->removed.contains(entry.first);
@@ -331,6 +347,7 @@ void Control::state_changed() {
   keys_.distribute();
   look_at_own_fate();
   steward_.wake();
+  fetcher_.wake();
   if (mover_) mover_->wake();
   if (listener_) listener_();
 }
@@ -375,7 +392,7 @@ void Control::set_addresses() {
 // Who took part until now ends as it was asked to.
 Error Control::removed() const {
   Error why = refused_as_removed();
-  if (fence_.may_mint()) why.code = ErrorCode::closed;
+  if (fence_.is_registered()) why.code = ErrorCode::closed;
   return why;
 }
 
@@ -393,7 +410,8 @@ void Control::look_at_own_fate() {
   if (own->run == parts_.run) {
     fence_.open();
     liveness_.set_registered();
-  } else if (fence_.may_mint()) {
+  } else if (fence_.is_registered() ||
+             (fence_.may_mint() && is_superseded(*own, parts_.identity))) {
     failed_({ErrorCode::denied,
              "another process took over the identity of this node: check whether its data "
              "directory was copied or is in use twice"});
@@ -402,7 +420,7 @@ void Control::look_at_own_fate() {
 
 Task<void> Control::register_run() {
   Loop& loop = parts_.world.control();
-  while (!closing_ && !fence_.may_mint()) {
+  while (!closing_ && !fence_.is_registered()) {
     cluster::Command command;
     command.body = cluster::Register{parts_.identity.node,
                                      registration_of(parts_.config, parts_.identity, parts_.run),
@@ -413,11 +431,24 @@ Task<void> Control::register_run() {
     if (done || closing_) continue;
     if (done.error().code == ErrorCode::denied) co_await remember_refusal(done.error().message);
     if (is_refusal(done.error().code)) co_return failed_(done.error());
-    spdlog::warn(
-        "msg=\"this boot is not registered yet, so other nodes coordinate its writes\" why={:?}",
-        to_string(done.error()));
+    if (!fence_.may_mint())
+      spdlog::warn(
+          "msg=\"this boot is not registered yet, so other nodes coordinate its writes\" why={:?}",
+          to_string(done.error()));
+    start_unregistered();
     co_await registering_->wait_until(loop.clock().now() + look_again);
   }
+}
+
+void Control::start_unregistered() {
+  if (!metadata_.view()->has_regions()) return;
+  monitor_.seek_consent([this] {
+    const cluster::Member* const own = member(*metadata_.state(), self());
+    if (own == nullptr || own->lost || is_superseded(*own, parts_.identity)) return;
+    fence_.open_unregistered(kv::random_counter_base(parts_.world.control().random().next()));
+    spdlog::warn(
+        "msg=\"no metadata leader: this boot coordinates writes before it is registered\"");
+  });
 }
 
 // Where that fails the next run is refused as well, or asked again by a person.
@@ -442,7 +473,8 @@ Task<void> Control::look_regularly() {
     co_await timer_->wait_until(loop.clock().now() + look_again);
     if (closing_) break;
     remember_looks();  // whoever is slow is not always told as a change
-    if (fence_.may_mint() && keys_.is_stale()) nursery_.spawn(keys_.record_own_key());
+    parts_.world.region_links().measure(*liveness_.view());
+    if (fence_.is_registered() && keys_.is_stale()) nursery_.spawn(keys_.record_own_key());
     if (forget_moved() || !departed_.empty()) set_addresses();
   }
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/liveness.hpp"
+#include "cluster/metadata_fetcher.hpp"
 #include "cluster/relay/relay_world.hpp"
 #include "cluster/replicated_metadata.hpp"
 #include "cluster/sightings.hpp"
@@ -69,7 +70,7 @@ class Control final : private PeerHandler {
   const cluster::Sightings& sightings() const { return sightings_; }
   const kv::Mover& mover() const { return *mover_; }
   kv::ArcSizes& sizes() { return sizes_; }
-  /// Open once this run is registered.
+  /// Open once this run is registered, or in a cut-off region once a peer has vouched for it.
   const kv::Fence& fence() const { return fence_; }
   const IdentityMonitor& monitor() const { return monitor_; }
   NodeId self() const { return parts_.identity.node; }
@@ -106,6 +107,7 @@ class Control final : private PeerHandler {
   Error removed() const;
   void look_at_own_fate();
   Task<void> register_run();
+  void start_unregistered();
   Task<void> remember_refusal(std::string why);
   Task<void> commit_meta(engine::Batch batch);
   Task<void> stop(StopReason reason);
@@ -119,6 +121,7 @@ class Control final : private PeerHandler {
   std::function<void()> listener_;
   cluster::ReplicatedMetadata metadata_;
   cluster::Liveness liveness_;
+  cluster::MetadataFetcher fetcher_{{metadata_, liveness_, parts_.world.control(), self()}};
   cluster::Sightings sightings_;
   cluster::Steward steward_;
   kv::ArcSizes sizes_;
@@ -143,9 +146,10 @@ class Control final : private PeerHandler {
   std::unique_ptr<Timer> registering_;  // between two attempts
   Instant begun_{};
   std::optional<Instant> turned_away_at_;
-  bool refused_ = false;     // this run was, or somebody was told that it is none of theirs
-  bool checked_ = false;     // the check at the start has passed
-  std::uint32_t level_ = 0;  // the feature level of the last state that was adopted
+  bool refused_ = false;       // this run was, or somebody was told that it is none of theirs
+  bool checked_ = false;       // the check at the start has passed
+  std::uint32_t level_ = 0;    // the feature level of the last state that was adopted
+  bool found_leader_ = false;  // at the start
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };

@@ -46,9 +46,7 @@ Dispatcher::Dispatcher(Parts parts) : parts_(parts), handlers_{refuse_kind} {
   add(kv::is_hint_request, ignoring_sender(parts_.with.hints));
   add(is_transfer_or_refill, std::bind_front(&Dispatcher::answer_transfer, this));
   add(strong::is_shard_message, std::bind_front(&PeerHandler::answer, &parts_.shards));
-  add(kv::is_repair_request, [this](NodeId /*from*/, Message request, Instant deadline) {
-    return kv::answer_repair(parts_.with, std::move(request), deadline);
-  });
+  add(kv::is_repair_request, std::bind_front(&Dispatcher::answer_repair, this));
   add(is_hand_over, [this](NodeId from, Message request, Instant deadline) {
     kv::Heir heir{parts_.transfers, parts_.with.statistics, parts_.with.metadata.view(),
                   parts_.with.self};
@@ -82,6 +80,14 @@ bool Dispatcher::try_start(NodeId from, Message& request, Instant deadline, Resp
 
 bool Dispatcher::parks(const Message& request) const {
   return strong::is_parked_shard_message(request.kind) || kv::FeedSource::parks(request);
+}
+
+// The seal may cover the boot number of an unregistered run, which would go on using it.
+Task<Message> Dispatcher::answer_repair(NodeId from, Message request, Instant deadline) {
+  if (has_kind(request, kv::AgreeKind::agree) && !parts_.fence.is_registered() &&
+      (parts_.fence.may_mint() || parts_.with.metadata.view()->has_regions()))
+    return refuse_kind(from, std::move(request), deadline);
+  return kv::answer_repair(parts_.with, std::move(request), deadline);
 }
 
 // An arc that is being rebuilt is only given to nodes in the same state.

@@ -4,6 +4,7 @@
 #include "api/monitoring/documents/node_documents.hpp"
 #include "kv/many_keys.hpp"
 #include "kv/repair/repair_collaborators.hpp"
+#include "kv/replica/fence.hpp"
 #include "kv/store.hpp"
 #include "kv/transfer/transfer_homes.hpp"
 #include "runtime/peers.hpp"
@@ -28,6 +29,7 @@ class Dispatcher final : public PeerHandler {
     PeerHandler& refill;
     const api::NodeDocuments& documents;
     PeerHandler& shards;
+    const kv::Fence& fence;
   };
   explicit Dispatcher(Parts parts);
 
@@ -41,6 +43,7 @@ class Dispatcher final : public PeerHandler {
   static constexpr std::size_t kind_limit = 256;
 
   void add(bool (*claims)(std::uint16_t kind), Handler handler);
+  Task<Message> answer_repair(NodeId from, Message request, Instant deadline);
   Task<Message> answer_transfer(NodeId from, Message request, Instant deadline);
 
   Parts parts_;

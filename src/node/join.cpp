@@ -48,7 +48,11 @@ Status check_config(const NodeConfig& config, const Storage& storage) {
   } else if (!*known && config.bootstrap_expect > 0) {
     if (!config.name.empty())
       if (Status named = cluster::check_node_name(config.name); !named) return named;
-    if (Status seated = cluster::check_seat({config.zone, config.weight}); !seated) return seated;
+    const bool has_region = !config.region.empty();
+    if (has_region)
+      if (Status named = cluster::check_region_name(config.region); !named) return named;
+    const cluster::Seat seat{config.zone, config.weight};
+    if (Status seated = cluster::check_seat(seat, has_region); !seated) return seated;
     return cluster::check_address(config.host, config.http_port, config.peer_port);
   } else if (!*known && config.seeds.empty()) {
     return Error{
@@ -90,8 +94,9 @@ void add_founder_addresses(std::vector<Seed>& addresses, const NodeConfig& confi
 Task<Result<cluster::Welcome>> join_through(Loop& loop, std::vector<Seed> members,
                                             const NodeConfig& config, cluster::Identity identity,
                                             std::uint64_t run) {
-  const cluster::Join wish{
+  cluster::Join wish{
       registration_of(config, identity, run), config.name, {config.zone, config.weight}};
+  wish.region = config.region;
   const Message request = own_request(cluster::MessageKind::join, wish, loop.clock());
   Error failure{ErrorCode::unreachable, "no member is known"};
   for (const Seed& member : members) {

@@ -10,7 +10,7 @@ node_units = {
     'control.cpp',
     'bucket_sizes.cpp',
     'data_documents.cpp',
-    'join.cpp',
+    'join.cpp', 'region_setting.cpp',
     'memory_plan.cpp',
     'node.cpp',
     'node_access.cpp',

@@ -18,6 +18,7 @@
 #include "node/memory_plan.hpp"
 #include "node/node_access.hpp"
 #include "node/readiness.hpp"
+#include "node/region_setting.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/scrub.hpp"
 #include "node/self_check.hpp"
@@ -139,6 +140,14 @@ class Node::Impl {
     co_return co_await bootstrapper_->run();
   }
 
+  Task<Status> take_part() {
+    world_.region_links().set_bulk_rate(config_.region_bytes_per_second);
+    const Status part = co_await control_->begin(closing_);
+    if (!part) co_return part;
+    co_return check_region_setting(*storage_.meta, *control_->metadata().view(), identity_->node,
+                                   config_.region);
+  }
+
   Task<Status> begin() {
     const Status sound =
         forget_after_repair(storage_, world_.files(), config_, world_.control().random());
@@ -159,8 +168,9 @@ class Node::Impl {
                                          failed);
     administration_ = std::make_unique<NodeAdministration>(
         world_.control(), *control_, *storage_.plan_lane, config_.transfer_bytes_per_second);
-    administration_->set_rate(pace_limits(config_), world_.loop_count());
-    const Status part = co_await control_->begin(closing_);
+    administration_->set_rate(pace_limits(config_), world_.loop_count(),
+                              config_.region_bytes_per_second);
+    const Status part = co_await take_part();
     if (!part) co_return part.error();
     supervisor_.monitor(*control_, identity_->node, failed);
     const Result<unsigned> stored = co_await cut_arcs();
@@ -230,7 +240,9 @@ class Node::Impl {
   }
 
   Task<void> change_here(NodeConfig config) {
-    administration_->set_rate(pace_limits(config), world_.loop_count());
+    administration_->set_rate(pace_limits(config), world_.loop_count(),
+                              config.region_bytes_per_second);
+    world_.region_links().set_bulk_rate(config.region_bytes_per_second);
     scrub_->set_rate(config.scrub_bytes_per_second);
     co_await access_->change(config);
     const Shard::Terms terms{config.http_names, pace_limits(config), config.slow_request,
@@ -342,10 +354,13 @@ class Node::Impl {
     }
     all.access = &access_->control();
     all.clock_offsets = [this] { return time_->peer_offsets(); };
+    all.region_lags = [this] { return repair_->region_lags(); };
+    all.region_backlog = [this] { return shards_.front()->roll_call->backlog(); };
     all.https = config_.https;
     all.shards = [this] { return strong_->report(); };
     all.faults = [this] { return readiness_.faults(); };
     all.routes = [this] { return world_.lasting_routes(); };
+    all.region_traffic = [this] { return world_.region_links().traffic(); };
     all.storage = [this] { return supervisor_.report(); };
     return all;
   }

@@ -85,6 +85,9 @@ struct NodeConfig {
   std::string name;         ///< Unique; empty: the cluster gives one.
   std::string zone;
   std::uint32_t weight = 1;
+  /// Empty: a new node joins the first region, and a member keeps its own. A member that is given
+  /// the name of another region does not start.
+  std::string region;
 
   // Where others reach this node.
   std::string host;
@@ -111,6 +114,9 @@ struct NodeConfig {
   /// The most that background work moves, for each event loop: arcs from other nodes, hints,
   /// repairs. Clients' requests slow it down further. 0: as fast as they allow.
   std::size_t transfer_bytes_per_second = std::size_t{32} << 20;
+  /// The most that this node's bulk requests to one other region and their responses may carry,
+  /// after compression. 0: no limit.
+  std::size_t region_bytes_per_second = 0;
   kv::BackgroundPriority background_priority = kv::BackgroundPriority::balanced;
   kv::HintLimits hints;
   kv::RepairLimits repair;  ///< Its bytes of dot log are the node's, not a loop's.
@@ -153,7 +159,7 @@ class Node {
   /// Waits until clients may be served; or says why that will never be. On any loop.
   Task<Status> ready();
 
-  /// Takes over from `config` what can change while a node runs: http_names, both rates,
+  /// Takes over from `config` what can change while a node runs: http_names, the rates,
   /// slow_request and settings. After ready(), on any loop.
   Task<void> change(NodeConfig config);
   /// Loads the master keys again. After an error the node keeps its keys. On any loop.

@@ -82,7 +82,7 @@ std::vector<kv::Homes::Home> Shard::homes_of(const std::vector<std::unique_ptr<S
   std::vector<kv::Homes::Home> all;
   for (const auto& shard : shards)
     all.push_back({&shard->loop, &shard->home, &shard->repair.lag(), &shard->repair.startup_lag(),
-                   shard->parts_.value_throttle});
+                   shard->parts_.value_throttle, &shard->repair});
   return all;
 }
 
@@ -162,9 +162,9 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   }
   parts_.strong->set_governor(index, governor);
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
-  dispatcher = std::make_unique<Dispatcher>(Dispatcher::Parts{with, *store, *many, *transfer_homes,
-                                                              *refill_door, documents,
-                                                              parts_.strong->peer_handler(index)});
+  dispatcher = std::make_unique<Dispatcher>(
+      Dispatcher::Parts{with, *store, *many, *transfer_homes, *refill_door, documents,
+                        parts_.strong->peer_handler(index), parts_.fence});
   build_background(with);
   const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
   const auto unready = [this] {
@@ -238,8 +238,9 @@ void Shard::build_background(const kv::HintCollaborators& with) {
   name_closer = std::make_unique<kv::NameCloser>(leading, limits);
   former_keys = std::make_unique<kv::FormerKeys>(kv::FormerKeys::Parts{
       with, *store, parts_.db, parts_.transfer_lane, std::bind_front(tell_refused, parts_.access)});
-  roll_call = std::make_unique<kv::RollCall>(kv::RollCall::Parts{
-      with, parts_.hint_arrivals, parts_.horizon, *former_keys, parts_.repair.interval});
+  roll_call = std::make_unique<kv::RollCall>(
+      kv::RollCall::Parts{with, parts_.hint_arrivals, parts_.horizon, *former_keys,
+                          parts_.repair.interval, parts_.db, parts_.transfer_lane});
   verifier = std::make_unique<kv::KeyVerifier>(
       kv::KeyVerifier::Parts{with, parts_.db, parts_.transfer_lane});
 }

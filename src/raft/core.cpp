@@ -187,7 +187,8 @@ std::optional<Ready> Core::take_ready() {
   ready.entries = log_.range(log_.stable() + 1, log_.last(), SIZE_MAX);
   const bool new_vote = hard_.group != saved_.group || hard_.term != saved_.term ||
                         hard_.vote != saved_.vote || hard_.forgot != saved_.forgot;
-  ready.must_sync = new_vote || ready.snapshot || !ready.entries.empty();
+  ready.must_sync = new_vote || ready.snapshot || !ready.entries.empty() ||
+                    (options_.durable_commit && hard_.commit != saved_.commit);
   const bool saves_commit = ready.hard && options_.eager_commit;
   if (!saves_commit && !ready.must_sync && ready.first == saved_first_ &&
       ready.last == saved_last_) {
@@ -219,7 +220,7 @@ Committed Core::take_committed(std::size_t bytes_max) {
     committed.snapshot = log_.snapshot();
     applied_ = log_.snapshot().index;
   }
-  const Index to = std::min(hard_.commit, log_.stable());
+  const Index to = std::min(options_.durable_commit ? saved_.commit : hard_.commit, log_.stable());
   if (to > applied_) committed.entries = log_.range(applied_ + 1, to, bytes_max);
   applied_ += committed.entries.size();
   return committed;

@@ -40,6 +40,7 @@ struct CoreOptions {
   std::size_t command_bytes_max = command_size_max;
   /// False: a new commit index gets no message and no write of its own, but goes with the next one.
   bool eager_commit = true;
+  bool durable_commit = false;  ///< See Core::set_durable_commit().
   // For error messages; both of static storage.
   const char* title = "the metadata group";
   const char* remedy = "replace that node, or recover the metadata";
@@ -104,6 +105,16 @@ class Core {
   /// Puts the state after applied() in place of the log up to there, but for a tail of
   /// `bytes_kept`. Error invalid_argument: larger than snapshot_size_max.
   Status compact(SharedBytes state, std::size_t bytes_kept);
+
+  /// From now on, entries are applied only after their commit index is synced, so that a loss of
+  /// power cannot take back what this node has applied.
+  void set_durable_commit(bool durable) { options_.durable_commit = durable; }
+  /// Takes in what committed_after() returned on another member, which need not lead.
+  void take_from_peer(Packet packet);
+
+  /// An append with the applied entries after `index`, or an install_snapshot if they are
+  /// compacted. Nothing if there are none.
+  std::optional<Packet> committed_after(Index index, NodeId to) const;
 
   // Out. Ask after each call above, until nothing comes.
   /// Packets that may go now.
@@ -172,6 +183,7 @@ class Core {
   void on_snapshot(Packet& request);
   bool contradicts_committed(const Packet& request) const;
   void take_entries(std::vector<Entry>& entries);
+  void take_snapshot(Snapshot snapshot);
   void commit_to(Index index);
 
   // replication.cpp

@@ -2,6 +2,7 @@
 #include "raft/core.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -79,18 +80,56 @@ void Core::on_heartbeat(const Packet& request) {
 void Core::on_snapshot(Packet& request) {
   Packet answer = packet(PacketKind::append_answer, request.from);
   answer.granted = true;
-  Snapshot& snapshot = request.snapshot;
-  if (snapshot.term > request.term) return;  // no leader's
-  if (snapshot.index > hard_.commit) {
-    const Index index = snapshot.index;
-    if (!log_.matches(index, snapshot.term)) {
-      log_.install(std::move(snapshot));
-      snapshot_unsaved_ = true;
-    }
-    commit_to(index);
-  }
+  if (request.snapshot.term > request.term) return;  // no leader's
+  take_snapshot(std::move(request.snapshot));
   answer.index = hard_.commit;
   send(std::move(answer));
+}
+
+void Core::take_snapshot(Snapshot snapshot) {
+  const Index index = snapshot.index;
+  if (index <= hard_.commit) return;
+  if (!log_.matches(index, snapshot.term)) {
+    log_.install(std::move(snapshot));
+    snapshot_unsaved_ = true;
+  }
+  commit_to(index);
+}
+
+std::optional<Packet> Core::committed_after(Index index, NodeId to) const {
+  if (!problem_.empty() || hard_.forgot != 0 || index >= applied_) return std::nullopt;
+  const std::optional<Term> term = log_.term(index);
+  if (!term || index + 1 < log_.first()) {
+    Packet whole = packet(PacketKind::install_snapshot, to);
+    whole.snapshot = log_.snapshot();
+    return whole;
+  }
+  Packet rest = packet(PacketKind::append, to);
+  rest.index = index;
+  rest.index_term = *term;
+  rest.entries = log_.range(index + 1, applied_, options_.append_bytes_max);
+  return rest;
+}
+
+// The sender's term is at least the one in which the entries were committed. This node adopts it,
+// so every leader that it follows afterwards has them. A leader of that term or a later one has
+// them too.
+void Core::take_from_peer(Packet packet) {
+  if (!problem_.empty() || hard_.forgot != 0 || hard_.group == 0 || packet.group != hard_.group)
+    return;
+  const bool is_snapshot = packet.kind == PacketKind::install_snapshot;
+  const bool usable = is_snapshot ? packet.snapshot.term <= packet.term
+                                  : packet.kind == PacketKind::append && is_sound(packet) &&
+                                        log_.matches(packet.index, packet.index_term) &&
+                                        !contradicts_committed(packet);
+  const Index last = is_snapshot ? packet.snapshot.index : packet.index + packet.entries.size();
+  if (!usable || last <= hard_.commit) return;
+  if (role_ == Role::leader && packet.term <= hard_.term) return;
+  if (role_ != Role::follower || packet.term > hard_.term)
+    become_follower(std::max(packet.term, hard_.term), no_node);
+  if (is_snapshot) return take_snapshot(std::move(packet.snapshot));
+  take_entries(packet.entries);
+  commit_to(last);
 }
 
 void Core::commit_to(Index index) { hard_.commit = std::max(hard_.commit, index); }

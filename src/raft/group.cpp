@@ -273,6 +273,22 @@ Task<Message> Group::answer(NodeId from, Message message, Instant) {
   co_return taken;
 }
 
+void Group::set_durable_commit(bool durable) { impl_->core->set_durable_commit(durable); }
+
+std::optional<Message> Group::committed_after(Index index, NodeId to) const {
+  if (!impl_->started || impl_->is_over()) return std::nullopt;
+  const std::optional<Packet> packet = impl_->core->committed_after(index, to);
+  return packet ? std::optional(encode_packet(*packet)) : std::nullopt;
+}
+
+void Group::take_from_peer(NodeId from, const Message& message) {
+  if (!impl_->started || impl_->is_over()) return;
+  std::optional<Packet> packet = decode_packet(from, impl_->parts.self, message);
+  if (!packet) return;
+  impl_->core->take_from_peer(std::move(*packet));
+  impl_->pump();
+}
+
 GroupStatus Group::status() const {
   GroupStatus status;
   if (!impl_->core) return status;

@@ -117,6 +117,12 @@ class Group {
   /// Answers kinds message_kind_min .. message_kind_max: at once and empty, whatever they say.
   Task<Message> answer(NodeId from, Message message, Instant deadline);
 
+  /// As the methods of Core with the same names, for members that the leader does not reach.
+  /// set_durable_commit() may also be called by the state machine.
+  void set_durable_commit(bool durable);
+  std::optional<Message> committed_after(Index index, NodeId to) const;
+  void take_from_peer(NodeId from, const Message& message);
+
   GroupStatus status() const;
 
  private:

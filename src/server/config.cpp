@@ -21,8 +21,8 @@ namespace {
 constexpr std::array<std::string_view, 3> founder_keys{"self", "node", "cluster"};
 constexpr std::span<const std::string_view> cluster_file_keys = std::span(founder_keys).last<2>();
 constexpr std::array<std::string_view, 6> cluster_keys{"id", "seed", "arcs", "n", "r", "w"};
-constexpr std::array<std::string_view, 7> node_keys{"id",        "name", "host",  "http_port",
-                                                    "peer_port", "zone", "weight"};
+constexpr std::array<std::string_view, 8> node_keys{"id",        "name", "host",   "http_port",
+                                                    "peer_port", "zone", "weight", "region"};
 /// Reads a table key by key and remembers the first thing that was wrong.
 class TableReader {
  public:
@@ -113,8 +113,9 @@ std::optional<Error> read_cluster(const toml::table& root, const std::string& fi
 }
 
 std::optional<Error> read_node(const toml::table& table, const std::string& file,
-                               cluster::Node& node) {
+                               cluster::Settings& settings, cluster::Node& node) {
   std::uint32_t id = 0;
+  std::string region;
   TableReader reader(table, file);
   reader.expect(node_keys);
   for (const std::string_view key : {"id", "name", "host"}) reader.require(key);
@@ -124,13 +125,15 @@ std::optional<Error> read_node(const toml::table& table, const std::string& file
   reader.read_number("http_port", node.http_port, 1, 65535);
   reader.read_number("peer_port", node.peer_port, 1, 65535);
   reader.read("zone", node.zone);
-  reader.read_number("weight", node.weight, 1, 1000000);
+  reader.read_number("weight", node.weight, 0, 1000000);
+  reader.read("region", region);
+  set_region(settings, node, region);
   node.id = NodeId(id);
   return reader.error();
 }
 
 std::optional<Error> read_nodes(const toml::table& root, const std::string& file,
-                                std::vector<cluster::Node>& nodes) {
+                                cluster::Settings& settings) {
   const toml::array* tables = root["node"].as_array();
   if (tables == nullptr || tables->empty())
     return Error{ErrorCode::invalid_argument,
@@ -143,8 +146,8 @@ std::optional<Error> read_nodes(const toml::table& root, const std::string& file
     cluster::Node node;
     node.http_port = 7070;
     node.peer_port = 7170;
-    if (auto error = read_node(*table, file, node)) return error;
-    nodes.push_back(std::move(node));
+    if (auto error = read_node(*table, file, settings, node)) return error;
+    settings.nodes.push_back(std::move(node));
   }
   return std::nullopt;
 }
@@ -227,6 +230,11 @@ std::optional<Error> read_top(const toml::table& root, const std::string& file, 
   return reader.error();
 }
 
+std::string configured_region(const cluster::Settings& settings, const cluster::Node& node) {
+  const auto named = settings.region_names.find(node.region);
+  return named == settings.region_names.end() ? std::string() : named->second;
+}
+
 Error not_toml(const toml::parse_error& error, const std::string& file) {
   return Error{ErrorCode::invalid_argument,
                fmt::format("{} line {}: {}", file, error.source().begin.line, error.description())};
@@ -271,7 +279,7 @@ Result<Config> parse_config(std::string_view text, const std::string& file) try 
   if (auto error = read_top(root, file, config)) return *std::move(error);
   if (!names_nodes(root)) return config;
   if (auto error = read_cluster(root, file, config.cluster)) return *std::move(error);
-  if (auto error = read_nodes(root, file, config.cluster.nodes)) return *std::move(error);
+  if (auto error = read_nodes(root, file, config.cluster)) return *std::move(error);
   for (const Setting& setting : settings())
     if (setting.alone && setting.kind != Setting::Kind::places)
       config.origins.emplace(setting.name, Origin::file);  // its own table says it
@@ -291,7 +299,7 @@ Result<cluster::Settings> parse_cluster(std::string_view text, const std::string
   reader.expect(cluster_file_keys);
   if (reader.error()) return *reader.error();
   if (auto error = read_cluster(root, file, settings)) return *std::move(error);
-  if (auto error = read_nodes(root, file, settings.nodes)) return *std::move(error);
+  if (auto error = read_nodes(root, file, settings)) return *std::move(error);
   return settings;
 } catch (const toml::parse_error& error) {
   return not_toml(error, file);
@@ -300,6 +308,20 @@ Result<cluster::Settings> parse_cluster(std::string_view text, const std::string
 const cluster::Node& Config::node() const {
   const auto named = std::ranges::find(cluster.nodes, self, &cluster::Node::name);
   return named != cluster.nodes.end() ? *named : alone;
+}
+
+std::string Config::region() const {
+  return founds() ? configured_region(cluster, node()) : alone_region;
+}
+
+// The ids only refer to the names: the cluster assigns its own.
+void set_region(cluster::Settings& settings, cluster::Node& node, const std::string& name) {
+  if (name.empty()) return;
+  auto& names = settings.region_names;
+  const auto known =
+      std::ranges::find_if(names, [&name](const auto& entry) { return entry.second == name; });
+  node.region = known != names.end() ? known->first : cluster::RegionId(names.size() + 1);
+  names[node.region] = name;
 }
 
 std::string render_config(const Config& config) {
@@ -323,6 +345,8 @@ std::string render_cluster(const cluster::Settings& cluster) {
                         toml_quoted(node.name), toml_quoted(node.host));
     text += fmt::format("http_port = {}\npeer_port = {}\nzone = {}\nweight = {}\n", node.http_port,
                         node.peer_port, toml_quoted(node.zone), node.weight);
+    if (const std::string region = configured_region(cluster, node); !region.empty())
+      text += fmt::format("region = {}\n", toml_quoted(region));
   }
   return text;
 }

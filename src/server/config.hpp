@@ -43,9 +43,11 @@ struct Config {
   /// Of a node that no [[node]] table describes; the id is 0, an empty name is chosen by the
   /// cluster, an empty host is the address that is bound.
   cluster::Node alone = default_node();
+  std::string alone_region;                  ///< The region of `alone`. Empty: the cluster's first.
   std::vector<PeerPlace> join;               ///< Members to ask to be let in.
   std::optional<unsigned> bootstrap_expect;  ///< Found a cluster of this many nodes from `join`.
   bool require_all_founders = false;         ///< Of the [[node]] tables, instead of a majority.
+  std::vector<std::string> peer_address_map;  ///< See server/address_map.hpp.
   std::string data_dir = "./ouro-data";
   std::optional<std::string> bind;  ///< An address of this machine; default: the node's host.
   /// By which clients call it, besides its address and its host; "*": any.
@@ -75,6 +77,8 @@ struct Config {
   std::string encryption_key_command;  ///< Prints what the key file would contain.
   std::size_t scrub_mib_per_second = 8;      ///< 0: what is on disk is not read over for damage.
   std::size_t transfer_mib_per_second = 32;  ///< 0: as fast as it goes.
+  std::size_t region_mib_per_second = 0;     ///< 0: no limit.
+  std::size_t dot_log_mib = 256;
   std::string background_priority = "balanced";
   std::size_t drain_seconds = 5;
   std::string log_format = "logfmt";
@@ -92,7 +96,13 @@ struct Config {
   bool founds() const { return !cluster.nodes.empty(); }
   /// How this node is described to others.
   const cluster::Node& node() const;
+  /// The name of this node's region; empty if none is configured.
+  std::string region() const;
 };
+
+/// Puts `node`, which is or will be one of `settings.nodes`, into the region `name`. An empty name
+/// leaves it in the default region.
+void set_region(cluster::Settings& settings, cluster::Node& node, const std::string& name);
 
 /// A file without [cluster], [[node]] and self describes this node alone. Errors: invalid_argument,
 /// with `file`, the line and what to write instead.

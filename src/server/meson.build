@@ -1,6 +1,7 @@
 server = declare_dependency(
   link_with: static_library('server',
     'access_config.cpp',
+    'address_map.cpp',
     'async_output.cpp',
     'cluster_log.cpp',
     'config.cpp',

@@ -15,6 +15,7 @@
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "server/access_config.hpp"
+#include "server/address_map.hpp"
 #include "server/cluster_log.hpp"
 #include "server/data_directory.hpp"
 #include "server/heap.hpp"
@@ -71,6 +72,7 @@ node::NodeConfig node_config(const Config& config) {
   made.bootstrap_expect = config.bootstrap_expect.value_or(0);
   made.name = self.name;
   made.zone = self.zone;
+  made.region = config.region();
   made.weight = self.weight;
   made.host = self.host;
   made.http_port = self.http_port;
@@ -82,6 +84,8 @@ node::NodeConfig node_config(const Config& config) {
   made.memtable_bytes = config.memtable_mib << 20;
   made.scrub_bytes_per_second = config.scrub_mib_per_second << 20;
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
+  made.region_bytes_per_second = config.region_mib_per_second << 20;
+  made.repair.log_bytes = config.dot_log_mib << 20;
   if (config.background_priority == "latency")
     made.background_priority = kv::BackgroundPriority::latency;
   if (config.background_priority == "recovery")
@@ -391,6 +395,7 @@ net::IoWorldOptions world_options(const Config& config, const ProcessBudget& bud
   options.loops = budget.loops();
   options.peers.queued_bytes_max = budget.memory().peer_queue;
   options.peers.tls = tls.peers();
+  options.peers.address_map = *address_map(config);  // settle_config() has checked it
   options.peer_host = *config.bind;
   options.peer_port = config.node().peer_port;
   return options;

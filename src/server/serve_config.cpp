@@ -1,3 +1,4 @@
+#include "server/address_map.hpp"
 #include "server/identity_config.hpp"
 #include "server/serve.hpp"
 #include "server/settings.hpp"
@@ -55,6 +56,7 @@ void found_alone(Config& config) {
   node.id = NodeId(1);
   if (node.name.empty()) node.name = "n1";
   config.self = node.name;
+  set_region(config.cluster, node, config.alone_region);
   config.cluster.nodes.push_back(std::move(node));
 }
 
@@ -74,6 +76,7 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
   if (const auto identity = identity_settings(*config); !identity) return identity.error();
   if (const Status allowed = check_exposure(*config); !allowed) return allowed.error();
   if (!settled) return settled.error();
+  if (const auto map = address_map(*config); !map) return map.error();
   if (const Status ports = check_ports(*config); !ports) return ports.error();
   if (!config->encryption_key_file.empty() && !config->encryption_key_command.empty())
     return Error{ErrorCode::invalid_argument,

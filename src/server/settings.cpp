@@ -205,19 +205,34 @@ constexpr std::array table{
                                .live = true}),
     own<&Node::name>(
         {.name = "name", .value = "NAME", .help = "Node name. If empty, the cluster assigns one."}),
+    Setting{.name = "region",
+            .value = "REGION",
+            .help = "Region of the node, which cannot change later. If empty, a new node joins the "
+                    "cluster's first region.",
+            .alone = true,
+            .set = [](Config& config, const std::string& text) { config.alone_region = text; },
+            .show = [](const Config& config) { return config.region(); }},
     own<&Node::zone>({.name = "zone",
                       .value = "ZONE",
                       .help = "Failure domain of the node, such as a rack or a room."}),
     own<&Node::weight>(
         {.name = "weight",
          .kind = Kind::number,
-         .least = 1,
+         .least = 0,
          .most = 65535,
-         .help = "The node's share of the data, relative to the weights of the other nodes."}),
+         .help = "The node's share of the data, relative to the weights of the other nodes in its "
+                 "region. With several regions, 0 makes it a metadata voter without data."}),
     own<&Node::host>(
         {.name = "advertise",
          .value = "HOST",
          .help = "Host at which other nodes reach this node. If empty, the listen address."}),
+    Setting{.name = "peer_address_map",
+            .kind = Kind::list,
+            .value = "HOST:PORT=HOST:PORT",
+            .help = "Entries ADVERTISED=DIALED, each side HOST:PEERPORT, for peers that this node "
+                    "reaches through NAT or a tunnel.",
+            .set = set_names<&Config::peer_address_map>,
+            .show = show_names<&Config::peer_address_map>},
     plain<&Config::loops>({.name = "loops",
                            .kind = Kind::number,
                            .least = 1,
@@ -260,6 +275,20 @@ constexpr std::array table{
          .most = 1 << 12,
          .help = "Rate limit in MiB/s for arc and shard transfers, per event loop; 0 for no limit.",
          .live = true}),
+    plain<&Config::region_mib_per_second>(
+        {.name = "region_mib_per_second",
+         .kind = Kind::number,
+         .least = 0,
+         .most = 1 << 12,
+         .help = "Rate limit in MiB/s for the transfers and repairs that this node requests from "
+                 "each other region; 0 for no limit.",
+         .live = true}),
+    plain<&Config::dot_log_mib>({.name = "dot_log_mib",
+                                 .kind = Kind::number,
+                                 .least = 1,
+                                 .most = 1 << 20,
+                                 .help = "Size in MiB of the log from which absent replicas catch "
+                                         "up; beyond it they fetch whole arcs."}),
     plain<&Config::background_priority>(
         {.name = "background_priority",
          .words = "latency balanced recovery",

@@ -69,10 +69,10 @@ class FakeAdministration final : public ouro::cluster::Administration {
     deadline = until;
     co_return planned;
   }
-  ouro::Task<ouro::Result<ouro::cluster::TopologyPlan>> plan_for(
-      std::shared_ptr<const ouro::cluster::State> state, ouro::Instant until) override {
+  ouro::Task<ouro::Result<ouro::cluster::TopologyPlan>> plan_with(Planner planner,
+                                                                  ouro::Instant until) override {
     deadline = until;
-    co_return ouro::cluster::plan_change(*state, {});
+    co_return planner({});
   }
   ouro::Task<ouro::cluster::Outstanding> outstanding(ouro::Instant) override { co_return left; }
   ouro::Task<ouro::Result<ouro::cluster::Applied>> commit(std::uint64_t hash, std::string asker,

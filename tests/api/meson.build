@@ -31,6 +31,7 @@ suites += {'api': [
     'overview_test.cpp',
     'preconditions_test.cpp',
     'read_only_test.cpp',
+    'regions_test.cpp',
     'repair_routes_test.cpp',
     'router_test.cpp',
     'scan_routes_test.cpp',

@@ -139,11 +139,12 @@ struct MemoryCluster final : Cluster {
     return environment.step("info", [&] {
       return Result<ClusterInfo>(ClusterInfo{id, environment.true_time() + clock_ahead, era, 3,
                                              level, down, reports_founding ? founding : 0,
-                                             time_state, static_cast<unsigned>(down.size())});
+                                             time_state, static_cast<unsigned>(down.size()),
+                                             regions});
     });
   }
   Result<bool> encrypts_at_rest() override { return encrypts; }
-  Result<NamePage> bucket_names(const std::string& cursor) override {
+  Result<NamePage> bucket_names(const std::string& cursor, bool) override {
     return environment.step("names", [&]() -> Result<NamePage> {
       const auto next = buckets.upper_bound(cursor);
       return next == buckets.end() ? NamePage() : NamePage{{next->first}, next->first};
@@ -167,7 +168,9 @@ struct MemoryCluster final : Cluster {
       if (live.era != 0 && !cuts.contains(request.bucket))
         return Error{ErrorCode::stale_epoch, "the cut is lost"};
       const Bucket& from = live.era != 0 ? cuts[request.bucket] : live;
-      RecordPage page{"", 0, down};
+      if (!without_quorum.empty() && !request.local)
+        return Error{ErrorCode::busy, "no read quorum: region " + without_quorum.front()};
+      RecordPage page{"", 0, down, "", without_quorum};
       auto at = from.records.lower_bound(request.cursor.empty() ? request.range.first
                                                                 : std::stoull(request.cursor));
       const auto end = from.records.upper_bound(request.range.last);
@@ -249,6 +252,8 @@ struct MemoryCluster final : Cluster {
   std::uint64_t era = 0;
   std::string access = "{}";
   std::vector<std::string> down;
+  std::vector<RegionInfo> regions;
+  std::vector<std::string> without_quorum;  ///< Regions, for the reads of all buckets.
   bool encrypts = false;
   std::size_t keys_read = 0, keys_written = 0, values_per_write = 0;
 };

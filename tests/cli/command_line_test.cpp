@@ -182,7 +182,7 @@ TEST_CASE("serve takes members to join") {
   CHECK(serve.settings.at("join") == "a:1,b:2");
   CHECK(serve.settings.at("weight") == "4");
   CHECK(serve.settings.at("advertise") == "db1");
-  CHECK(has(mistake({"serve", "--weight", "0"}), "--weight"));
+  CHECK(has(mistake({"serve", "--weight", "65536"}), "--weight"));
 }
 
 TEST_CASE("cluster words name nodes and what shall become of them") {

@@ -75,6 +75,35 @@ TEST_CASE("a node's configuration is read back as its own") {
   CHECK(*read->loops == 1);
 }
 
+TEST_CASE("a demo has its nodes in each region, and keeps its regions") {
+  DemoCommand command;
+  command.regions = {"us", "eu"};
+  command.nodes = 2;
+  const std::string kept = server::render_cluster(must_plan(command, std::nullopt));
+  const cluster::Settings settings = must_plan(command, kept);
+  REQUIRE(settings.nodes.size() == 4);
+  CHECK(demo_region(settings, settings.nodes[1]) == "us");
+  CHECK(demo_region(settings, settings.nodes[2]) == "eu");
+  CHECK(properties_for_all_regions(settings) == R"({"regions":"us:2,eu:2"})");
+  command.nodes = 4;
+  CHECK(refused(command, kept).find("2 nodes per region") != std::string::npos);
+  command.regions = {"eu", "us"};
+  CHECK(refused(command, kept).find("with the regions us,eu") != std::string::npos);
+}
+
+TEST_CASE("a demo needs two to five distinct region names, and has at most 32 nodes") {
+  using Names = std::vector<std::string>;
+  DemoCommand command;
+  for (const Names& names : {Names{"eu"}, Names{"eu", "eu"}, Names{"eu", "u:s"},
+                             Names{"eu", "z\xfcrich"}, Names{"a", "b", "c", "d", "e", "f"}}) {
+    command.regions = names;
+    CHECK(!refused(command, std::nullopt).empty());
+  }
+  command.regions = {"eu", "us"};
+  command.nodes = 17;
+  CHECK(refused(command, std::nullopt).ends_with("lower --nodes"));
+}
+
 TEST_CASE("the state of a demo is read as it was written") {
   DemoState state;
   state.supervisor = 12;

@@ -10,5 +10,6 @@ suites += {'cli': [
     'log_lines_test.cpp',
     'manual_test.cpp',
     'recover_report_test.cpp',
+    'region_report_test.cpp',
     'typed_buckets_test.cpp',
   ), [cli, json]]}

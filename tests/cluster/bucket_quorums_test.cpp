@@ -76,7 +76,7 @@ TEST_CASE("only the first of many oversized quorums are listed") {
   BucketProperties two;
   two.w = 2;
   for (int i = 0; i < 25; ++i) done(state, SetBucket{"b" + std::to_string(i), two});
-  const UnmetQuorums all = oversized_quorums(state, 1);
+  const UnmetQuorums all = oversized_quorums(state, state.table);
   CHECK(all.count == 25);
   CHECK(all.listed.size() == UnmetQuorums::listed_max);
 }

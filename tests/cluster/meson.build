@@ -36,4 +36,9 @@ suites += {'cluster': [
     'zone_round_trips_test.cpp',
     'apply_types_test.cpp',
     'counter_slots_test.cpp',
+    'swim_regions_test.cpp',
+    'bulk_gate_test.cpp',
+    'apply_regions_test.cpp',
+    'region_plan_test.cpp',
+    'region_view_test.cpp',
   ), [cluster, sim]]}

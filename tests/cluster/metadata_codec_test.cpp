@@ -61,7 +61,9 @@ std::vector<CommandBody> every_command() {
           RecoverShards{"b", 7, {{0, NodeId(5)}, {3, NodeId(2)}}},
           RaiseEra{900, "b"},
           RecordBackup{{"id", "s3://backups/a", 1, 2, 3, 4}},
-          RetireSlots{70000}};
+          RetireSlots{70000},
+          RenameRegion{"default", "eu"},
+          LoseRegion{"us", true}};
 }
 
 State busy_state() {

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <vector>
 
@@ -100,6 +101,35 @@ TEST_CASE("probes in flight are bounded, and every target gets its turn") {
     }
   }
   CHECK(probed.size() == 200);
+}
+
+TEST_CASE("a relay in another region is tried last, and is replaced by one of this region",
+          "[regions]") {
+  RouteTable table(0);
+  const RouteTable::Links links{
+      {relay, spare}, {target}, {{spare, std::make_shared<RegionLink>()}}};
+  const Route near{target, relay}, detour{target, spare};
+  REQUIRE(table.update(links, start) == std::vector{near});
+  table.probed(near, Outcome::failed, start);
+  REQUIRE(table.update(links, start + 10s) == std::vector{detour, near});
+  table.probed(near, Outcome::failed, start + 10s);
+  table.probed(detour, Outcome::answered, start + 10s);
+  CHECK(table.relay_for(target) == spare);
+  REQUIRE(table.update(links, start + 20s) == std::vector{detour, near});
+  table.probed(near, Outcome::answered, start + 20s);
+  table.probed(detour, Outcome::answered, start + 20s);
+  CHECK(table.relay_for(target) == relay);
+}
+
+TEST_CASE("the search for a cut-off region leaves probes for a member of this one", "[regions]") {
+  RouteTable table(0);
+  RouteTable::Links links{ids(2, 3), ids(100, 40)};
+  const auto link = std::make_shared<RegionLink>();
+  for (const NodeId node : links.down) links.remote.emplace(node, link);
+  links.down.push_back(target);
+  const std::vector<Route> probes = table.update(links, start);
+  REQUIRE_FALSE(probes.empty());
+  CHECK(probes.back().target == target);
 }
 
 }  // namespace

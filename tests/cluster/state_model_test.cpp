@@ -2,25 +2,44 @@
 #include "base/random.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/command_codec.hpp"
-#include "tests/cluster/state_fixture.hpp"
+#include "cluster/state/state_view.hpp"
+#include "tests/cluster/region_fixture.hpp"
 
 #include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <map>
+#include <optional>
 
 namespace ouro::cluster::state_model_test {
 namespace {
 
 using namespace testing;
 
+std::optional<ReportShard> due_report(const State& state) {
+  for (const auto& [name, bucket] : state.strong)
+    for (unsigned number = 0; number < bucket.shards.size(); ++number)
+      if (const ShardPlacement& shard = bucket.shards[number]; !shard.settled)
+        return ReportShard{name, number, shard.group, shard.wanted_at, false};
+  return std::nullopt;
+}
+
+enum class Draws : std::uint8_t {
+  plain,
+  types,    ///< Nodes support feature level 3, and buckets may get types.
+  regions,  ///< The same, and there are regions.
+};
+
 class Commands {
  public:
-  /// `typed`: nodes support feature level 3, and buckets may get types.
-  Commands(std::uint64_t seed, bool typed) : random_(seed), typed_(typed) {}
+  Commands(std::uint64_t seed, Draws draws)
+      : random_(seed), typed_(draws != Draws::plain), regional_(draws == Draws::regions) {}
 
   SeededRandom& random() { return random_; }
 
   Command next(const State& state) {
-    Command command{body(state), {"model", random_.below(1000)}};
+    Command command{regional_ && random_.one_in(3) ? region_body(state) : body(state),
+                    {"model", random_.below(1000)}};
     return command;
   }
 
@@ -77,8 +96,58 @@ class Commands {
     }
   }
 
+  CommandBody region_body(const State& state) {
+    switch (random_.below(12)) {
+      case 0:
+        return join_in(any_region(), 1000 + random_.below(40), random_.one_in(4) ? 0 : 1);
+      case 1:
+        if (random_.one_in(2)) return RenameRegion{any_region(), any_region()};
+        return LoseRegion{any_region(), !random_.one_in(4)};
+      case 2:
+        return StageLeave{any_node(state)};
+      case 3:
+      case 4:
+        return SetBucket{any_bucket(), any_regional_properties(state),
+                         BucketContent(random_.below(3))};
+      case 5:
+        return any_strong_step(state);
+      default:
+        if (state.change) return step(state);
+        const Result<TopologyPlan> planned = plan_change(state, {});
+        return planned ? CommandBody(commit_of(*planned)) : any_strong_step(state);
+    }
+  }
+
+  BucketProperties any_regional_properties(const State& state) {
+    Layout layout;
+    for (const auto& [region, name] : state.regions)
+      if (!random_.one_in(3))
+        layout.insert(random_.one_in(2) ? layout.begin() : layout.end(),
+                      {region, static_cast<unsigned>(1 + random_.below(3))});
+    BucketProperties properties = layout.empty() ? BucketProperties() : stored_in(layout);
+    properties.w = static_cast<unsigned>(random_.below(4));
+    properties.scope = Scope(random_.below(3));
+    return properties;
+  }
+
+  CommandBody any_strong_step(const State& state) {
+    const BucketProperties drawn = any_regional_properties(state);
+    BucketProperties properties;
+    properties.conflicts = Conflicts::strong;
+    properties.shards = 2;
+    properties.n = drawn.n;
+    properties.regions = drawn.regions;
+    if (!drawn.regions.empty() && random_.one_in(2)) properties.home = drawn.regions.back().region;
+    const auto at = state.strong.find("s");
+    if (at == state.strong.end()) return CreateStrong{"s", CreateStep::suspend, 0, properties};
+    if (at->second.phase != StrongPhase::creating) return SetBucket{"s", properties};
+    return CreateStrong{"s", random_.one_in(2) ? CreateStep::confirm : CreateStep::activate,
+                        at->second.since, properties};
+  }
+
   // What a driver would do next.
   CommandBody step(const State& state) {
+    if (const auto report = due_report(state); report && random_.one_in(2)) return *report;
     const auto pick = [&](std::vector<ring::Arc> arcs) {
       std::erase_if(arcs, [&](ring::Arc) { return random_.one_in(2); });
       return arcs;
@@ -150,6 +219,7 @@ class Commands {
     return NodeId(static_cast<std::uint32_t>(random_.below(to_integer(state.next_node) + 1)));
   }
   std::string any_zone() { return std::string(1, static_cast<char>('a' + random_.below(3))); }
+  std::string any_region() { return std::array{"eu", "us", "ap", "default"}.at(random_.below(4)); }
   std::string any_bucket() { return "b" + std::to_string(random_.below(4)); }
   Seat any_seat() { return {any_zone(), static_cast<std::uint32_t>(1 + random_.below(3))}; }
   Registration registration_of(std::uint64_t instance, Boot boot) const {
@@ -177,6 +247,7 @@ class Commands {
 
   SeededRandom random_;
   bool typed_;
+  bool regional_;
 };
 
 // Carries what runs forward to its end, or turned round where it would lose arcs. Nodes that cannot
@@ -189,9 +260,36 @@ void end_change(State state) {
   if (!state.change) return;
   const bool aborting = state.change->aborting;
   const std::map<NodeId, Seat> seats = state.change->target.seats;
+  while (const auto report = due_report(state)) done(state, *report);
   carry_through(state);
   CHECK(state.table.seats == seats);
   CHECK((!aborting || !state.staged.empty() || state.staged_at == state.epoch));
+}
+
+// Requests are routed by the view, and changes are driven by ArcLists.
+void check_lists_agree(const State& state) {
+  const View view = view_of(state);
+  const ArcLists lists(state);
+  REQUIRE(std::ranges::equal(view.families(), lists.families()));
+  const auto arc = static_cast<ring::Arc>(state.epoch % state.arc_count());
+  for (const unsigned family : view.families()) {
+    const ListPair pair = lists.lists(arc, family);
+    REQUIRE_FALSE(pair.reads().empty());
+    REQUIRE(std::ranges::equal(view.replicas(arc, family).reads, pair.reads()));
+  }
+}
+
+bool is_denied(State state, CommandBody body) {
+  const Result<Applied> applied = apply(state, command(std::move(body)));
+  return !applied && applied.error().code == ErrorCode::denied;
+}
+
+State first_state(std::uint64_t seed, std::uint32_t nodes, Draws draws) {
+  if (draws == Draws::plain) return founded(nodes, 8);
+  if (draws == Draws::types) return founded_at(seed % 2 == 0 ? 2 : 3, nodes, 8);
+  std::vector<std::string> regions{"eu", "us", "eu", "ap", "us"};
+  regions.resize(nodes + 1);
+  return founded_in(regions);
 }
 
 struct Tally {
@@ -199,11 +297,11 @@ struct Tally {
   std::map<std::string, int> refused;
 };
 
-void run(std::uint64_t seed, int steps, bool typed, Tally& tally) {
-  CAPTURE(seed, typed);
-  Commands commands(seed, typed);
+void run(std::uint64_t seed, int steps, Draws draws, Tally& tally) {
+  CAPTURE(seed);
+  Commands commands(seed, draws);
   const auto nodes = static_cast<std::uint32_t>(1 + commands.random().below(4));
-  State state = typed ? founded_at(seed % 2 == 0 ? 2 : 3, nodes, 8) : founded(nodes, 8);
+  State state = first_state(seed, nodes, draws);
   State replica = state;
   for (int i = 0; i < steps; ++i) {
     CAPTURE(i);
@@ -236,10 +334,13 @@ void run(std::uint64_t seed, int steps, bool typed, Tally& tally) {
     const std::vector<std::string> found = problems(state);
     INFO((found.empty() ? "" : found.front()));
     REQUIRE(found.empty());
+    if (changed && draws == Draws::regions) check_lists_agree(state);
     if (state.change && commands.random().one_in(24)) {
       end_change(state);
       State turned = state;
-      done(turned, Abort{turned.change->id});
+      const Abort abort{turned.change->id};
+      if (has_regions(state) && is_denied(state, abort)) continue;
+      done(turned, abort);
       end_change(turned);
     }
   }
@@ -247,8 +348,8 @@ void run(std::uint64_t seed, int steps, bool typed, Tally& tally) {
 
 TEST_CASE("no order of commands makes a state that contradicts itself") {
   Tally tally;
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) run(seed, 300, false, tally);
-  for (std::uint64_t seed = 61; seed <= 90; ++seed) run(seed, 300, true, tally);
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) run(seed, 300, Draws::plain, tally);
+  for (std::uint64_t seed = 61; seed <= 90; ++seed) run(seed, 300, Draws::types, tally);
   // Every kind was both carried out and refused, or the model is blind.
   for (const char* kind :
        {"join",         "register",     "stage_leave",       "stage_replace", "stage_weight",
@@ -259,6 +360,19 @@ TEST_CASE("no order of commands makes a state that contradicts itself") {
     CAPTURE(kind);
     CHECK(tally.carried_out[kind] > 0);
     if (std::string(kind) != "double_arcs") CHECK(tally.refused[kind] > 0);
+  }
+}
+
+TEST_CASE("no order of commands makes a state with regions that contradicts itself") {
+  const char* const wanted = std::getenv("OURO_MODEL_COUNT");
+  const std::uint64_t count = wanted != nullptr ? std::strtoull(wanted, nullptr, 10) : 30;
+  Tally tally;
+  for (std::uint64_t seed = 1; seed <= count; ++seed) run(seed, 300, Draws::regions, tally);
+  for (const char* kind : {"join", "commit_plan", "abort", "set_bucket", "create_strong",
+                           "rename_region", "lose_region"}) {
+    CAPTURE(kind);
+    CHECK(tally.carried_out[kind] > 0);
+    CHECK(tally.refused[kind] > 0);
   }
 }
 

@@ -71,6 +71,8 @@ class SwimNetwork {
   void pause(NodeId id, Duration time) { node(id).paused_until = now_ + time; }
   /// All that it sends takes longer.
   void slow_down(NodeId id, Duration delay) { node(id).extra_delay = delay; }
+  /// Each packet from one to the other takes longer.
+  void add_distance(NodeId from, NodeId to, Duration delay) { distances_[{from, to}] = delay; }
   void cut(NodeId from, NodeId to) { cuts_.emplace(from, to); }
   void heal() { cuts_.clear(); }
   void act(NodeId id, const std::function<void(Swim&)>& action) {
@@ -126,6 +128,10 @@ class SwimNetwork {
   };
 
   Node& node(NodeId id) { return nodes_.at(id); }
+  Duration distance(NodeId from, NodeId to) const {
+    const auto found = distances_.find({from, to});
+    return found == distances_.end() ? Duration() : found->second;
+  }
   void push(Event event) {
     event.order = ++last_order_;
     events_.push(std::move(event));
@@ -181,7 +187,7 @@ class SwimNetwork {
     const auto spread = static_cast<std::uint64_t>((options_.most - options_.least).count());
     const Duration delay = options_.least +
                            Duration(static_cast<Duration::rep>(random_.below(spread + 1))) +
-                           from.extra_delay;
+                           from.extra_delay + distance(id, to);
     push({now_ + delay,
           0,
           to,
@@ -197,6 +203,7 @@ class SwimNetwork {
   std::vector<NodeId> ids_;
   std::map<NodeId, Node> nodes_;
   std::set<std::pair<NodeId, NodeId>> cuts_;
+  std::map<std::pair<NodeId, NodeId>, Duration> distances_;
   std::priority_queue<Event> events_;
   std::uint64_t last_order_ = 0, bytes_sent_ = 0;
 };

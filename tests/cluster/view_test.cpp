@@ -108,7 +108,7 @@ TEST_CASE("a bucket that changes its n has other replicas than the others, arc b
           (both ? (moved ? two : one) : std::vector<NodeId>{}));
     CHECK(list(view.replicas(0, 2).reads) == two);
     CHECK(view.replicas(0, 2).joint.empty());
-    CHECK(view.fallbacks(0, own).size() == (moved ? 2 : 1));
+    CHECK(view.fallbacks(0, own, {}).size() == (moved ? 2 : 1));
     CHECK(view.terms("b", 0).now.w == (moved ? 1 : 0));
     CHECK(view.terms("b", 0).joint.w == (moved ? 0 : 1));
     CHECK(&view.terms("c", 0).now == &view.terms("c", 0).joint);

@@ -41,7 +41,9 @@ const std::map<std::string, std::size_t>& Campaign::checks() const { return clie
 ClusterFacts& Campaign::facts() { return client_->facts(); }
 
 RestRequest Campaign::bucket_request(bool watch) const {
-  const Json properties{{"conflict", "strong"}, {"shards", options_.shards}, {"watch", watch}};
+  Json properties{{"conflict", "strong"}, {"shards", options_.shards}, {"watch", watch}};
+  if (!options_.regions.empty()) properties["regions"] = options_.regions;
+  if (!options_.home.empty()) properties["home"] = options_.home;
   return {"PUT", "/v1/buckets/" + options_.bucket, properties.dump()};
 }
 

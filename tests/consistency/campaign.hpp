@@ -25,6 +25,8 @@ struct CampaignOptions {
   unsigned clients = 3;                                  ///< Of each workload.
   Duration think_time = std::chrono::milliseconds(300);  ///< The longest pause between two steps.
   std::uint64_t seed = 1;
+  std::string regions{};  ///< The bucket's property, such as "eu:2,us:1". Empty: none.
+  std::string home{};
 };
 
 struct StepCount {

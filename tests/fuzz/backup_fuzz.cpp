@@ -42,6 +42,7 @@ void try_manifest(std::string_view input) {
   const std::string_view open = reader.sized(), content = reader.rest();
   try_manifest_version(open, content, 1);
   try_manifest_version(open, content, 2);
+  try_manifest_version(open, content, 3);
 }
 
 /// The input is an object without its checksum.

@@ -272,13 +272,15 @@ class Cluster:
 
     The nodes of a `secure` one are asked over TLS with the admin token."""
 
-    def __init__(self, directory, nodes=3, environment=None, secure=False):
+    def __init__(self, directory, nodes=3, environment=None, secure=False, regions=()):
         self.secure, self.ca_file, self.admin_token_file = secure, None, None
         self.security_dir = pathlib.Path(directory) / "security"
         self.directory, self.size = pathlib.Path(directory), nodes
         self.environment = {**os.environ, **(environment or {})}
-        http_port = free_ports(2 * nodes)
-        self.ports = ["--http-port", str(http_port), "--peer-port", str(http_port + nodes)]
+        self.options = ["--regions", ",".join(regions)] if regions else []
+        total = nodes * max(len(regions), 1)  # `nodes` counts per region
+        http_port = free_ports(2 * total)
+        self.ports = ["--http-port", str(http_port), "--peer-port", str(http_port + total)]
         self.process = None
         self.nodes = []
 
@@ -286,7 +288,7 @@ class Cluster:
         errors = open(self.directory.parent / "demo.err", "ab")
         self.process = subprocess.Popen(
             [OURO, "demo", "--nodes", str(self.size), "--dir", str(self.directory), "--json",
-             *self.ports, *(["--secure"] if self.secure else [])],
+             *self.ports, *self.options, *(["--secure"] if self.secure else [])],
             stdout=subprocess.PIPE, stderr=errors, env=self.environment)
         errors.close()
         *members, ready = self._lines_until_ready()
@@ -381,13 +383,15 @@ class ClusterTest(unittest.TestCase):
 
     size = 3
     secure = False
+    regions = ()  # with these, `size` counts per region
     environment = {}  # of the nodes, besides this process's own
 
     @classmethod
     def setUpClass(cls):
         cls.temporary = tempfile.mkdtemp(prefix="ouro-test-")
         cls.addClassCleanup(shutil.rmtree, cls.temporary, ignore_errors=True)
-        cls.cluster = Cluster(pathlib.Path(cls.temporary) / "demo", cls.size, cls.environment, cls.secure)
+        cls.cluster = Cluster(pathlib.Path(cls.temporary) / "demo", cls.size, cls.environment, cls.secure,
+                              cls.regions)
         cls.addClassCleanup(cls.cluster.stop)
         cls.cluster.start()
 

@@ -66,6 +66,11 @@ test('network_test', find_program('python3'), args: ['-B', files('network_test.p
   env: ['OURO_BINARY=' + ouro.full_path()], is_parallel: false,
   depends: ouro, suite: 'integration', timeout: 600)
 
+# Several regions, with a delayed link that is cut. Up to seven nodes, so it runs alone.
+test('regions_test', find_program('python3'), args: ['-B', files('regions_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], is_parallel: false,
+  depends: ouro, suite: 'integration', timeout: 600)
+
 # Every change of a cluster while clients write: nothing may be lost, or fail for good.
 test('churn_test', find_program('python3'),
   args: ['-B', files('../../bench/churn.py'), '--quick'],

@@ -27,7 +27,7 @@ def metrics_table():
 
 
 class Reference(ClusterTest):
-    secure = True  # only such a node has every metric
+    secure, regions, size = True, ("eu", "us"), 2  # only such a node has every metric
 
     def test_the_documentation_has_exactly_the_metrics_that_a_node_has(self):
         def metrics():
@@ -40,7 +40,8 @@ class Reference(ClusterTest):
         # Only a node with a fault has ouro_node_fault. This one keeps its previous certificate.
         (self.cluster.directory / "security/nodes/n1/node.crt").write_text("not a certificate\n")
         # These have no samples until background work has produced them.
-        for sample in ("\nouro_clock_skew_seconds", "\nouro_encryption_bytes", "\nouro_node_fault"):
+        for sample in ("\nouro_clock_skew_seconds", "\nouro_encryption_bytes", "\nouro_node_fault",
+                       "\nouro_region_lag_seconds"):
             cluster.wait_until(lambda: sample in metrics(), WAIT_SECONDS, f"{sample.strip()} has a sample")
         script = metrics_table()
         table = script.table(metrics())

@@ -53,6 +53,22 @@ class Addresses(unittest.TestCase):
             self.assertNotIn("secret", str(caught.exception))
         self.assertRaises(ValueError, ouro.Client, timeout=0)
 
+    def test_requests_leave_the_preferred_nodes_only_after_all_of_them_have_failed_in_a_row(self):
+        near = [Node.parse("a"), Node.parse("b")]
+        nodes = NodeList([*near, Node.parse("x"), Node.parse("y")])
+        nodes.prefer(near)
+        for _ in range(4):
+            self.assertIn(nodes.pick(()), near)
+            nodes.report_failure(nodes.pick(()))
+            nodes.report_success()
+        for _ in near:
+            self.assertIn(nodes.pick(()), near)
+            nodes.report_failure(nodes.pick(()))
+        self.assertNotIn(nodes.pick(()), near)
+        nodes.prefer(near)
+        self.assertIn(nodes.pick(()), near)
+        self.assertRaises(ValueError, ouro.Client, region="eu", discover=False)
+
     def test_discovery_skips_downgrades_and_foreign_loopback_addresses_and_forgets_removed_members(self):
         seed = Node.parse("https://db1")
         nodes = NodeList([seed])

@@ -35,6 +35,27 @@ TEST_CASE("failover reaches every node, round after round, past one that is excl
   CHECK(order == "bcbcbc");
 }
 
+TEST_CASE("requests leave the preferred nodes only after all of them have failed in a row") {
+  NodePool pool(*client::parse_endpoints("x,a,y,b"));
+  const std::vector<client::Endpoint> near = *client::parse_endpoints("a,b");
+  pool.prefer(near);
+  std::string order;
+  const auto fail = [&] {
+    order += pool.nodes().front().host;
+    pool.report_failure(pool.nodes().front());
+  };
+  for (int i = 0; i < 3; ++i) {
+    fail();
+    pool.report_success();
+  }
+  CHECK(order == "aba");
+  for (int i = 0; i < 3; ++i) fail();
+  CHECK(order == "ababax");
+  pool.prefer(near);
+  CHECK(pool.nodes().front().host == "b");
+  CHECK_FALSE(Client::open({.discover = false, .region = "eu"}).has_value());
+}
+
 TEST_CASE("discovery skips downgrades and foreign loopback addresses, and forgets old members") {
   const std::vector<client::Endpoint> seeds = *client::parse_endpoints("https://db1");
   NodePool pool(seeds);

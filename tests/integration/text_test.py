@@ -59,6 +59,8 @@ class Command:
                 self.operands.append(OPERANDS.get(re.match("[A-Z]+", word)[0], KEY))
         if path == ("bucket", "set"):
             self.operands = [BUCKET, OPERANDS["PROPERTY"]]
+        if path in (("cluster", "lost"), ("hints", "sync")):  # optional, because --region can replace it
+            self.operands = [OPERANDS["NODE"]]
         if path in (("members", "add"), ("members", "remove")):
             self.operands.append(KEY)
 

@@ -27,7 +27,7 @@ cluster::View five_nodes() {
 struct Five {
   cluster::View view = five_nodes();
   Nodes owners = list(view.replicas(0, 3).writes);
-  Nodes others = fallbacks_of(view, {0, 3, 256});
+  Nodes others = fallbacks_of(view, {0, 3, 256}, {});
   Nodes away;
 
   static Nodes list(std::span<const NodeId> nodes) { return {nodes.begin(), nodes.end()}; }
@@ -148,12 +148,12 @@ TEST_CASE("a write can have as many votes as there are replicas and healthy node
   placed.arc = {0, 3, 256};
   placed.replicas = placed.view->replicas(0, 3);
   const NodeId self = five.owners[0];
-  CHECK(votes_possible(placed, self, true, reachable) == 3);
+  CHECK(votes_possible(placed, placed.replicas.writes, self, true, reachable) == 3);
   five.away = {five.owners[1], five.owners[2]};
-  CHECK(votes_possible(placed, self, true, reachable) == 3);
-  CHECK(votes_possible(placed, self, false, reachable) == 1);
+  CHECK(votes_possible(placed, placed.replicas.writes, self, true, reachable) == 3);
+  CHECK(votes_possible(placed, placed.replicas.writes, self, false, reachable) == 1);
   five.away.push_back(five.others[0]);
-  CHECK(votes_possible(placed, self, true, reachable) == 2);
+  CHECK(votes_possible(placed, placed.replicas.writes, self, true, reachable) == 2);
 }
 
 // It was removed while clients still had connections to it, and its hint went with it: a delete
@@ -169,7 +169,7 @@ TEST_CASE("what a node keeps for others is a vote only while it is a member") {
     tally.take({replica, Error{ErrorCode::unreachable, ""}, coordinator});
     return tally.quorum().state() == WriteState::met;
   };
-  CHECK(voted(fallbacks_of(*placed.view, placed.arc).front()));
+  CHECK(voted(fallbacks_of(*placed.view, placed.arc, {}).front()));
   CHECK_FALSE(voted(NodeId(9)));
 }
 
@@ -182,16 +182,18 @@ TEST_CASE("while an arc moves, who is in one list only may keep hints for the ot
   parts.target.emplace(7, std::vector{n1, n3}, members);
   parts.phases = {cluster::ArcPhase::write_both, cluster::ArcPhase::before};
   const cluster::View view(std::move(parts));
-  CHECK(fallbacks_of(view, {0, 2, 2}).empty());
-  CHECK(holders_of(view, {0, 2, 2}) == Nodes{n2, n3});
-  CHECK(holders_of(view, {1, 2, 2}) == fallbacks_of(view, {1, 2, 2}));
+  CHECK(fallbacks_of(view, {0, 2, 2}, {}).empty());
+  CHECK(holders_of(view, {0, 2, 2}, {}) == Nodes{n2, n3});
+  CHECK(holders_of(view, {1, 2, 2}, {}) == fallbacks_of(view, {1, 2, 2}, {}));
 
   Placed placed;
   placed.view = std::make_shared<const cluster::View>(view);
   placed.arc = {0, 2, 2};
   placed.replicas = placed.view->replicas(0, 2);
-  CHECK(votes_possible(placed, n1, true, [](NodeId node) { return node != n2; }) == 2);
-  CHECK(votes_possible(placed, n1, true, [](NodeId node) { return node == n1; }) == 1);
+  CHECK(votes_possible(placed, placed.replicas.writes, n1, true,
+                       [](NodeId node) { return node != n2; }) == 2);
+  CHECK(votes_possible(placed, placed.replicas.writes, n1, true,
+                       [](NodeId node) { return node == n1; }) == 1);
 }
 
 // Of the two nodes that acknowledged a write one leaves with its hint, and the other is an owner.

@@ -46,17 +46,17 @@ TEST_CASE("two of three old owners suffice, whatever ails the third") {
   const State state = founded(4);
   OldOwners broken = owners(state, dead({}));
   CHECK(broken.present() == std::vector{n1, n2, n3});
-  broken.told();
+  broken.told(n1);
   broken.failed(n2, damaged);
   CHECK_FALSE(broken.enough());
-  broken.told();
+  broken.told(n3);
   CHECK(broken.enough());
 
   OldOwners gone = owners(state, dead({n2}));
   CHECK(gone.present() == std::vector{n1, n3});
-  gone.told();
+  gone.told(n1);
   CHECK_FALSE(gone.enough());
-  gone.told();
+  gone.told(n3);
   CHECK(gone.enough());
 }
 
@@ -64,8 +64,8 @@ TEST_CASE("who is there and may tell later is asked again, whatever the others t
   const State state = founded(4);
   const Error slow{ErrorCode::timeout, "no answer"};
   OldOwners busy = owners(state, dead({}));
-  busy.told();
-  busy.told();
+  busy.told(n1);
+  busy.told(n2);
   busy.silent(n3, slow);
   const Status waits = busy.enough();
   REQUIRE_FALSE(waits);
@@ -84,7 +84,7 @@ TEST_CASE("who had the arc itself need not be asked for it") {
   OldOwners shorter(state, liveness, {3, {n1, n2, n3}, n1});
   CHECK(shorter.present() == std::vector{n3});
   CHECK_FALSE(shorter.enough());
-  shorter.told();
+  shorter.told(n3);
   CHECK(shorter.enough());
 }
 
@@ -98,8 +98,8 @@ TEST_CASE("who has told all need not live on") {
 TEST_CASE("all are needed where one replica acknowledges writes, until they are given up") {
   State state = hasty();
   OldOwners all = owners(state, dead({n3}));
-  all.told();
-  all.told();
+  all.told(n1);
+  all.told(n2);
   const Status waits = all.enough();
   REQUIRE_FALSE(waits);
   CHECK(waits.error().message ==
@@ -110,16 +110,16 @@ TEST_CASE("all are needed where one replica acknowledges writes, until they are 
   done(state, cluster::ForgetLost{{n3}, true});
   OldOwners left = owners(state, dead({n3}));
   CHECK(left.present() == std::vector{n1, n2});
-  left.told();
+  left.told(n1);
   CHECK_FALSE(left.enough());
-  left.told();
+  left.told(n2);
   CHECK(left.enough());
 }
 
 TEST_CASE("where some of several would do it says how many") {
   const State state = founded(4);
   OldOwners few = owners(state, dead({n3}));
-  few.told();
+  few.told(n1);
   few.failed(n2, damaged);
   const Status waits = few.enough();
   REQUIRE_FALSE(waits);

@@ -28,5 +28,23 @@ TEST_CASE("a node may be written to where it is in a list, and mints once it is 
   CHECK(one.may_mint());
 }
 
+TEST_CASE("a run keeps the counter base with which it began to mint") {
+  cluster::Settings settings;
+  settings.cluster = 7;
+  settings.nodes = {{NodeId(1), "n1", "h1", 1, 2, "z", 1}};
+  const cluster::FixedMetadata metadata(cluster::first_view(settings));
+  ViewFence cut_off(metadata, NodeId(1), false);
+  cut_off.open_unregistered(500);
+  CHECK(cut_off.may_mint());
+  CHECK_FALSE(cut_off.is_registered());
+  cut_off.open();
+  CHECK(cut_off.is_registered());
+  CHECK(cut_off.counter_base() == 500);
+
+  ViewFence registered(metadata, NodeId(1), true);
+  registered.open_unregistered(500);
+  CHECK(registered.counter_base() == 0);
+}
+
 }  // namespace
 }  // namespace ouro::kv::view_fence_test

@@ -68,6 +68,8 @@ TEST_CASE("a forwarded write has the bytes of its schema") {
     proto.set_keep_ttl(draw.flag());
     proto.set_is_record(draw.flag());
     proto.set_update(draw.below(4));
+    proto.set_origin(draw.flag() ? 0 : draw.below(64));
+    if (proto.origin() != 0) proto.set_scope(draw.below(4));
     const Result<WriteOrder> order = decode_write(received(MessageKind::write, proto));
     REQUIRE(order);
     CHECK(encode(*order).meta == proto.SerializeAsString());
@@ -154,6 +156,53 @@ TEST_CASE("a frame and its reply have the bytes of their schema") {
     CHECK(encode_apply_reply(status, reply.epoch(), reply.clock(), seen).meta ==
           reply.SerializeAsString());
   }
+}
+
+TEST_CASE("a relayed frame and its votes have the bytes of their schema") {
+  for (std::uint64_t seed = 0; seed < seed_count; ++seed) {
+    CAPTURE(seed);
+    Draw draw(seed);
+    ApplyOrder order;
+    const RelayTerms terms{{{NodeId{1 + draw.below(9)}, 1 + draw.below(9)}, 1 + draw.below(1000)},
+                           draw.flag(),
+                           draw.flag()};
+    if (draw.flag()) order.frame.names = {terms.dot};
+    Message request = encode(order);
+    add_relay(request, terms, order.frame.names);
+    wire::ApplyRequest proto;
+    REQUIRE(proto.ParseFromString(request.meta));
+    CHECK(proto.relay() == 1U + 2U * terms.votes + 4U * terms.sloppy);
+    CHECK(proto.relay_counter() == (order.frame.names.empty() ? terms.dot.counter : 0));
+    CHECK(decode_apply(received(MessageKind::apply, proto))->relay == terms);
+
+    wire::ApplyReply reply;
+    for (std::uint32_t left = draw.below(4); left > 0; --left) {
+      wire::RelayedVote& vote = *reply.add_votes();
+      vote.set_node(1 + draw.below(9));
+      vote.set_error(draw.below(4));
+      vote.set_holder(draw.below(3));
+      if (draw.flag()) vote.set_context(draw.dots(1));
+    }
+    const auto votes = decode_votes(received(MessageKind::apply_reply, reply));
+    REQUIRE(votes);
+    Message encoded = encode_apply_reply(Status(), 0);
+    add_votes(encoded, *votes);
+    CHECK(encoded.meta == reply.SerializeAsString());
+  }
+}
+
+TEST_CASE("a relayed frame without a dot, and too many or malformed votes, are rejected") {
+  wire::ApplyRequest request;
+  request.ParseFromString(encode(ApplyOrder()).meta);
+  REQUIRE(decode_apply(received(MessageKind::apply, request)));
+  request.set_relay(1);
+  CHECK_FALSE(decode_apply(received(MessageKind::apply, request)));
+  wire::ApplyReply many;
+  for (int i = 0; i < 33; ++i) many.add_votes()->set_node(1);
+  CHECK_FALSE(decode_votes(received(MessageKind::apply_reply, many)));
+  wire::ApplyReply malformed;
+  malformed.add_votes()->set_context("\xff");
+  CHECK_FALSE(decode_votes(received(MessageKind::apply_reply, malformed)));
 }
 
 TEST_CASE("a fetch and its reply have the bytes of their schema") {

@@ -156,6 +156,12 @@ TEST_CASE("a node that takes an arc over does not count for the old list") {
   CHECK(quorum.state() == WriteState::waiting);
 }
 
+TEST_CASE("a failed write reports the list that cannot meet its quorum") {
+  JointQuorum quorum(WriteQuorum(nodes({1, 2, 3}), 2), WriteQuorum(nodes({4, 5, 6}), 2));
+  for (const unsigned node : {4U, 5U}) quorum.refuse(NodeId(node));
+  CHECK(quorum.critical().primaries() == nodes({4, 5, 6}));
+}
+
 TEST_CASE("a joint write tells of the list where others stood in") {
   JointQuorum quorum(WriteQuorum(nodes({1, 2, 3}), 2), WriteQuorum(nodes({1, 4, 5}), 2));
   quorum.acknowledge(NodeId(1));
@@ -164,6 +170,25 @@ TEST_CASE("a joint write tells of the list where others stood in") {
   CHECK(quorum.state() == WriteState::met);
   CHECK(quorum.critical().acknowledged() == 2);
   CHECK(quorum.critical().primaries_acknowledged() == 1);  // 4 and 5 may answer a read without it
+}
+
+TEST_CASE(
+    "a write in each region needs every quorum, and reports a majority only if all have one") {
+  JointQuorum quorum(WriteQuorum(nodes({1, 2, 3}), 2), std::nullopt);
+  quorum.add_region(WriteQuorum(nodes({4, 5, 6}), 2), false);
+  for (const unsigned node : {1U, 2U, 3U, 4U}) quorum.acknowledge(NodeId(node));
+  CHECK(quorum.state() == WriteState::waiting);
+  CHECK((quorum.awaits(NodeId(5)) && !quorum.awaits(NodeId(4))));
+  CHECK(quorum.critical().primaries() == nodes({4, 5, 6}));
+  quorum.acknowledge_hint(NodeId(5), NodeId(7));
+  CHECK(quorum.state() == WriteState::met);
+  CHECK_FALSE(quorum.awaits(NodeId(6)));
+  VoteCounts counts = quorum.counts();
+  CHECK((counts.acknowledged == 5 && counts.replicas == 6 && counts.hinted));
+  CHECK(counts.primaries == 3);
+  quorum.acknowledge(NodeId(5));
+  counts = quorum.counts();
+  CHECK((counts.primaries == 5 && !counts.hinted));
 }
 
 TEST_CASE("a joint write is lost as soon as one of its quorums is") {

@@ -52,6 +52,27 @@ TEST_CASE("a node is needed for a bucket with few replicas or a large read quoru
   CHECK(needs_n1(parts) == "bucket b");
 }
 
+TEST_CASE("with regions, a node is needed for the quorum of its bucket's scope",
+          "[restart][regions]") {
+  constexpr cluster::RegionId eu{0}, us{1};
+  constexpr NodeId n4{4}, n5{5};
+  cluster::ViewParts parts = three_nodes();
+  std::vector<NodeId> owners(parts.ring.arc_count(), n4);
+  owners.back() = n5;
+  parts.regions.others.emplace(us, ring::Ring(1, owners, {{n4, "", 1}, {n5, "", 1}}));
+  for (const NodeId id : {n4, n5}) parts.nodes.push_back({id, "", "", 1, 2, "", 1, false, us});
+  parts.region_names = {{eu, "eu"}, {us, "us"}};
+  cluster::BucketProperties bucket;
+  bucket.n = 5;
+  bucket.regions = {{eu, 3}, {us, 2}};
+  bucket.layout_family = 5;
+  parts.buckets["b"] = bucket;
+  CHECK(needs_n1(parts, {n2, n3}).empty());
+  parts.buckets["b"].scope = cluster::Scope::global;
+  CHECK(needs_n1(parts, {n2, n3}) == "bucket b");
+  CHECK(needs_n1(parts, {n2, n3, n4}).empty());
+}
+
 TEST_CASE("a node is needed for the shards whose majority it belongs to", "[restart]") {
   const auto with_shard = [](const std::vector<NodeId>& voters) {
     cluster::ViewParts parts = three_nodes();

@@ -64,7 +64,11 @@ class ReadVerifier {
     if (is_retried(write) && !read_.clocks_right) return nullptr;
     const auto found =
         std::ranges::find_if(write.attempts, [](auto& a) { return a.ack >= Ack::majority; });
-    return found == write.attempts.end() ? nullptr : &*found;
+    if (found == write.attempts.end()) return nullptr;
+    const bool repeated_elsewhere = std::any_of(found, write.attempts.end(), [&](auto& retry) {
+      return retry.ack != Ack::rejected && !retry.scope.intersects(found->scope);
+    });
+    return repeated_elsewhere ? nullptr : &*found;
   }
 
   /// A majority has acknowledged the only attempt that had an effect; null if not.
@@ -87,10 +91,14 @@ class ReadVerifier {
     return until;
   }
 
+  bool is_before_read(const Attempt& attempt) const {
+    return attempt.ended <= read_.attempt.began && attempt.scope.intersects(read_.attempt.scope);
+  }
+
   bool all_finished() const {
     return std::ranges::all_of(writes_, [this](const Write& write) {
       const Attempt* const attempt = sole_attempt(write);
-      return is_rejected(write) || (attempt != nullptr && attempt->ended <= read_.attempt.began);
+      return is_rejected(write) || (attempt != nullptr && is_before_read(*attempt));
     });
   }
 
@@ -104,7 +112,9 @@ class ReadVerifier {
       if (later == nullptr || later->began < earlier->ended || later->ended > read_.attempt.began)
         continue;
       if (other.context_of && &writes_[*other.context_of] != &write) continue;
+      if (!other.context_of && !later->meets(*earlier)) continue;
       if (read_.converged) return in_the_end;
+      if (!is_before_read(*later)) continue;
       if (other.context_of || sole_attempt(write) == nullptr) continue;
       if (std::min({earlier->ack, later->ack, read_.attempt.ack}) == Ack::strict)
         return strict_replaces;
@@ -115,7 +125,7 @@ class ReadVerifier {
 
   const char* promise_of_presence(const Write& write) const {
     const Attempt* const attempt = acknowledgement(write);
-    const bool stored = attempt != nullptr && attempt->ended <= read_.attempt.began;
+    const bool stored = attempt != nullptr && is_before_read(*attempt);
     if (!stored && !(read_.converged && is_acknowledged(write))) return nullptr;
     const Instant began = write.attempts.front().began;
     const char* promise = latest_stays;
@@ -123,7 +133,9 @@ class ReadVerifier {
       if (&other == &write) continue;
       if (effective_until(other) > began) return nullptr;
       // On the minority's side of a partition, neither has a record of the first attempt.
-      if (attempt == nullptr && is_retried_in_minority(other, began)) return nullptr;
+      const Attempt* const first = acknowledgement(other);
+      const bool apart = attempt == nullptr || (first != nullptr && !attempt->meets(*first));
+      if (apart && is_retried_in_minority(other, began)) return nullptr;
       if (is_retried(other) && other.attempts.back().began > began) promise = retry_spares_later;
     }
     return promise;
@@ -142,9 +154,9 @@ class ReadVerifier {
 
   static void print(std::ostream& text, const Attempt& attempt) {
     constexpr std::array names{"unknown", "rejected", "minority", "majority", "strict"};
-    text << " [through " << attempt.node << ", " << simulated_time(attempt.began) << " to "
-         << simulated_time(attempt.ended) << ", " << names.at(static_cast<std::size_t>(attempt.ack))
-         << "]";
+    text << " [through " << attempt.node << attempt.scope.text() << ", "
+         << simulated_time(attempt.began) << " to " << simulated_time(attempt.ended) << ", "
+         << names.at(static_cast<std::size_t>(attempt.ack)) << "]";
   }
 
   void expect(const char* promise, bool holds, const std::string& problem) {

@@ -3,6 +3,7 @@
 
 #include "runtime/clock.hpp"
 #include "tests/node/check_log.hpp"
+#include "tests/node/request_scope.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -22,6 +23,8 @@ namespace ouro::node {
 ///  each
 ///    other, since a default write can take effect twice, but puts never leave a key empty.
 ///  - A retry of a write that a majority has acknowledged changes nothing.
+///
+/// With regions, each of these relates only requests whose scopes intersect.
 struct KeyHistory {
   enum class Ack : std::uint8_t {
     unknown,   ///< In progress, or indeterminate.
@@ -34,6 +37,12 @@ struct KeyHistory {
     Instant began{}, ended{};
     Ack ack = Ack::unknown;
     unsigned node = 0;  ///< For messages.
+    RequestScope scope{};
+
+    /// Whether majorities responded to both, and have a replica in common.
+    bool meets(const Attempt& other) const {
+      return ack >= Ack::majority && other.ack >= Ack::majority && scope.intersects(other.scope);
+    }
   };
   struct Write {
     std::string value{};              ///< Unique. Empty for a delete.

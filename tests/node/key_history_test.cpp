@@ -44,6 +44,27 @@ TEST_CASE("a key's history demands that the later of two writes wins") {
   CHECK(allows(writes, read_of({"a"}, Ack::minority)));
 }
 
+TEST_CASE("a key's history relates only requests whose scopes intersect", "[regions]") {
+  using enum cluster::Scope;
+  const std::vector<RequestScope> scopes{
+      {local, "eu"}, {local, "us"}, {global, "eu"}, {each, "us"}};
+  for (std::size_t first = 0; first < scopes.size(); ++first)
+    for (std::size_t second = 0; second < scopes.size(); ++second) {
+      CAPTURE(first, second);
+      const bool promised = first == second || first == 3 || second == 3;
+      Writes writes{{"a", {during(1, 2)}}};
+      writes[0].attempts[0].scope = scopes[first];
+      KeyHistory::Read read = read_of({});
+      read.attempt.scope = scopes[second];
+      CHECK(allows(writes, read) != promised);
+      CHECK_FALSE(allows(writes, final_read({})));
+      writes.push_back({"b", {during(3, 4)}});
+      writes[1].attempts[0].scope = scopes[second];
+      CHECK(allows(writes, final_read({"a", "b"})) != promised);
+      CHECK_FALSE(allows(writes, final_read({"a"})));
+    }
+}
+
 TEST_CASE("a key's history lets a write without a majority leave a value") {
   CHECK(allows({{"a", {during(1, 2, Ack::minority)}}, {"", {during(3, 4)}}}, final_read({"a"})));
   CHECK(allows({{"a", {during(1, 2)}}, {"", {during(3, 4, Ack::minority)}}}, final_read({"a"})));

@@ -35,6 +35,7 @@ class KeyedPeers final : public Peers, private PeerHandler {
     handler_ = &handler;
     inner_.serve(*this);
   }
+  void set_remote(const RemotePeers& peers) override { inner_.set_remote(peers); }
   void set_addresses(std::vector<PeerAddress> peers) override {
     inner_.set_addresses(std::move(peers));
   }

@@ -4,7 +4,7 @@ sim_cluster = declare_dependency(
     'clock_witness.cpp', 'timed_operations.cpp',
     'directory_faults.cpp', 'write_ledger.cpp',
     'sim_encryption.cpp',
-    'backup_workload.cpp',
+    'backup_workload.cpp', 'request_scope.cpp',
     'typed_clients.cpp', 'bucket_mirror.cpp', 'typed_history.cpp',
     dependencies: [node, sim, catch2, spdlog],
     override_options: light_optimization + no_unity.get('sim_cluster', [])),
@@ -13,8 +13,9 @@ sim_cluster = declare_dependency(
 # Clients of the random runs that check the order of writes, and availability during a fault.
 sim_clients = declare_dependency(
   link_with: static_library('sim_clients', 'key_history.cpp', 'outage.cpp', 'quorum_probes.cpp',
+    'region_audit.cpp', 'region_operator.cpp', 'region_stage.cpp',
     'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
-    dependencies: [sim_cluster, json],
+    dependencies: [sim_cluster, catch2, json],
     override_options: ['optimization=0'] + no_unity.get('sim_clients', [])),
   dependencies: sim_cluster)
 
@@ -69,5 +70,12 @@ suites += {'node': [
     'security_workload.cpp',
     'cached_read_test.cpp',
     'write_pipeline_test.cpp',
+    'boot_consent_test.cpp',
     'broken_link_test.cpp',
+    'region_change_test.cpp',
+    'region_outage_test.cpp',
+    'region_read_test.cpp',
+    'region_repair_test.cpp',
+    'region_sim_test.cpp',
+    'region_write_test.cpp',
   ), [sim_cluster, sim_clients, campaign, json]]}

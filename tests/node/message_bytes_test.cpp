@@ -159,13 +159,23 @@ TEST_CASE("bootstrap messages keep their bytes") {
                 "040100000000000000020000000000000003016e017a05150000000000000016000000000000001704"
                 "686f737418191a1b06070000000000000001/ 0 2");
   const MemberRecord record{NodeId(10), MemberFate::removed, true, false, 11, 12, {"a", 13}};
-  const PeerReport report{self,          8,  9,    true, record, {{NodeId(14), "b", 15}},
-                          Seed{"c", 16}, {}, false};
+  const PeerReport report{self,          8,     9,  true, record, {{NodeId(14), "b", 15}},
+                          Seed{"c", 16}, false, {}, false};
   check_message(report, encode_report, decode_report,
                 "171 "
                 "040100000000000000020000000000000003016e017a05150000000000000016000000000000001704"
                 "686f737418191a1b0607000000000000000108000000000000000901010a0201000b00000000000000"
                 "0c01610d010e01620f01016310/ 0 2");
+  PeerReport regional = report;
+  regional.peer.region = "eu";
+  regional.durable_metadata = true;
+  const Message probe = encode_probe(regional.peer), response = encode_report(regional);
+  CHECK(probe.meta == encode_probe(self).meta + "r\2eu");
+  CHECK(response.meta == encode_report(report).meta + "r\2eu\1");
+  const Result<NodeDescription> sender = decode_probe(probe);
+  CHECK((sender && sender->region == "eu"));
+  const Result<PeerReport> received = decode_report(response);
+  CHECK((received && received->peer.region == "eu" && received->durable_metadata));
   cluster::Founding founding{11, 12, 64, {}, {{NodeId(1), member(), {"z", 13}}}, 2, {}, 14};
   founding.founders[0].member.lost = false;
   check_message(BallotRequest{1, 2, {3, 4}, founding}, encode_ballot, decode_ballot,

@@ -1,7 +1,6 @@
 #include "tests/node/sequential_clients.hpp"
 
 #include "base/check.hpp"
-#include "kv/model/placed.hpp"
 #include "sim/run.hpp"
 #include "tests/node/clock_witness.hpp"
 #include "tests/node/key_history.hpp"
@@ -116,19 +115,19 @@ class SequentialClients::Clients {
     return index;
   }
 
-  std::optional<unsigned> primaries_to_demand(const kv::KeyName& name, NodeId at, bool strict) {
+  std::optional<unsigned> primaries_to_demand(const kv::KeyName& name, NodeId at, bool strict,
+                                              const RequestScope& scope) {
     if (!strict) return std::nullopt;
-    const kv::Placed placed = kv::place(cluster_.node(at).metadata().view(), name);
-    return static_cast<unsigned>(placed.replicas.reads.size() / 2 + 1);
+    return strict_quorum(cluster_, at, name, scope);
   }
 
   template <class Response>
   static Ack ack_of(const std::optional<kv::Outcome<Response>>& outcome,
-                    std::optional<unsigned> demanded) {
+                    std::optional<unsigned> demanded, const RequestScope& scope) {
     if (!outcome) return Ack::unknown;
     if (!*outcome) return outcome->error().indeterminate ? Ack::unknown : Ack::rejected;
-    if (2 * demanded.value_or(0) > (*outcome)->replicas) return Ack::strict;
-    return 2 * (*outcome)->primaries > (*outcome)->replicas ? Ack::majority : Ack::minority;
+    if (RequestScope::is_strict(demanded, (*outcome)->replicas)) return Ack::strict;
+    return scope.had_majority(**outcome) ? Ack::majority : Ack::minority;
   }
 
   Task<std::optional<kv::Outcome<kv::Written>>> send(const Key& key, std::size_t index, NodeId at,
@@ -136,7 +135,9 @@ class SequentialClients::Clients {
     const kv::KeyName name{bucket, key.history.key};
     const std::string& value = key.history.writes[index].value;
     const Sent& sent = key.sent[index];
-    const kv::WriteTerms terms{.pw = pw, .idempotency_key = sent.idempotency_key};
+    const kv::WriteTerms terms{.pw = pw,
+                               .idempotency_key = sent.idempotency_key,
+                               .scope = key.history.writes[index].attempts.back().scope.scope};
     if (value.empty()) return cluster_.remove(at, {name, sent.context, {}, {}, terms}, timeout);
     return cluster_.put(
         at, {name, SharedBytes(std::string(value)), "text/plain", sent.context, {}, {}, terms},
@@ -144,20 +145,25 @@ class SequentialClients::Clients {
   }
 
   Task<void> write(Key& key, std::size_t index, NodeId at) {
-    const auto pw = primaries_to_demand({bucket, key.history.key}, at, key.sent[index].strict);
-    key.history.writes[index].attempts.push_back({now(), now(), Ack::unknown, to_integer(at)});
+    const RequestScope scope = draw_scope(cluster_, at, random_);
+    const auto pw =
+        primaries_to_demand({bucket, key.history.key}, at, key.sent[index].strict, scope);
+    key.history.writes[index].attempts.push_back(
+        {now(), now(), Ack::unknown, to_integer(at), scope});
     key.sent[index].in_progress = true;
     const auto outcome = co_await send(key, index, at, pw);
     key.sent[index].in_progress = false;
     KeyHistory::Attempt& attempt = key.history.writes[index].attempts.back();
     attempt.ended = now();
-    attempt.ack = ack_of(outcome, pw);
+    attempt.ack = ack_of(outcome, pw, scope);
     if (outcome && *outcome) key.sent[index].returned_context = (*outcome)->context;
   }
 
   Task<void> read(Key& key, NodeId at, bool strict, bool converged) {
     kv::Get request{{bucket, key.history.key}, {}, {}};
-    const auto pr = primaries_to_demand(request.name, at, strict);
+    const RequestScope scope = draw_scope(cluster_, at, random_);
+    const auto pr = primaries_to_demand(request.name, at, strict, scope);
+    request.scope = scope.scope;
     request.pr = pr;
     const Instant began = now();
     const auto found = co_await cluster_.get(at, std::move(request), timeout);
@@ -165,7 +171,7 @@ class SequentialClients::Clients {
       if (converged) log_.report("a whole cluster serves reads", "key " + key.history.key);
       co_return;
     }
-    KeyHistory::Read result{{began, now(), ack_of(found, pr), to_integer(at)}};
+    KeyHistory::Read result{{began, now(), ack_of(found, pr, scope), to_integer(at), scope}};
     for (const kv::FoundValue& value : (*found)->values)
       result.values.emplace_back(value.value.view());
     result.converged = converged;

@@ -74,10 +74,55 @@ SimCluster::SimCluster(std::uint64_t seed, SimClusterOptions options)
     settings_.nodes.push_back({NodeId(i), "n" + std::to_string(i), "m" + std::to_string(i), 7070,
                                7170, std::string(1, static_cast<char>('a' + i % 3)), 1});
   }
+  if (has_regions()) assign_regions();
   for (const NodeId id : ids_) {
     if (options.founded_at_level_1) write_level_1_identity(id);
     if (options.start) start(id);
   }
+}
+
+void SimCluster::assign_regions() {
+  check(options_.regions.size() == ids_.size());
+  for (std::size_t index = 0; index < ids_.size(); ++index) {
+    const std::string& name = options_.regions[index];
+    place(ids_[index], name);
+    const auto region = static_cast<cluster::RegionId>(site_of(name));
+    settings_.region_names[region] = name;
+    settings_.nodes[index].region = region;
+  }
+}
+
+void SimCluster::place(NodeId machine, std::string region) {
+  const sim::Site site =
+      sites_.try_emplace(region, static_cast<sim::Site>(sites_.size())).first->second;
+  if (machines_in(region).empty())
+    for (sim::Site other = 0; other < site; ++other) {
+      network_.set_site_link(site, other, options_.region_link);
+      network_.set_site_link(other, site, options_.region_link);
+    }
+  network_.set_site(machine, site);
+  hosts_.at(machine).region = std::move(region);
+}
+
+std::set<NodeId> SimCluster::machines_in(std::string_view region) const {
+  std::set<NodeId> machines;
+  for (const auto& [id, host] : hosts_)
+    if (host.region == region) machines.insert(id);
+  return machines;
+}
+
+bool SimCluster::has_on_disk(NodeId at, std::string_view text) {
+  sim::FileSystem& disk = machine(at).disk();
+  for (const char* const part : {"/data/", "/strong/"}) {
+    const std::string directory = "/data" + std::to_string(hosts_.at(at).wiped) + part;
+    const auto names = disk.list(directory.substr(0, directory.size() - 1));
+    if (!names) continue;
+    for (const std::string& name : *names) {
+      const auto bytes = disk.read_file(directory + name);
+      if (bytes && bytes->find(text) != std::string::npos) return true;
+    }
+  }
+  return false;
 }
 
 void use_bootstrap_expect(NodeConfig& config) {
@@ -113,8 +158,10 @@ NodeId SimCluster::add_machine() {
   return id;
 }
 
-NodeId SimCluster::add() {
+NodeId SimCluster::add(std::string region, std::uint32_t weight) {
   const NodeId id = add_machine();
+  if (!region.empty()) place(id, std::move(region));
+  hosts_.at(id).weight = weight;
   start(id);
   return id;
 }
@@ -179,6 +226,8 @@ NodeConfig SimCluster::config_of(NodeId machine) const {
       if (id != machine && !other.founder && other.node != nullptr)
         config.seeds.push_back({"m" + std::to_string(to_integer(id)), 7170});
   config.zone = std::string(1, static_cast<char>('a' + to_integer(machine) % 3));
+  config.region = host.region;
+  config.weight = host.weight;
   config.host = "m" + std::to_string(to_integer(machine));
   config.http_port = 7070;
   config.peer_port = 7170;
@@ -305,7 +354,8 @@ Task<std::optional<kv::Outcome<RecordPage>>> SimCluster::read_range(NodeId at,
 
 Task<std::optional<kv::Outcome<kv::BucketNames>>> SimCluster::backup_buckets(NodeId at,
                                                                              Duration time) {
-  return ask(at, node(at).backup_source(0).buckets("", deadline(at, time)), time);
+  return ask(at, node(at).backup_source(0).buckets("", cluster::Scope::each, deadline(at, time)),
+             time);
 }
 
 Task<std::optional<kv::Outcome<kv::Found>>> SimCluster::get(NodeId at, kv::KeyName name,

@@ -17,6 +17,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace ouro::node {
@@ -41,6 +44,9 @@ struct SimClusterOptions {
   bool random_encryption = false;
   /// Returns the world in which a machine's node runs, at each start. It must outlive the node.
   std::function<World&(NodeId machine, World& world)> wrap_world = {};
+  /// The region of each founder, as many as `nodes`. Empty: a cluster without regions.
+  std::vector<std::string> regions = {};
+  sim::SiteLink region_link = {std::chrono::milliseconds(40)};  ///< Each way between two regions.
 };
 
 /// Turns a founder's configuration into one with --bootstrap-expect and the founders as seeds.
@@ -66,7 +72,16 @@ class SimCluster final : public sim::Victims {
   /// All machines, in the order in which they came.
   const std::vector<NodeId>& nodes() const { return ids_; }
   /// Another machine, on which a node asks the founders to be let in. Returns its machine.
-  NodeId add();
+  NodeId add(std::string region = {}, std::uint32_t weight = 1);
+  /// Whether the founders were given regions.
+  bool has_regions() const { return !options_.regions.empty(); }
+  /// Empty if the machine was given none.
+  const std::string& region_of(NodeId machine) const { return hosts_.at(machine).region; }
+  std::set<NodeId> machines_in(std::string_view region) const;
+  /// The region's site in the network.
+  sim::Site site_of(const std::string& region) const { return sites_.at(region); }
+  /// Whether a file of the machine's data or strong database contains `text`. It may be running.
+  bool has_on_disk(NodeId machine, std::string_view text);
   /// The machine's disk is lost, and another node asks to be let in from it; or, with `as_before`,
   /// it is started as if nothing had happened. It must not run.
   void wipe(NodeId machine, bool as_before = false);
@@ -172,8 +187,12 @@ class SimCluster final : public sim::Victims {
     unsigned wiped = 0;  // times: each life after it has another directory
     bool ready = false;
     std::optional<Error> failure;
+    std::string region;
+    std::uint32_t weight = 1;
   };
   void make_machine(NodeId id);
+  void assign_regions();
+  void place(NodeId machine, std::string region);
   void write_level_1_identity(NodeId machine);
   NodeConfig config_of(NodeId machine) const;
   static Task<void> note_ready(Host& host);
@@ -197,6 +216,7 @@ class SimCluster final : public sim::Victims {
   std::vector<NodeId> ids_;
   bool retains_logs_ = false;
   std::map<NodeId, Host> hosts_;
+  std::map<std::string, sim::Site> sites_;
 };
 
 }  // namespace ouro::node

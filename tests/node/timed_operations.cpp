@@ -41,9 +41,12 @@ Task<bool> TimedOperations::step(std::string id) {
   return write_lease(std::move(id));
 }
 
-Task<std::optional<kv::Written>> TimedOperations::put(kv::Put request) {
+Task<std::optional<kv::Written>> TimedOperations::put(kv::Put request, RequestScope* scope) {
   const NodeId at = some_node();
   if (!cluster_.running(at)) co_return std::nullopt;
+  const RequestScope drawn = draw_scope(cluster_, at, random_);
+  request.terms.scope = drawn.scope;
+  if (scope != nullptr) *scope = drawn;
   const auto written = co_await cluster_.put(at, std::move(request), timed_timeout);
   if (!written || !*written) co_return std::nullopt;
   co_return **written;
@@ -61,11 +64,11 @@ Task<bool> TimedOperations::write_lease(std::string id) {
   lease.dated = !serving.empty() && std::ranges::all_of(serving, [this](NodeId node) {
     return cluster_.node(node).metadata().view()->feature_level() >= 2;
   });
-  const std::optional<kv::Written> written = co_await put(std::move(request));
+  const std::optional<kv::Written> written = co_await put(std::move(request), &lease.scope);
   if (!written) co_return false;
   lease.acknowledged = cluster_.clock().wall();
   lease.judged = witness_.time_was_known(began);
-  lease.on_majority = 2 * written->primaries > written->replicas;
+  lease.on_majority = lease.scope.had_majority(*written);
   if (lease.judged && lease.on_majority && lease.ttl >= 45 * timed_second && random_.one_in(2))
     co_await keep_lease(lease, written->context);
   leases_.push_back(std::move(lease));
@@ -81,6 +84,9 @@ Task<void> TimedOperations::keep_lease(Lease& lease, std::string context) {
   for (std::uint64_t left = 1 + random_.below(2); left > 0; --left) {
     const NodeId at = some_node();
     if (!cluster_.running(at)) continue;
+    // The write must find the value whose expiry it keeps.
+    const RequestScope own{lease.scope.scope, cluster_.region_of(at)};
+    request.terms.scope = own.intersects(lease.scope) ? own.scope : cluster::Scope::each;
     const auto written = co_await cluster_.put(at, request, timed_timeout);
     if (written && !*written && !written->error().indeterminate) continue;
     // Without a response the write may be executed at any later time, even after the expiry.
@@ -94,12 +100,13 @@ Task<bool> TimedOperations::read_lease(Lease lease, NodeId at, bool settled) {
   if (!cluster_.running(at)) co_return false;
   const Instant began = cluster_.clock().now();
   const WallTime began_wall = cluster_.clock().wall();
-  kv::KeyName name{timed_bucket, lease.key};
-  std::optional<unsigned> r;
-  if (settled) r = 1;
-  const auto read = co_await cluster_.get(at, std::move(name), r, timed_timeout);
+  const RequestScope scope = settled ? RequestScope() : draw_scope(cluster_, at, random_);
+  kv::Get request{{timed_bucket, lease.key}, {}, {}, {}, scope.scope};
+  if (settled) request.r = 1;
+  const auto read = co_await cluster_.get(at, std::move(request), timed_timeout);
   if (!read || !*read) co_return false;
-  const bool overlaps = lease.on_majority && 2 * (*read)->primaries > (*read)->replicas;
+  const bool overlaps =
+      lease.on_majority && scope.had_majority(**read) && scope.intersects(lease.scope);
   if (lease.judged && witness_.time_was_known(began))
     judge(lease, **read, began_wall, settled || overlaps);
   co_return true;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "tests/node/clock_witness.hpp"
+#include "tests/node/request_scope.hpp"
 #include "tests/node/sim_cluster.hpp"
 
 #include <cstddef>
@@ -50,6 +51,7 @@ class TimedOperations {
     bool on_majority = false;
     bool dated = false;  // below feature level 2 the stamp, which may be ahead, is the date
     bool kept = false;   // rewritten with keep_ttl
+    RequestScope scope{};
   };
   struct Order {
     kv::Put put;
@@ -65,8 +67,8 @@ class TimedOperations {
   Task<bool> write_and_delete_order(std::string id);
   Task<bool> retry_order();
   Task<void> verify_order(std::string key, NodeId at);
-  /// Through a random node; nothing unless it was acknowledged.
-  Task<std::optional<kv::Written>> put(kv::Put request);
+  /// Through a random node; nothing unless it was acknowledged. Sets `*scope` to the one used.
+  Task<std::optional<kv::Written>> put(kv::Put request, RequestScope* scope = nullptr);
   NodeId some_node();
 
   SimCluster& cluster_;

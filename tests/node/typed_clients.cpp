@@ -1,7 +1,6 @@
 #include "tests/node/typed_clients.hpp"
 
 #include "base/check.hpp"
-#include "kv/model/placed.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "runtime/backup_records.hpp"
@@ -294,27 +293,29 @@ class TypedClients::Clients {
     return index;
   }
 
-  std::optional<unsigned> primaries_to_demand(const Key& key, NodeId at, bool strict) {
+  std::optional<unsigned> primaries_to_demand(const Key& key, NodeId at, bool strict,
+                                              const RequestScope& scope) {
     if (!strict) return std::nullopt;
     kv::KeyName name = name_of(key);
     if (key.history.type == Type::set) name.key = kv::member_key(name.key, "");
-    const kv::Placed placed = kv::place(cluster_.node(at).metadata().view(), name);
-    return static_cast<unsigned>(placed.replicas.reads.size() / 2 + 1);
+    return strict_quorum(cluster_, at, name, scope);
   }
 
   template <class Result>
   static Ack ack_of(const std::optional<kv::Outcome<Result>>& outcome,
-                    std::optional<unsigned> demanded) {
+                    std::optional<unsigned> demanded, const RequestScope& scope) {
     if (!outcome) return Ack::unknown;
     if (!*outcome) return outcome->error().indeterminate ? Ack::unknown : Ack::rejected;
-    if (2 * (*outcome)->primaries <= (*outcome)->replicas) return Ack::minority;
-    return 2 * demanded.value_or(0) > (*outcome)->replicas ? Ack::strict : Ack::majority;
+    if (!scope.had_majority(**outcome)) return Ack::minority;
+    return RequestScope::is_strict(demanded, (*outcome)->replicas) ? Ack::strict : Ack::majority;
   }
 
   Task<Response> send(const Key& key, std::size_t index, NodeId at, std::optional<unsigned> pw) {
     const TypedHistory::Write& write = key.history.writes[index];
     const Type type = key.history.type;
-    const kv::WriteTerms terms{.pw = pw, .idempotency_key = key.sent[index].idempotency_key};
+    const kv::WriteTerms terms{.pw = pw,
+                               .idempotency_key = key.sent[index].idempotency_key,
+                               .scope = write.attempts.back().scope.scope};
     const auto ttl = static_cast<std::uint64_t>(key.history.ttl / std::chrono::seconds(1));
     if (write.removes_all && write.stores.empty()) {
       kv::Remove remove{name_of(key), {}, {}, {}, terms};
@@ -336,16 +337,19 @@ class TypedClients::Clients {
   }
 
   Task<void> write(Key& key, std::size_t index, NodeId at) {
-    const auto pw = primaries_to_demand(key, at, key.sent[index].strict);
+    RequestScope scope = draw_scope(cluster_, at, random_);
+    if (scope.scope && key.sent[index].w) scope.scope = cluster::Scope::local;
+    const auto pw = primaries_to_demand(key, at, key.sent[index].strict, scope);
     const bool slot_reused = has_reused_slot(at);
-    key.history.writes[index].attempts.push_back({now(), now(), Ack::unknown, to_integer(at)});
+    key.history.writes[index].attempts.push_back(
+        {now(), now(), Ack::unknown, to_integer(at), scope});
     key.sent[index].in_progress = true;
     const Response response = co_await send(key, index, at, pw);
     key.sent[index].in_progress = false;
     TypedHistory::Write& written = key.history.writes[index];
     TypedHistory::Attempt& attempt = written.attempts.back();
     attempt.ended = now();
-    attempt.ack = ack_of(response, pw);
+    attempt.ack = ack_of(response, pw, scope);
     // The response does not say which replicas the scan for the members has read.
     if (key.history.type == Type::set && written.removes_all)
       attempt.ack = std::min(attempt.ack, Ack::minority);
@@ -392,7 +396,8 @@ class TypedClients::Clients {
   /// Of a set it tests one member. Nothing if the request failed.
   Task<std::optional<Read>> get(Key& key, NodeId at, kv::Get request) {
     const std::optional<unsigned> pr = request.pr;
-    Read read{{now(), now(), Ack::unknown, to_integer(at)}};
+    Read read{
+        {now(), now(), Ack::unknown, to_integer(at), {request.scope, cluster_.region_of(at)}}};
     std::optional<kv::Outcome<kv::Found>> found;
     if (key.history.type == Type::set) {
       read.only = part_names.at(random_.below(part_names.size()));
@@ -402,7 +407,7 @@ class TypedClients::Clients {
     }
     if (!found || !*found) co_return std::nullopt;
     read.attempt.ended = now();
-    read.attempt.ack = ack_of(found, pr);
+    read.attempt.ack = ack_of(found, pr, read.attempt.scope);
     const std::vector<kv::FoundValue>& values = (*found)->values;
     expect(typed_no_siblings, values.size() <= 1 && (*found)->context.empty(), key,
            std::to_string(values.size()) + " values");
@@ -411,7 +416,8 @@ class TypedClients::Clients {
   }
 
   Task<void> read(Key& key, NodeId at, bool strict) {
-    kv::Get request{name_of(key), {}, {}, primaries_to_demand(key, at, strict)};
+    const RequestScope scope = draw_scope(cluster_, at, random_);
+    kv::Get request{name_of(key), {}, {}, primaries_to_demand(key, at, strict, scope), scope.scope};
     std::optional<Read> result = co_await get(key, at, std::move(request));
     if (result) verify_read(key, *result);
   }

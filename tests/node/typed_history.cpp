@@ -47,7 +47,7 @@ struct WriteEffect {
     for (const TypedHistory::Attempt& attempt : of.attempts) {
       if (attempt.ack == Ack::rejected) continue;
       // Two majorities intersect, so this retry has found the idempotency record.
-      if (majority != nullptr && attempt.ack >= Ack::majority && clocks_right) continue;
+      if (majority != nullptr && attempt.meets(*majority) && clocks_right) continue;
       if (applied_max++ == 0) from = attempt.began;
       until = std::max(until, attempt.ack == Ack::unknown ? Instant::max() : attempt.ended);
       acknowledged = acknowledged || attempt.ack >= Ack::minority;
@@ -88,7 +88,9 @@ class TypedReadVerifier {
       effects_.emplace_back(write, read.clocks_right);
     if (read.converged || read.attempt.ack == Ack::strict)
       for (const Read& earlier : history.strict_reads)
-        if (earlier.attempt.ended <= read.attempt.began) shown_before_.push_back(parts_of(earlier));
+        if (earlier.attempt.ended <= read.attempt.began &&
+            (read.converged || earlier.attempt.scope.counts_like(read.attempt.scope)))
+          shown_before_.push_back(parts_of(earlier));
   }
 
   void run() {
@@ -163,7 +165,7 @@ class TypedReadVerifier {
   /// Whether the read must have received the write. A member does not identify its add.
   bool is_received(const WriteEffect& effect) const {
     if (read_.converged && effect.acknowledged) return true;
-    if (read_.attempt.ack >= Ack::majority && effect.majority != nullptr &&
+    if (effect.majority != nullptr && effect.majority->meets(read_.attempt) &&
         effect.majority->ended <= read_.attempt.began)
       return true;
     if (history_.type == Type::set) return false;
@@ -174,7 +176,8 @@ class TypedReadVerifier {
 
   /// Whether `later` has read, and therefore replaced, everything that `earlier` stored.
   static bool precedes(const WriteEffect& earlier, const WriteEffect& later) {
-    return earlier.sole() != nullptr && later.sole() != nullptr && earlier.until <= later.from;
+    return earlier.sole() != nullptr && later.sole() != nullptr && earlier.until <= later.from &&
+           later.sole()->meets(*earlier.sole());
   }
 
   /// A write can inherit the expiry of any part that is live when it arrives.
@@ -208,7 +211,8 @@ class TypedReadVerifier {
   bool all_finished() const {
     return std::ranges::all_of(effects_, [this](const WriteEffect& effect) {
       return effect.applied_max == 0 ||
-             (effect.sole() != nullptr && effect.until <= read_.attempt.began);
+             (effect.sole() != nullptr && effect.until <= read_.attempt.began &&
+              effect.sole()->scope.intersects(read_.attempt.scope));
     });
   }
 
@@ -229,8 +233,9 @@ class TypedReadVerifier {
         continue;
       const bool overwrites =
           history_.type == Type::document && &other != &effect && other.stores(part);
-      if (!overwrites && !other.removes(part)) continue;
+      if ((!overwrites && !other.removes(part)) || !later->meets(*earlier)) continue;
       if (read_.converged) return parts_finally_removed;
+      if (!later->meets(read_.attempt)) continue;
       const bool strict = std::min({earlier->ack, later->ack, read_.attempt.ack}) == Ack::strict;
       if (strict || (read_.attempt.ack >= Ack::majority && all_finished())) return parts_removed;
     }
@@ -252,9 +257,9 @@ class TypedReadVerifier {
 
   static void print(std::ostream& text, const Attempt& attempt) {
     constexpr std::array names{"unknown", "rejected", "minority", "majority", "strict"};
-    text << " [through " << attempt.node << ", " << simulated_time(attempt.began) << " to "
-         << simulated_time(attempt.ended) << ", " << names.at(static_cast<std::size_t>(attempt.ack))
-         << "]";
+    text << " [through " << attempt.node << attempt.scope.text() << ", "
+         << simulated_time(attempt.began) << " to " << simulated_time(attempt.ended) << ", "
+         << names.at(static_cast<std::size_t>(attempt.ack)) << "]";
   }
 
   static void print(std::ostream& text, const Parts& parts) {

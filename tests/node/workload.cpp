@@ -100,12 +100,21 @@ Task<std::optional<Workload::Accepted>> Workload::write(std::string key, std::st
   const NodeId at = some_node();
   if (!cluster_.running(at)) co_return std::nullopt;
   written_[key].insert(value);
-  const auto put = co_await cluster_.put(at, named(key), value, std::move(context), patience);
+  const RequestScope scope = draw_scope(cluster_, at, random_);
+  kv::Put request{named(key), SharedBytes(std::string(value)), "text/plain", std::move(context), {},
+                  {}};
+  request.terms.scope = scope.scope;
+  const auto put = co_await cluster_.put(at, std::move(request), patience);
   if (!put) co_return std::nullopt;
   if (!*put && !put->error().indeterminate) written_[key].erase(value);
   if (!*put) co_return std::nullopt;
   note_name(key, (*put)->etag, value);
-  co_return Accepted{**put, at};
+  co_return Accepted{**put, at, scope};
+}
+
+Task<std::optional<kv::Outcome<kv::Found>>> Workload::get(NodeId at, const std::string& key,
+                                                          const RequestScope& scope) {
+  return cluster_.get(at, kv::Get{named(key), {}, {}, {}, scope.scope}, patience);
 }
 
 void Workload::note_name(const std::string& key, const std::string& etag,
@@ -130,13 +139,12 @@ Task<void> Workload::write_and_remove(std::string id) {
   if (!put) co_return;
   NodeId at = some_node();
   if (!cluster_.running(at)) co_return;
-  const auto read = co_await cluster_.get(at, named(key), std::nullopt, patience);
+  const RequestScope scope = draw_scope(cluster_, at, random_);
+  const auto read = co_await get(at, key, scope);
   if (!read || !*read) co_return;
   // Where others stood in for a replica a reader may miss what they have, and is told so.
-  const auto by_majority = [](const auto& answer) {
-    return answer.primaries * 2 > answer.replicas;
-  };
-  if ((*read)->values.empty() && by_majority(put->written) && by_majority(**read))
+  if ((*read)->values.empty() && put->scope.had_majority(put->written) &&
+      scope.had_majority(**read) && scope.intersects(put->scope))
     wrong_.push_back(key + " was acknowledged and then not found");
   if ((*read)->values.empty()) co_return;
   at = some_node();
@@ -159,7 +167,8 @@ Task<void> Workload::add_to_set(std::string id) {
   const std::string key = "set/" + std::to_string(random_.below(3));
   const NodeId at = some_node();
   if (!cluster_.running(at)) co_return;
-  const auto read = co_await cluster_.get(at, named(key), std::nullopt, patience);
+  const RequestScope scope = draw_scope(cluster_, at, random_);
+  const auto read = co_await get(at, key, scope);
   if (!read || !*read) co_return;
   std::set<std::string> ids;
   for (const kv::FoundValue& value : (*read)->values) ids.merge(words(value.value.view()));
@@ -181,11 +190,11 @@ Task<void> Workload::overwrite(std::string id) {
 NodeId Workload::some_node() { return cluster_.nodes()[random_.below(cluster_.nodes().size())]; }
 
 std::string Workload::terms_of(const Accepted& accepted) {
-  const auto& [written, at] = accepted;
+  const auto& [written, at, scope] = accepted;
   std::ostringstream text;
   text << "at " << cluster_.clock().wall() / 1000 << " in epoch " << written.epoch
-       << " through machine " << to_integer(at) << ", by " << written.acknowledged << " of "
-       << written.replicas << " replicas, " << written.primaries << " of them primaries";
+       << " through machine " << to_integer(at) << scope.text() << ", by " << written.acknowledged
+       << " of " << written.replicas << " replicas, " << written.primaries << " of them primaries";
   return std::move(text).str();
 }
 
@@ -222,8 +231,8 @@ std::vector<std::string> Workload::verify_reads() {
 
 std::vector<std::string> Workload::verify_disks() {
   const std::vector<NodeId> nodes = cluster_.serving();
-  const auto state = cluster_.state(nodes.front());
-  const std::size_t copies = std::min<std::size_t>(state->defaults.n, nodes.size());
+  const unsigned n = cluster::bucket(*cluster_.state(nodes.front()), bucket).n;
+  const std::size_t copies = std::min<std::size_t>(n, nodes.size());
   std::map<std::string, std::map<std::string, std::size_t>> kept;  // key -> values -> how often
   for (const NodeId node : nodes) {
     cluster_.kill(node);

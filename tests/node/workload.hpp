@@ -1,6 +1,7 @@
 // What simulated clients do, and what must be true afterwards.
 #pragma once
 
+#include "tests/node/request_scope.hpp"
 #include "tests/node/sim_cluster.hpp"
 
 #include <map>
@@ -62,6 +63,7 @@ class Workload {
   struct Accepted {
     kv::Written written;
     NodeId at;
+    RequestScope scope;
   };
 
   Task<void> client(unsigned id, Instant end);
@@ -72,6 +74,8 @@ class Workload {
   /// Through any node; nothing if it was not acknowledged.
   Task<std::optional<Accepted>> write(std::string key, std::string value,
                                       std::optional<std::string> context);
+  Task<std::optional<kv::Outcome<kv::Found>>> get(NodeId at, const std::string& key,
+                                                  const RequestScope& scope);
   /// What a version of a key is called says for ever which value it is: dots are unique (I-4).
   void note_name(const std::string& key, const std::string& etag, const std::string& value);
   NodeId some_node();

@@ -50,6 +50,7 @@ kv::Put WriteLedger::request_of(const Entry& entry) {
   if (entry.type == cluster::BucketType::set) put.update = kv::Update::member;
   put.ttl_seconds = entry.ttl_seconds;
   if (entry.idempotent) put.terms.idempotency_key = entry.key;
+  put.terms.scope = entry.scope.scope;
   return put;
 }
 
@@ -81,10 +82,11 @@ bool WriteLedger::write(NodeId machine) {
 
 bool WriteLedger::write(NodeId machine, cluster::BucketType type) {
   constexpr std::array<std::uint64_t, 6> ttls{0, 0, 0, 5, 30, 3600};
-  Entry entry{"k" + std::to_string(next_key_++), {}, founding_of(machine)};
+  Entry entry{key_prefix_ + std::to_string(next_key_++), {}, founding_of(machine)};
   entry.ttl_seconds = ttls[random_.below(ttls.size())];
   entry.idempotent = random_.one_in(2);
   entry.type = type;
+  entry.scope = draw_scope(cluster_, machine, random_);
   entry.sent = cluster_.clock().wall();
   const auto written =
       await_answer(cluster_, cluster_.put(machine, request_of(entry), ledger_timeout));
@@ -104,11 +106,12 @@ bool WriteLedger::retry(NodeId machine, const Entry& entry) {
 bool WriteLedger::remove(NodeId machine, Entry& entry) {
   std::optional<std::string> context;
   if (entry.type == cluster::BucketType::value) context = entry.context;
-  const auto removed =
-      await_answer(cluster_, cluster_.remove(machine, name_of(entry), context, ledger_timeout));
+  entry.scope = draw_scope(cluster_, machine, random_);
+  const kv::Remove request{name_of(entry), context, {}, {}, {.scope = entry.scope.scope}};
+  const auto removed = await_answer(cluster_, cluster_.remove(machine, request, ledger_timeout));
   // A delete without a context removes only what it finds.
   const bool certain =
-      removed && (context || (entry.replicated && 2 * removed->primaries > removed->replicas));
+      removed && (context || (entry.replicated && entry.scope.had_majority(*removed)));
   entry.expected = certain ? Expected::absent : Expected::either;
   entry.put_copies.reset();
   if (removed && !removed->existed && !entry.replicated) entry.put_copies = entry.copies;
@@ -132,6 +135,25 @@ void WriteLedger::lose_disks(const std::set<NodeId>& nodes,
     if (copies <= lost) entry.expected = Expected::either;
     if (!entry.replicated && entry.put_copies && *entry.put_copies <= lost)
       entry.idempotent = false;
+  }
+}
+
+void WriteLedger::lose_region(const std::string& region,
+                              const std::shared_ptr<const cluster::View>& view) {
+  const auto is_lost = [&](NodeId node) {
+    return view->region_name(view->region_of(node)) == region;
+  };
+  for (Entry& entry : entries_) {
+    const auto replicas = kv::place(view, name_of(entry)).replicas.reads;
+    const auto lost = static_cast<std::size_t>(std::ranges::count_if(replicas, is_lost));
+    const auto serving = view->serving(replicas, view->region_named(entry.scope.origin).value());
+    bool survives = lost < replicas.size();
+    if (!entry.replicated && entry.scope.scope == cluster::Scope::local)
+      survives = !is_lost(serving.front());
+    if (!entry.replicated && entry.scope.scope == cluster::Scope::global)
+      survives = lost <= replicas.size() / 2;  // a hint is in the region of its replica
+    if (!survives) entry.expected = Expected::either;
+    if (!entry.replicated && entry.put_copies) entry.idempotent = false;
   }
 }
 

@@ -1,12 +1,14 @@
 // Writes and deletes keys in a simulated cluster whose disks may be lost, and checks the outcome.
 #pragma once
 
+#include "tests/node/request_scope.hpp"
 #include "tests/node/sim_cluster.hpp"
 
 #include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::node {
@@ -18,7 +20,8 @@ namespace ouro::node {
 /// cluster has the buckets of typed_buckets.hpp. All calls run the simulation until they are done.
 class WriteLedger {
  public:
-  WriteLedger(SimCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
+  WriteLedger(SimCluster& cluster, std::uint64_t seed, std::string key_prefix = "k")
+      : cluster_(cluster), random_(seed), key_prefix_(std::move(key_prefix)) {}
 
   /// One write of a new key, one retry or one delete, through the node on `machine`, which must be
   /// ready. Returns whether it was acknowledged.
@@ -30,6 +33,10 @@ class WriteLedger {
   /// The disks of `nodes` are gone. Operations that may have had no other copy are not checked any
   /// more. `view` places the keys.
   void lose_disks(const std::set<NodeId>& nodes, const std::shared_ptr<const cluster::View>& view);
+
+  /// The same for a whole region, by the scope and origin of each acknowledgment. `view` is from
+  /// before the loss.
+  void lose_region(const std::string& region, const std::shared_ptr<const cluster::View>& view);
 
   /// Reads the keys of the machine's cluster through it from `r` replicas, and describes each lost
   /// write, undone delete, value that outlives its TTL and failed read.
@@ -53,6 +60,7 @@ class WriteLedger {
     bool idempotent = false;
     WallTime sent = 0, acknowledged = 0;  // true time
     cluster::BucketType type = cluster::BucketType::value;
+    RequestScope scope{};  // of the last operation
   };
   static kv::KeyName name_of(const Entry& entry);
   /// What is written, and what a read returns.
@@ -68,6 +76,7 @@ class WriteLedger {
 
   SimCluster& cluster_;
   SeededRandom random_;
+  std::string key_prefix_;
   std::vector<Entry> entries_;
   std::size_t next_key_ = 0;
   std::size_t checked_ = 0;

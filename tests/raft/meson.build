@@ -11,6 +11,7 @@ suites += {'raft': [
     'group_test.cpp',
     'membership_test.cpp',
     'model_test.cpp',
+    'peer_fetch_test.cpp',
     'read_test.cpp',
     'replication_test.cpp',
     'safety.cpp',

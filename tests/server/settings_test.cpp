@@ -1,4 +1,5 @@
 #include "server/settings.hpp"
+#include "server/address_map.hpp"
 #include "server/log.hpp"
 #include "server/serve.hpp"
 #include "tests/support/catch.hpp"
@@ -34,6 +35,25 @@ TEST_CASE("flags are stronger than the environment, and that than the file") {
   CHECK(!config->origins.contains("data_dir"));
 }
 
+TEST_CASE("peer_address_map takes pairs of addresses, each advertised one once") {
+  const Result<Config> config =
+      settle_config(ServeCommand(), R"(peer_address_map = ["a:1=b:2", "[::1]:3=c"])");
+  REQUIRE(config.has_value());
+  const std::vector<net::AddressMapping> map = *address_map(*config);
+  REQUIRE(map.size() == 2);
+  CHECK((map[0].host == "a" && map[0].port == 1));
+  CHECK((map[0].dial_host == "b" && map[0].dial_port == 2));
+  CHECK((map[1].host == "::1" && map[1].dial_port == 7170));
+  for (const char* const wrong : {"a:1", "a:1=", "=b:2", "a:0=b:2", "a=b=c", "a:1=b,a:1=c"}) {
+    CAPTURE(wrong);
+    ServeCommand command;
+    command.settings["peer_address_map"] = wrong;
+    const Result<Config> refused = settle_config(command, std::nullopt);
+    REQUIRE(!refused.has_value());
+    CHECK(refused.error().message.starts_with("peer_address_map "));
+  }
+}
+
 TEST_CASE("the variables that Kubernetes sets for a Service are not settings") {
   for (const char* const name : {"OURO_PEER_PORT", "OURO_HTTP_PORT"}) {
     CAPTURE(name);
@@ -65,7 +85,7 @@ TEST_CASE("the sample file is a configuration, also with every setting switched 
     if (line.starts_with('#') && !line.starts_with("# ") && !line.ends_with(" = []") && ++lines > 0)
       text += line.substr(1) + "\n";
   }
-  CHECK(lines + 6 == settings().size());
+  CHECK(lines + 7 == settings().size());
   const Result<Config> config = parse_config(text, "sample");
   CHECK((config ? "" : config.error().message) == std::string());
 }

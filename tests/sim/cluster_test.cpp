@@ -6,6 +6,7 @@
 
 #include "tests/support/catch.hpp"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -153,11 +154,57 @@ TEST_CASE("every kind of trouble is chosen by some seed and left out by another"
     const Nemesis nemesis(cluster.scheduler, cluster.network, cluster, ids, seed);
     for (const Trouble trouble : nemesis.enabled()) ++chosen[trouble];
   }
-  CHECK(chosen.size() == trouble_count);
+  // The nodes are in one site, so exactly the troubles before the region cuts occur.
+  CHECK(chosen.size() == static_cast<std::size_t>(Trouble::region_cut));
   for (const auto& [trouble, count] : chosen) {
     CAPTURE(name(trouble));
     CHECK(count < 40);
   }
+}
+
+/// What a nemesis with only one trouble did to the link between two sites.
+struct SiteCuts {
+  bool one_way = false;
+  bool two_way = false;
+  Duration longest{};
+};
+
+SiteCuts site_cuts_of(Trouble only) {
+  NemesisOptions options;
+  for (std::size_t i = 0; i < trouble_count; ++i) options.never.insert(static_cast<Trouble>(i));
+  options.never.erase(only);
+  SiteCuts cuts;
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    Cluster cluster(seed, 1h);
+    cluster.network.set_site(ids[2], 1);
+    Nemesis nemesis(cluster.scheduler, cluster.network, cluster, ids, seed, options);
+    Duration lasted{};
+    for (int step = 0; step < 400; ++step) {
+      cluster.scheduler.run_for(100ms);
+      const bool out = cluster.network.blocked(ids[0], ids[2]);
+      const bool in = cluster.network.blocked(ids[2], ids[0]);
+      REQUIRE_FALSE(cluster.network.blocked(ids[0], ids[1]));
+      REQUIRE(cluster.network.blocked(ids[1], ids[2]) == out);
+      cuts.one_way = cuts.one_way || in != out;
+      cuts.two_way = cuts.two_way || (in && out);
+      lasted = in || out ? lasted + 100ms : Duration();
+      cuts.longest = std::max(cuts.longest, lasted);
+    }
+    nemesis.heal();
+    CHECK(cluster.network.connects(ids[0], ids[2]));
+  }
+  return cuts;
+}
+
+TEST_CASE("region cuts separate whole sites, in the directions and for the time of their kind") {
+  const SiteCuts plain = site_cuts_of(Trouble::region_cut);
+  CHECK((plain.two_way && !plain.one_way));
+  const SiteCuts one_way = site_cuts_of(Trouble::one_way_region_cut);
+  CHECK((one_way.one_way && !one_way.two_way));
+  const SiteCuts lasting = site_cuts_of(Trouble::long_region_cut);
+  CHECK((lasting.two_way && !lasting.one_way));
+  CHECK(lasting.longest >= NemesisOptions().long_cut_least);
+  CHECK(lasting.longest > plain.longest);
 }
 
 TEST_CASE("a process that was killed finds what it wrote, one that lost power what it synced") {

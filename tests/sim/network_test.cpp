@@ -91,6 +91,23 @@ struct Pair {
   std::map<NodeId, std::unique_ptr<Echo>> echoes;
 };
 
+TEST_CASE("calls between sites take the link's delay, and share its bandwidth") {
+  Pair pair(1, {.quality = {.slow_permille = 0}});
+  pair.network.set_site(b, 1);
+  pair.network.set_site_link(0, 1, {40ms, 100'000});
+  pair.network.set_site_link(1, 0, {40ms, 0});
+  for (const PeerLane lane : {PeerLane::foreground, PeerLane::bulk})
+    REQUIRE(pair.outcome(pair.ask("connect", 10s, lane)) == "echo connect");
+  const Instant began = pair.scheduler->now();
+  const Traffic before = pair.network.site_traffic(0, 1);
+  const auto large = pair.ask(std::string(100'000, 'x'), 10s, PeerLane::bulk);
+  pair.scheduler->run_for(10ms);
+  CHECK(pair.outcome(pair.ask("small")) == "echo small");
+  CHECK(pair.scheduler->now() - began >= 1080ms);
+  CHECK(pair.scheduler->now() - began < 1200ms);
+  CHECK(pair.network.site_traffic(0, 1).bytes - before.bytes > 100'000);
+}
+
 TEST_CASE("a call is answered") {
   Pair pair(1);
   CHECK(pair.outcome(pair.ask("hello")) == "echo hello");

@@ -37,13 +37,15 @@ export async function until(holds, what, seconds = 30) {
 }
 
 export class Demo {
-  static async start(nodes = 3, { secure = false } = {}) {
+  static async start(perRegion = 3, { secure = false, regions = [] } = {}) {
+    const nodes = perRegion * Math.max(regions.length, 1);
     const demo = new Demo();
     demo.folder = mkdtempSync(join(tmpdir(), 'ouro-web-'));
     demo.port = await freePorts(2 * nodes + 4);
     demo.spare = demo.port + 2 * nodes;
     demo.processes = [];
-    const args = ['demo', '--nodes', nodes, '--dir', join(demo.folder, 'demo'), '--http-port', demo.port, '--peer-port', demo.port + nodes, '--json'];
+    const args = ['demo', '--nodes', perRegion, '--dir', join(demo.folder, 'demo'), '--http-port', demo.port, '--peer-port', demo.port + nodes, '--json'];
+    if (regions.length) args.push('--regions', regions.join());
     const process = demo.run(secure ? [...args, '--secure'] : args);
     let text = '';
     await new Promise((ready, fail) => {
@@ -71,8 +73,9 @@ export class Demo {
     return execFileSync(ouro, args.map(String), { encoding: 'utf8' });
   }
 
-  kill = (node) => this.ouro('demo', 'kill', node, '--dir', join(this.folder, 'demo'));
-  revive = (node) => this.ouro('demo', 'start', node, '--dir', join(this.folder, 'demo'));
+  control = (...words) => this.ouro('demo', ...words, '--dir', join(this.folder, 'demo'));
+  kill = (node) => this.control('kill', node);
+  revive = (node) => this.control('start', node);
 
   async ask(path, init, node = 0) {
     if (!this.ca) return fetch(this.nodes[node] + path, init);

@@ -34,6 +34,8 @@ struct ClientOptions {
   /// program runs.
   std::string token_file{};
   Logger log{};  ///< Empty: nothing is logged.
+  /// Once the nodes are discovered, use those of this region unless all fail. Needs `discover`.
+  std::string region{};
 };
 
 /// As in the REST API: {{"conflict", "strong"}, {"shards", 4}, {"watch", true}}, or

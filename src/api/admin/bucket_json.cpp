@@ -3,12 +3,17 @@
 #include "api/data/kv_terms.hpp"
 #include "api/http/json_parts.hpp"
 #include "api/http/json_reader.hpp"
+#include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/counter_slots.hpp"
+#include "cluster/state/layouts.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <utility>
 
 namespace ouro::api {
@@ -118,7 +123,50 @@ BucketProperties strong_defaults(const BucketProperties& defaults) {
   return properties;
 }
 
-Checked<BucketProperties> read_properties(JsonReader& reader, BucketProperties properties) {
+/// Null counts as the empty string.
+std::string read_optional_text(JsonReader& reader, const char* name) {
+  const nlohmann::json* const value = reader.find(name);
+  return value == nullptr || value->is_null() ? std::string() : reader.text(name);
+}
+
+/// Call it after `n` is read, which it replaces by the sum.
+void read_layout(JsonReader& reader, const cluster::State& state, BucketProperties& properties) {
+  const std::string text = read_optional_text(reader, "regions");
+  Checked<cluster::Layout> layout = parse_layout(state, text);
+  if (!layout) return reader.fail(layout.error());
+  if (layout->empty()) return;
+  const unsigned sum = cluster::replica_count(*layout);
+  if (reader.has("n") && properties.n != sum)
+    reader.fail(Problem(422, "refused",
+                        "n is " + std::to_string(properties.n) + ", but regions=" + text +
+                            " makes " + std::to_string(sum) +
+                            " replicas: set the counts in regions, and leave out n"));
+  properties.n = sum;
+  properties.regions = *std::move(layout);
+}
+
+void read_scope_and_home(JsonReader& reader, const cluster::State& state,
+                         BucketProperties& properties) {
+  const bool is_strong = properties.conflicts == cluster::Conflicts::strong;
+  if (reader.has("scope")) {
+    const std::optional<cluster::Scope> scope = cluster::scope_named(reader.text("scope"));
+    if (!scope) reader.fail("\"scope\" must be local, global or each");
+    if (is_strong)
+      reader.fail(Problem(422, "refused", "scope does not apply to a strong bucket: leave it out"));
+    properties.scope = scope.value_or(cluster::Scope::local);
+  }
+  const std::string home = read_optional_text(reader, "home");
+  if (home.empty()) return;
+  if (!is_strong)
+    return reader.fail(
+        Problem(422, "refused", "home applies only to buckets with conflict=strong"));
+  const Checked<cluster::RegionId> region = find_region(state, home);
+  if (!region) return reader.fail(region.error());
+  properties.home = *region;
+}
+
+Checked<BucketProperties> read_properties(JsonReader& reader, const cluster::State& state) {
+  BucketProperties properties = state.defaults;
   if (reader.is_text("conflict", "strong")) properties = strong_defaults(properties);
   read_type(reader, properties);
   read_count(reader, "shards", properties.shards);
@@ -134,6 +182,8 @@ Checked<BucketProperties> read_properties(JsonReader& reader, BucketProperties p
   read_count(reader, "siblings_max", properties.siblings_max);
   if (reader.has("value_max")) properties.value_max = reader.number("value_max");
   read_words(reader, properties);
+  read_layout(reader, state, properties);
+  read_scope_and_home(reader, state, properties);
   if (auto problem = reader.problem()) return *std::move(problem);
   // Only a strong bucket's command carries the field, so the metadata could not reject it.
   if (properties.shards != 0 && properties.conflicts != cluster::Conflicts::strong)
@@ -157,10 +207,28 @@ void add_change(Json& object, const cluster::State& state, std::string_view name
                       {"aborting", change.aborting},
                       {"arcs_done", arcs.after},
                       {"arcs", arcs.before + arcs.write_both + arcs.read_new + arcs.after}};
+  if (shows_regions(state))
+    object["change"]["regions"] = cluster::layout_text(state, wanted.regions);
+}
+
+void add_region_warnings(Json& object, const cluster::State& state,
+                         const BucketProperties& properties) {
+  for (const cluster::RegionReplicas& part :
+       cluster::effective_layout(properties, state.table.first)) {
+    const auto nodes = std::ranges::count_if(state.table.seats, [&part](const auto& entry) {
+      return entry.second.region == part.region && entry.second.weight > 0;
+    });
+    if (part.n > nodes)
+      object["warnings"].push_back(fmt::format(
+          "region {} is to store {} replicas, but has {} node{} with data: keys have at most that "
+          "many replicas there until more nodes join",
+          cluster::region_name(state, part.region), part.n, nodes, nodes == 1 ? "" : "s"));
+  }
 }
 
 /// What whoever configures a bucket should know of it, if there is anything.
 void add_warnings(Json& object, const cluster::State& state, const BucketProperties& properties) {
+  if (cluster::has_regions(state)) return add_region_warnings(object, state, properties);
   const std::size_t nodes = state.table.seats.size();
   if (properties.n <= nodes) return;
   const std::string there = nodes == 1 ? "is 1 node" : "are " + std::to_string(nodes) + " nodes";
@@ -169,12 +237,24 @@ void add_warnings(Json& object, const cluster::State& state, const BucketPropert
                    ": keys have at most that many replicas until more nodes join"});
 }
 
+/// `name` is empty for the defaults, which have no `regions`.
+void add_regions(Json& object, const cluster::State& state, std::string_view name,
+                 const BucketProperties& properties) {
+  if (!shows_regions(state) && !cluster::is_regional(properties)) return;
+  if (!name.empty()) object["regions"] = cluster::layout_text(state, properties.regions);
+  if (properties.conflicts == cluster::Conflicts::strong)
+    object["home"] = properties.home ? cluster::region_name(state, *properties.home) : "";
+  else
+    object["scope"] = cluster::name(properties.scope);
+}
+
 /// All that is told of a bucket besides its name; of the defaults, without one.
 void add_bucket(Json& object, const cluster::State& state, std::string_view name,
                 const BucketProperties& properties) {
   add_properties(object, properties);
   // Clients send the properties back, and a node of release 0.2.0 rejects this one.
   if (state.feature_level >= cluster::types_level) object["type"] = cluster::name(properties.type);
+  add_regions(object, state, name, properties);
   add_warnings(object, state, properties);
   add_change(object, state, name);
 }
@@ -207,19 +287,22 @@ std::string bucket_json(const cluster::State& state, std::string_view name) {
   return dump_json(document);
 }
 
-Checked<BucketProperties> parse_properties(std::string_view body,
-                                           const BucketProperties& defaults) {
+Checked<BucketProperties> parse_properties(std::string_view body, const cluster::State& state) {
   JsonReader reader(body.empty() ? "{}" : body);
   skip_told(reader);
-  return read_properties(reader, defaults);
+  return read_properties(reader, state);
 }
 
-Checked<BucketProperties> parse_defaults(std::string_view body, const BucketProperties& present) {
+Checked<BucketProperties> parse_defaults(std::string_view body, const cluster::State& state) {
   JsonReader reader(body);
   JsonReader defaults(reader.object("defaults"));
   if (auto problem = reader.problem()) return *std::move(problem);
   skip_told(defaults);
-  return read_properties(defaults, present);
+  if (!read_optional_text(defaults, "regions").empty())
+    return Problem(422, "refused",
+                   "the defaults have no regions: buckets without that property are stored in the "
+                   "first region, so set it on each bucket");
+  return read_properties(defaults, state);
 }
 
 }  // namespace ouro::api

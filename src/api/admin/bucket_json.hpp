@@ -17,13 +17,13 @@ std::string buckets_json(const cluster::State& state);
 /// {"name","configured",…}: of a bucket that never was, the defaults, by which it works.
 std::string bucket_json(const cluster::State& state, std::string_view name);
 
-/// The properties that a PUT wants: what it leaves out is as `defaults` have it. Problem: bad_body;
-/// whether the combination is possible the cluster decides.
+/// The properties that a PUT wants: what it leaves out is as in the defaults. Problems: bad_body,
+/// unknown_region; whether the combination is possible the cluster decides.
 Checked<cluster::BucketProperties> parse_properties(std::string_view body,
-                                                    const cluster::BucketProperties& defaults);
+                                                    const cluster::State& state);
 
 /// Of {"defaults":{…}}.
 Checked<cluster::BucketProperties> parse_defaults(std::string_view body,
-                                                  const cluster::BucketProperties& present);
+                                                  const cluster::State& state);
 
 }  // namespace ouro::api

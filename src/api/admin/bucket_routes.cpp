@@ -1,6 +1,8 @@
 // The properties of buckets: how many replicas, what a write means, what becomes of conflicts.
 #include "api/admin/bucket_json.hpp"
 #include "api/admin/cluster_problem.hpp"
+#include "api/admin/region_plan_json.hpp"
+#include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "cluster/state/access_rules.hpp"
@@ -86,14 +88,26 @@ Task<HttpResponse> truncate_bucket(Call call) {
   co_return new_response(204, call.asked);
 }
 
+/// Whether the node's region and weight allow it to store keys of the bucket.
+bool may_store(const cluster::State& state, const cluster::BucketProperties& bucket, NodeId node) {
+  if (!cluster::has_regions(state) || state.change) return true;
+  const cluster::Seat& seat = *cluster::seat(state, node);
+  if (seat.weight == 0) return false;
+  if (seat.region == state.table.first && (bucket.regions.empty() || bucket.former != 0))
+    return true;
+  return std::ranges::count(bucket.regions, seat.region, &cluster::RegionReplicas::region) > 0;
+}
+
 /// The names of the nodes that may have keys and do not answer. Who only asked to join has none.
-std::vector<std::string> silent_nodes(const Services& with) {
+std::vector<std::string> silent_nodes(const Services& with, const std::string& bucket) {
   const auto state = with.administration.state();
+  const cluster::BucketProperties properties = cluster::bucket(*state, bucket);
   std::vector<std::string> names;
   for (const auto& [id, member] : state->members) {
     const Result<cluster::MemberStatus> status = cluster::status(*state, id);
     const bool holds = status && *status != cluster::MemberStatus::staged && !member.lost;
-    if (holds && !with.reachable(id)) names.push_back(member.name);
+    if (holds && !with.reachable(id) && may_store(*state, properties, id))
+      names.push_back(member.name);
   }
   return names;
 }
@@ -125,7 +139,7 @@ Task<Result<cluster::BucketContent>> content_of(const Services& with, std::strin
   // All replicas that are there, and whoever may stand in for them: the only copy may be a hint.
   list.partial = list.kept = true;
   list.deadline = with.clock.now() + looking_time;
-  std::vector<std::string> silent = silent_nodes(with);
+  std::vector<std::string> silent = silent_nodes(with, bucket);
   while (true) {
     const kv::Outcome<kv::Listing> page = co_await with.lister.list(list);
     if (!page) co_return cannot_look(bucket, page.error());
@@ -134,7 +148,7 @@ Task<Result<cluster::BucketContent>> content_of(const Services& with, std::strin
     list.cursor = page->cursor;
   }
   // Who came back meanwhile may have been asked for nothing, and who went for a part.
-  for (std::string& name : silent_nodes(with))
+  for (std::string& name : silent_nodes(with, bucket))
     if (std::ranges::find(silent, name) == silent.end()) silent.push_back(std::move(name));
   if (silent.size() >= unseen) co_return may_have_keys(bucket, silent);
   if (!silent.empty()) co_return cluster::BucketContent::unseen;
@@ -156,7 +170,9 @@ bool asks_for_keys(const cluster::BucketProperties& a, const cluster::BucketProp
 std::size_t unseen_from(const Services& with, const cluster::SetBucket& set,
                         const cluster::BucketProperties& present) {
   const bool may_lose = !same_place(present, set.properties) && is_configured(with, set.name);
-  return may_lose ? 1 : cluster::votes(present.w, present.n);
+  unsigned smallest = present.n;
+  for (const cluster::RegionReplicas& part : present.regions) smallest = std::min(smallest, part.n);
+  return may_lose ? 1 : cluster::votes(present.w, smallest);
 }
 
 /// Lets the writes go on that wait since `hold`.
@@ -234,6 +250,20 @@ Task<HttpResponse> drop_strong_bucket(Call call) {
   co_return new_response(204, call.asked);
 }
 
+Task<HttpResponse> plan_bucket(const Call& call, cluster::SetBucket set) {
+  constexpr Duration planning_time = 60s;
+  const Services& with = call.services;
+  const auto state = with.administration.state();
+  cluster::Administration::Planner planner = [state, set](const cluster::PlanKnowledge& known) {
+    return cluster::plan_bucket_change(*state, set.name, set.properties, known);
+  };
+  const Result<cluster::TopologyPlan> plan =
+      co_await with.administration.plan_with(std::move(planner), with.clock.now() + planning_time);
+  if (!plan) co_return problem_response(problem_of(plan.error(), false), call.asked);
+  call.caller.describe_change("dry run: nothing was changed");
+  co_return json_response(call.asked, bucket_plan_json(*state, set.name, set.properties, *plan));
+}
+
 }  // namespace
 
 HttpResponse get_buckets(const Call& call) {
@@ -254,8 +284,7 @@ HttpResponse get_bucket(const Call& call) {
 
 Task<HttpResponse> put_defaults(Call call) {
   const auto state = call.services.administration.state();
-  Checked<cluster::BucketProperties> wanted =
-      parse_defaults(call.request.body.view(), state->defaults);
+  Checked<cluster::BucketProperties> wanted = parse_defaults(call.request.body.view(), *state);
   if (!wanted) co_return problem_response(wanted.error(), call.asked);
   cluster::CommandBody command = cluster::SetDefaults{*std::move(wanted)};
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
@@ -266,11 +295,16 @@ Task<HttpResponse> put_defaults(Call call) {
 Task<HttpResponse> put_bucket(Call call) {
   const Services& with = call.services;
   Checked<cluster::BucketProperties> wanted =
-      parse_properties(call.request.body.view(), with.administration.state()->defaults);
+      parse_properties(call.request.body.view(), *with.administration.state());
   if (!wanted) co_return problem_response(wanted.error(), call.asked);
   cluster::SetBucket set{call.name.bucket, *std::move(wanted)};
   if (const Status possible = check_typed_bucket(with, set); !possible)
     co_return problem_with_bucket(possible.error(), call.asked);
+  bool dry_run = false;
+  if (const std::string* const flag = query_value(call, "dry_run"))
+    if (const auto problem = read_flag("dry_run", *flag, dry_run))
+      co_return problem_response(*problem, call.asked);
+  if (dry_run) co_return co_await plan_bucket(call, std::move(set));
   const bool is_strong = is_strong_bucket(with, call.name.bucket);
   if (!is_strong && set.properties.conflicts == cluster::Conflicts::strong)
     co_return co_await create_strong_bucket(std::move(call), std::move(set.properties));

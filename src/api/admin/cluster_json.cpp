@@ -1,7 +1,10 @@
 #include "api/admin/cluster_json.hpp"
 
 #include "api/admin/liveness_json.hpp"
+#include "api/admin/region_plan_json.hpp"
+#include "api/admin/region_status.hpp"
 #include "api/http/json_parts.hpp"
+#include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "cluster/departures.hpp"
 #include "cluster/planning/what_if.hpp"
@@ -43,7 +46,7 @@ Json member_entry(const ClusterLook& look, NodeId id, const Reachable& reachable
   const cluster::Member& member = state.members.at(id);
   const cluster::Seat& seat = *cluster::seat(state, id);
   const auto status = cluster::status(state, id);
-  return {
+  Json entry{
       {"id", to_integer(id)},
       {"name", member.name},
       {"http", (look.https ? "https://" : "http://") + address_text(member.host, member.http_port)},
@@ -56,6 +59,8 @@ Json member_entry(const ClusterLook& look, NodeId id, const Reachable& reachable
       {"feature_level_max", member.features.max},
       {"reachable", reachable(id)},
       {"liveness", liveness_entry(look, id)}};
+  if (shows_regions(state)) entry["region"] = cluster::region_name(state, seat.region);
+  return entry;
 }
 
 Json node_name(const State& state, NodeId node) {
@@ -97,6 +102,8 @@ Json actions_entry(const State& state, const cluster::Actions& actions) {
       entry["zone"] = action.seat.zone;
       entry["weight"] = action.seat.weight;
     }
+    if (shows_regions(state) && state.members.contains(node))
+      entry["region"] = cluster::region_name(state, cluster::region_of(state, node));
     entry["who"] = action.origin.who;
     entry["at"] = rfc3339(action.origin.wall_us);
     list.push_back(std::move(entry));
@@ -244,13 +251,6 @@ Json shard_moves_entry(const State& state, const std::vector<cluster::ShardMove>
   return list;
 }
 
-std::size_t buckets_with_n(const State& state, unsigned n) {
-  return static_cast<std::size_t>(std::ranges::count_if(state.buckets, [&](const auto& entry) {
-    return !entry.second.dropped && entry.second.properties.n == n &&
-           !state.strong.contains(entry.first);
-  }));
-}
-
 Json audit_entry(const State& state) {
   Json list = Json::array();
   const std::size_t skipped = state.audit.size() - std::min(state.audit.size(), audit_shown);
@@ -304,14 +304,6 @@ std::string_view word(ring::Binding binding) {
       break;
   }
   return "coarse";
-}
-
-Json quorum_entry(const cluster::PlannedQuorum& quorum) {
-  return {{"n", quorum.n},
-          {"reads_before", quorum.reads_before},
-          {"writes_before", quorum.writes_before},
-          {"reads_during", quorum.reads_during},
-          {"writes_during", quorum.writes_during}};
 }
 
 Json nodes_entry(const State& state, const cluster::TopologyPlan& plan) {
@@ -386,42 +378,50 @@ std::string cluster_json(const ClusterLook& look, const Reachable& reachable) {
   for (const auto& [id, gone] : state.removed)
     removed.push_back({{"id", to_integer(id)}, {"name", gone.name}, {"epoch", gone.removed}});
   const Json founding = state.founding_id != 0 ? Json(hex16(state.founding_id)) : Json();
-  return dump_json(Json{{"cluster", hex16(state.cluster)},
-                        {"founding", founding},
-                        {"epoch", state.epoch},
-                        {"as_of", rfc3339(look.wall)},
-                        {"self", node_name(state, look.self)},
-                        {"feature_level", state.feature_level},
-                        {"members", std::move(members)},
-                        {"removed", std::move(removed)},
-                        {"metadata", group_entry(look)},
-                        {"staged", actions_entry(state, state.staged)},
-                        {"change", change_entry(look)},
-                        {"shard_moves", shard_moves_entry(state, cluster::shard_moves(state), {})},
-                        {"audit", audit_entry(state)},
-                        {"audit_truncated", state.audit.size() > audit_shown}});
+  Json document{{"cluster", hex16(state.cluster)},
+                {"founding", founding},
+                {"epoch", state.epoch},
+                {"as_of", rfc3339(look.wall)},
+                {"self", node_name(state, look.self)},
+                {"feature_level", state.feature_level},
+                {"members", std::move(members)},
+                {"removed", std::move(removed)},
+                {"metadata", group_entry(look)},
+                {"staged", actions_entry(state, state.staged)},
+                {"change", change_entry(look)},
+                {"shard_moves", shard_moves_entry(state, cluster::shard_moves(state), {})},
+                {"audit", audit_entry(state)},
+                {"audit_truncated", state.audit.size() > audit_shown}};
+  if (shows_regions(state))
+    for (const RegionStatus& region :
+         region_statuses(state, look.group.configuration.voters, reachable))
+      document["regions"].push_back(region_entry(region));
+  return dump_json(document);
 }
 
 std::string plan_json(const State& state, const cluster::TopologyPlan& plan,
                       const ShardSizes& sizes) {
   const auto shards = cluster::planned_shard_moves(state, plan.target);
   Json quorums = Json::array();
-  for (const cluster::PlannedQuorum& quorum : plan.quorums) quorums.push_back(quorum_entry(quorum));
-  return dump_json(Json{{"hash", cluster::plan_hash_text(plan.hash)},
-                        {"epoch", plan.epoch},
-                        {"actions", actions_entry(state, plan.actions)},
-                        {"arcs", plan.arcs.size()},
-                        {"replicas", plan.replicas},
-                        {"bytes", bytes_entry(plan, plan.bytes)},
-                        {"seconds", seconds_entry(plan.seconds)},
-                        {"binding", word(plan.binding)},
-                        {"nodes", nodes_entry(state, plan)},
-                        {"links", links_entry(state, plan)},
-                        {"quorums", std::move(quorums)},
-                        {"warnings", plan.warnings},
-                        {"moves", moves_entry(state, plan)},
-                        {"shard_moves", shard_moves_entry(state, shards, sizes)},
-                        {"owners", node_names(state, plan.target)}});
+  for (const cluster::PlannedQuorum& quorum : plan.quorums)
+    quorums.push_back(planned_quorum_entry(state, quorum));
+  Json document{{"hash", cluster::plan_hash_text(plan.hash)},
+                {"epoch", plan.epoch},
+                {"actions", actions_entry(state, plan.actions)},
+                {"arcs", plan.arcs.size()},
+                {"replicas", plan.replicas},
+                {"bytes", bytes_entry(plan, plan.bytes)},
+                {"seconds", seconds_entry(plan.seconds)},
+                {"binding", word(plan.binding)},
+                {"nodes", nodes_entry(state, plan)},
+                {"links", links_entry(state, plan)},
+                {"quorums", std::move(quorums)},
+                {"warnings", plan.warnings},
+                {"moves", moves_entry(state, plan)},
+                {"shard_moves", shard_moves_entry(state, shards, sizes)},
+                {"owners", node_names(state, plan.target)}};
+  add_planned_regions(document, state, plan);
+  return dump_json(document);
 }
 
 std::string transfers_json(const ClusterLook& look,
@@ -457,15 +457,18 @@ std::string incoming_json(const State& state, const std::vector<cluster::Incomin
 std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down) {
   const State& state = *look.state;
   Json by_n = Json::array();
-  for (const cluster::Outage& outage : cluster::outages(state, down))
-    by_n.push_back({{"n", outage.n},
-                    {"defaults", outage.defaults},
-                    {"buckets", outage.buckets},
-                    {"buckets_truncated", outage.buckets.size() < buckets_with_n(state, outage.n)},
-                    {"weakened", outage.weakened},
-                    {"no_reads", outage.no_reads},
-                    {"no_writes", outage.no_writes},
-                    {"no_replica", outage.no_replica}});
+  for (const cluster::Outage& outage : cluster::outages(state, down)) {
+    by_n.push_back(
+        {{"n", outage.n},
+         {"defaults", outage.defaults},
+         {"buckets", outage.buckets},
+         {"buckets_truncated", outage.buckets.size() < outage_bucket_count(state, outage)},
+         {"weakened", outage.weakened},
+         {"no_reads", outage.no_reads},
+         {"no_writes", outage.no_writes},
+         {"no_replica", outage.no_replica}});
+    add_quorum_place(by_n.back(), state, outage.regions, outage.scope, outage.region);
+  }
   const cluster::ShardOutage shards = cluster::shard_outage(state, down);
   Json unavailable = Json::array();
   for (const cluster::ShardName& name : shards.unavailable)

@@ -1,6 +1,7 @@
 #include "api/admin/cluster_request_json.hpp"
 
 #include "api/http/json_reader.hpp"
+#include "api/http/region_names.hpp"
 #include "cluster/state/plan_hash.hpp"
 
 #include <algorithm>
@@ -46,6 +47,18 @@ std::uint32_t small_number(JsonReader& reader, const char* member) {
       std::min<std::uint64_t>(reader.number(member), std::numeric_limits<std::uint32_t>::max()));
 }
 
+cluster::RegionId region_in(JsonReader& reader, const State& state, const char* member) {
+  const Checked<cluster::RegionId> region = find_region(state, reader.text(member));
+  if (!region) reader.fail(region.error());
+  return region ? *region : state.table.first;
+}
+
+CommandBody region_command(JsonReader& reader, const State& state, const std::string& action) {
+  const std::string region(cluster::region_name(state, region_in(reader, state, "region")));
+  if (action == "lost") return cluster::LoseRegion{region, reader.flag("accept_data_loss")};
+  return cluster::RenameRegion{region, reader.text("name")};
+}
+
 cluster::ForgetLost lost_of(JsonReader& reader, const State& state) {
   cluster::ForgetLost lost;
   std::set<NodeId> nodes;
@@ -62,6 +75,8 @@ cluster::ForgetLost lost_of(JsonReader& reader, const State& state) {
 
 CommandBody stage_of(JsonReader& reader, const State& state) {
   const std::string action = reader.text("action");
+  if (action == "rename_region" || (action == "lost" && reader.has("region")))
+    return region_command(reader, state, action);
   if (action == "lost") return lost_of(reader, state);
   if (action == "feature_level") return cluster::SetFeatureLevel{small_number(reader, "level")};
   const NodeId node = node_of(reader, state, "node");
@@ -70,7 +85,9 @@ CommandBody stage_of(JsonReader& reader, const State& state) {
   if (action == "zone") return cluster::StageZone{node, reader.text("zone")};
   if (action == "unstage") return cluster::Unstage{node};
   if (action != "leave")
-    reader.fail("\"action\" must be leave, replace, weight, zone, unstage, lost or feature_level");
+    reader.fail(
+        "\"action\" must be leave, replace, weight, zone, unstage, lost, feature_level or "
+        "rename_region");
   return cluster::StageLeave{node};
 }
 
@@ -123,12 +140,16 @@ Checked<WhatIf> parse_what_if(std::string_view body, const State& state) {
   for (nlohmann::json& object : reader.objects("join")) {
     JsonReader seat(std::move(object));
     question.join.emplace_back();
+    question.join_regions.push_back(seat.has("region") ? seat.text("region") : "");
     if (seat.has("zone")) question.join.back().zone = seat.text("zone");
     if (seat.has("weight")) question.join.back().weight = small_number(seat, "weight");
     if (auto problem = seat.problem()) reader.fail(*std::move(problem));
   }
   const bool changes = !question.leave.empty() || !question.join.empty();
-  if (changes != question.down.empty())
+  if (reader.has("lost_region")) {
+    question.lost_region = region_in(reader, state, "lost_region");
+    if (changes || !down.empty()) reader.fail("\"lost_region\" excludes all other fields");
+  } else if (changes != question.down.empty())
     reader.fail(
         "specify either \"down\" to simulate failures, or \"join\" and \"leave\" to simulate a "
         "topology change");

@@ -20,7 +20,9 @@ constexpr std::uint64_t operator_body_max = std::uint64_t{64} << 10;
 
 /// {"action":"leave|replace|weight|zone|unstage|lost","node":…} with "with" (replace), "weight",
 /// "zone", and for lost "nodes" in place of "node" and "accept_data_loss"; or
-/// {"action":"feature_level","level":…}. Problems: bad_body (400), unknown_node (404).
+/// {"action":"feature_level","level":…}, {"action":"rename_region","region":…,"name":…} or
+/// {"action":"lost","region":…,"accept_data_loss":…}. Problems: bad_body (400), unknown_node and
+/// unknown_region (404).
 Checked<cluster::CommandBody> parse_stage(std::string_view body, const cluster::State& state);
 
 /// {"plan":"<hash>"}. Problem: bad_body.
@@ -36,11 +38,13 @@ struct Doubling {
 };
 Checked<Doubling> parse_doubling(std::string_view body, const cluster::State& state);
 
-/// Either nodes that are down, or a change.
+/// Nodes that are down, a change, or the loss of a region.
 struct WhatIf {
   std::set<NodeId> down;
   std::vector<cluster::Seat> join;
+  std::vector<std::string> join_regions;  ///< Of each seat; may be new. Empty: the first.
   std::vector<NodeId> leave;
+  std::optional<cluster::RegionId> lost_region;
 };
 Checked<WhatIf> parse_what_if(std::string_view body, const cluster::State& state);
 

@@ -2,6 +2,7 @@
 #include "api/admin/cluster_json.hpp"
 #include "api/admin/cluster_problem.hpp"
 #include "api/admin/cluster_request_json.hpp"
+#include "api/admin/region_plan_json.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "cluster/apply/apply.hpp"
@@ -79,6 +80,15 @@ Task<HttpResponse> carry_out(Checked<cluster::CommandBody> command, Call call) {
 /// A node that answers is not lost, but would end for good.
 std::optional<Problem> check_lost(const Services& with, const cluster::State& state,
                                   const cluster::CommandBody& command) {
+  if (const auto* const region = std::get_if<cluster::LoseRegion>(&command))
+    for (const auto& [node, member] : state.members)
+      if (!member.lost && with.reachable(node) &&
+          cluster::region_name(state, cluster::region_of(state, node)) == region->region)
+        return Problem(409, "node_alive",
+                       cluster::title(state, node) + " of region " + region->region +
+                           " is reachable, so the region cannot be declared lost: take it out of "
+                           "the regions of all buckets and remove its nodes with ouro cluster "
+                           "leave, or stop them first if they must never return");
   const auto* const lost = std::get_if<cluster::ForgetLost>(&command);
   if (lost == nullptr) return std::nullopt;
   for (const NodeId node : lost->nodes)
@@ -97,6 +107,18 @@ Task<HttpResponse> try_doubling(cluster::DoubleArcs command, Call call) {
   const Result<cluster::Applied> applied = cluster::apply(state, {command, {}});
   if (!applied) co_return problem_response(problem_of(applied.error(), false), call.asked);
   co_return json_response(call.asked, before);
+}
+
+Task<HttpResponse> try_losing(const Call& call, std::shared_ptr<const cluster::State> state,
+                              cluster::RegionId region) {
+  const Services& with = call.services;
+  cluster::Administration::Planner planner = [state, region](const cluster::PlanKnowledge& known) {
+    return cluster::plan_region_loss(*state, std::string(region_name(*state, region)), known);
+  };
+  const Result<cluster::TopologyPlan> plan =
+      co_await with.administration.plan_with(std::move(planner), with.clock.now() + plan_time);
+  if (!plan) co_return problem_response(problem_of(plan.error(), false), call.asked);
+  co_return json_response(call.asked, region_loss_json(*state, region, *plan));
 }
 
 }  // namespace
@@ -165,13 +187,19 @@ Task<HttpResponse> ask_what_if(Call call) {
   const ClusterLook look = look_at(with);
   const Checked<WhatIf> question = parse_what_if(call.request.body.view(), *look.state);
   if (!question) co_return problem_response(question.error(), call.asked);
+  if (const std::optional<cluster::RegionId> region = question->lost_region)
+    co_return co_await try_losing(call, look.state, *region);
   if (!question->down.empty())
     co_return json_response(call.asked, outage_json(look, question->down));
-  Result<cluster::State> imagined = imagine(*look.state, question->join, question->leave);
+  Result<cluster::State> imagined =
+      imagine(*look.state, question->join, question->leave, question->join_regions);
   if (!imagined) co_return problem_response(problem_of(imagined.error(), false), call.asked);
   const auto state = std::make_shared<const cluster::State>(*std::move(imagined));
+  cluster::Administration::Planner planner = [state](const cluster::PlanKnowledge& known) {
+    return cluster::plan_change(*state, known);
+  };
   const Result<cluster::TopologyPlan> plan =
-      co_await with.administration.plan_for(state, with.clock.now() + plan_time);
+      co_await with.administration.plan_with(std::move(planner), with.clock.now() + plan_time);
   if (!plan) co_return problem_response(problem_of(plan.error(), false), call.asked);
   co_return co_await plan_response(call, state, *plan);
 }

@@ -23,6 +23,15 @@ Checked<HintsRequest> parse_hints_request(std::string_view body, const cluster::
       reader.fail(Problem(404, "unknown_node",
                           "there is no node named \"" + name.substr(0, 80) + "\" in this cluster"));
   }
+  if (reader.has("region")) {
+    const std::string name = reader.text("region");
+    request.region = view.region_named(name);
+    if (request.target) reader.fail("specify either \"target\" or \"region\"");
+    if (!request.region)
+      reader.fail(
+          Problem(404, "unknown_region",
+                  "there is no region named \"" + name.substr(0, 80) + "\" in this cluster"));
+  }
   if (reader.has("timeout_ms")) request.timeout_ms = reader.number("timeout_ms");
   if (request.timeout_ms > timeout_most) reader.fail("\"timeout_ms\" is at most one hour");
   if (auto problem = reader.problem()) return *std::move(problem);

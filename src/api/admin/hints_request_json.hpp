@@ -15,10 +15,11 @@ namespace ouro::api {
 struct HintsRequest {
   std::optional<NodeId> target;  ///< Nothing: all.
   std::uint64_t timeout_ms = 30'000;
+  std::optional<cluster::RegionId> region;  ///< In place of `target`, for a sync.
 };
 
-/// {"target":"n3","timeout_ms":30000}, both of which may be left out; so may the body. Problems:
-/// bad_body (400), unknown_node (404).
+/// {"target":"n3","timeout_ms":30000}, both of which may be left out; so may the body.
+/// "region" may replace "target". Problems: bad_body (400), unknown_node and unknown_region (404).
 Checked<HintsRequest> parse_hints_request(std::string_view body, const cluster::View& view);
 
 }  // namespace ouro::api

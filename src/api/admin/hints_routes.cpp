@@ -1,6 +1,7 @@
 // What an operator does about writes that are kept for nodes which were away.
 #include "api/admin/hints_request_json.hpp"
 #include "api/http/routes.hpp"
+#include "kv/repair/region_sync.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
 
@@ -38,11 +39,28 @@ Task<Status> sync_shards(const Services& with, NodeId target, Instant deadline) 
   co_return Status();
 }
 
+/// Waits for the node or the region of `request`.
+Task<Status> sync_target(const Services& with, HintsRequest request, Instant deadline) {
+  const auto view = with.metadata.view();
+  Status synced;
+  if (request.region)
+    synced = co_await kv::sync_region(*with.hints, with.clock, view, *request.region, deadline);
+  if (request.target) synced = co_await with.hints->sync(*request.target, deadline);
+  if (synced && request.target) synced = co_await sync_shards(with, *request.target, deadline);
+  for (const cluster::Node& node : view->nodes())
+    if (synced && view->region_of(node.id) == request.region && view->may_hold(node))
+      synced = co_await sync_shards(with, node.id, deadline);
+  co_return synced;
+}
+
 Task<HttpResponse> set_paused(Call call, bool paused) {
   const Services& with = call.services;
   const Checked<HintsRequest> request =
       parse_hints_request(call.request.body.view(), *with.metadata.view());
   if (!request) co_return problem_response(request.error(), call.asked);
+  if (request->region)
+    co_return problem_response(
+        Problem(400, "bad_body", "\"region\" applies only to /v1/hints/sync"), call.asked);
   const Status done =
       co_await with.hints->pause(request->target, paused, with.clock.now() + telling_time);
   if (!done) {
@@ -63,13 +81,12 @@ Task<HttpResponse> sync_hints(Call call) {
   const Checked<HintsRequest> request =
       parse_hints_request(call.request.body.view(), *with.metadata.view());
   if (!request) co_return problem_response(request.error(), call.asked);
-  if (!request->target)
+  if (!request->target && !request->region)
     co_return problem_response(
         Problem(400, "bad_body", "specify the node to wait for, such as {\"target\":\"n3\"}"),
         call.asked);
   const Instant deadline = with.clock.now() + std::chrono::milliseconds(request->timeout_ms);
-  Status synced = co_await with.hints->sync(*request->target, deadline);
-  if (synced) synced = co_await sync_shards(with, *request->target, deadline);
+  const Status synced = co_await sync_target(with, *request, deadline);
   if (synced) co_return json_response(call.asked, R"({"synced":true})");
   Problem problem(504, "not_synced", synced.error().message);
   problem.retryable = true;

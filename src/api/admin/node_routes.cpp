@@ -3,6 +3,7 @@
 #include "api/admin/openapi.hpp"
 #include "api/http/access_gate.hpp"
 #include "api/http/json.hpp"
+#include "api/http/region_names.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/version.hpp"
 
@@ -45,10 +46,13 @@ HttpResponse get_way_to_dashboard(const Call& call) {
 HttpResponse get_index(const Call& call) {
   const std::shared_ptr<const cluster::View> view = call.services.metadata.view();
   const cluster::Node* const node = view->node(call.services.self);
+  const std::string_view region =
+      shows_regions(*view) ? view->region_name(view->region_of(call.services.self)) : "";
   HttpResponse response =
       wants_dashboard(call.request.head)
           ? get_way_to_dashboard(call)
-          : json_response(call.asked, index_json(version(), node != nullptr ? node->name : ""));
+          : json_response(call.asked,
+                          index_json(version(), node != nullptr ? node->name : "", region));
   vary_by_accept(response);
   return response;
 }

@@ -3,6 +3,7 @@
 #include "api/admin/bucket_json.hpp"
 #include "api/http/json_parts.hpp"
 #include "api/http/json_reader.hpp"
+#include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
 
@@ -11,26 +12,52 @@
 #include <utility>
 
 namespace ouro::api {
+namespace {
+
+/// The nodes of a region that own data, and how many of them are unreachable.
+std::pair<unsigned, unsigned> count_data_nodes(const cluster::State& state,
+                                               cluster::RegionId region,
+                                               const std::function<bool(NodeId)>& reachable) {
+  unsigned nodes = 0, down = 0;
+  for (const auto& [id, seat] : state.table.seats) {
+    if (seat.region != region || seat.weight == 0) continue;
+    ++nodes;
+    down += reachable(id) ? 0 : 1;
+  }
+  return {nodes, down};
+}
+
+}  // namespace
 
 std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now,
-                             TimeState time_state, const std::vector<std::string>& unreachable,
-                             unsigned nodes_down) {
+                             TimeState time_state, const std::function<bool(NodeId)>& reachable) {
+  std::vector<std::string> unreachable;
+  for (const auto& [id, member] : state.members)
+    if (!member.lost && !reachable(id)) unreachable.push_back(member.name);
+  const auto [nodes, nodes_down] = count_data_nodes(state, state.table.first, reachable);
   constexpr std::array time_states{"steady", "unconfirmed", "stepped"};
   Json document{{"cluster", hex16(view.cluster())},
                 {"founding", hex16(state.founding_id)},
                 {"time_us", now},
                 {"time_state", time_states.at(static_cast<std::size_t>(time_state))},
                 {"era", state.era},
-                {"nodes", state.table.seats.size()},
+                {"nodes", nodes},
                 {"nodes_down", nodes_down},
                 {"feature_level", view.feature_level()},
                 {"unreachable", unreachable}};
+  if (shows_regions(state))
+    for (const cluster::RegionId region : regions_from(state, state.table.first)) {
+      const auto [all, down] = count_data_nodes(state, region, reachable);
+      document["regions"].push_back(Json{
+          {"name", cluster::region_name(state, region)}, {"nodes", all}, {"nodes_down", down}});
+    }
   if (state.last_backup) document["last_backup"] = last_backup_json(*state.last_backup, now);
   return dump_json(document);
 }
 
 std::string bucket_names_json(const kv::BucketNames& page) {
   Json document{{"buckets", page.names}, {"missed", page.missed}};
+  if (!page.missed_regions.empty()) document["missed_regions"] = page.missed_regions;
   if (!page.cursor.empty()) document["cursor"] = page.cursor;
   return dump_json(document);
 }
@@ -44,6 +71,11 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
     properties.erase(read_only);
   // Release 0.2.0 rejects the property, and must be able to restore untyped buckets.
   if (cluster::bucket(state, name).type == cluster::BucketType::value) properties.erase("type");
+  // Likewise for buckets that make no use of regions.
+  const cluster::BucketProperties bucket = cluster::bucket(state, name);
+  if (bucket.regions.empty()) properties.erase("regions");
+  if (bucket.regions.empty() && bucket.scope == cluster::Scope::local) properties.erase("scope");
+  if (!bucket.home) properties.erase("home");
   document["properties"] = std::move(properties);
   if (contents.empty) document["empty"] = *contents.empty;
   if (contents.bytes) document["bytes"] = *contents.bytes;

@@ -7,6 +7,7 @@
 #include "runtime/time_state.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,8 +16,7 @@
 namespace ouro::api {
 
 std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now,
-                             TimeState time_state, const std::vector<std::string>& unreachable,
-                             unsigned nodes_down);
+                             TimeState time_state, const std::function<bool(NodeId)>& reachable);
 
 std::string bucket_names_json(const kv::BucketNames& page);
 

@@ -47,6 +47,11 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
       range.cursor = text;
       continue;
     }
+    if (name == "scope") {
+      if (text != "each" && text != "local") return bad_parameter("scope must be each or local");
+      if (text == "local") range.scope = cluster::Scope::local;
+      continue;
+    }
     const bool is_token = name == "first" || name == "last";
     const bool is_flag = name == "repeated" || name == "append" || name == "remove" ||
                          name == "empty" || name == "leased";
@@ -177,22 +182,18 @@ HttpResponse no_backups(const Call& call) {
 HttpResponse get_backup_info(const Call& call) {
   const Services& with = call.services;
   const auto state = with.administration.state();
-  std::vector<std::string> unreachable;
-  for (const auto& [id, member] : state->members)
-    if (!member.lost && !with.reachable(id)) unreachable.push_back(member.name);
-  unsigned nodes_down = 0;
-  for (const auto& [id, seat] : state->table.seats) nodes_down += with.reachable(id) ? 0 : 1;
+  const auto reachable = [&with](NodeId node) { return with.reachable(node); };
   return json_response(call.asked,
                        backup_info_json(*state, *with.metadata.view(), with.clock.wall(),
-                                        with.time_state(), unreachable, nodes_down));
+                                        with.time_state(), reachable));
 }
 
 Task<HttpResponse> get_backup_buckets(Call call) {
   if (call.services.backup == nullptr) co_return no_backups(call);
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
-  kv::Outcome<kv::BucketNames> page =
-      co_await call.services.backup->buckets(query->range.cursor, query->range.deadline);
+  kv::Outcome<kv::BucketNames> page = co_await call.services.backup->buckets(
+      query->range.cursor, query->range.scope, query->range.deadline);
   if (!page) co_return problem_response(problem_of(page.error()), call.asked);
   const auto state = call.services.administration.state();
   if (page->cursor.empty())
@@ -261,6 +262,7 @@ Task<HttpResponse> post_backup_records(Call call) {
   if (problem) co_return problem_response(*problem, call.asked);
   batch.type = with.metadata.view()->bucket(batch.bucket).type;
   batch.restore_id = query->restore_id;
+  if (with.metadata.view()->has_regions()) batch.scope = cluster::Scope::each;
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
   audit_restored_keys(call, batch);

@@ -17,6 +17,7 @@ kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::stri
   put.content_type = value.content_type;
   put.meta = value.meta;
   put.deadline = batch.deadline;
+  put.terms.scope = batch.scope;
   put.ttl_seconds = batch.ttl_of(value);
   if (with.metadata.view()->feature_level() >= 2) put.terms.restored_expiry = value.expires;
   return put;
@@ -30,6 +31,7 @@ kv::Put record_put(const RestoreBatch& batch, const BackupRecord& record, std::s
   put.value = SharedBytes(std::move(encoded));
   put.context = std::move(context);
   put.deadline = batch.deadline;
+  put.terms.scope = batch.scope;
   return put;
 }
 
@@ -43,7 +45,7 @@ Task<void> write_values(const Services& with, const RestoreBatch& batch, const B
   std::string context =
       kv::encode_context(kv::place(with.metadata.view(), name).key_hash, kv::DotSet());
   if (!batch.append) {
-    kv::Get get{name, std::nullopt, batch.deadline};
+    kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope};
     const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
     if (found) context = found->context;
     if (!found) problem = problem_of(found.error());
@@ -74,13 +76,14 @@ Task<void> remove_values(const Services& with, const RestoreBatch& batch,
                          const BackupRecord& record, std::optional<Problem>& problem) {
   if (problem) co_return;
   const kv::KeyName name{batch.bucket, std::string(record.key)};
-  kv::Get get{name, std::nullopt, batch.deadline};
+  kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope};
   const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
   if (!found) {
     problem = problem_of(found.error());
     co_return;
   }
   kv::Remove remove{name, found->context, std::nullopt, batch.deadline};
+  remove.terms.scope = batch.scope;
   const kv::Outcome<kv::Written> removed = co_await with.coordinator.remove(std::move(remove));
   if (!removed) problem = problem_of(removed.error());
 }

@@ -24,6 +24,8 @@ struct RestoreBatch {
   bool remove = false;  ///< The keys are deleted, and the values are ignored.
   cluster::BucketType type = cluster::BucketType::value;
   std::uint64_t restore_id = 0;  ///< The same in all attempts of one restore. 0: none.
+  /// `each` in a cluster with regions, so that `local` reads find the keys in every region.
+  std::optional<cluster::Scope> scope{};
 
   SharedBytes bytes_of(const RecordValue& value) const {
     return body.part(static_cast<std::size_t>(value.bytes.data() - body.view().data()),

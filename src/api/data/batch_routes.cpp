@@ -171,6 +171,9 @@ Task<void> carry_out_in_order(Batch& batch, std::vector<Place> places) {
 bool is_strict(const Services& services, const kv::KeyName& name) {
   std::shared_ptr<const cluster::View> view = services.metadata.view();
   const unsigned pw = view->bucket(name.bucket).pw;
+  if (pw > 0 && view->has_regions())
+    return kv::is_strict_write(
+        pw, replicas_in_scope(*view, view->bucket(name.bucket), {}, services.self));
   return pw > 0 && kv::is_strict_write(pw, kv::place(std::move(view), name).replicas.writes.size());
 }
 
@@ -184,8 +187,8 @@ std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   if (kv::check_name(item.name) || !bucket_kind(batch.services, item.name.bucket).is_plain())
     return std::nullopt;
   HttpRequest request = request_of(batch, item);
-  Checked<KvOrder> order =
-      read_order(request, kv::KeyName(item.name), {}, *batch.services.metadata.view());
+  Checked<KvOrder> order = read_order(request, kv::KeyName(item.name), {},
+                                      *batch.services.metadata.view(), batch.services.self);
   if (!order) return std::nullopt;
   auto* const put = std::get_if<kv::Put>(&order->operation);
   auto* const remove = std::get_if<kv::Remove>(&order->operation);

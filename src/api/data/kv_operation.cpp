@@ -4,7 +4,6 @@
 #include "api/data/typed_operation.hpp"
 #include "api/http/text.hpp"
 
-#include <algorithm>
 #include <charconv>
 #include <optional>
 
@@ -34,7 +33,11 @@ std::optional<std::uint64_t> parse_ttl(std::string_view text) {
 }
 
 kv::WriteTerms write_terms(const KvTerms& terms, const KvFields& fields) {
-  return {terms.pw, terms.durability, terms.sloppy, std::string(fields.idempotency_key)};
+  return {.pw = terms.pw,
+          .durability = terms.durability,
+          .sloppy = terms.sloppy,
+          .idempotency_key = std::string(fields.idempotency_key),
+          .scope = terms.scope};
 }
 
 kv::Put put_of(HttpRequest& request, kv::KeyName&& name, const KvTerms& terms, KvFields& fields) {
@@ -50,10 +53,6 @@ kv::Put put_of(HttpRequest& request, kv::KeyName&& name, const KvTerms& terms, K
 }
 
 }  // namespace
-
-unsigned replicas_of(const cluster::View& view, const cluster::BucketProperties& bucket) {
-  return std::min(bucket.n, static_cast<unsigned>(view.nodes().size()));
-}
 
 std::string stored_content_type(const KvFields& fields) {
   return std::string(fields.content_type.empty() ? "application/octet-stream"
@@ -71,7 +70,7 @@ Checked<std::optional<std::uint64_t>> read_ttl(const KvFields& fields) {
 
 Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
                             const std::vector<std::pair<std::string, std::string>>& query,
-                            const cluster::View& view) {
+                            const cluster::View& view, NodeId self) {
   Checked<KvFields> fields = read_fields(request.head);
   if (!fields) return fields.error();
   if (fields->bucket_type.data() != nullptr)
@@ -88,7 +87,7 @@ Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
     if (reads)
       if (auto problem = problem_with_set_parameters(query, name.bucket, bucket.type))
         return *std::move(problem);
-    const Checked<KvTerms> read = read_terms(query, replicas_of(view, bucket));
+    const Checked<KvTerms> read = read_terms(query, view, bucket, self);
     if (!read) return read.error();
     terms = *read;
   }
@@ -99,7 +98,8 @@ Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
                               write_terms(terms, *fields)},
                    *std::move(fields)};
   if (reads)
-    return KvOrder{kv::Get{std::move(name), terms.r, deadline, terms.pr}, *std::move(fields)};
+    return KvOrder{kv::Get{std::move(name), terms.r, deadline, terms.pr, terms.scope},
+                   *std::move(fields)};
 
   const Checked<std::optional<std::uint64_t>> ttl = read_ttl(*fields);
   if (!ttl) return ttl.error();

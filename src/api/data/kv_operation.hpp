@@ -26,8 +26,6 @@ struct KvOrder {
   KvFields fields;  ///< Views of the request.
 };
 
-/// How many replicas a key of the bucket has.
-unsigned replicas_of(const cluster::View& view, const cluster::BucketProperties& bucket);
 /// The Content-Type of a write, or the default.
 std::string stored_content_type(const KvFields& fields);
 /// Whether Ouro-TTL is "keep".
@@ -41,7 +39,7 @@ Task<void> add_digest(kv::FoundValue& value);
 /// those of read_fields() and read_terms(), bad_ttl, cas_needs_strong and wrong_type.
 Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
                             const std::vector<std::pair<std::string, std::string>>& query,
-                            const cluster::View& view);
+                            const cluster::View& view, NodeId self);
 
 HttpResponse response_of(kv::Outcome<kv::Found> outcome, const KvFields& fields,
                          const Asked& asked);

@@ -16,7 +16,8 @@ namespace ouro::api {
 namespace {
 
 Checked<KvOrder> order_of(Call& call) {
-  return read_order(call.request, std::move(call.name), call.query, *call.services.metadata.view());
+  return read_order(call.request, std::move(call.name), call.query, *call.services.metadata.view(),
+                    call.services.self);
 }
 
 kv::Journey journey_of(const Call& call) { return {call.request.received, call.asked.trace}; }

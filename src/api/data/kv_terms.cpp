@@ -1,6 +1,9 @@
 #include "api/data/kv_terms.hpp"
 
 #include "api/http/text.hpp"
+#include "kv/request.hpp"
+
+#include <algorithm>
 
 namespace ouro::api {
 namespace {
@@ -55,6 +58,9 @@ std::optional<Problem> read_other(KvTerms& terms, const std::string& name,
   } else if (name == "sloppy") {
     if (value != "true" && value != "false") return bad_parameter("sloppy must be true or false");
     terms.sloppy = value == "true";
+  } else if (name == "scope") {
+    terms.scope = cluster::scope_named(value);
+    if (!terms.scope) return bad_parameter("scope must be local, global or each");
   }
   return std::nullopt;
 }
@@ -93,6 +99,40 @@ Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string
   if (consistency != nullptr)
     if (auto problem = apply_consistency(terms, *consistency, replicas)) return *std::move(problem);
   return terms;
+}
+
+Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string>>& query,
+                            const cluster::View& view, const cluster::BucketProperties& bucket,
+                            NodeId self) {
+  if (!view.has_regions()) return read_terms(query, replicas_in_scope(view, bucket, {}, self));
+  KvTerms scoped;
+  bool wants_majority = false;
+  bool has_numbers = false;
+  for (const auto& [name, value] : query) {
+    if (name == "consistency") wants_majority = value == "quorum" || value == "strict";
+    has_numbers = has_numbers || quorum_named(scoped, name) != nullptr;
+    if (auto problem = read_other(scoped, name, value)) return *std::move(problem);
+  }
+  Checked<KvTerms> terms = read_terms(query, replicas_in_scope(view, bucket, scoped.scope, self));
+  if (!terms) {
+    const bool is_bound = terms.error().detail.ends_with("replicas of this key");
+    const std::string scope(cluster::name(scoped.scope.value_or(bucket.scope)));
+    return is_bound ? bad_parameter(terms.error().detail + " with scope=" + scope) : terms.error();
+  }
+  if (wants_majority && !has_numbers)
+    for (std::optional<unsigned>* const quorum : {&terms->r, &terms->w, &terms->pr, &terms->pw})
+      if (quorum->has_value()) *quorum = kv::majority_of_each;
+  return terms;
+}
+
+unsigned replicas_in_scope(const cluster::View& view, const cluster::BucketProperties& bucket,
+                           std::optional<cluster::Scope> scope, NodeId self) {
+  if (!view.has_regions()) return std::min(bucket.n, static_cast<unsigned>(view.nodes().size()));
+  std::size_t largest = 0;
+  for (const auto list : view.quorum_lists(view.replicas(0, bucket.family()).reads,
+                                           scope.value_or(bucket.scope), view.region_of(self)))
+    largest = std::max(largest, list.size());
+  return static_cast<unsigned>(largest);
 }
 
 std::optional<cluster::Durability> durability_named(std::string_view word) {

@@ -18,6 +18,7 @@ struct KvTerms {
   std::optional<cluster::Durability> durability;
   std::optional<bool> sloppy;
   Duration timeout = std::chrono::seconds(5);
+  std::optional<cluster::Scope> scope;
 };
 
 /// `replicas` is how many the bucket's keys have: it bounds the quorums, and gives consistency its
@@ -25,6 +26,17 @@ struct KvTerms {
 /// wins over consistency. Parameters of other names are left to others. Problem: bad_parameter.
 Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string>>& query,
                             unsigned replicas);
+
+/// The same for a request that node `self` has received. With regions, the bound is
+/// replicas_in_scope(), and a consistency level that needs a majority gives kv::majority_of_each
+/// unless the query also has a number.
+Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string>>& query,
+                            const cluster::View& view, const cluster::BucketProperties& bucket,
+                            NodeId self);
+
+/// The size of the largest list in which the quorums of a request to node `self` count.
+unsigned replicas_in_scope(const cluster::View& view, const cluster::BucketProperties& bucket,
+                           std::optional<cluster::Scope> scope, NodeId self);
 
 /// A parameter that is 0 or 1, or false or true.
 std::optional<Problem> read_flag(const std::string& name, const std::string& value, bool& flag);

@@ -4,7 +4,6 @@
 #include "api/http/negotiation.hpp"
 #include "api/http/text.hpp"
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -58,11 +57,11 @@ Checked<kv::List> read_list(const Call& call) {
   for (const auto& [name, value] : call.query)
     if (auto problem = read_one(name, value, list)) return *std::move(problem);
   const auto view = call.services.metadata.view();
-  const unsigned replicas =
-      std::min(view->bucket(list.bucket).n, static_cast<unsigned>(view->nodes().size()));
-  const Checked<KvTerms> terms = read_terms(call.query, replicas);
+  const Checked<KvTerms> terms =
+      read_terms(call.query, *view, view->bucket(list.bucket), call.services.self);
   if (!terms) return terms.error();
   list.r = terms->r;
+  list.scope = terms->scope;
   list.deadline = call.request.received + terms->timeout;
   return list;
 }

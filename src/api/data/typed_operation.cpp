@@ -90,8 +90,8 @@ std::optional<Problem> problem_with_set_parameters(const Query& query, std::stri
 Checked<KvOrder> read_typed_order(Call& call, cluster::BucketType type) {
   if (const std::string_view write = unsupported_write(call, type); !write.empty())
     return wrong_type(write, call.name.bucket, type);
-  Checked<KvOrder> order =
-      read_order(call.request, kv::KeyName(call.name), call.query, *call.services.metadata.view());
+  Checked<KvOrder> order = read_order(call.request, kv::KeyName(call.name), call.query,
+                                      *call.services.metadata.view(), call.services.self);
   if (!order) return order;
   if (order->fields.context.data() != nullptr)
     return Problem(400, "unsupported_field",

@@ -1,4 +1,5 @@
 // Every request for one key of a bucket whose type is document, counter or set.
+#include "api/data/kv_terms.hpp"
 #include "api/data/scan_request.hpp"
 #include "api/data/set_json.hpp"
 #include "api/data/typed_operation.hpp"
@@ -10,6 +11,7 @@
 #include "api/http/value_meta.hpp"
 #include "base/text.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/model/targets.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/sets.hpp"
 #include "runtime/coroutine.hpp"
@@ -90,12 +92,14 @@ Task<HttpResponse> get_set_member(TypedRequest& request, kv::Get get, std::strin
 }
 
 /// The quorum of a page, for Ouro-Replicas and the like. A scan reads primaries only.
-kv::Found set_page_quorum(const cluster::View& view, const kv::Get& get) {
+kv::Found set_page_quorum(const cluster::View& view, const kv::Get& get, NodeId self) {
   const cluster::BucketProperties& bucket = view.bucket(get.name.bucket);
   kv::Found found;
-  found.replicas = replicas_of(view, bucket);
-  const unsigned r = get.r.value_or(bucket.r != 0 ? bucket.r : found.replicas / 2 + 1);
-  found.answered = std::min(std::max(r, get.pr.value_or(bucket.pr)), found.replicas);
+  found.replicas = replicas_in_scope(view, bucket, get.scope, self);
+  const unsigned pr = get.pr.value_or(bucket.pr);
+  const std::size_t needed = std::max(kv::quorum_size(get.r.value_or(bucket.r), found.replicas),
+                                      pr > 0 ? kv::quorum_size(pr, found.replicas) : 0);
+  found.answered = std::min(static_cast<unsigned>(needed), found.replicas);
   found.primaries = found.answered;
   found.epoch = view.epoch();
   return found;
@@ -115,11 +119,12 @@ Task<HttpResponse> get_set_page(TypedRequest& request, kv::Get get) {
   Checked<kv::List> paging = read_list(call);
   if (!paging) co_return problem_response(paging.error(), call.asked);
   const bool is_first = paging->cursor.empty();
-  kv::Found found = set_page_quorum(*call.services.metadata.view(), get);
+  kv::Found found = set_page_quorum(*call.services.metadata.view(), get, call.services.self);
   const unsigned pr = get.pr.value_or(call.services.metadata.view()->bucket(get.name.bucket).pr);
   kv::MemberList list{std::move(get.name), paging->limit, std::move(paging->cursor), get.r,
                       get.deadline};
-  if (pr > 0) list.r = found.answered;
+  list.scope = get.scope;
+  if (pr > 0 && pr != kv::majority_of_each) list.r = found.answered;
   const kv::Outcome<kv::Members> page = co_await request.sets.list(std::move(list));
   if (!page) co_return problem_response(problem_of(page.error()), call.asked);
   if (!is_first || page->more || !page->members.empty()) {
@@ -144,10 +149,12 @@ HttpResponse typed_write_response(const kv::Outcome<kv::Written>& written, kv::U
 }
 
 /// A request that changes no member of a set reaches no replica, and so reports none.
-void complete_set_outcome(kv::Outcome<kv::Written>& written, const Call& call) {
+void complete_set_outcome(kv::Outcome<kv::Written>& written, const Call& call,
+                          std::optional<cluster::Scope> scope) {
   if (!written || written->replicas != 0) return;
   const auto view = call.services.metadata.view();
-  written->replicas = replicas_of(*view, view->bucket(call.name.bucket));
+  written->replicas =
+      replicas_in_scope(*view, view->bucket(call.name.bucket), scope, call.services.self);
   written->epoch = view->epoch();
 }
 
@@ -158,9 +165,11 @@ void inherit_set_quorums(const Call& call, std::optional<unsigned>& w, kv::Write
   const cluster::BucketProperties& bucket = view->bucket(call.name.bucket);
   if (!terms.pw && bucket.pw > 0) {
     const kv::KeyName stored{call.name.bucket, kv::member_key(call.name.key, "")};
-    const std::size_t replicas = kv::place(view, stored).replicas.writes.size();
+    const std::size_t replicas =
+        view->has_regions() ? replicas_in_scope(*view, bucket, terms.scope, call.services.self)
+                            : kv::place(view, stored).replicas.writes.size();
     terms.pw = std::min(bucket.pw, static_cast<unsigned>(replicas));
-    if (w) w = std::max(*w, *terms.pw);
+    if (w) w = std::max(static_cast<unsigned>(kv::quorum_size(*w, replicas)), *terms.pw);
   }
   if (!w && bucket.w == 1 && terms.pw.value_or(0) <= 1) w = 1U;
 }
@@ -183,20 +192,22 @@ Task<HttpResponse> update_set(TypedRequest& request, kv::Put put) {
   charge_operations(call,
                     std::min(update.add.size() + update.remove.size(), kv::set_update_members_max));
   inherit_set_quorums(call, update.w, update.terms);
+  const std::optional<cluster::Scope> scope = update.terms.scope;
   kv::Outcome<kv::Written> written =
       co_await request.sets.update(std::move(update), &request.journey);
-  complete_set_outcome(written, call);
+  complete_set_outcome(written, call, scope);
   co_return typed_write_response(written, kv::Update::patch, call.asked);
 }
 
 Task<HttpResponse> delete_typed(TypedRequest& request, kv::Remove remove) {
   const bool is_set = request.type == cluster::BucketType::set;
   if (is_set) inherit_set_quorums(request.call, remove.w, remove.terms);
+  const std::optional<cluster::Scope> scope = remove.terms.scope;
   Task<kv::Outcome<kv::Written>> removal =
       is_set ? request.sets.remove(std::move(remove))
              : request.call.services.coordinator.remove(std::move(remove), &request.journey);
   kv::Outcome<kv::Written> written = co_await std::move(removal);
-  complete_set_outcome(written, request.call);
+  complete_set_outcome(written, request.call, scope);
   co_return response_of(written, request.call.asked);
 }
 

@@ -3,6 +3,7 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/json_text.hpp"
 #include "api/http/meta_json.hpp"
+#include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
 #include "base/base64.hpp"
@@ -24,6 +25,46 @@ Json owners_of(const cluster::View& view, const ring::Ring& ring) {
   Json owners = Json::array();
   for (const NodeId owner : ring.owners()) owners.push_back(view.node(owner)->name);
   return owners;
+}
+
+Json region_rings_of(const cluster::View& view) {
+  const auto owners = [&view](const ring::Ring* ring) {
+    return ring != nullptr ? owners_of(view, *ring) : Json::array();
+  };
+  Json regions = Json::array();
+  for (const cluster::RegionId region : view.regions()) {
+    regions.push_back({{"name", view.region_name(region)},
+                       {"first", region == view.first_region()},
+                       {"owners", owners(view.ring(region))}});
+    if (view.target()) regions.back()["target"] = owners(view.target(region));
+  }
+  return regions;
+}
+
+/// A key's replicas and fallbacks in one region, before the running change.
+struct RegionPlace {
+  cluster::RegionId region{};
+  std::vector<NodeId> replicas{};
+  std::vector<NodeId> fallbacks{};
+};
+
+/// `voters` is null unless the bucket is strong.
+std::vector<RegionPlace> region_places(const cluster::View& view,
+                                       const cluster::BucketProperties& bucket, ring::Arc arc,
+                                       const std::vector<NodeId>* voters) {
+  std::vector<RegionPlace> places;
+  for (const auto& [region, n] : cluster::effective_layout(bucket, view.first_region())) {
+    RegionPlace& place = places.emplace_back();
+    place.region = region;
+    if (voters != nullptr) {
+      for (const NodeId voter : *voters)
+        if (view.region_of(voter) == region) place.replicas.push_back(voter);
+    } else if (const ring::Ring* const ring = view.ring(region)) {
+      place.replicas = ring->preference_list(arc, n);
+      place.fallbacks = ring->fallbacks(arc, n);
+    }
+  }
+  return places;
 }
 
 Json phases_of(const cluster::View& view) {
@@ -114,12 +155,18 @@ std::string siblings_json(const kv::Found& found) {
   return out;
 }
 
+std::size_t arcs_owned(const cluster::View& view, const cluster::Node& node) {
+  const ring::Ring* const ring = view.ring(view.region_of(node.id));
+  return ring != nullptr ? ring->arcs_of(node.id).size() : 0;
+}
+
 std::string ring_json(const cluster::View& view, const cluster::State& state,
                       const Reachable& reachable, WallTime as_of, bool https) {
   Json nodes = Json::array();
   for (const cluster::Node& node : view.nodes()) {
-    const std::size_t arcs = view.ring().arcs_of(node.id).size();
+    const std::size_t arcs = arcs_owned(view, node);
     Json entry = member(node, reachable, https);
+    if (shows_regions(view)) entry["region"] = view.region_name(view.region_of(node.id));
     const auto status = cluster::status(state, node.id);
     if (status) entry["status"] = cluster::name(*status);
     entry["arcs"] = arcs;
@@ -137,6 +184,7 @@ std::string ring_json(const cluster::View& view, const cluster::State& state,
     document["target"] = owners_of(view, *view.target());
     document["phases"] = phases_of(view);
   }
+  if (shows_regions(view)) document["regions"] = region_rings_of(view);
   return dump_json(document);
 }
 
@@ -148,8 +196,19 @@ std::string locate_json(const cluster::View& view, const kv::KeyName& name, Wall
   const cluster::StrongBucket* const sharded =
       bucket.conflicts == cluster::Conflicts::strong ? view.strong(name.bucket) : nullptr;
   const unsigned shard = cluster::shard_of(token, bucket.shards);
-  const std::vector<NodeId> list = sharded != nullptr ? sharded->shards.at(shard).wanted
-                                                      : view.ring().preference_list(arc, bucket.n);
+  const std::vector<NodeId>* const voters =
+      sharded != nullptr ? &sharded->shards.at(shard).wanted : nullptr;
+  std::vector<NodeId> list;
+  std::vector<NodeId> fallbacks;
+  Json regions = Json::array();
+  for (const RegionPlace& place : region_places(view, bucket, arc, voters)) {
+    list.insert(list.end(), place.replicas.begin(), place.replicas.end());
+    fallbacks.insert(fallbacks.end(), place.fallbacks.begin(), place.fallbacks.end());
+    regions.push_back({{"name", view.region_name(place.region)},
+                       {"replicas", names_of(view, place.replicas)},
+                       {"fallbacks", names_of(view, place.fallbacks)}});
+  }
+  if (voters != nullptr) list = *voters;
   Json document{{"bucket", name.bucket}};
   put_bytes(document, "key", name.key);
   document["token"] = hex16(token);
@@ -158,6 +217,7 @@ std::string locate_json(const cluster::View& view, const kv::KeyName& name, Wall
   document["as_of"] = rfc3339(as_of);
   document["primary"] = names_of(view, list).at(0);
   document["preference_list"] = names_of(view, list);
+  if (shows_regions(view)) document["regions"] = std::move(regions);
   if (sharded != nullptr) {
     document["shard"] = shard;
     document["fallbacks"] = Json::array();
@@ -169,7 +229,7 @@ std::string locate_json(const cluster::View& view, const kv::KeyName& name, Wall
     document["reads"] = names_of(view, {replicas.reads.begin(), replicas.reads.end()});
     document["writes"] = names_of(view, {replicas.writes.begin(), replicas.writes.end()});
   }
-  document["fallbacks"] = names_of(view, view.ring().fallbacks(arc, bucket.n));
+  document["fallbacks"] = names_of(view, fallbacks);
   return dump_json(document);
 }
 
@@ -180,23 +240,25 @@ std::string health_json(std::string_view status, const std::vector<std::string>&
   return dump_json(health);
 }
 
-std::string index_json(std::string_view version, std::string_view node) {
-  return dump_json(Json{{"name", "ouro"},
-                        {"version", version},
-                        {"node", node},
-                        {"links",
-                         {{"all", "/openapi.json"},
-                          {"dashboard", "/ui/"},
-                          {"values", "/v1/kv/{bucket}/{key}"},
-                          {"keys", "/v1/kv/{bucket}"},
-                          {"buckets", "/v1/buckets"},
-                          {"overview", "/v1/overview"},
-                          {"ring", "/v1/ring"},
-                          {"locate", "/v1/ring/locate/{bucket}/{key}"},
-                          {"cluster", "/v1/cluster"},
-                          {"metrics", "/metrics"},
-                          {"live", "/livez"},
-                          {"ready", "/readyz"}}}});
+std::string index_json(std::string_view version, std::string_view node, std::string_view region) {
+  Json document{{"name", "ouro"},
+                {"version", version},
+                {"node", node},
+                {"links",
+                 {{"all", "/openapi.json"},
+                  {"dashboard", "/ui/"},
+                  {"values", "/v1/kv/{bucket}/{key}"},
+                  {"keys", "/v1/kv/{bucket}"},
+                  {"buckets", "/v1/buckets"},
+                  {"overview", "/v1/overview"},
+                  {"ring", "/v1/ring"},
+                  {"locate", "/v1/ring/locate/{bucket}/{key}"},
+                  {"cluster", "/v1/cluster"},
+                  {"metrics", "/metrics"},
+                  {"live", "/livez"},
+                  {"ready", "/readyz"}}}};
+  if (!region.empty()) document["region"] = region;
+  return dump_json(document);
 }
 
 }  // namespace ouro::api

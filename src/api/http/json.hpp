@@ -37,7 +37,11 @@ std::string locate_json(const cluster::View& view, const kv::KeyName& name, Wall
 std::string health_json(std::string_view status, const std::vector<std::string>& reasons,
                         const std::vector<std::string>& warnings = {});
 
-/// What this server is and where to go on.
-std::string index_json(std::string_view version, std::string_view node);
+/// How many arcs a member owns in the ring of its region.
+std::size_t arcs_owned(const cluster::View& view, const cluster::Node& node);
+
+/// What this server is and where to go on. An empty `region` is left out.
+std::string index_json(std::string_view version, std::string_view node,
+                       std::string_view region = {});
 
 }  // namespace ouro::api

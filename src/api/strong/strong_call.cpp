@@ -10,8 +10,8 @@
 namespace ouro::api {
 namespace {
 
-constexpr std::array<std::string_view, 9> eventual_parameters{
-    "r", "w", "pr", "pw", "sloppy", "consistency", "durability", "partial", "reverse"};
+constexpr std::array<std::string_view, 10> eventual_parameters{
+    "r", "w", "pr", "pw", "sloppy", "consistency", "scope", "durability", "partial", "reverse"};
 
 Problem problem_for(strong::FailureCode code, const std::string& detail) {
   using Code = strong::FailureCode;

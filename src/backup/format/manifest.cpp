@@ -25,15 +25,26 @@ std::string_view read_text(Reader& reader, std::size_t size_max) {
   return reader.bytes(reader.varint_up_to(size_max));
 }
 
+std::vector<std::string> read_names(Reader& reader) {
+  std::vector<std::string> names;
+  for (std::uint64_t left = reader.varint_up_to(manifest_missed_max); left > 0 && reader.ok();
+       --left)
+    names.emplace_back(read_text(reader, manifest_name_max));
+  return names;
+}
+
 void put_summary(std::string& out, const Summary& summary) {
   put_sized(out, summary.id);
   put_fixed(out, summary.cluster);
-  if (summary.founding != 0) put_fixed(out, summary.founding);
+  const bool has_regions = !summary.missed_regions.empty();
+  if (summary.founding != 0 || has_regions) put_fixed(out, summary.founding);
   for (const std::uint64_t number :
        {summary.started, summary.finished, summary.buckets, summary.keys, summary.bytes})
     put_varint(out, number);
   put_varint(out, summary.missed.size());
   for (const std::string& node : summary.missed) put_sized(out, node);
+  if (has_regions) put_varint(out, summary.missed_regions.size());
+  for (const std::string& region : summary.missed_regions) put_sized(out, region);
 }
 
 /// Appends the ids of the bucket's objects to `ids`, and all else to `out`.
@@ -122,7 +133,7 @@ std::string seal_manifest(const Manifest& manifest, const MasterKey* key, Random
   put_varint(content, manifest.buckets.size());
   const bool chained = manifest.summary.founding != 0;
   for (const BucketBackup& bucket : manifest.buckets) put_bucket(content, open, bucket, chained);
-  const std::uint8_t version = chained ? 2 : 1;
+  const std::uint8_t version = !manifest.summary.missed_regions.empty() ? 3 : chained ? 2 : 1;
   return seal_object({ObjectKind::manifest, open, content, version}, key, random);
 }
 
@@ -133,17 +144,17 @@ Result<ManifestIndex> read_index(const Envelope& envelope) {
   summary.key = envelope.key;
   summary.id = read_text(reader, manifest_name_max);
   summary.cluster = reader.fixed<std::uint64_t>();
-  if (envelope.version == 2) summary.founding = reader.fixed<std::uint64_t>();
+  if (envelope.version >= 2) summary.founding = reader.fixed<std::uint64_t>();
   for (std::uint64_t* const number :
        {&summary.started, &summary.finished, &summary.buckets, &summary.keys, &summary.bytes})
     *number = reader.varint();
-  for (std::uint64_t left = reader.varint_up_to(manifest_missed_max); left > 0 && reader.ok();
-       --left)
-    summary.missed.emplace_back(read_text(reader, manifest_name_max));
+  summary.missed = read_names(reader);
+  if (envelope.version == 3) summary.missed_regions = read_names(reader);
   index.chunks.resize(reader.rest().size() / sizeof(Sha256Digest));
   for (Sha256Digest& chunk : index.chunks)
     std::ranges::copy(reader.bytes(chunk.size()), chunk.begin());
-  if (!reader.finished() || (envelope.version == 2 && summary.founding == 0))
+  if (!reader.finished() || (envelope.version == 2 && summary.founding == 0) ||
+      (envelope.version == 3 && summary.missed_regions.empty()))
     return malformed_manifest();
   if (summary.buckets >
       std::min(manifest_buckets_max, manifest_empty_buckets_max + index.chunks.size()))
@@ -163,7 +174,7 @@ Result<Manifest> open_manifest(const Envelope& envelope, const MasterKey* key) {
   if (reader.varint() != manifest.summary.buckets) return malformed_manifest();
   std::span<const Sha256Digest> ids = index->chunks;
   while (manifest.buckets.size() < manifest.summary.buckets) {
-    BucketBackup bucket = read_bucket(reader, ids, envelope.version == 2);
+    BucketBackup bucket = read_bucket(reader, ids, manifest.summary.founding != 0);
     const bool in_order =
         manifest.buckets.empty() || manifest.buckets.back().info.name < bucket.info.name;
     if (!reader.ok() || !in_order) return malformed_manifest();

@@ -77,6 +77,8 @@ struct Summary {
   /// Distinguishes clusters with the same id, such as one that was rebuilt from its configuration.
   /// 0 in a manifest of version 1, which also has neither patches nor anchors.
   std::uint64_t founding = 0;
+  /// Regions that had no read quorum. A manifest has version 3 only if there are any.
+  std::vector<std::string> missed_regions{};
 };
 
 struct Manifest {

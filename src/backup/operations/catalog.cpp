@@ -4,6 +4,7 @@
 #include "base/text.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -123,6 +124,12 @@ Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, st
                    fmt::format("the newest backup, {}, has no keys, but {} has {}; choose one with "
                                "--backup",
                                chosen.id, other->summary.id, other->summary.keys)};
+  for (auto other = candidates.rbegin();
+       !chosen.missed_regions.empty() && other != candidates.rend(); ++other)
+    if ((*other)->missed_regions.empty())
+      return DefaultBackup{
+          chosen.id, fmt::format("backup {} lacks region {}, but {} has all regions", chosen.id,
+                                 fmt::join(chosen.missed_regions, ", "), (*other)->id)};
   const Summary* const before = predecessor_of(catalog, chosen);
   if (before == nullptr || before->keys / 2 <= chosen.keys) return DefaultBackup{chosen.id};
   return DefaultBackup{chosen.id,
@@ -135,6 +142,7 @@ std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalo
   struct Newer {  // complete backups
     std::size_t count = 0;
     WallTime newest = 0;
+    std::size_t partial = 0;  // that lack a region, and are not in `count`
   };
   // By cluster id and founding id. Founding id 0 counts all with the cluster id.
   std::map<std::pair<std::uint64_t, std::uint64_t>, Newer> histories;
@@ -151,13 +159,15 @@ std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalo
       last = is_newest || (backup.keys > 0 && !found->second);
       found->second = found->second || backup.keys > 0;
     }
-    if (newer.count >= std::max<std::size_t>(retention.count, 1) && !recent && !last)
+    const bool partial = !backup.missed_regions.empty();
+    if (newer.count + (partial ? newer.partial : 0) >= std::max<std::size_t>(retention.count, 1) &&
+        !recent && !last)
       expired.push_back(backup.id);
     if (!entry->complete()) continue;
     for (const std::uint64_t founding : std::set<std::uint64_t>{0, backup.founding}) {
       Newer& counted = histories[{backup.cluster, founding}];
-      ++counted.count;
-      if (counted.newest == 0 && backup.started <= retention.latest_date)
+      ++(partial ? counted.partial : counted.count);
+      if (!partial && counted.newest == 0 && backup.started <= retention.latest_date)
         counted.newest = backup.started;
     }
   }

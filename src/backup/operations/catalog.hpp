@@ -69,6 +69,7 @@ struct Retention {
 
 /// The ids to delete, oldest first. Backups without a founding id are superseded by all later ones
 /// with their cluster id, except the last and the last with keys, which may be a lost cluster's.
+/// A backup that lacks a region supersedes only others that lack one.
 std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog,
                                          Retention retention);
 

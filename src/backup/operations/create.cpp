@@ -1,13 +1,16 @@
 #include "backup/operations/create.hpp"
 
+#include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/cluster_time.hpp"
 #include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
+#include "backup/operations/segment_plan.hpp"
 #include "backup/operations/segment_writer.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -30,48 +33,6 @@ struct SegmentTask {
   TokenRange range;
   std::uint64_t estimate = 0;  ///< Bytes.
 };
-
-/// The bytes of a whole range, if `bytes` lie before `token`.
-std::uint64_t extrapolate(std::uint64_t bytes, TokenRange range, std::uint64_t token) {
-  constexpr double least_share = 1e-6;  // one partition can hold a whole page
-  const double share = static_cast<double>(std::max(token, range.first) - range.first) /
-                       static_cast<double>(range.last - range.first);
-  return share < least_share ? 0 : static_cast<std::uint64_t>(static_cast<double>(bytes) / share);
-}
-
-/// The segments of a large bucket that are not among the finished ones.
-std::vector<TokenRange> ranges_left(const BucketBackup& bucket) {
-  constexpr std::uint64_t width = TokenRange().last / segments_per_bucket + 1;
-  const auto is_finished = [&](TokenRange range) {
-    return std::ranges::count(bucket.segments, range, &Segment::range) > 0;
-  };
-  if (is_finished(TokenRange())) return {};
-  if (bucket.info.strong) return {TokenRange()};
-  std::vector<TokenRange> ranges;
-  for (std::uint64_t i = 0; i < segments_per_bucket; ++i)
-    if (const TokenRange range{i * width, i * width + width - 1}; !is_finished(range))
-      ranges.push_back(range);
-  return ranges;
-}
-
-/// The same range of the same bucket; null if the backup has none.
-const Segment* find_segment(const Manifest& backup, const std::string& name, TokenRange range) {
-  const auto bucket = std::ranges::lower_bound(
-      backup.buckets, name, {},
-      [](const BucketBackup& each) -> const std::string& { return each.info.name; });
-  if (bucket == backup.buckets.end() || bucket->info.name != name) return nullptr;
-  const auto segment = std::ranges::find(bucket->segments, range, &Segment::range);
-  return segment != bucket->segments.end() ? &*segment : nullptr;
-}
-
-/// Chains are shorter in a backup of terabytes, so that its manifest stays within its size limit.
-std::size_t affordable_patches(const Manifest& earlier) {
-  constexpr std::size_t objects_max = 4'000'000;
-  std::size_t chunks = 1;
-  for (const BucketBackup& bucket : earlier.buckets)
-    for (const Segment& segment : bucket.segments) chunks += segment.chunks.size();
-  return std::max<std::size_t>(objects_max / chunks, 1) - 1;
-}
 
 Error about_bucket(const std::string& bucket, const Error& error) {
   if (error.code == ErrorCode::closed) return error;
@@ -98,10 +59,21 @@ class BackupRun {
     if (status) status = finish();
     if (status) return report_;
     save_checkpoint();
-    return status.error();
+    return with_region_advice(status.error());
   }
 
  private:
+  Error with_region_advice(Error error) {
+    if (options_.local || info_.regions.size() < 2 || !is_transient(error)) return error;
+    const Result<ClusterInfo> now = cluster_.info();
+    const auto lacks_majority = [](const RegionInfo& region) {
+      return region.nodes_down > 0 && 2 * region.nodes_down >= region.nodes;
+    };
+    if (std::ranges::any_of((now ? *now : info_).regions, lacks_majority))
+      error.message += "; pass --scope local to take a backup without that region";
+    return error;
+  }
+
   Status check_encryption() {
     if (repository_.active_key() != nullptr || options_.allow_unencrypted) return {};
     const Result<bool> encrypts =
@@ -177,13 +149,15 @@ class BackupRun {
       return checkpoint.error();
     if (!checkpoint || checkpoint->summary.key != summary_.key ||
         !same_history(checkpoint->summary, summary_) ||
-        sequence_of(checkpoint->summary.id) <= previous_sequence_) {
+        sequence_of(checkpoint->summary.id) <= previous_sequence_ ||
+        (!options_.local && !checkpoint->summary.missed_regions.empty())) {
       environment_.notify("there is no interrupted backup to resume; starting a new one");
       return {};
     }
     report_.resumed = true;
     summary_.started = checkpoint->summary.started;
     missed_.insert(checkpoint->summary.missed.begin(), checkpoint->summary.missed.end());
+    note_missed_regions(checkpoint->summary.missed_regions);
     for (const BucketBackup& bucket : checkpoint->buckets) buckets_[bucket.info.name] = bucket;
     return {};
   }
@@ -192,7 +166,8 @@ class BackupRun {
     std::set<std::string> names;
     std::string cursor;
     do {
-      const Result<NamePage> page = read_patiently([&] { return cluster_.bucket_names(cursor); });
+      const Result<NamePage> page =
+          read_patiently([&] { return cluster_.bucket_names(cursor, is_local()); });
       if (!page) return page.error();
       names.insert(page->names.begin(), page->names.end());
       cursor = page->cursor;
@@ -205,6 +180,15 @@ class BackupRun {
     Result<std::vector<std::string>> listed = list_buckets();
     if (!listed) return listed.error();
     std::vector<std::string> names = *std::move(listed);
+    // Only the first region can list them.
+    if (const auto regions = blocking_regions({.properties = "{}"}, info_);
+        is_local() && !regions.empty()) {
+      environment_.notify(fmt::format(
+          "warning: all unconfigured buckets are left out, because no node of region {} "
+          "is reachable",
+          regions.front()));
+      note_missed_regions(regions);
+    }
     std::erase_if(buckets_, [&](const auto& entry) {
       return !std::ranges::binary_search(names, entry.first);
     });
@@ -242,6 +226,8 @@ class BackupRun {
     const Result<BucketState> state =
         with_retries(environment_, [&] { return cluster_.bucket(name, false); });
     if (!state) return state.error();
+    if (const auto regions = blocking_regions(state->info, info_); !regions.empty())
+      return leave_out(name, regions);
     BucketBackup bucket{state->info};
     if (Status kept = keep_finished(bucket); !kept) return kept;
     update([&] { buckets_[name] = bucket; });
@@ -258,6 +244,25 @@ class BackupRun {
       total_ += estimate;
     }
     return {};
+  }
+
+  /// An empty entry in its place would make a restore delete the bucket's keys.
+  Status leave_out(const std::string& bucket, const std::vector<std::string>& regions) {
+    const std::string why =
+        fmt::format("no node of region {} is reachable", fmt::join(regions, ", "));
+    if (!options_.local) return Error{ErrorCode::unreachable, why};
+    const std::lock_guard lock(mutex_);
+    environment_.notify("warning: bucket " + bucket + " is left out, because " + why);
+    buckets_.erase(bucket);
+    note_missed_regions(regions);
+    return {};
+  }
+
+  /// Earlier releases reject the parameter, and have no regions.
+  bool is_local() const { return options_.local && !info_.regions.empty(); }
+
+  void note_missed_regions(const std::vector<std::string>& regions) {
+    missed_regions_.insert(regions.begin(), regions.end());
   }
 
   /// Takes over the checkpoint's segments whose chunks are intact.
@@ -292,6 +297,7 @@ class BackupRun {
   /// The first keys of a bucket. The cursor is empty if there are no others.
   Result<RecordPage> read_sample(const BucketInfo& bucket) {
     PageRequest request{bucket.name, bucket.generation, {}, options_.small_bucket_keys};
+    request.local = is_local();
     std::string records;
     while (true) {
       Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
@@ -319,6 +325,7 @@ class BackupRun {
 
   Status read_segment(SegmentTask& task, const std::atomic<bool>& cancelled) {
     PageRequest request{task.bucket.name, task.bucket.generation, task.range};
+    request.local = is_local();
     SegmentWriter writer = writer_for(task.bucket.name, task.range);
     do {
       if (cancelled) return interruption();
@@ -356,7 +363,10 @@ class BackupRun {
       std::unique_lock lock(mutex_);
       const auto is_known = [this](const std::string& node) { return missed_.contains(node); };
       if (again == 0) missed_.insert(page->missed.begin(), page->missed.end());
-      if (std::ranges::all_of(page->missed, is_known)) return page;
+      if (std::ranges::all_of(page->missed, is_known)) {
+        note_missed_regions(page->missed_regions);
+        return page;
+      }
       lock.unlock();
       environment_.wait(500ms);
     }
@@ -383,6 +393,7 @@ class BackupRun {
     manifest.summary.finished =
         info_.time + static_cast<WallTime>((environment_.elapsed() - began_) / 1us);
     manifest.summary.missed.assign(missed_.begin(), missed_.end());
+    manifest.summary.missed_regions.assign(missed_regions_.begin(), missed_regions_.end());
     for (const auto& [name, bucket] : buckets_) {
       const bool has_keys =
           std::ranges::any_of(bucket.segments, [](const Segment& s) { return s.keys > 0; });
@@ -461,6 +472,7 @@ class BackupRun {
   std::vector<SegmentTask> tasks_;
   std::set<std::string> restarts_;
   std::set<std::string> missed_;
+  std::set<std::string> missed_regions_;
   CreateReport report_;
   std::uint64_t done_ = 0, total_ = 0;
   Duration saved_{};

@@ -17,6 +17,9 @@ struct CreateOptions {
   bool resume = false;
   ChunkSizes chunks{};
   std::size_t small_bucket_keys = 1000;  ///< A bucket with more keys is read in parallel.
+  /// Succeed without the regions that have no read quorum, and without the buckets that need an
+  /// unreachable region. Summary::missed_regions names those regions.
+  bool local = false;
 };
 
 struct CreateReport {

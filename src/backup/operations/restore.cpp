@@ -1,5 +1,6 @@
 #include "backup/operations/restore.hpp"
 
+#include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/cluster_time.hpp"
 #include "backup/operations/journals.hpp"
@@ -20,13 +21,6 @@
 
 namespace ouro::backup {
 namespace {
-
-struct ChunkTask {
-  std::size_t bucket = 0;
-  const Chunk* chunk = nullptr;
-  std::uint64_t size = 0;  ///< Approximate.
-  bool restored = false;
-};
 
 Error cannot_restore(const std::string& bucket, const Error& error) {
   if (error.code == ErrorCode::closed) return error;
@@ -175,6 +169,9 @@ class RestoreRun {
     if (!selected) return selected.error();
     manifest_ = *std::move(manifest);
     manifest_.buckets = *std::move(selected);
+    if (options_.first_region)
+      for (BucketBackup& bucket : manifest_.buckets)
+        bucket.info = in_first_region(std::move(bucket.info), info_);
     key_ = *repository_.key_of(manifest_.summary);
     report_.backup = manifest_.summary;
     return {};
@@ -226,6 +223,9 @@ class RestoreRun {
       const BucketState& state = states[i];
       const Status typed = check_bucket_type(manifest_.buckets[i].info, state, info_);
       if (!typed) return typed.error();
+      const Status placed =
+          is_kept(state) ? Status() : check_regions(manifest_.buckets[i].info, info_);
+      if (!placed) return placed.error();
       Result<bool> has_keys = !state.empty;
       if (is_kept(state)) {
         const Status fits = check_merge(manifest_.buckets[i].info, state, info_);
@@ -307,7 +307,9 @@ class RestoreRun {
         bucket = with_default_replication(manifest_.buckets[i].info, bucket);
         created.push_back({bucket});
       }
-      Status fits = journal_.into_empty ? Status() : check_quorums(bucket, *now);
+      // A region may be unreachable for days, so retries would not get such a restore finished.
+      Status fits =
+          journal_.into_empty && now->regions.empty() ? Status() : check_quorums(bucket, *now);
       if (fits && survey_ && !options_.prefix.empty())
         fits = check_value_size(bucket, survey_->largest_values[i]);
       if (!fits) return fits;
@@ -324,12 +326,13 @@ class RestoreRun {
   }
 
   Status prepare(const BucketInfo& bucket, const BucketState& target) {
-    const Result<FittedProperties> properties = fit_properties(bucket, info_.nodes);
+    const unsigned nodes = nodes_for(bucket, info_);
+    const Result<FittedProperties> properties = fit_properties(bucket, nodes);
     if (!properties) return properties.error();
     if (properties->lowered)
       environment_.notify(
           fmt::format("warning: the quorums of bucket {} are lowered to {}, the number of nodes",
-                      bucket.name, info_.nodes));
+                      bucket.name, nodes));
     // After a restore by prefix, finish() cannot tell which buckets this run created.
     const std::string& wanted = options_.prefix.empty() ? properties->loading : properties->final;
     const Preparation steps = prepare_bucket(bucket, wanted, target);
@@ -445,7 +448,8 @@ class RestoreRun {
     if (Status unchanged = check_target_unchanged(); !unchanged) return unchanged;
     for (const BucketBackup& bucket : manifest_.buckets) {
       report_.buckets.push_back(bucket.info.name);
-      const Result<FittedProperties> properties = fit_properties(bucket.info, info_.nodes);
+      const Result<FittedProperties> properties =
+          fit_properties(bucket.info, nodes_for(bucket.info, info_));
       if (!properties) return properties.error();
       if (properties->final == properties->loading || !report_.problems.empty() ||
           !options_.prefix.empty())

@@ -24,6 +24,8 @@ struct RestoreOptions {
   /// `prefix` as the keys of members begin with it (kv::append_escaped()), so that it matches the
   /// names of sets only. Required with a prefix if a bucket of sets is selected.
   std::string escaped_prefix{};
+  /// Store the buckets that name a region which the cluster lacks in its first region.
+  bool first_region = false;
 };
 
 struct RestoreReport {
@@ -39,7 +41,7 @@ struct RestoreReport {
 /// Continues an interrupted restore of the same selection into the same cluster, if the buckets
 /// hold exactly what it wrote. One that replaced keys needs the permission again. Errors that leave
 /// the cluster unchanged: exists for non-empty buckets that may not be replaced; corruption if a
-/// backup that would replace some is damaged; those of check_bucket_type().
+/// backup that would replace some is damaged; those of check_bucket_type() and check_regions().
 Result<RestoreReport> restore_backup(Cluster& cluster, Repository& repository,
                                      const RestoreOptions& options);
 

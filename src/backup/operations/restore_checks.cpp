@@ -1,5 +1,6 @@
 #include "backup/operations/restore_checks.hpp"
 
+#include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_plan.hpp"
@@ -19,6 +20,29 @@ std::uint64_t numeric_property(const nlohmann::json& properties, const char* nam
   const auto found = properties.find(name);
   const bool is_number = found != properties.end() && found->is_number_unsigned();
   return is_number ? found->get<std::uint64_t>() : otherwise;
+}
+
+Status check_regional_quorums(const std::string& bucket, const nlohmann::json& properties,
+                              const RegionInfo& region, std::uint64_t replicas) {
+  if (region.nodes_down == 0) return {};
+  const std::uint64_t nodes = region.nodes;
+  const std::uint64_t n = std::min(replicas, nodes);
+  const std::uint64_t up = nodes - std::min<std::uint64_t>(region.nodes_down, nodes);
+  const std::uint64_t primaries = n - std::min<std::uint64_t>(region.nodes_down, n);
+  const bool sloppy = !properties.contains("sloppy") || properties.at("sloppy") != false;
+  // Replacing a key reads it first.
+  for (const std::string_view name : {"w", "pw", "r", "pr"}) {
+    const bool of_primaries = name.starts_with('p');
+    const std::uint64_t needed =
+        std::min(n, numeric_property(properties, name.data(), of_primaries ? 0 : n / 2 + 1));
+    if (needed > (of_primaries || (name == "w" && !sloppy) ? primaries : up))
+      return Error{ErrorCode::busy,
+                   fmt::format("bucket {} needs {}={}, but {} of {} nodes{} are up; nothing was "
+                               "changed. Start the others",
+                               bucket, name, needed, up, nodes,
+                               region.name.empty() ? "" : " of region " + region.name)};
+  }
+  return {};
 }
 
 void add_to_survey(SelectionSurvey& survey, std::size_t bucket, const BackupRecord& record,
@@ -92,25 +116,17 @@ Status check_merge(const BucketInfo& source, const BucketState& target,
 
 Status check_quorums(const BucketInfo& bucket, const ClusterInfo& cluster) {
   constexpr std::uint64_t default_replicas = 3;
-  if (bucket.strong || cluster.nodes_down == 0) return {};
+  if (bucket.strong) return {};
   const nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
-  const std::uint64_t nodes = cluster.nodes;
-  const std::uint64_t n = std::min(numeric_property(properties, "n", default_replicas), nodes);
-  const std::uint64_t up = nodes - std::min<std::uint64_t>(cluster.nodes_down, nodes);
-  const std::uint64_t primaries = n - std::min<std::uint64_t>(cluster.nodes_down, n);
-  const bool sloppy = !properties.contains("sloppy") || properties.at("sloppy") != false;
-  // Replacing a key reads it first.
-  for (const std::string_view name : {"w", "pw", "r", "pr"}) {
-    const bool of_primaries = name.starts_with('p');
-    const std::uint64_t needed =
-        std::min(n, numeric_property(properties, name.data(), of_primaries ? 0 : n / 2 + 1));
-    if (needed > (of_primaries || (name == "w" && !sloppy) ? primaries : up))
-      return Error{ErrorCode::busy,
-                   fmt::format("bucket {} needs {}={}, but {} of {} nodes are up; nothing was "
-                               "changed. Start the others",
-                               bucket.name, name, needed, up, nodes)};
-  }
-  return {};
+  const std::vector<BucketRegion> parts = regions_of(bucket, cluster);
+  for (const auto& [region, replicas] : parts)
+    if (Status met = check_regional_quorums(bucket.name, properties, region, replicas); !met)
+      return met;
+  if (!parts.empty()) return {};
+  const RegionInfo first{cluster.regions.empty() ? "" : cluster.regions.front().name, cluster.nodes,
+                         cluster.nodes_down};
+  return check_regional_quorums(bucket.name, properties, first,
+                                numeric_property(properties, "n", default_replicas));
 }
 
 Status check_value_size(const BucketInfo& bucket, std::size_t size) {

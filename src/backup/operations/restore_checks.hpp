@@ -35,7 +35,8 @@ Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& enviro
 /// check_same_type(), and error unsupported if the target may have keys that cannot be seen.
 Status check_merge(const BucketInfo& source, const BucketState& target, const ClusterInfo& cluster);
 
-/// Error busy if some keys of an ordinary bucket may lack a quorum on the nodes that are up.
+/// Error busy if some keys of an ordinary bucket may lack a quorum on the nodes that are up, in any
+/// of its regions.
 Status check_quorums(const BucketInfo& bucket, const ClusterInfo& cluster);
 
 /// Error invalid_argument if a strong bucket rejects a value of this size.

@@ -56,7 +56,7 @@ BucketInfo with_default_replication(BucketInfo source, const BucketInfo& target)
   nlohmann::json properties = nlohmann::json::parse(source.properties, nullptr, false);
   if (source.configured || !properties.is_object()) return source;
   const nlohmann::json present = nlohmann::json::parse(target.properties, nullptr, false);
-  for (const char* const name : {"n", "r", "w", "pr", "pw"}) {
+  for (const char* const name : {"n", "r", "w", "pr", "pw", "scope"}) {
     properties.erase(name);  // the cluster fills in its default
     if (!target.configured && present.contains(name)) properties[name] = present.at(name);
   }

@@ -3,6 +3,7 @@
 
 #include "backup/cluster.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -15,6 +16,14 @@ namespace ouro::backup {
 Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
                                                  const std::vector<std::string>& names,
                                                  const std::string& rename);
+
+/// One chunk of the selection.
+struct ChunkTask {
+  std::size_t bucket = 0;
+  const Chunk* chunk = nullptr;
+  std::uint64_t size = 0;  ///< Approximate.
+  bool restored = false;
+};
 
 struct FittedProperties {
   std::string final{};    ///< With quorums that a cluster of this size can meet.

@@ -94,7 +94,9 @@ int run_backup_create(BackupArguments& arguments) {
         if (report) created = report->summary;
         return report;
       });
-  if (created) record_last_backup(arguments.reach, *created, arguments.destination.destination);
+  // Recording a backup that lacks a region would hide that complete ones have stopped.
+  if (created && created->missed_regions.empty())
+    record_last_backup(arguments.reach, *created, arguments.destination.destination);
   return code;
 }
 
@@ -161,6 +163,13 @@ void add_backup_create(CLI::App& group, Chosen& chosen) {
       "Skip the ranges that an interrupted backup finished; the backup dates from that run");
   command.add_flag("--allow-unencrypted", arguments->create.allow_unencrypted,
                    "Write an unencrypted backup of a cluster that encrypts at rest");
+  command
+      .add_option_function<std::string>(
+          "--scope",
+          [arguments](const std::string& scope) { arguments->create.local = scope == "local"; },
+          "each (default): fail if a region is unreachable; local: back up without that region")
+      ->check(CLI::IsMember({"each", "local"}))
+      ->type_name("SCOPE");
   add_node(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return run_backup_create(*arguments); });
 }
@@ -189,6 +198,8 @@ void add_backup_restore(CLI::App& group, Chosen& chosen) {
       });
   command.add_flag("--users", options.access,
                    "Also restore users and roles; tokens are never restored");
+  command.add_flag("--first-region", options.first_region,
+                   "Store buckets in the first region if the cluster lacks one of their regions");
   command.add_flag("--yes", arguments->yes, "Replace the keys of buckets that are not empty");
   add_node(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return run_backup_restore(*arguments); });

@@ -27,6 +27,7 @@ Json summary_json(const backup::Summary& summary) {
             {"encrypted", summary.key != no_master_key},
             {"missed_nodes", summary.missed}};
   if (summary.founding != 0) json["founding"] = fmt::format("{:016x}", summary.founding);
+  if (!summary.missed_regions.empty()) json["missed_regions"] = summary.missed_regions;
   return json;
 }
 
@@ -35,6 +36,11 @@ void print_backup_json(const Json& document) {
 }
 
 void warn_of_missed_nodes(const backup::Summary& summary) {
+  if (!summary.missed_regions.empty())
+    say(
+        fmt::format("warning: backup {} was taken without region {}. It lacks the writes that had "
+                    "reached no other region, and the buckets that cannot be read without it",
+                    summary.id, fmt::join(summary.missed_regions, ", ")));
   if (summary.missed.empty()) return;
   say(
       fmt::format("warning: {} did not respond during backup {}. An unreachable node may hold "
@@ -45,6 +51,8 @@ void warn_of_missed_nodes(const backup::Summary& summary) {
 std::string state_of(const backup::CatalogEntry& entry) {
   if (!entry.damage.empty()) return "unreadable manifest";
   if (entry.missing_chunks > 0) return with_noun(entry.missing_chunks, "chunk") + " missing";
+  if (!entry.summary.missed_regions.empty())
+    return fmt::format("taken without region {}", fmt::join(entry.summary.missed_regions, ", "));
   if (entry.summary.missed.empty()) return "complete";
   return fmt::format("complete, taken without {}", fmt::join(entry.summary.missed, ", "));
 }

@@ -1,5 +1,6 @@
 // `ouro bucket`: how buckets keep their keys.
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/region_report.hpp"
 #include "cli/commands/strong_commands.hpp"
 #include "cli/commands/used_buckets.hpp"
 #include "cli/exit_code.hpp"
@@ -40,6 +41,7 @@ std::string change_text(const Json& change) {
   std::string text = change.at("aborting").get<bool>() ? "rolling back to" : "to";
   for (const char* const name : {"n", "r", "w"})
     text += fmt::format(" {}={}", name, value_text(change.at(name)));
+  if (change.contains("regions")) text += " regions=" + value_text(change.at("regions"));
   return text + fmt::format(", {} of {} arcs done", value_text(change.at("arcs_done")),
                             value_text(change.at("arcs")));
 }
@@ -65,8 +67,9 @@ std::set<std::string> unconfigured(const Json& document, std::set<std::string> u
 }
 
 std::string list_text(const Json& document, const std::set<std::string>& used) {
-  constexpr std::array<const char*, 9> shown{"n",          "r",     "w",         "conflict", "ttl",
-                                             "durability", "watch", "placement", "type"};
+  std::vector<const char*> shown{"n",          "r",     "w",         "conflict", "ttl",
+                                 "durability", "watch", "placement", "type"};
+  if (document.at("defaults").contains("scope")) shown.insert(shown.end(), {"regions", "scope"});
   std::vector<std::vector<std::string>> rows{{"BUCKET"}};
   for (const char* const name : shown) {
     rows.front().emplace_back(name);
@@ -125,6 +128,7 @@ std::optional<std::pair<std::string, Json>> parse_property(const std::string& ty
   const std::size_t equals = typed.find('=');
   if (equals == typed.npos || equals == 0) return std::nullopt;
   const std::string name = typed.substr(0, equals), value = typed.substr(equals + 1);
+  if (name == "regions" || name == "home") return std::pair(name, Json(value));
   if (value == "true" || value == "false") return std::pair(name, Json(value == "true"));
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
@@ -133,6 +137,29 @@ std::optional<std::pair<std::string, Json>> parse_property(const std::string& ty
   if (name == "ttl" && error == std::errc{} && end + 1 == value.data() + value.size())
     if (const auto seconds = ttl_seconds(number, *end)) return std::pair(name, Json(*seconds));
   return std::pair(name, Json(value));
+}
+
+Request put_request(const std::string& target, const Json& properties) {
+  return {"PUT", target, properties.dump(), {{"Content-Type", "application/json"}}};
+}
+
+/// The node plans a change of `regions`, and derives `n` from it.
+int show_layout_plan(const BucketArguments& arguments, const Json& properties) {
+  const Request request = put_request(target_of(arguments.name) + "?dry_run=1", properties);
+  Reach reach = arguments.reach;
+  if (reach.timeout_ms == Reach().timeout_ms) reach.timeout_ms = region_plan_timeout_ms;
+  return with_client(reach, request, [&](client::Client& client) -> int {
+    const Result<client::Answer> answer = ask(client, reach, request);
+    if (!answer || !answer->ok()) return tell_failure(answer, false);
+    try {
+      print_text(arguments.reach.json
+                     ? answer->body
+                     : properties_text(properties) + layout_plan_text(Json::parse(answer->body)));
+      return done;
+    } catch (const Json::exception&) {
+      return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
+    }
+  });
 }
 
 int set_bucket(const BucketArguments& arguments) {
@@ -162,15 +189,19 @@ int set_bucket(const BucketArguments& arguments) {
     properties.erase(told);
   if (changes.contains("conflict") && changes.at("conflict") == "strong")
     for (const char* const eventual :
-         {"r", "w", "pr", "pw", "durability", "sloppy", "require_context", "siblings_max"})
+         {"r", "w", "pr", "pw", "durability", "sloppy", "require_context", "siblings_max", "scope"})
       properties.erase(eventual);
+  if (changes.contains("regions") &&
+      (changes.at("regions") != "" || properties.value("regions", "") != ""))
+    properties.erase("n");
   properties.update(changes);
+  if (arguments.dry_run && changes.contains("regions"))
+    return show_layout_plan(arguments, properties);
   if (arguments.dry_run) {
     print_text(arguments.reach.json ? properties.dump() + "\n" : properties_text(properties));
     return done;
   }
-  const Request request{
-      "PUT", target_of(arguments.name), properties.dump(), {{"Content-Type", "application/json"}}};
+  const Request request = put_request(target_of(arguments.name), properties);
   return ask_and_print(arguments.reach, request, [](const Json& answer) {
     return answer.is_object() ? properties_text(answer) : std::string();
   });
@@ -256,9 +287,10 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
       "  ouro bucket set sessions n=5                add replicas; bucket show reports progress\n"
       "  ouro bucket set bank conflict=strong shards=8\n"
       "  ouro bucket set profiles type=document      only while the bucket is empty\n"
+      "  ouro bucket set users regions=eu:3,us:3     replicas in each region\n"
       "Properties: n r w pr pw conflict (siblings, lww, strong) durability (disk, os, memory)\n"
       "  sloppy require_context watch ttl siblings_max value_max placement shards\n"
-      "  type (value, document, counter, set)");
+      "  type (value, document, counter, set) regions scope (local, global, each) home");
   set.add_option("PROPERTY", arguments->properties, "NAME=VALUE")->required();
   set.add_flag("--dry-run", arguments->dry_run, "Show the result without applying it");
   on_chosen(set, chosen, [arguments] { return set_bucket(*arguments); });

@@ -38,10 +38,13 @@ Json stage_body(const ClusterCommand& command) {
       return {{"action", "unstage"}, {"node", command.node}};
     case What::feature_level:
       return {{"action", "feature_level"}, {"level", command.level}};
+    case What::rename_region:
+      return {{"action", "rename_region"}, {"region", command.region}, {"name", command.new_name}};
     default:
-      return {{"action", "lost"},
-              {"nodes", command.names},
-              {"accept_data_loss", command.accept_data_loss}};
+      return {
+          {"action", "lost"},
+          command.region.empty() ? Json{"nodes", command.names} : Json{"region", command.region},
+          {"accept_data_loss", command.accept_data_loss}};
   }
 }
 
@@ -158,9 +161,10 @@ int double_arcs(const ClusterCommand& command, client::Client& client) {
   return print(command.reach.json ? doubled->body : applied_text(doubled->body));
 }
 
-std::string next_step(What what) {
-  switch (what) {
+std::string next_step(const ClusterCommand& command) {
+  switch (command.what) {
     case What::lost:
+      if (!command.region.empty()) return "ouro cluster status shows what remains to be done";
       return "to move their arcs, run ouro cluster leave or replace, then plan and commit; remove "
              "a node that was still joining with ouro cluster unstage";
     case What::unstage:
@@ -174,7 +178,9 @@ std::string next_step(What what) {
 }
 
 /// Those that are done when they are answered.
-bool is_done_at_once(What what) { return what == What::feature_level; }
+bool is_done_at_once(What what) {
+  return what == What::feature_level || what == What::rename_region;
+}
 
 bool only_looks(What what) {
   return what == What::status || what == What::join || what == What::plan;
@@ -185,7 +191,8 @@ int run(const ClusterCommand& command, client::Client& client) {
   if (command.what == What::double_arcs) return double_arcs(command, client);
   if (command.what == What::commit)
     if (const std::optional<int> code = refused_to_commit(command, client)) return *code;
-  if (command.what == What::lost && !confirm_lost(command, client)) return failed;
+  if (command.what == What::lost)
+    if (const std::optional<int> code = refused_to_lose(command, client)) return *code;
   const Result<client::Answer> answer = ask(client, command.reach, request_of(command));
   if (!answer || !answer->ok()) return fail(answer, !only_looks(command.what));
   const std::string body =
@@ -196,11 +203,15 @@ int run(const ClusterCommand& command, client::Client& client) {
       return print(obstacles(client));
   if (command.what == What::commit && command.follow) return follow(client, command.reach.json);
   const bool goes_on = !only_looks(command.what) && !is_done_at_once(command.what);
-  if (goes_on && !command.reach.json) say("hint: " + next_step(command.what));
+  if (goes_on && !command.reach.json) say("hint: " + next_step(command));
   return done;
 }
 
 int run_cluster_command(const ClusterCommand& command) {
+  if (command.what == What::lost && command.names.empty() && command.region.empty()) {
+    say_error("NODE or --region is required", "ouro cluster lost -h");
+    return wrong_usage;
+  }
   return with_client(command.reach, request_of(command),
                      [&command](client::Client& client) { return run(command, client); });
 }
@@ -244,7 +255,11 @@ void add_stages(const ClusterOperations& operations) {
   CLI::App& weight =
       with_node(What::weight, "weight", "Stage a change of a node's weight (its share of the data)",
                 "  ouro cluster weight n2 2");
-  weight.add_option("WEIGHT", arguments.weight)->required()->check(CLI::Range(1, 65535));
+  weight
+      .add_option("WEIGHT", arguments.weight,
+                  "With regions, 0 makes a node that votes but stores no data")
+      ->required()
+      ->check(CLI::Range(0, 65535));
   CLI::App& zone = with_node(What::zone, "zone", "Stage a change of a node's zone",
                              "  ouro cluster zone n2 rack-b");
   zone.add_option("ZONE", arguments.zone, "Failure domain, such as a rack; \"\" for none")
@@ -253,8 +268,12 @@ void add_stages(const ClusterOperations& operations) {
             "  ouro cluster unstage n2");
   CLI::App& lost =
       operations.add(What::lost, "lost", "Force-remove nodes that have failed permanently",
-                     "  ouro cluster lost n3");
-  lost.add_option("NODE", arguments.names, "Node names")->required();
+                     "  ouro cluster lost n3\n"
+                     "  ouro cluster lost --region us   show what would be lost with the region");
+  CLI::Option* const names = lost.add_option("NODE", arguments.names, "Node names");
+  lost.add_option("--region", arguments.region,
+                  "All nodes of this region; needs --accept-data-loss")
+      ->excludes(names);
   lost.add_flag("--accept-data-loss", arguments.accept_data_loss,
                 "Proceed even if acknowledged writes may exist only on these nodes");
   lost.add_flag("--yes", arguments.yes, "Do not prompt for confirmation");
@@ -330,6 +349,10 @@ void add_cluster(CLI::App& app, Chosen& chosen) {
       .add_option("LEVEL", arguments.level,
                   "New feature level; ouro cluster status shows the current one")
       ->required();
+  CLI::App& rename = operations.add(What::rename_region, "rename-region", "Rename a region",
+                                    "  ouro cluster rename-region default eu");
+  rename.add_option("REGION", arguments.region, "Current name")->required();
+  rename.add_option("NAME", arguments.new_name, "New name")->required();
   add_cluster_recover(command, chosen);
 }
 

@@ -24,7 +24,8 @@ struct ClusterCommand {
     commit,
     abort,
     double_arcs,
-    feature_level
+    feature_level,
+    rename_region
   } what = What::status;
   std::string node;                ///< By name.
   std::string with;                ///< replace
@@ -39,6 +40,8 @@ struct ClusterCommand {
   bool dry_run = false;               ///< double_arcs
   std::optional<std::uint32_t> arcs;  ///< double_arcs: how many there will be.
   std::uint32_t level = 0;            ///< feature_level
+  std::string region;                 ///< lost, rename_region
+  std::string new_name;               ///< rename_region
   Reach reach;
 };
 

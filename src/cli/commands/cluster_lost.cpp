@@ -1,5 +1,7 @@
 #include "cli/commands/cluster_lost.hpp"
 
+#include "cli/commands/region_report.hpp"
+#include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "runtime/url.hpp"
@@ -91,16 +93,40 @@ Status warn_of_shards(const ClusterCommand& command, client::Client& client) {
   return checked;
 }
 
+/// Prints what would be lost, and adds the region's nodes to `command`. Returns an exit code.
+int report_region_loss(ClusterCommand& command, client::Client& client) try {
+  const Request question = Request::post("/v1/ring/what-if", {{"lost_region", command.region}});
+  Reach reach = command.reach;
+  reach.timeout_ms = region_plan_timeout_ms;
+  const Result<client::Answer> answer = ask(client, reach, question);
+  if (!answer || !answer->ok()) return tell_failure(answer, false);
+  const Json loss = Json::parse(answer->body);
+  const Result<client::Answer> overview = client.fetch("/v1/overview", shard_check_time);
+  say_lines(
+      region_loss_text(loss, overview && overview->ok() ? Json::parse(overview->body) : Json()));
+  command.names = loss.at("nodes").get<std::vector<std::string>>();
+  return done;
+} catch (const Json::exception&) {
+  return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
+}
+
 }  // namespace
 
-bool confirm_lost(const ClusterCommand& command, client::Client& client) {
-  if (const Status checked = warn_of_shards(command, client); !checked)
+std::optional<int> refused_to_lose(const ClusterCommand& command, client::Client& client) {
+  ClusterCommand nodes = command;
+  if (!command.region.empty())
+    if (const int code = report_region_loss(nodes, client); code != done) return code;
+  if (const Status checked = warn_of_shards(nodes, client); !checked)
     say("warning: cannot check whether shards lose their majority: " + checked.error().message);
-  if (command.yes || !is_terminal(standard_input)) return true;
+  if (!command.region.empty() && !command.accept_data_loss) {
+    say_error("nothing was changed", "pass --accept-data-loss to declare the region lost");
+    return failed;
+  }
+  if (command.yes || !is_terminal(standard_input)) return std::nullopt;
   say("A lost node can never rejoin with its data. This cannot be undone.");
-  if (agreed(fmt::format("Declare {} lost?", fmt::join(command.names, ", ")))) return true;
+  if (agreed(fmt::format("Declare {} lost?", fmt::join(nodes.names, ", ")))) return std::nullopt;
   say("nothing was changed");
-  return false;
+  return failed;
 }
 
 }  // namespace ouro::cli

@@ -1,6 +1,7 @@
 #include "cli/commands/cluster_report.hpp"
 
 #include "base/shell_words.hpp"
+#include "cli/commands/region_report.hpp"
 #include "cli/plural.hpp"
 #include "cli/report.hpp"
 
@@ -15,7 +16,6 @@
 namespace ouro::cli {
 namespace {
 
-using Json = nlohmann::ordered_json;
 using Rows = std::vector<std::vector<std::string>>;
 
 Error not_understood() {
@@ -79,6 +79,7 @@ std::string member_table(const Json& cluster) {
                     member.at("peer"), or_dash(member.value("version", "")),
                     number_of(member.value("feature_level_max", Json()))});
   }
+  add_region_column(rows, cluster.at("members"), "ZONE");
   return aligned(rows);
 }
 
@@ -108,6 +109,7 @@ std::string action_line(const Json& action) {
                          : fmt::format("{:<7}  {}", kind, node);
   const std::string zone = action.at("zone");
   line += fmt::format("  weight {}", number_of(action.at("weight")));
+  if (action.contains("region")) line += "  region " + name_of(action.at("region"));
   return zone.empty() ? line : line + "  zone " + zone;
 }
 
@@ -210,11 +212,11 @@ std::string quorum_lines(const Json& quorums) {
   std::string text;
   for (const Json& quorum : quorums)
     text += fmt::format(
-        "n={}: node failures tolerated now: {} for reads, {} for writes; during the change: {}, "
+        "{}: node failures tolerated now: {} for reads, {} for writes; during the change: {}, "
         "{}\n",
-        number_of(quorum.at("n")), failures_text(quorum.at("reads_before")),
-        failures_text(quorum.at("writes_before")), failures_text(quorum.at("reads_during")),
-        failures_text(quorum.at("writes_during")));
+        quorum.contains("regions") ? quorum_place(quorum) : "n=" + number_of(quorum.at("n")),
+        failures_text(quorum.at("reads_before")), failures_text(quorum.at("writes_before")),
+        failures_text(quorum.at("reads_during")), failures_text(quorum.at("writes_during")));
   return text;
 }
 
@@ -241,7 +243,7 @@ std::string plan_lines(const Json& plan) {
                       plan.at("bytes").is_number() ? bytes_of(plan.at("bytes")) : "size unknown",
                       seconds.is_number() ? ", in about " + number_of(seconds) + " s" : "");
   text += node_plan_table(plan.at("nodes")) + binding_line(plan) + "\n" +
-          link_table(plan.at("links")) + quorum_lines(plan.at("quorums"));
+          link_table(plan.at("links")) + quorum_lines(plan.at("quorums")) + region_plan_lines(plan);
   text += shard_move_table(plan);
   for (const Json& warning : plan.at("warnings"))
     text += "warning: " + warning.get<std::string>() + "\n";
@@ -256,6 +258,7 @@ Result<std::string> cluster_text(std::string_view json) try {
       "cluster {}  epoch {}  reported by {}\n{}\n{}\n{}", cluster.at("cluster").get<std::string>(),
       number_of(cluster.at("epoch")), name_of(cluster.at("self")),
       group_line(cluster.at("metadata")), feature_level_line(cluster), member_table(cluster));
+  text += region_tables(cluster);
   const Json& staged = cluster.at("staged");
   if (!staged.empty()) text += "\nstaged (see: ouro cluster plan):\n" + action_lines(staged);
   const Json& change = cluster.at("change");
@@ -279,6 +282,7 @@ Result<std::string> with_versions(std::string_view json, std::string_view overvi
     for (const Json& node : overview.at("nodes"))
       if (node.at("id") == member.at("id") && node.value("version", Json()).is_string())
         member["version"] = node.at("version");
+  if (overview.contains("region_links")) cluster["region_links"] = overview.at("region_links");
   return cluster.dump() + "\n";
 } catch (const Json::exception&) {
   return not_understood();

@@ -12,7 +12,8 @@ namespace ouro::cli {
 
 /// The JSON of /v1/cluster as tables: members, the metadata group, what is staged, what runs.
 Result<std::string> cluster_text(std::string_view json);
-/// The cluster document with a "version" field in each member whose version the overview reports.
+/// The cluster document with a "version" field in each member whose version the overview reports,
+/// and with the overview's links between regions.
 Result<std::string> with_versions(std::string_view json, std::string_view overview_json);
 
 /// The same, only which nodes wait to join, and how another one would.

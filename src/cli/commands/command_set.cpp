@@ -104,6 +104,11 @@ void add_ttl_or_keep(CLI::App& command, std::optional<std::uint64_t>& seconds, b
       ->transform(CLI::Validator(convert, ""));
 }
 
+void add_scope(CLI::App& command, std::string& scope) {
+  command.add_option("--scope", scope, "Where quorums count: in one region, over all, or in each")
+      ->check(CLI::IsMember({"local", "global", "each"}));
+}
+
 void add_curl(CLI::App& command, Reach& reach) {
   command.add_flag("--curl", reach.curl,
                    "Print the equivalent curl command instead of sending the request");

@@ -63,6 +63,8 @@ void add_timeout(CLI::App& command, unsigned& milliseconds, int most);
 void add_ttl(CLI::App& command, std::optional<std::uint64_t>& seconds);
 /// The same, but it also takes the word "keep", which sets `keep`.
 void add_ttl_or_keep(CLI::App& command, std::optional<std::uint64_t>& seconds, bool& keep);
+/// --scope.
+void add_scope(CLI::App& command, std::string& scope);
 /// --node and the flags for TLS and authentication, for a command without --timeout.
 void add_node(CLI::App& command, Reach& reach);
 /// --curl.

@@ -3,6 +3,7 @@
 #include "cli/commands/access_commands.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/encryption_commands.hpp"
+#include "cli/commands/region_report.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -123,6 +124,8 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
       findings.push_back(
           {advice.value("severity", "") == "critical" ? Grade::problem : Grade::warning,
            advice.value("text", ""), advice.value("fix", "")});
+  if (std::string lag = lag_summary(overview); !lag.empty() && !has_advice(overview, "region_lag"))
+    findings.push_back({Grade::fine, std::move(lag)});
   look_at_backup(overview, findings);
   look_at_access(client, reach, findings);
   look_at_encryption(client, reach, overview, findings);

@@ -88,6 +88,7 @@ class BucketExporter {
     client::Options options;
     options.timeout = std::chrono::milliseconds(std::min(arguments_.reach.timeout_ms, 60'000U));
     if (arguments_.partial) options.r = 1;
+    options.scope = arguments_.scope;
     const Result<client::Answer> last = for_each_member(
         client_, arguments_.reach, client::key_target(arguments_.bucket, *key, options),
         [this, &item](const std::string& member) {
@@ -105,6 +106,7 @@ class BucketExporter {
     for (const char* const name : {"key", "key_base64", "member"})
       if (item.contains(name)) operation[name] = item.at(name);
     if (arguments_.partial) operation["r"] = 1;
+    if (!arguments_.scope.empty()) operation["scope"] = arguments_.scope;
     return operation.dump();
   }
 

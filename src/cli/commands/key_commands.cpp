@@ -55,8 +55,10 @@ std::string next_step(const Result<client::Answer>& answer, const KeyCommand& co
     return type_hint(bucket_type_of(*answer), command.needed_type, command.bucket, command.key);
   if (!answer || answer->code != "quorum_not_met") return "";
   if (adds && bucket_type_of(*answer) != "counter") return "";  // a strong bucket has no -w
+  std::string_view smaller = writes ? "-w 1" : "-r 1";
+  if (command.scope == "global" || command.scope == "each") smaller = "--scope local";
   return fmt::format(
-      "retry with {} 1, or see: {}", writes ? "-w" : "-r",
+      "retry with {}, or see: {}", smaller,
       shell_command(with_operands({"ouro", "ring", "locate"}, {command.bucket, command.key})));
 }
 
@@ -199,6 +201,7 @@ client::Options key_options(const KeyCommand& command) {
   options.r = command.r;
   options.w = command.w;
   options.consistency = command.consistency;
+  options.scope = command.scope;
   options.ttl_seconds = command.ttl_seconds;
   options.timeout = std::chrono::milliseconds(command.reach.timeout_ms);
   options.context = command.context;
@@ -273,6 +276,7 @@ void add_quorum_options(CLI::App& command, KeyCommand& key) {
     command.add_option("-w", key.w, "Number of replicas that must acknowledge the write");
   command.add_option("--consistency", key.consistency, "Consistency level")
       ->check(CLI::IsMember({"one", "quorum", "all", "strict"}));
+  add_scope(command, key.scope);
   if (!gets)
     command.add_option("--idempotency-key", key.idempotency_key,
                        "A retry with the same key is applied only once");

@@ -32,6 +32,7 @@ struct KeyCommand {
   bool keep_ttl = false;  ///< --ttl keep
   std::string idempotency_key{};
   std::string needed_type = "document";  ///< What to suggest if the bucket holds plain values.
+  std::string scope{};
 };
 
 client::Options key_options(const KeyCommand& command);
@@ -45,7 +46,7 @@ int report_key_response(const Result<client::Answer>& answer, const KeyCommand& 
 /// Reports a response that is no success, with the next step, and returns the exit code.
 int report_key_failure(const Result<client::Answer>& answer, const KeyCommand& command);
 
-/// -r or -w, --consistency, and for writes --idempotency-key. `key.what` must be set.
+/// -r or -w, --consistency, --scope, and for writes --idempotency-key. `key.what` must be set.
 void add_quorum_options(CLI::App& command, KeyCommand& key);
 
 }  // namespace ouro::cli

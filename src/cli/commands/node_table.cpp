@@ -1,5 +1,6 @@
 #include "cli/commands/node_table.hpp"
 
+#include "cli/commands/region_report.hpp"
 #include "cli/report.hpp"
 
 #include <fmt/format.h>
@@ -55,6 +56,7 @@ std::string node_table(const Json& overview) {
                                               "OPS/S", "GET P99", "PUT P99", "DISK FREE", "MEMORY",
                                               "UPTIME"}};
   for (const Json& node : overview.at("nodes")) rows.push_back(row_of(node));
+  add_region_column(rows, overview.at("nodes"), "ZONE");
   return aligned(rows);
 }
 

@@ -118,6 +118,7 @@ int show_transfers(const Reach& reach) {
 struct Arguments {
   Reach reach;
   std::string target;
+  std::string region;
   bool all = false;
 };
 
@@ -134,6 +135,20 @@ void add_switch(CLI::App& group, Chosen& chosen, const std::shared_ptr<Arguments
     if (!arguments->target.empty()) body["target"] = arguments->target;
     return ask_and_print(arguments->reach, Request::post(path, body),
                          [&](const Json&) { return outcome + "\n"; });
+  });
+}
+
+int sync_hints(const Arguments& arguments) {
+  const bool is_region = !arguments.region.empty();
+  if (!is_region && arguments.target.empty()) {
+    say_error("NODE or --region is required", "ouro hints sync -h");
+    return wrong_usage;
+  }
+  const Json body{is_region ? Json{"region", arguments.region} : Json{"target", arguments.target},
+                  {"timeout_ms", arguments.reach.timeout_ms}};
+  return ask_and_print(arguments.reach, Request::post("/v1/hints/sync", body), [&](const Json&) {
+    return is_region ? "region " + arguments.region + " has caught up with the other regions\n"
+                     : arguments.target + " has received all hints that were pending for it\n";
   });
 }
 
@@ -155,15 +170,13 @@ void add_hints(CLI::App& app, Chosen& chosen) {
              "hint delivery is resumed");
   CLI::App& sync = add_command(
       group, "sync", "Wait until a node has received all writes that are now pending for it",
-      "  ouro hints sync n3 --timeout 1m");
-  sync.add_option("NODE", arguments->target)->required();
+      "  ouro hints sync n3 --timeout 1m\n  ouro hints sync --region us");
+  CLI::Option* const node = sync.add_option("NODE", arguments->target);
+  sync.add_option("--region", arguments->region,
+                  "Wait until this region has the writes that the other regions have now")
+      ->excludes(node);
   add_reach(sync, arguments->reach);
-  on_chosen(sync, chosen, [arguments] {
-    const Json body{{"target", arguments->target}, {"timeout_ms", arguments->reach.timeout_ms}};
-    return ask_and_print(arguments->reach, Request::post("/v1/hints/sync", body), [&](const Json&) {
-      return arguments->target + " has received all hints that were pending for it\n";
-    });
-  });
+  on_chosen(sync, chosen, [arguments] { return sync_hints(*arguments); });
 }
 
 void add_repair(CLI::App& app, Chosen& chosen) {

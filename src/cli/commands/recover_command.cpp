@@ -102,6 +102,7 @@ void advise(const RecoverCommand& command) {
       "  3. Run the command that it prints on every other survivor.\n"
       "  4. Start that node, then the others. Force-remove the lost nodes: ouro cluster lost "
       "NODE...\n"
+      "     or, for a whole region: ouro cluster lost --region NAME\n"
       "Never start a lost node again with its old data directory.",
       lead_command(command)));
 }

@@ -2,6 +2,7 @@
 
 #include "cli/commands/cluster_report.hpp"
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/region_report.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/plural.hpp"
 #include "cli/report.hpp"
@@ -23,6 +24,7 @@ struct RingArguments {
   std::vector<std::string> down;   ///< Nodes by name, as if they were dead.
   std::vector<std::string> leave;  ///< Nodes by name, as if they left.
   std::vector<std::string> join;   ///< New nodes, each "ZONE" or "ZONE:WEIGHT".
+  std::string region;              ///< Of the new nodes.
 };
 
 constexpr std::size_t cells_max = 1024;
@@ -50,15 +52,14 @@ std::string ring_node_table(const Json& nodes) {
                     fmt::format("{:.1f}%", node.at("share").get<double>() * 100), node.at("http"),
                     node.at("peer")});
   }
+  add_region_column(rows, nodes, "ZONE");
   return aligned(rows);
 }
 
 /// One letter for each arc, clockwise from token 0.
-std::string arc_picture(const Json& ring) {
-  const Json& owners = ring.at("owners");
+std::string arc_picture(const Json& owners, const Json& nodes) {
   if (owners.size() > cells_max) return "(too many arcs to draw: --json lists their owners)\n";
   std::map<std::string, char> letter;
-  const Json& nodes = ring.at("nodes");
   for (std::size_t i = 0; i < nodes.size(); ++i) letter[nodes[i].at("name")] = letter_of(i);
   std::string text;
   for (std::size_t i = 0; i < owners.size(); ++i) {
@@ -67,6 +68,19 @@ std::string arc_picture(const Json& ring) {
     text += at != letter.end() ? at->second : '?';
   }
   return text + "\n";
+}
+
+std::string arc_pictures(const Json& ring) {
+  if (!ring.contains("regions")) return arc_picture(ring.at("owners"), ring.at("nodes"));
+  std::string text;
+  for (const Json& region : ring.at("regions")) {
+    const Json& owners = region.at("owners");
+    text += fmt::format(
+        "{}region {}{}:\n{}", text.empty() ? "" : "\n", region.at("name").get<std::string>(),
+        region.at("first") == true ? " (first)" : "",
+        owners.empty() ? "(owns no arcs)\n" : arc_picture(owners, ring.at("nodes")));
+  }
+  return text;
 }
 
 std::string joined(const Json& names) {
@@ -90,7 +104,10 @@ Json question_of(const RingArguments& command) {
   Json body = Json::object();
   if (!command.down.empty()) body["down"] = command.down;
   if (!command.leave.empty()) body["leave"] = command.leave;
-  for (const std::string& node : command.join) body["join"].push_back(seat_of(node));
+  for (const std::string& node : command.join) {
+    body["join"].push_back(seat_of(node));
+    if (!command.region.empty()) body["join"].back()["region"] = command.region;
+  }
   return body;
 }
 
@@ -134,19 +151,24 @@ Result<std::string> ring_text(std::string_view json) try {
                      ring.at("cluster").get<std::string>(), ring.at("epoch").get<std::uint64_t>(),
                      with_noun(ring.at("nodes").size(), "node"), ring.at("arcs").get<std::size_t>(),
                      ring.at("n").get<unsigned>(), ring_node_table(ring.at("nodes")),
-                     arc_picture(ring));
+                     arc_pictures(ring));
 } catch (const Json::exception&) {
   return not_understood();
 }
 
 Result<std::string> locate_text(std::string_view json) try {
   const Json place = Json::parse(json);
+  std::vector<std::vector<std::string>> regions{{"REGION", "REPLICAS", "FALLBACKS"}};
+  for (const Json& region : place.value("regions", Json::array()))
+    regions.push_back(
+        {region.at("name"), joined(region.at("replicas")), joined(region.at("fallbacks"))});
   return fmt::format(
       "token      {}\narc        {}\nepoch      {}\nprimary    {}\nreplicas   {}\n"
-      "fallbacks  {}\n",
+      "fallbacks  {}\n{}",
       place.at("token").get<std::string>(), place.at("arc").get<unsigned>(),
       place.at("epoch").get<std::uint64_t>(), place.at("primary").get<std::string>(),
-      joined(place.at("preference_list")), joined(place.at("fallbacks")));
+      joined(place.at("preference_list")), joined(place.at("fallbacks")),
+      regions.size() > 1 ? "\n" + aligned(regions) : "");
 } catch (const Json::exception&) {
   return not_understood();
 }
@@ -159,10 +181,13 @@ Result<std::string> outage_text(std::string_view json) try {
     std::string buckets = joined(of.at("buckets"));
     if (of.value("buckets_truncated", false)) buckets += " and more";
     if (of.at("defaults").get<bool>())
-      buckets = buckets == "-" ? "all" : "any with the default N, and " + buckets;
-    rows.push_back({std::to_string(of.at("n").get<unsigned>()), arcs_text(of.at("no_reads"), total),
-                    arcs_text(of.at("no_writes"), total), arcs_text(of.at("no_replica"), total),
-                    std::move(buckets)});
+      buckets = buckets == "-" ? (of.contains("regions") ? "unconfigured" : "all")
+                               : "any with the default N, and " + buckets;
+    if (of.contains("regions")) rows.front().front() = "REGIONS";
+    rows.push_back(
+        {of.contains("regions") ? quorum_place(of) : std::to_string(of.at("n").get<unsigned>()),
+         arcs_text(of.at("no_reads"), total), arcs_text(of.at("no_writes"), total),
+         arcs_text(of.at("no_replica"), total), std::move(buckets)});
   }
   return fmt::format(
       "Arcs still available with {} down (DATA: at least one replica is up):\n\n{}{}",
@@ -195,6 +220,9 @@ void add_ring(CLI::App& app, Chosen& chosen) {
                   "Assume that a node joins in this zone, with an optional weight")
       ->type_name("ZONE[:WEIGHT]")
       ->excludes(down);
+  what_if
+      .add_option("--region", ring->region, "Region of the nodes that join; the first by default")
+      ->needs("--join");
   what_if.add_option("--leave", ring->leave, "Assume that this node leaves")->excludes(down);
   for (CLI::App* const each : {&show, &locate, &what_if}) {
     add_node(*each, ring->reach);

@@ -24,6 +24,7 @@ std::string first_target(const ScanArguments& scan, bool values) {
   add("prefix", scan.prefix);
   add("start", scan.start);
   add("end", scan.end);
+  add("scope", scan.scope);
   if (values) target += "&values=1";
   if (scan.reverse) target += "&reverse=1";
   if (scan.partial) target += "&partial=1";
@@ -114,6 +115,7 @@ void add_range(CLI::App& command, ScanArguments& arguments) {
       ->check(CLI::PositiveNumber);
   command.add_flag("--partial", arguments.partial,
                    "Return partial results if too few replicas respond; keys may be missing");
+  add_scope(command, arguments.scope);
 }
 
 void add_scans(CLI::App& app, Chosen& chosen) {

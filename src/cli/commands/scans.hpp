@@ -12,12 +12,12 @@ namespace ouro::cli {
 
 struct ScanArguments {
   Reach reach;
-  std::string bucket, prefix, start, end;
+  std::string bucket, prefix, start, end, scope;
   std::optional<std::uint64_t> limit;
   bool values = false, reverse = false, partial = false;
   bool snapshot = false;  ///< All pages show one cut of a strong bucket.
 };
-/// BUCKET, --prefix, --start, --end, --limit.
+/// BUCKET, --prefix, --start, --end, --limit, --partial, --scope.
 void add_range(CLI::App& command, ScanArguments& arguments);
 
 /// The key of a listed item or an event; "base64:..." if it is not UTF-8.

@@ -1,6 +1,7 @@
 // `ouro top`: the cluster, live in a terminal.
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/node_table.hpp"
+#include "cli/commands/region_report.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -30,7 +31,7 @@ std::string screen_of(const Json& overview) {
   text += fmt::format("arcs: {} fully replicated, {} at quorum, {} unavailable   hints: {}\n\n",
                       arcs.value("full", 0), arcs.value("quorum", 0), arcs.value("unavailable", 0),
                       hints.value("count", 0));
-  text += node_table(overview);
+  text += node_table(overview) + region_tables(overview);
   for (const Json& advice : overview.value("advice", Json::array()))
     if (!advice.contains("caused_by"))
       text += fmt::format("\n{}: {}\n  {}\n", advice.value("severity", ""),

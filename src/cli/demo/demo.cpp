@@ -58,9 +58,10 @@ std::vector<client::Endpoint> endpoints_of(const DemoState& state) {
   return endpoints;
 }
 
-/// `ouro demo WORD NODE` for this demo.
+/// `ouro demo WORD [NODE]` for this demo.
 std::string control_command(const DemoCommand& command, const char* word, const std::string& node) {
-  std::vector<std::string> words{invoked_as(), "demo", word, node};
+  std::vector<std::string> words{invoked_as(), "demo", word};
+  if (!node.empty()) words.push_back(node);
   if (command.dir != absolute_path(DemoCommand().dir))
     words.insert(words.end(), {"--dir", command.dir});
   return shell_command(words);
@@ -101,6 +102,16 @@ std::string examples_for(const DemoState& state, const std::string& token_file) 
                                    "OURO_TOKEN_FILE=" + token_file}));
 }
 
+/// How to use the links; empty without regions.
+std::string link_examples(const DemoState& state, const DemoCommand& command) {
+  if (state.regions().empty()) return {};
+  return fmt::format(
+      "The regions are {} ms apart (round trip), and each stores the bucket cities\n"
+      "Cut the links between them and restore them: {} and {}\n",
+      state.round_trip_ms, control_command(command, "cut", ""),
+      control_command(command, "restore", ""));
+}
+
 void announce(const DemoState& state, const DemoCommand& command) {
   const std::string token_file =
       demo_security(command.dir).file(server::security_files::admin_token);
@@ -110,11 +121,14 @@ void announce(const DemoState& state, const DemoCommand& command) {
     return;
   }
   std::vector<std::vector<std::string>> rows{{"NODE", "PID", "HTTP", "PEERS", "DATA"}};
-  for (const DemoState::Member& member : state.members)
+  if (!state.regions().empty()) rows.front().emplace_back("REGION");
+  for (const DemoState::Member& member : state.members) {
     rows.push_back(
         {member.name, std::to_string(member.pid), member.http, member.peer, member.data_dir});
+    if (!member.region.empty()) rows.back().push_back(member.region);
+  }
   const std::string& node = state.members[state.members.size() > 1 ? 1 : 0].name;
-  print_now(aligned(rows) + "\n" + examples_for(state, token_file) +
+  print_now(aligned(rows) + "\n" + examples_for(state, token_file) + link_examples(state, command) +
             fmt::format("Kill a node and start it again: {0} and {1}\n"
                         "{3}Ctrl-C stops the nodes; their data is kept in {2}\n",
                         control_command(command, "kill", node),
@@ -150,8 +164,12 @@ Status supervise(const DemoCommand& command) {
   const auto on_event = [&](const DemoState::Member& member, const std::string& what) {
     if (announced) tell(command, member, what);
   };
-  Supervisor supervisor(files, command.dir, *std::move(settings), *credentials, on_event);
+  Supervisor supervisor(files, command, *std::move(settings), *credentials, on_event);
   if (const Status started = supervisor.start(); !started) return started;
+  std::vector<std::string> buckets{"cities"};
+  if (command.load) buckets.insert(buckets.end(), {"products", "sessions", "carts"});
+  for (const std::string& bucket : buckets)
+    if (const Status placed = supervisor.place_in_all_regions(bucket); !placed) return placed;
   announce(supervisor.state(), command);
   announced = true;
   std::optional<DemoLoad> load;
@@ -182,8 +200,19 @@ void add_demo(CLI::App& app, Chosen& chosen) {
                   "  ouro demo --nodes 3                        start three nodes\n"
                   "  ouro demo --load                           also generate sample traffic\n"
                   "  ouro demo kill n2                          kill -9 one of them\n"
-                  "  ouro demo start n2                         start it again");
-  command.add_option("--nodes", demo->nodes, "Number of nodes [3]")->check(CLI::Range(1, 32));
+                  "  ouro demo start n2                         start it again\n"
+                  "  ouro demo --regions eu,us                  start two regions of three nodes\n"
+                  "  ouro demo cut                              cut the link between them\n"
+                  "  ouro demo restore                          restore it");
+  command.add_option("--nodes", demo->nodes, "Number of nodes, in each region [3]")
+      ->check(CLI::Range(1, 32));
+  command.add_option("--regions", demo->regions, "Names of two to five regions, such as eu,us")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->type_name("NAMES");
+  command
+      .add_option("--round-trip-ms", demo->round_trip_ms, "Round-trip time between regions [80]")
+      ->check(CLI::Range(0, 300));
   command.add_option("--dir", demo->dir, "Directory for the data of all nodes")
       ->capture_default_str();
   command.add_option("--http-port", demo->http_port, "HTTP port of the first node [7070]")

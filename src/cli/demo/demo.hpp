@@ -9,10 +9,11 @@
 
 namespace ouro::cli {
 
-/// `ouro demo kill|start NODE` and `ouro demo status`.
+/// `ouro demo kill|start NODE`, `ouro demo cut [REGION]`, `ouro demo restore` and `ouro demo
+/// status`.
 struct DemoControlCommand {
-  enum class What { kill, start, status } what = What::status;
-  std::string node;
+  enum class What { kill, start, status, cut, restore } what = What::status;
+  std::string node;  ///< Or a region.
   std::string dir = "./ouro-demo";
   bool json = false;
 };

@@ -5,13 +5,17 @@
 #include "cli/demo/supervisor.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 #include "net/disk/posix_file_system.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <string>
+#include <vector>
 
 namespace ouro::cli {
 namespace {
@@ -48,11 +52,19 @@ Result<DemoState> read_state(FileSystem& files, const std::string& dir) {
   return state;
 }
 
-Result<DemoState::Member> find_member(DemoState& state, const std::string& name) {
-  if (const DemoState::Member* member = state.member(name)) return *member;
+/// The node of that name, or else the nodes of that region.
+Result<std::vector<DemoState::Member>> find_members(DemoState& state, const std::string& name) {
+  if (const DemoState::Member* member = state.member(name)) return std::vector{*member};
+  std::vector<DemoState::Member> found;
+  for (const DemoState::Member& member : state.members)
+    if (!name.empty() && member.region == name) found.push_back(member);
+  if (!found.empty()) return found;
   std::vector<std::string_view> known;
   for (const DemoState::Member& member : state.members) known.push_back(member.name);
-  return invalid("the demo has no node " + name + suggestion(name, known));
+  const std::vector<std::string> regions = state.regions();
+  known.insert(known.end(), regions.begin(), regions.end());
+  return invalid(fmt::format("the demo has no {} {}{}", regions.empty() ? "node" : "node or region",
+                             name, suggestion(name, known)));
 }
 
 /// Looks again and again until `holds` of the state, or `limit` has passed.
@@ -82,8 +94,8 @@ Status kill_member(FileSystem& files, const std::string& dir, const DemoState::M
   return {};
 }
 
-Status start_member(FileSystem& files, const std::string& dir, const DemoState& state,
-                    const DemoState::Member& member) {
+Status request_start(FileSystem& files, const std::string& dir, const DemoState& state,
+                     const DemoState::Member& member) {
   if (member.pid != 0)
     return invalid(fmt::format("{} is already running (pid {})", member.name, member.pid));
   const std::string request = requests_dir(dir) + "/" + member.name;
@@ -91,6 +103,10 @@ Status start_member(FileSystem& files, const std::string& dir, const DemoState& 
   if (!made) return made.error();
   if (!notify(state.supervisor))
     return Error{ErrorCode::denied, "cannot reach the demo's supervisor"};
+  return {};
+}
+
+Status await_start(FileSystem& files, const std::string& dir, const DemoState::Member& member) {
   Pid pid = 0;
   const bool served = wait_for(files, dir, start_max, [&](DemoState& now) {
     pid = now.member(member.name)->pid;
@@ -103,8 +119,73 @@ Status start_member(FileSystem& files, const std::string& dir, const DemoState& 
   return {};
 }
 
+/// Of a region, only the nodes that are not yet in the wanted state are killed or started.
+Status kill_or_start(FileSystem& files, const std::string& dir, DemoState& state,
+                     const DemoControlCommand& command) {
+  Result<std::vector<DemoState::Member>> members = find_members(state, command.node);
+  if (!members) return members.error();
+  const bool kills = command.what == DemoControlCommand::What::kill;
+  const auto is_done = [kills](const DemoState::Member& each) { return (each.pid == 0) == kills; };
+  if (!std::ranges::all_of(*members, is_done)) std::erase_if(*members, is_done);
+  for (const DemoState::Member& member : *members) {
+    Status step =
+        kills ? kill_member(files, dir, member) : request_start(files, dir, state, member);
+    if (!step) return step;
+  }
+  if (kills) return {};
+  for (const DemoState::Member& member : *members)
+    if (const Status started = await_start(files, dir, member); !started) return started;
+  return {};
+}
+
+Status request_cut(FileSystem& files, const std::string& dir, const DemoState& state) {
+  std::string lines;
+  for (const std::string& region : state.cut) lines += region + "\n";
+  if (const Status written = replace_file(files, cut_file(dir), lines); !written) return written;
+  const auto applied = [&state](const DemoState& now) { return now.cut == state.cut; };
+  if (!notify(state.supervisor) || !wait_for(files, dir, kill_max, applied))
+    return Error{ErrorCode::timeout, "the demo's supervisor did not change the links"};
+  return {};
+}
+
+/// Adds `region` to those that are cut off; all regions if it is empty.
+Status cut_links(FileSystem& files, const std::string& dir, DemoState state,
+                 const std::string& region) {
+  std::vector<std::string> regions = state.regions();
+  if (!region.empty() && std::ranges::find(regions, region) == regions.end())
+    return invalid(fmt::format("the demo has no region {}: its regions are {}", region,
+                               fmt::join(regions, ", ")));
+  std::erase_if(regions, [&](const std::string& name) {
+    return !region.empty() && name != region && std::ranges::count(state.cut, name) == 0;
+  });
+  state.cut = std::move(regions);
+  if (const Status cut = request_cut(files, dir, state); !cut) return cut;
+  print_text(state.is_fully_cut() ? "cut all links between regions\n"
+                                  : fmt::format("cut the links of {}\n", escaped(region)));
+  return {};
+}
+
+Status restore_links(FileSystem& files, const std::string& dir, DemoState state) {
+  state.cut.clear();
+  if (const Status restored = request_cut(files, dir, state); !restored) return restored;
+  if (!wait_for(files, dir, start_max, are_connected))
+    return Error{
+        ErrorCode::timeout,
+        "the links are restored, but not all nodes have reconnected: see the logs in " + dir};
+  print_text("restored all links between regions\n");
+  return {};
+}
+
+std::string links_line(const DemoState& state) {
+  if (state.regions().empty()) return {};
+  if (state.cut.empty()) return fmt::format("Links: up, {} ms round trip\n", state.round_trip_ms);
+  if (state.is_fully_cut()) return "Links: all cut\n";
+  return "Links: cut for " + escaped(fmt::format("{}", fmt::join(state.cut, ", "))) + "\n";
+}
+
 void show_status(const DemoState& state, bool json) {
   std::vector<std::vector<std::string>> rows{{"NODE", "PID", "STATE", "HTTP", "PEERS"}};
+  if (!state.regions().empty()) rows.front().emplace_back("REGION");
   for (const DemoState::Member& member : state.members) {
     if (json) print_text(member_json(member));
     const char* const word = member.pid == 0           ? "ended"
@@ -112,8 +193,9 @@ void show_status(const DemoState& state, bool json) {
                                                        : "starts";
     rows.push_back({member.name, member.pid == 0 ? "-" : std::to_string(member.pid), word,
                     member.http, member.peer});
+    if (!member.region.empty()) rows.back().push_back(member.region);
   }
-  if (!json) print_text(aligned(rows));
+  if (!json) print_text(aligned(rows) + links_line(state));
 }
 
 Status control(const DemoControlCommand& command) {
@@ -121,14 +203,18 @@ Status control(const DemoControlCommand& command) {
   const std::string dir = absolute_path(command.dir);
   Result<DemoState> state = read_state(files, dir);
   if (!state) return state.error();
-  if (command.what == DemoControlCommand::What::status) {
+  using What = DemoControlCommand::What;
+  if (command.what == What::status) {
     show_status(*state, command.json);
     return {};
   }
-  const Result<DemoState::Member> member = find_member(*state, command.node);
-  if (!member) return member.error();
-  if (command.what == DemoControlCommand::What::kill) return kill_member(files, dir, *member);
-  return start_member(files, dir, *state, *member);
+  if (command.what == What::kill || command.what == What::start)
+    return kill_or_start(files, dir, *state, command);
+  if (state->regions().empty())
+    return invalid("the demo in " + dir +
+                   " has no regions: start one with --regions eu,us and another --dir");
+  if (command.what == What::cut) return cut_links(files, dir, *state, command.node);
+  return restore_links(files, dir, *state);
 }
 
 int run_demo_control(const DemoControlCommand& command) {
@@ -145,13 +231,17 @@ void add_demo_controls(CLI::App& group, Chosen& chosen, const std::shared_ptr<De
   const auto add = [&](What what, const std::string& word, const char* help) {
     const auto arguments = std::make_shared<DemoControlCommand>();
     arguments->what = what;
-    const bool has_node = what != What::status;
+    const bool has_node = what == What::kill || what == What::start;
     CLI::App& command =
         add_command(group, word, help, "  ouro demo " + word + (has_node ? " n2" : ""));
-    if (has_node) command.add_option("NODE", arguments->node, "Node name")->required();
+    if (has_node)
+      command.add_option("NODE", arguments->node, "Name of a node or a region")->required();
+    if (what == What::cut)
+      command.add_option("REGION", arguments->node, "Cut only the links of this region");
     auto* const dir = command.add_option("--dir", arguments->dir, "Directory of the running demo");
     dir->capture_default_str();
-    if (!has_node) command.add_flag("--json", arguments->json, "Print one JSON object per line");
+    if (what == What::status)
+      command.add_flag("--json", arguments->json, "Print one JSON object per line");
     command.callback([&chosen, arguments, demo, dir] {
       if (dir->empty()) arguments->dir = demo->dir;  // `ouro demo --dir D kill n2` means the same
       chosen.action = BoundAction<DemoControlCommand>{arguments, run_demo_control};
@@ -159,6 +249,8 @@ void add_demo_controls(CLI::App& group, Chosen& chosen, const std::shared_ptr<De
   };
   add(What::kill, "kill", "Kill a node immediately (kill -9)");
   add(What::start, "start", "Restart a stopped node");
+  add(What::cut, "cut", "Cut the links between regions");
+  add(What::restore, "restore", "Restore the links between regions");
   add(What::status, "status", "Show the nodes");
 }
 

@@ -3,6 +3,7 @@
 #include "cli/demo/demo_security.hpp"
 #include "client/endpoint.hpp"
 #include "net/http/http_client.hpp"
+#include "net/os/file_limit.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -20,22 +21,27 @@ constexpr std::chrono::seconds end_max = 10s;
 constexpr std::chrono::milliseconds look_interval = 50ms;
 constexpr std::chrono::milliseconds idle_interval = 1s;
 
-/// What a node answers to a GET with 200, or nothing. The body is empty if the demo's token was
-/// revoked, which must not keep its nodes from starting.
-std::optional<std::string> body_of(const DemoState& state, const DemoState::Member& member,
-                                   const std::string& path) {
+Result<net::HttpClientResponse> call_member(const DemoState& state, const DemoState::Member& member,
+                                            net::HttpClientRequest request) {
   const auto endpoints = client::parse_endpoints(member.http);
-  if (!endpoints) return std::nullopt;
-  net::HttpClientRequest request;
+  if (!endpoints) return endpoints.error();
   request.host = endpoints->front().host;
   request.port = endpoints->front().port;
-  request.target = path;
-  request.timeout = 1s;
   if (endpoints->front().tls) {
     request.tls = net::HttpClientTls{state.credentials.ca_file};
     request.fields.emplace_back("Authorization", "Bearer " + state.credentials.token);
   }
-  auto response = net::fetch(request);
+  return net::fetch(request);
+}
+
+/// What a node answers to a GET with 200, or nothing. The body is empty if the demo's token was
+/// revoked, which must not keep its nodes from starting.
+std::optional<std::string> body_of(const DemoState& state, const DemoState::Member& member,
+                                   const std::string& path) {
+  net::HttpClientRequest request;
+  request.target = path;
+  request.timeout = 1s;
+  auto response = call_member(state, member, std::move(request));
   if (response && (response->status == 401 || response->status == 403)) return std::string();
   if (!response || response->status != 200) return std::nullopt;
   return std::move(response->body);
@@ -50,26 +56,44 @@ std::vector<std::string> unreachable_members(const std::string& cluster_json) {
   return names;
 }
 
+enum class BucketPlacement : std::uint8_t { unknown, first_region, changing, placed };
+
+BucketPlacement placement_at(const DemoState& state, const DemoState::Member& member,
+                             const std::string& path) {
+  const std::optional<std::string> body = body_of(state, member, path);
+  if (!body) return BucketPlacement::unknown;
+  if (body->empty()) return BucketPlacement::placed;  // without a token it is left as it is
+  const auto bucket = nlohmann::json::parse(*body, nullptr, false);
+  if (!bucket.is_object()) return BucketPlacement::unknown;
+  if (bucket.contains("change") && !bucket["change"].is_null()) return BucketPlacement::changing;
+  // The properties that a user has set in an earlier run are kept.
+  return bucket.value("configured", false) ? BucketPlacement::placed
+                                           : BucketPlacement::first_region;
+}
+
 }  // namespace
 
-Supervisor::Supervisor(FileSystem& files, std::string dir, cluster::Settings settings,
+Supervisor::Supervisor(FileSystem& files, const DemoCommand& command, cluster::Settings settings,
                        client::Credentials credentials, DemoEvent on_event)
     : files_(files),
-      dir_(std::move(dir)),
+      dir_(command.dir),
       settings_(std::move(settings)),
       on_event_(std::move(on_event)) {
   state_.supervisor = own_pid();
+  state_.round_trip_ms = command.round_trip_ms;
   state_.credentials = std::move(credentials);
   for (const cluster::Node& node : settings_.nodes)
-    state_.members.push_back(
-        {node.name, 0, client::Endpoint{node.host, node.http_port, is_secure()}.url(),
-         fmt::format("{}:{}", node.host, node.peer_port), node_data_dir(dir_, node.name)});
+    state_.members.push_back({node.name, 0,
+                              client::Endpoint{node.host, node.http_port, is_secure()}.url(),
+                              fmt::format("{}:{}", node.host, node.peer_port),
+                              node_data_dir(dir_, node.name), demo_region(settings_, node)});
 }
 
 Supervisor::~Supervisor() { end(); }
 
 Status Supervisor::start() {
   if (const Status made = files_.create_directory(requests_dir(dir_)); !made) return made;
+  if (const Status opened = open_links(); !opened) return opened;
   for (const cluster::Node& node : settings_.nodes)
     if (const Status prepared = prepare(node); !prepared) return prepared;
   for (DemoState::Member& member : state_.members)
@@ -78,11 +102,40 @@ Status Supervisor::start() {
   return wait_until_ready();
 }
 
+Status Supervisor::place_in_all_regions(const std::string& bucket) {
+  if (!links_) return {};
+  net::HttpClientRequest request;
+  request.method = "PUT";
+  request.target = "/v1/buckets/" + bucket;
+  request.fields.emplace_back("Content-Type", "application/json");
+  request.body = properties_for_all_regions(settings_);
+  std::string failure = "see the logs in " + dir_;
+  const auto deadline = std::chrono::steady_clock::now() + start_max;
+  while (std::chrono::steady_clock::now() < deadline) {
+    const auto pending = std::ranges::find_if(state_.members, [&](const DemoState::Member& member) {
+      return member.pid != 0 &&
+             placement_at(state_, member, request.target) != BucketPlacement::placed;
+    });
+    if (pending == state_.members.end()) return {};
+    if (placement_at(state_, *pending, request.target) == BucketPlacement::first_region) {
+      const auto response = call_member(state_, *pending, request);
+      if (!response) failure = response.error().message;
+      if (response && response->status >= 400) failure = response->body;
+    }
+    if (signals_.wait(look_interval) == Signal::stop)
+      return Error{ErrorCode::closed, "stopped before all nodes were ready"};
+  }
+  return Error{ErrorCode::timeout,
+               fmt::format("bucket {} was not placed in all regions within {} s: {}", bucket,
+                           start_max.count(), failure)};
+}
+
 void Supervisor::watch() {
   for (;;) {
     const Signal signal = signals_.wait(idle_interval);
     if (signal == Signal::stop) return;
     note_deaths();
+    apply_requested_cut();
     start_requested();
   }
 }
@@ -101,9 +154,43 @@ void Supervisor::end() {
   if (files_.exists(state_file(dir_))) (void)files_.remove(state_file(dir_));
 }
 
+// A proxy cannot tell the caller's region from a TLS stream, so each region has its own ports.
+Status Supervisor::open_links() {
+  const std::vector<std::string> regions = state_.regions();
+  if (regions.empty()) return {};
+  if (const Status reset = replace_file(files_, cut_file(dir_), ""); !reset) return reset;
+  net::raise_open_files_limit();  // two descriptors for each connection between regions
+  links_ = std::make_unique<LinkProxy>(std::chrono::milliseconds(state_.round_trip_ms));
+  for (const std::string& from : regions) {
+    for (const cluster::Node& node : settings_.nodes) {
+      const std::string to = demo_region(settings_, node);
+      if (to == from) continue;
+      const Result<std::uint16_t> port = links_->open({from, to, node.peer_port});
+      if (!port) return port.error();
+      address_maps_[from].push_back(
+          fmt::format("{}:{}=127.0.0.1:{}", node.host, node.peer_port, *port));
+    }
+  }
+  return {};
+}
+
+void Supervisor::apply_requested_cut() {
+  if (!links_) return;
+  const Result<std::string> text = files_.read_file(cut_file(dir_));
+  if (!text) return;
+  std::vector<std::string> cut;
+  for (const std::string& region : state_.regions())
+    if (("\n" + *text).find("\n" + region + "\n") != std::string::npos) cut.push_back(region);
+  if (cut == state_.cut) return;
+  links_->set_cut(cut);
+  state_.cut = std::move(cut);
+  (void)save_state();
+}
+
 Status Supervisor::prepare(const cluster::Node& node) {
   if (const Status made = files_.create_directory(node_dir(dir_, node.name)); !made) return made;
   server::Config config = config_of(settings_, node, dir_);
+  config.peer_address_map = address_maps_[config.region()];
   if (is_secure()) {
     config.security_dir = demo_security(dir_).node_dir(node.name);
     config.auth = "required";  // the file spells out every setting
@@ -201,7 +288,8 @@ bool are_connected(const DemoState& state) {
     if (!body) return false;
     for (const std::string& name : unreachable_members(*body)) {
       const auto other = std::ranges::find(state.members, name, &DemoState::Member::name);
-      if (other != state.members.end() && other->pid != 0) return false;
+      if (other != state.members.end() && other->pid != 0 && !state.separates(member, *other))
+        return false;
     }
   }
   return true;

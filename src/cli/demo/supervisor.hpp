@@ -4,11 +4,15 @@
 #include "base/file_system.hpp"
 #include "base/result.hpp"
 #include "cli/demo/demo_plan.hpp"
+#include "cli/demo/link_proxy.hpp"
 #include "cli/process.hpp"
 #include "cluster/state/view.hpp"
 
 #include <functional>
+#include <map>
+#include <memory>
 #include <string>
+#include <vector>
 
 namespace ouro::cli {
 
@@ -18,7 +22,7 @@ using DemoEvent = std::function<void(const DemoState::Member&, const std::string
 /// Parent of the nodes' processes. For the main thread only; borrows all it is given.
 class Supervisor {
  public:
-  Supervisor(FileSystem& files, std::string dir, cluster::Settings settings,
+  Supervisor(FileSystem& files, const DemoCommand& command, cluster::Settings settings,
              client::Credentials credentials, DemoEvent on_event);
   /// Ends the nodes that still run.
   ~Supervisor();
@@ -30,7 +34,11 @@ class Supervisor {
   /// line of its log.
   Status start();
 
-  /// Restarts nodes on request and notices deaths, until the user ends it.
+  /// Stores the bucket in all regions, unless it has regions already or the demo has none. Errors
+  /// as for start().
+  Status place_in_all_regions(const std::string& bucket);
+
+  /// Restarts nodes and cuts links on request, and notices deaths, until the user ends it.
   void watch();
 
   /// Asks the nodes to end, and kills those that do not.
@@ -40,6 +48,8 @@ class Supervisor {
 
  private:
   bool is_secure() const { return !state_.credentials.ca_file.empty(); }
+  Status open_links();
+  void apply_requested_cut();
   Status prepare(const cluster::Node& node);
   Status start_member(DemoState::Member& member);
   Status wait_until_ready();
@@ -55,6 +65,8 @@ class Supervisor {
   cluster::Settings settings_;
   DemoEvent on_event_;
   SignalQueue signals_;
+  std::unique_ptr<LinkProxy> links_;  // after signals_: its thread inherits the signal mask
+  std::map<std::string, std::vector<std::string>> address_maps_;  // by region
   DemoState state_;
   std::string how_;  // the last node that ended did
 };
@@ -62,8 +74,8 @@ class Supervisor {
 /// True when the node answers that it is ready.
 bool is_ready(const DemoState& state, const DemoState::Member& member);
 
-/// True when each node that runs reaches all the others that run. A node is ready before that, and
-/// what needs it as a second replica would be refused.
+/// True when each node that runs reaches all the others that run and are not cut off. A node is
+/// ready before that, and what needs it as a second replica would be refused.
 bool are_connected(const DemoState& state);
 
 }  // namespace ouro::cli

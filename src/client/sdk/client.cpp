@@ -17,6 +17,7 @@ Outcome<Client> Client::open(const ClientOptions& options) {
     return invalid_call("attempt_timeout must be positive and at most one minute");
   if (!options.key_file.empty() && options.cert_file.empty())
     return invalid_call("key_file needs a cert_file");
+  if (!options.region.empty() && !options.discover) return invalid_call("region needs discover");
   ClientOptions checked = options;
   // A token that was read from a file often ends with a newline.
   checked.token.erase(checked.token.find_last_not_of(" \r\n") + 1);

@@ -16,8 +16,8 @@ namespace {
 using Json = nlohmann::json;
 
 /// Runs `read` on the parsed body. The JSON library reports a wrong shape by throwing.
-template <class T>
-Outcome<T> decode(std::string_view body, T (*read)(const Json&)) {
+template <class T, class Read>
+Outcome<T> decode(std::string_view body, const Read& read) {
   try {
     return read(Json::parse(body));
   } catch (const std::exception& error) {
@@ -194,16 +194,19 @@ Outcome<std::string> encode_transaction(const Transaction& transaction, const st
 }
 
 ErrorDocument decode_error(unsigned status, std::string_view body) {
-  Outcome<ErrorDocument> document = decode(body, read_error);
+  Outcome<ErrorDocument> document = decode<ErrorDocument>(body, read_error);
   return document ? *std::move(document) : ErrorDocument{status};
 }
 
-Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body) {
-  return decode<std::vector<client::Endpoint>>(body, [](const Json& object) {
+Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body,
+                                                      std::string_view region) {
+  return decode<std::vector<client::Endpoint>>(body, [region](const Json& object) {
     std::vector<client::Endpoint> members;
-    for (const Json& node : array_of(object, "nodes"))
+    for (const Json& node : array_of(object, "nodes")) {
+      if (!region.empty() && node.value("region", "default") != region) continue;
       if (const auto parsed = client::parse_endpoints(text_of(node, "http")))
         members.push_back(parsed->front());
+    }
     return members;
   });
 }
@@ -220,7 +223,7 @@ Outcome<BucketState> decode_bucket(std::string_view body) {
   });
 }
 
-Outcome<Entry> decode_siblings(std::string_view body) { return decode(body, read_siblings); }
+Outcome<Entry> decode_siblings(std::string_view body) { return decode<Entry>(body, read_siblings); }
 
 Outcome<ScanPage> decode_scan_page(std::string_view body) {
   return decode<ScanPage>(body, [](const Json& object) {

@@ -58,7 +58,9 @@ Outcome<std::string> encode_transaction(const Transaction& transaction, const st
                                         const std::string& token);
 
 ErrorDocument decode_error(unsigned status, std::string_view body);
-Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body);
+/// Those of `region`, unless that is empty.
+Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body,
+                                                      std::string_view region = {});
 Outcome<BucketState> decode_bucket(std::string_view body);
 Outcome<Entry> decode_siblings(std::string_view body);
 Outcome<ScanPage> decode_scan_page(std::string_view body);

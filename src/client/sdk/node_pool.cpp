@@ -25,6 +25,28 @@ void NodePool::report_failure(const client::Endpoint& node) {
   const std::lock_guard guard(mutex_);
   const auto failed = std::ranges::find(nodes_, node.url(), &client::Endpoint::url);
   if (failed != nodes_.end()) std::rotate(failed, failed + 1, nodes_.end());
+  if (preferred_.contains(node.url())) failed_.insert(node.url());
+  order_by_preference();
+}
+
+void NodePool::report_success() {
+  const std::lock_guard guard(mutex_);
+  failed_.clear();
+}
+
+void NodePool::prefer(const std::vector<client::Endpoint>& nodes) {
+  const std::lock_guard guard(mutex_);
+  preferred_.clear();
+  failed_.clear();
+  for (const client::Endpoint& node : nodes) preferred_.insert(node.url());
+  order_by_preference();
+}
+
+void NodePool::order_by_preference() {
+  if (preferred_.empty()) return;
+  std::ranges::stable_partition(nodes_, [this](const client::Endpoint& node) {
+    return preferred_.contains(node.url()) && !failed_.contains(node.url());
+  });
 }
 
 std::vector<client::Endpoint> NodePool::nodes() const {

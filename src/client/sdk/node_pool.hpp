@@ -21,7 +21,9 @@ namespace ouro::sdk {
 
 bool is_loopback_host(std::string_view host);
 
-/// Requests stay with one node until it fails, and then move to the next. Thread-safe.
+/// Requests stay with one node until it fails, and then move to the next. They leave the preferred
+/// nodes only after all of these have failed in a row, and return at the next discovery.
+/// Thread-safe.
 class NodePool {
  public:
   struct Connection {
@@ -35,6 +37,7 @@ class NodePool {
   /// The node in use, or the next one whose URL is not in `excluded`.
   std::optional<client::Endpoint> pick(const std::set<std::string>& excluded) const;
   void report_failure(const client::Endpoint& node);
+  void report_success();
   std::vector<client::Endpoint> nodes() const;
 
   /// Records whether the last attempt on `node` got a response.
@@ -45,6 +48,8 @@ class NodePool {
   /// Replaces the discovered nodes with the `members` that `source` named. Drops those that would
   /// downgrade TLS, and the loopback addresses of another machine.
   void set_members(const client::Endpoint& source, const std::vector<client::Endpoint>& members);
+  /// Replaces the preferred nodes, and moves them to the front.
+  void prefer(const std::vector<client::Endpoint>& nodes);
   /// True for one caller per `interval`.
   bool claim_discovery(TimePoint now, Milliseconds interval);
   void schedule_discovery(TimePoint when);
@@ -66,6 +71,8 @@ class NodePool {
     TimePoint next_drop{};
   };
 
+  void order_by_preference();
+
   static constexpr std::size_t idle_per_node_max = 32;
   // An overloaded node times out too, and must not get a handshake for every request.
   static constexpr Milliseconds drop_interval = std::chrono::seconds(5);
@@ -74,6 +81,8 @@ class NodePool {
   mutable std::mutex mutex_;             // guards everything below
   std::vector<client::Endpoint> nodes_;  // the node in use is first, the latest to fail is last
   std::set<std::string> unresponsive_;   // URLs
+  std::set<std::string> preferred_;      // URLs
+  std::set<std::string> failed_;         // those of preferred_ that failed since the last success
   TimePoint next_discovery_{};
   std::map<std::string, Connections> connections_;  // by URL
 };

@@ -140,6 +140,7 @@ Outcome<Response> Transport::send(const Request& request) {
     const TimePoint sent = std::chrono::steady_clock::now();
     auto [response, failed] = attempt(*node, request, each_timeout, reconnect);
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
+      if (!options().region.empty()) shared_->pool.report_success();
       if (response && options().discover && !request.timeout) discover(*node);
       if (!failed) return Response{*std::move(response), *node, sent, indeterminate};
     }
@@ -265,6 +266,11 @@ void Transport::discover(const client::Endpoint& source) {
   if (!members) return;
   const std::string before = sorted_urls(nodes());
   shared_->pool.set_members(source, shuffled(*members));
+  if (const std::string& region = options().region; !region.empty()) {
+    const Outcome<std::vector<client::Endpoint>> near = decode_members(response->body, region);
+    if (near) shared_->pool.prefer(*near);
+    if (near && near->empty()) log(LogLevel::warning, "no node is in region " + region);
+  }
   if (const std::string after = sorted_urls(nodes()); after != before)
     log(LogLevel::info, "the nodes are now " + after);
   shared_->pool.schedule_discovery(now + discovery_interval);

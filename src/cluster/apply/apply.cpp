@@ -54,6 +54,7 @@ void remove_member(State& state, NodeId node) {
   const auto at = state.members.find(node);
   state.removed.emplace(node, RemovedMember{at->second.name, at->second.instance, state.epoch});
   state.members.erase(at);
+  forget_empty_regions(state);
 }
 
 }  // namespace apply_parts

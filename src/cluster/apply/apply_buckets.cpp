@@ -1,6 +1,7 @@
 // Properties of buckets.
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/families.hpp"
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/names.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/rules.hpp"
@@ -15,7 +16,7 @@ namespace ouro::cluster::apply_parts {
 namespace {
 
 // What the audit tells: all that differs from the defaults.
-std::string text(const BucketProperties& properties) {
+std::string text(const State& state, const BucketProperties& properties) {
   const BucketProperties usual;
   std::string text = "n=" + std::to_string(properties.n);
   const auto tell = [&text](std::string_view name, std::uint64_t value, std::uint64_t unless) {
@@ -28,6 +29,8 @@ std::string text(const BucketProperties& properties) {
   tell("ttl", properties.ttl_seconds, usual.ttl_seconds);
   tell("siblings_max", properties.siblings_max, usual.siblings_max);
   tell("value_max", properties.value_max, usual.value_max);
+  if (!properties.regions.empty()) text += " regions=" + layout_text(state, properties.regions);
+  if (properties.scope != usual.scope) text += " scope=" + std::string(name(properties.scope));
   if (properties.type != BucketType::value) text += " type=" + std::string(name(properties.type));
   if (properties.conflicts == Conflicts::lww) text += " conflict=lww";
   if (properties.durability == Durability::os) text += " durability=os";
@@ -42,9 +45,12 @@ std::string text(const BucketProperties& properties) {
 /// Can the bucket's new quorums be asked at once, while others still ask the old ones?
 bool quorums_meet(const State& state, const BucketProperties& before,
                   const BucketProperties& after) {
-  const std::size_t list = std::min<std::size_t>(before.n, state.table.seats.size());
   const QuorumChange change(before, after);
-  return !change.may_miss({list, list, 0}) && !change.may_lag(list);
+  const auto meet = [&change](std::size_t list) {
+    return !change.may_miss({list, list, 0}) && !change.may_lag(list);
+  };
+  const Layout layout = actual_layout(before, state.table);
+  return meet(replica_count(layout)) && std::ranges::all_of(layout, meet, &RegionReplicas::n);
 }
 
 Error keeps_placement(const std::string& name) {
@@ -63,14 +69,20 @@ Error keeps_type(const std::string& bucket, BucketType type) {
 
 Status check_room(const State& state, const BucketProperties& present) {
   if (present.own_family != 0) return {};
+  if (present.layout_family != 0 && state.next_birth > layout_births_max)
+    return refuse(ErrorCode::busy, "buckets with keys have changed n or regions " +
+                                       std::to_string(state.next_birth - 1) +
+                                       " times, and the limit for a bucket with regions is " +
+                                       std::to_string(layout_births_max) +
+                                       ": copy its keys into a new bucket");
   const auto own = std::ranges::count_if(
-      families(state), [](const auto& family) { return family.first >= own_families_from; });
+      families(state), [](const auto& family) { return birth_of(family.first) != 0; });
   if (static_cast<std::size_t>(own) < StateLimits::own_families && state.next_birth <= births_max)
     return {};
-  return refuse(ErrorCode::busy,
-                std::to_string(own) +
-                    " buckets changed n while they had keys, which is the limit: drop or truncate "
-                    "one of them, or copy this bucket's keys into a new one");
+  return refuse(ErrorCode::busy, std::to_string(own) + " buckets changed n" +
+                                     (state.layouts.empty() ? "" : " or regions") +
+                                     " while they had keys, which is the limit: drop or truncate "
+                                     "one of them, or copy this bucket's keys into a new one");
 }
 
 Error being_configured() {
@@ -78,13 +90,16 @@ Error being_configured() {
 }
 
 /// With fewer replicas an arc may be left to nodes that were declared lost, and its keys with them.
-Status check_living(const State& state, unsigned before, unsigned after) {
+Status check_living(const State& state, const BucketProperties& before,
+                    const BucketProperties& after) {
+  if (after.n >= before.n && after.regions == before.regions) return {};
   const auto lost = [&](NodeId node) { return state.members.at(node).lost; };
-  const ring::Ring ring = ring_of(state.table, state.epoch);
-  for (ring::Arc arc = 0; after < before && arc < state.arc_count(); ++arc) {
-    const std::vector<NodeId> list = ring.preference_list(arc, after);
-    if (!std::ranges::all_of(list, lost) ||
-        std::ranges::all_of(ring.preference_list(arc, before), lost))
+  const std::map<RegionId, ring::Ring> rings = all_rings(state.table);
+  const Layout from = effective_layout(before, state.table.first);
+  const Layout to = effective_layout(after, state.table.first);
+  for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
+    const std::vector<NodeId> list = list_of(rings, to, arc);
+    if (!std::ranges::all_of(list, lost) || std::ranges::all_of(list_of(rings, from, arc), lost))
       continue;
     return refuse(ErrorCode::denied, title(state, list.front()) +
                                          " was declared lost and would have the only replica of "
@@ -109,20 +124,21 @@ Result<Applied> change_bucket(State& state, const std::string& name, BucketPrope
   if (name.empty() && !state.held.empty()) return being_configured();
   // A name that was about to be forgotten is in use again.
   if (!takes_values(present)) present.value_max = state.defaults.value_max;
-  const bool parts = wanted.n != present.n && present.own_family == 0;
+  const bool parts =
+      (wanted.n != present.n || wanted.regions != present.regions) && present.own_family == 0;
   if (const Status room = check_room(state, present); parts && !room) return room.error();
-  if (const Status living = check_living(state, present.n, wanted.n); !living)
-    return living.error();
+  if (const Status living = check_living(state, present, wanted); !living) return living.error();
 
   begin(state);
   if (parts) {
-    present.own_family = own_family(state.next_birth++, present.n);
+    present.own_family = own_family(state.next_birth++, present.shared_family());
     // Requests of before know it by the family that it leaves.
     fence_all(state);
   }
   state.held.erase(name);
   wanted.own_family = present.own_family;
-  const std::string what = bucket_title(name) + " will be changed: " + text(wanted);
+  take_layout(state, present, wanted);
+  const std::string what = bucket_title(name) + " will be changed: " + text(state, wanted);
   if (!name.empty()) state.buckets[name] = Bucket{std::move(present), false};
   Change change;
   change.target = state.table;
@@ -138,9 +154,10 @@ Error being_changed(const std::string& name) {
 }
 
 /// Error busy while the bucket is being changed, unless that is what is wanted.
-Status check_at_rest(const State& state, const std::string& name, const BucketProperties& wanted) {
-  if (!is_changing(state, name) || state.change->bucket->properties == wanted) return {};
-  return being_changed(name);
+Status check_at_rest(const State& state, const std::string& name, BucketProperties wanted) {
+  if (!is_changing(state, name)) return {};
+  wanted.layout_family = state.change->bucket->properties.layout_family;
+  return state.change->bucket->properties == wanted ? Status() : being_changed(name);
 }
 
 /// A bucket without keys is as its change would have made it.
@@ -190,7 +207,8 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
   properties.generation = present.generation;
   properties.own_family = present.own_family;
   properties.former = present.former;
-  const std::string what = "bucket " + set.name + ": " + text(properties);
+  properties.layout_family = present.layout_family;
+  const std::string what = "bucket " + set.name + ": " + text(state, properties);
   if (const Status rests = check_at_rest(state, set.name, properties); !rests) return rests.error();
   const auto held = state.held.find(set.name);
   if (set.hold != 0 && (held == state.held.end() || held->second != set.hold))
@@ -200,6 +218,8 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
   if (is_changing(state, set.name) || (configured && properties == present))
     return already(state, what);
   if (const Status room = check_names(state, set.name); !room) return room.error();
+  if (const Status placed = check_new_layout(state, present, properties); !placed)
+    return placed.error();
   const bool keys =
       set.content == BucketContent::some || (set.content != BucketContent::nothing && configured);
   const bool stays = same_place(properties, present);
@@ -210,6 +230,7 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
 
   begin(state);
   state.held.erase(set.name);
+  take_layout(state, present, properties);
   if (!stays && set.content == BucketContent::unseen) properties.former = present.generation;
   if (!stays) begin_anew(state, properties);
   // Who has not heard of it would go on to replace values that its clients have not seen.
@@ -281,7 +302,7 @@ Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin&) {
 
 Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& origin) {
   if (const Status checked = check_defaults(set.properties); !checked) return checked.error();
-  const std::string what = "defaults: " + text(set.properties);
+  const std::string what = "defaults: " + text(state, set.properties);
   if (!same_place(set.properties, state.defaults))
     return refuse(ErrorCode::invalid_argument,
                   "n and placement of the defaults cannot change, because they determine where all "

@@ -1,10 +1,12 @@
 // The change of topology that runs: begun, moved on arc by arc, turned round, ended.
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/plan_hash.hpp"
 #include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -46,35 +48,52 @@ void advance(State& state, ring::Arc arc, ArcPhase phase) {
   state.changed_at[arc] = state.epoch;
 }
 
-Status check_target(const State& state, const std::vector<NodeId>& target) {
-  const std::map<NodeId, Seat> seats = seats_after(state);
-  if (target.size() != state.table.owners.size())
-    return refuse(ErrorCode::invalid_argument, "the plan is for " + std::to_string(target.size()) +
-                                                   " arcs, the ring has " +
-                                                   std::to_string(state.arc_count()));
-  if (seats.size() > target.size())
+Status check_region_target(const State& state, const Table& target, RegionId region) {
+  const std::vector<ring::Member> seats = ring_members(target.seats, region);
+  const std::vector<NodeId>* const owners = owners_in(target, region);
+  if (owners == nullptr && seats.empty()) return {};
+  if (owners == nullptr || owners->size() != state.arc_count())
+    return refuse(ErrorCode::invalid_argument,
+                  "the plan is for " + std::to_string(owners != nullptr ? owners->size() : 0) +
+                      " arcs, the ring has " + std::to_string(state.arc_count()));
+  if (seats.size() > owners->size())
     return refuse(ErrorCode::invalid_argument,
                   "there would be more nodes than arcs: double the arcs first");
-  for (const NodeId owner : target)
-    if (!seats.contains(owner))
-      return refuse(
-          ErrorCode::invalid_argument,
-          title(state, owner) + " would own an arc but would no longer be a member: plan again");
-  for (const auto& [node, seat] : seats)
+  for (const NodeId owner : *owners) {
+    if (std::ranges::binary_search(seats, owner, {}, &ring::Member::id)) continue;
+    return refuse(ErrorCode::invalid_argument,
+                  title(state, owner) + " would own an arc but " +
+                      (target.seats.contains(owner) ? "is in another region or has weight 0"
+                                                    : "would no longer be a member") +
+                      ": plan again");
+  }
+  return {};
+}
+
+Status check_target(const State& state, const Table& target) {
+  if (target.other_owners.contains(target.first))
+    return refuse(ErrorCode::invalid_argument, "the plan has the first region twice: plan again");
+  std::set<RegionId> regions{target.first};
+  for (const auto& [node, seat] : target.seats) regions.insert(seat.region);
+  for (const auto& [region, owners] : target.other_owners) regions.insert(region);
+  for (const RegionId region : regions)
+    if (const Status checked = check_region_target(state, target, region); !checked) return checked;
+  for (const auto& [node, seat] : target.seats)
     if (state.members.at(node).lost)
       return refuse(ErrorCode::denied,
                     title(state, node) +
                         " was declared lost but would remain a member: stage its removal or "
                         "replacement (or unstage its join), then plan again");
-  if (state.staged.empty() && target == state.table.owners)
+  if (state.staged.empty() && target.owners == state.table.owners &&
+      target.other_owners == state.table.other_owners)
     return refuse(ErrorCode::invalid_argument, "nothing is staged and no arc would move");
-  return {};
+  return check_layouts_keep_owners(state, target);
 }
 
-Status check_shards_fit(const State& state, const std::vector<NodeId>& target) {
+Status check_shards_fit(const State& state, const Table& target) {
   if (state.strong.empty()) return {};
   State trial = state;
-  trial.table = Table{target, seats_after(state)};
+  trial.table = target;
   place_shards(trial, Rebalance::yes);
   return check_shard_room(trial);
 }
@@ -100,6 +119,7 @@ void end_change(State& state) {
     began = "the change of " + bucket_title(change.bucket->name);
     properties_of(state, change.bucket->name) = std::move(change.bucket->properties);
   }
+  prune_layouts(state);
   if (change.aborting) {
     for (auto& [node, action] : change.actions) state.staged.emplace(node, std::move(action));
     state.staged_at = state.epoch;
@@ -145,16 +165,17 @@ Result<Applied> carry_out(State& state, const CommitPlan& commit, const Origin& 
   if (state.change)
     return refuse(ErrorCode::busy, "the change of epoch " + std::to_string(state.change->began) +
                                        " is running: wait for it to finish, or abort it");
-  if (plan_hash(state, commit.target) != commit.hash)
+  if (plan_hash(state, commit.target, commit.other_targets) != commit.hash)
     return stale("plan " + plan_hash_text(commit.hash) +
                  " is out of date because the cluster has changed: review the new plan");
-  if (const Status checked = check_target(state, commit.target); !checked) return checked.error();
-  if (const Status fit = check_shards_fit(state, commit.target); !fit) return fit.error();
+  Table target = table_after(state, commit.target, commit.other_targets);
+  if (const Status checked = check_target(state, target); !checked) return checked.error();
+  if (const Status fit = check_shards_fit(state, target); !fit) return fit.error();
 
   state.staged_at = begin(state);
   Change change;
   change.plan = commit.hash;
-  change.target = Table{commit.target, seats_after(state)};
+  change.target = std::move(target);
   change.actions = std::exchange(state.staged, {});
   change.origin = origin;
   return begin_change(state, std::move(change),
@@ -225,6 +246,11 @@ Result<Applied> carry_out(State& state, const FinishArcs& finish, const Origin&)
 // must receive again, they receive in a new session.
 Result<Applied> carry_out(State& state, const Abort& abort, const Origin& origin) {
   if (const Status checked = check_change(state, abort.change); !checked) return checked.error();
+  // A planned change can also lose the nodes that take over, and then it can only go back.
+  if (removes_lost_region(state) && !ArcLists(state).stands_still())
+    return refuse(ErrorCode::denied,
+                  "the running change removes a lost region and cannot be rolled back: wait for it "
+                  "to finish");
 
   const Epoch epoch = begin(state);
   Change& change = *state.change;
@@ -262,10 +288,14 @@ Result<Applied> carry_out(State& state, const DoubleArcs& twice, const Origin& o
                                                    std::to_string(ring::arc_count_max));
 
   const Epoch epoch = begin(state);
-  std::vector<NodeId> owners;
-  owners.reserve(twice.arcs);
-  for (const NodeId owner : state.table.owners) owners.insert(owners.end(), 2, owner);
-  state.table.owners = std::move(owners);
+  const auto split = [](std::vector<NodeId>& owners) {
+    std::vector<NodeId> halves;
+    halves.reserve(2 * owners.size());
+    for (const NodeId owner : owners) halves.insert(halves.end(), 2, owner);
+    owners = std::move(halves);
+  };
+  split(state.table.owners);
+  for (auto& [region, owners] : state.table.other_owners) split(owners);
   state.changed_at.assign(twice.arcs, epoch);
   return told(state, origin, "there are now " + std::to_string(twice.arcs) + " arcs");
 }

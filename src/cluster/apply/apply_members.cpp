@@ -5,12 +5,16 @@
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/counter_slots.hpp"
+#include "cluster/state/families.hpp"
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <limits>
+#include <optional>
+#include <string>
 #include <vector>
 
 namespace ouro::cluster::apply_parts {
@@ -75,7 +79,10 @@ std::string given_name(const State& state) {
 Status check_new(const State& state, const Join& join) {
   if (!join.name.empty())
     if (const Status checked = check_node_name(join.name); !checked) return checked;
-  if (const Status checked = check_seat(join.seat); !checked) return checked;
+  if (const Status checked = check_joined_region(state, join.region); !checked) return checked;
+  const bool several =
+      has_regions(state) || (!join.region.empty() && !region_named(state, join.region));
+  if (const Status checked = check_seat(join.seat, several); !checked) return checked;
   if (const Status checked = check_features(join.registration.features, state.feature_level);
       !checked)
     return checked;
@@ -132,6 +139,30 @@ Status check_reachable(const State& state, NodeId node, std::string_view host) {
   return {};
 }
 
+// The nodes of a list in which writes were acknowledged, if one may be on lost nodes alone.
+std::optional<std::string> sole_holders(const State& state, unsigned family,
+                                        const CountedList& list,
+                                        const std::vector<NodeId>& giving_up) {
+  // Hints stay in their region, and a node without weight has none.
+  const auto is_near = [&](NodeId node) {
+    const Seat* const place = seat(state, node);
+    const auto shares_region = [&](NodeId other) {
+      return region_of(state, other) == place->region;
+    };
+    const bool has_data = place->weight > 0 || running_action(state, node) != nullptr;
+    return has_data && std::ranges::any_of(list.nodes, shares_region);
+  };
+  if (std::ranges::none_of(giving_up, is_near)) return std::nullopt;
+  const auto lost = static_cast<std::size_t>(std::ranges::count_if(list.nodes, [&](NodeId node) {
+    return std::ranges::binary_search(giving_up, node) || state.members.at(node).lost;
+  }));
+  const std::size_t least = least_writes(state, family, list.nodes.size(), list.span);
+  // One that is enough alone may be any node that stood in.
+  if (lost < least && least > 1) return std::nullopt;
+  if (lost == 0) return "they may have been fallback nodes for the";
+  return std::to_string(lost) + " of the " + std::to_string(list.nodes.size());
+}
+
 // Error denied if acknowledged writes may be on lost nodes alone, or soon would be.
 Status check_survivors(const State& state, const std::vector<NodeId>& giving_up) {
   const ArcLists lists(state);
@@ -147,18 +178,20 @@ Status check_survivors(const State& state, const std::vector<NodeId>& giving_up)
                       "no node would remain to take over arc " + std::to_string(arc) +
                           " (n=" + std::to_string(lists.n(family)) +
                           ") in the running topology change: abort it first (ouro cluster abort)");
-      const auto lost = static_cast<std::size_t>(std::ranges::count_if(pair.reads(), gone));
-      const std::size_t least = least_writes(state, family, pair.reads().size());
-      // One that is enough alone may be any node that stood in.
-      if (lost < least && least > 1) continue;
-      return refuse(
-          ErrorCode::denied,
-          "acknowledged writes may exist only on the lost nodes: " +
-              (lost == 0
-                   ? "they may have been fallback nodes for the"
-                   : std::to_string(lost) + " of the " + std::to_string(pair.reads().size())) +
-              " replicas of arc " + std::to_string(arc) + " (n=" + std::to_string(lists.n(family)) +
-              "). Bring one of them back, or accept the data loss (--accept-data-loss)");
+      if (is_internal_family(family)) continue;
+      for (const CountedList& list : counted_lists(state, pair.reads())) {
+        const std::optional<std::string> holders = sole_holders(state, family, list, giving_up);
+        if (!holders) continue;
+        std::string where = "n=" + std::to_string(lists.n(family));
+        if (has_regions(state) && list.span == Span::region)
+          where.append(", in region ")
+              .append(region_name(state, region_of(state, list.nodes.front())));
+        return refuse(
+            ErrorCode::denied,
+            "acknowledged writes may exist only on the lost nodes: " + *holders +
+                " replicas of arc " + std::to_string(arc) + " (" + where +
+                "). Bring one of them back, or accept the data loss (--accept-data-loss)");
+      }
     }
   }
   return {};
@@ -172,7 +205,7 @@ Status check_lost(const State& state, const ForgetLost& lost) {
   for (const NodeId node : lost.nodes)
     if (const Status checked = check_member(state, node); !checked) return checked;
   const auto remains = [&](const auto& seat) {
-    return !std::ranges::binary_search(lost.nodes, seat.first) &&
+    return seat.second.weight > 0 && !std::ranges::binary_search(lost.nodes, seat.first) &&
            !state.members.at(seat.first).lost;
   };
   if (std::ranges::none_of(state.table.seats, remains))
@@ -234,9 +267,12 @@ Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) 
   assign_counter_slot(state, node);
   if (!join.key.empty()) state.node_keys[node] = join.key;
   state.staged.emplace(node, Action{ActionKind::join, NodeId{}, join.seat, origin});
+  enter_region(state, node, join.region);
   state.staged_at = epoch;
-  Applied applied =
-      told(state, origin, title(state, node) + " requests to join from " + member.host);
+  std::string what = title(state, node) + " requests to join from " + member.host;
+  if (has_regions(state))
+    what.append(" in region ").append(region_name(state, region_of(state, node)));
+  Applied applied = told(state, origin, std::move(what));
   applied.node = node;
   return applied;
 }

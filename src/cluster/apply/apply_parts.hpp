@@ -47,6 +47,22 @@ Applied begin_change(State& state, Change change, const std::string& what);
 /// ends it when all arcs are after. True if it ended.
 bool settle(State& state);
 
+/// Error unless a node may join the region of this name; empty: the first region.
+Status check_joined_region(const State& state, const std::string& name);
+/// Puts a member that is staged to join into that region, which is created if necessary.
+void enter_region(State& state, NodeId node, const std::string& name);
+/// Removes the names of regions that have no members.
+void forget_empty_regions(State& state);
+/// Does the running change remove a region whose owners are all lost?
+bool removes_lost_region(const State& state);
+/// check_layout(), unless the bucket stays in its present regions.
+Status check_new_layout(const State& state, const BucketProperties& present,
+                        const BucketProperties& wanted);
+/// Gives `wanted` the family of its layout. Call it after begin().
+void take_layout(State& state, const BucketProperties& present, BucketProperties& wanted);
+Result<Applied> carry_out(State& state, const RenameRegion& rename, const Origin& origin);
+Result<Applied> carry_out(State& state, const LoseRegion& lose, const Origin& origin);
+
 Result<Applied> carry_out(State& state, const Join& join, const Origin& origin);
 Result<Applied> carry_out(State& state, const Register& begun, const Origin& origin);
 Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& origin);

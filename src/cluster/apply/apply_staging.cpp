@@ -2,6 +2,7 @@
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/rules.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::cluster::apply_parts {
@@ -31,6 +32,13 @@ Status check_seated(const State& state, NodeId node) {
 }
 
 bool leaves(const Action* action) { return action != nullptr && action->kind == ActionKind::leave; }
+
+// Whether another node would still store data.
+bool has_other_owner(const State& state, NodeId node) {
+  return std::ranges::any_of(seats_after(state), [node](const auto& seat) {
+    return seat.first != node && seat.second.weight > 0;
+  });
+}
 
 // Stages that a node has another seat. Where that is the seat it has, the wish is taken back.
 Result<Applied> adjust(State& state, NodeId node, const Seat& wanted, const Origin& origin) {
@@ -79,6 +87,13 @@ Status check_replacement(const State& state, const StageReplace& replace) {
     return refuse(ErrorCode::invalid_argument,
                   title(state, node) +
                       " has already joined: the replacement must be a node that is staged to join");
+  if (region_of(state, node) != region_of(state, old))
+    return refuse(ErrorCode::invalid_argument,
+                  title(state, node) + " is in region " +
+                      std::string(region_name(state, region_of(state, node))) + " and " +
+                      title(state, old) + " in " +
+                      std::string(region_name(state, region_of(state, old))) +
+                      ": a node can only be replaced within its region");
   if (action->second.kind == ActionKind::replace && action->second.replaces != old)
     return exists(title(state, node) + " is staged to replace " +
                   title(state, action->second.replaces) + ": unstage that first");
@@ -93,12 +108,11 @@ Result<Applied> carry_out(State& state, const StageLeave& leave, const Origin& o
   if (const Status seated = check_seated(state, leave.node); !seated) return seated.error();
   const std::string what = title(state, leave.node) + " is staged to leave";
   if (leaves(staged_action(state, leave.node))) return already(state, what, leave.node);
-  std::map<NodeId, Seat> rest = seats_after(state);
-  rest.erase(leave.node);
-  if (rest.empty())
-    return refuse(
-        ErrorCode::invalid_argument,
-        title(state, leave.node) + " is the last node: add another node before removing it");
+  if (!has_other_owner(state, leave.node))
+    return refuse(ErrorCode::invalid_argument,
+                  title(state, leave.node) + " is the last node" +
+                      (seats_after(state).size() > 1 ? " that stores data" : "") +
+                      ": add another node before removing it");
 
   state.staged_at = begin(state);
   state.staged[leave.node] = Action{ActionKind::leave, NodeId{}, Seat{}, origin};
@@ -124,8 +138,13 @@ Result<Applied> carry_out(State& state, const StageReplace& replace, const Origi
 Result<Applied> carry_out(State& state, const StageWeight& weight, const Origin& origin) {
   Result<Seat> seat = adjustable(state, weight.node);
   if (!seat) return seat.error();
+  const bool dataless = has_regions(state) || cluster::seat(state, weight.node)->weight == 0;
   seat->weight = weight.weight;
-  if (const Status checked = check_seat(*seat); !checked) return checked.error();
+  if (const Status checked = check_seat(*seat, dataless); !checked) return checked.error();
+  if (seat->weight == 0 && !has_other_owner(state, weight.node))
+    return refuse(
+        ErrorCode::invalid_argument,
+        title(state, weight.node) + " is the last node that stores data: add another first");
   return adjust(state, weight.node, *seat, origin);
 }
 
@@ -133,7 +152,7 @@ Result<Applied> carry_out(State& state, const StageZone& zone, const Origin& ori
   Result<Seat> seat = adjustable(state, zone.node);
   if (!seat) return seat.error();
   seat->zone = zone.zone;
-  if (const Status checked = check_seat(*seat); !checked) return checked.error();
+  if (const Status checked = check_seat(*seat, seat->weight == 0); !checked) return checked.error();
   return adjust(state, zone.node, *seat, origin);
 }
 

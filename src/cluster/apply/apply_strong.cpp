@@ -1,5 +1,6 @@
 // The life of a strong bucket: creation, placement reports, eras, forced recovery and the drop.
 #include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/shard_placement.hpp"
 
@@ -38,16 +39,31 @@ BucketProperties within_strong_limits(BucketProperties properties) {
   return properties;
 }
 
-std::string strong_summary(const std::string& name, const BucketProperties& properties) {
-  return "bucket " + name + ": conflict=strong shards=" + std::to_string(properties.shards) +
-         " n=" + std::to_string(properties.n) + " ttl=" + std::to_string(properties.ttl_seconds) +
-         " value_max=" + std::to_string(properties.value_max);
+std::string strong_summary(const State& state, const std::string& name,
+                           const BucketProperties& properties) {
+  std::string text =
+      "bucket " + name + ": conflict=strong shards=" + std::to_string(properties.shards) +
+      " n=" + std::to_string(properties.n) + " ttl=" + std::to_string(properties.ttl_seconds) +
+      " value_max=" + std::to_string(properties.value_max);
+  if (!properties.regions.empty()) text += " regions=" + layout_text(state, properties.regions);
+  if (properties.home) text.append(" home=").append(region_name(state, *properties.home));
+  return text;
+}
+
+// A new shard needs a voter that is not lost.
+Status check_shard_regions(const State& state, const BucketProperties& properties) {
+  if (!properties.regions.empty()) return check_layout(state, properties);
+  const Table& table = state.change ? state.change->target : state.table;
+  const auto is_lost = [&](const ring::Member& owner) { return state.members.at(owner.id).lost; };
+  if (!std::ranges::all_of(ring_members(table.seats, table.first), is_lost)) return {};
+  return invalid("all nodes of the first region were declared lost: replace them, or set regions");
 }
 
 void activate_strong(State& state, const CreateStrong& create) {
   const Epoch epoch = begin(state);
   BucketProperties properties = within_strong_limits(create.properties);
   properties.former = 0;
+  properties.layout_family = assign_layout_family(state, properties.regions);
   begin_anew(state, properties);
   StrongBucket bucket;
   bucket.phase = StrongPhase::active;
@@ -67,6 +83,7 @@ Status check_creation(const State& state, const CreateStrong& create) {
   if (Status checked = check_properties(create.properties); !checked) return checked;
   if (Status room = apply_parts::check_names(state, create.name); !room) return room;
   if (Status era = check_era(state.era); !era) return era;
+  if (Status placed = check_shard_regions(state, create.properties); !placed) return placed;
   if (state.held.contains(create.name) || is_changing(state, create.name))
     return refuse(ErrorCode::busy, "bucket " + create.name + " is being changed: try again later");
   State trial = state;
@@ -112,7 +129,8 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
   BucketProperties wanted = within_strong_limits(set.properties);
   if (wanted.conflicts != present.conflicts || wanted.shards != present.shards ||
       (present.watch && !wanted.watch) || wanted.placement != present.placement)
-    return invalid("only n, ttl and value_max of strong bucket " + set.name +
+    return invalid(std::string(has_regions(state) ? "only n, regions, home," : "only n,") +
+                   " ttl and value_max of strong bucket " + set.name +
                    " can change, and watch can be turned on: export its keys and import them into "
                    "a new bucket");
   if (wanted.watch != present.watch && state.feature_level < 3)
@@ -120,15 +138,20 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
                    " needs feature level 3: once all nodes run this release, raise it (ouro "
                    "cluster feature-level 3)");
   wanted.generation = present.generation;
-  const std::string what = strong_summary(set.name, wanted);
+  wanted.layout_family = present.layout_family;
+  const std::string what = strong_summary(state, set.name, wanted);
   if (wanted == present) return already(state, what);
+  const bool moves = wanted.regions != present.regions;
+  if (const Status placed = check_shard_regions(state, wanted); moves && !placed)
+    return placed.error();
 
   State next = state;
   begin(next);
-  if (wanted.n != present.n) fence_all(next);  // it belongs to another family of arcs from now on
+  take_layout(next, present, wanted);
+  if (wanted.family() != present.family()) fence_all(next);
   next.buckets[set.name].properties = std::move(wanted);
   place_shards(next, Rebalance::no);
-  if (const Status room = check_shard_room(next); !room && set.properties.n > present.n)
+  if (const Status room = check_shard_room(next); !room && (moves || set.properties.n > present.n))
     return room.error();
   state = std::move(next);
   Applied applied = told(state, origin, what);
@@ -183,7 +206,8 @@ Result<Applied> carry_out(State& state, const CreateStrong& create, const Origin
   }
   if (const Status checked = check_creation(state, create); !checked) return checked.error();
   activate_strong(state, create);
-  Applied applied = told(state, origin, strong_summary(create.name, bucket(state, create.name)));
+  Applied applied =
+      told(state, origin, strong_summary(state, create.name, bucket(state, create.name)));
   applied.change_ended = settle(state);
   return applied;
 }

@@ -8,7 +8,9 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <optional>
 #include <set>
+#include <span>
 #include <utility>
 
 namespace ouro::cluster {
@@ -35,39 +37,97 @@ void add_unmet(UnmetQuorums& all, UnmetQuorum quorum) {
   if (++all.count <= UnmetQuorums::listed_max) all.listed.push_back(std::move(quorum));
 }
 
-/// Of the arc of a family that has the fewest replicas up.
-struct WeakestArc {
+/// Of the arc of a family that has the fewest replicas up in one of its counted lists.
+struct WeakestList {
   std::size_t replicas = 0;
-  std::size_t up = StateLimits::n;
+  std::size_t up = RegionLimits::all_replicas;
+  std::size_t seats_up = 0;  ///< In the regions of the list.
 };
+/// By region; without one, over the whole list.
+using WeakestLists = std::map<std::optional<RegionId>, WeakestList>;
 
-std::map<unsigned, WeakestArc> weakest_arcs(const State& state, const std::set<NodeId>& up) {
+std::map<unsigned, WeakestLists> weakest_lists(const State& state, const std::set<NodeId>& up) {
   const ArcLists lists(state);
-  std::map<unsigned, WeakestArc> weakest;
+  std::map<RegionId, std::size_t> seats_up;
+  for (const auto& [node, seat] : state.table.seats)
+    if (seat.weight > 0 && up.contains(node)) ++seats_up[seat.region];
+  std::map<unsigned, WeakestLists> weakest;
   for (const unsigned family : lists.families()) {
-    WeakestArc& found = weakest[family];
+    const auto note = [&](std::optional<RegionId> region, std::span<const NodeId> list,
+                          std::size_t seats) {
+      const auto count = static_cast<std::size_t>(
+          std::ranges::count_if(list, [&](NodeId node) { return up.contains(node); }));
+      WeakestList& found = weakest[family][region];
+      if (count <= found.up) found = {list.size(), count, seats};
+    };
     for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
       const ListPair pair = lists.lists(arc, family);
-      const auto count = static_cast<std::size_t>(
-          std::ranges::count_if(pair.reads(), [&](NodeId node) { return up.contains(node); }));
-      if (count <= found.up) found = {pair.reads().size(), count};
+      std::size_t seats = 0;
+      for (const std::span<const NodeId> part : by_region(state, pair.reads())) {
+        const RegionId region = region_of(state, part.front());
+        note(region, part, seats_up[region]);
+        seats += std::min(seats_up[region], part.size());
+      }
+      note(std::nullopt, pair.reads(), seats);
     }
   }
   return weakest;
 }
 
-}  // namespace
-
-std::size_t owner_count(const Table& table) {
-  return std::set<NodeId>(table.owners.begin(), table.owners.end()).size();
+std::optional<UnmetQuorum> unmet_in(const BucketProperties& bucket, const WeakestList& list) {
+  for (const auto& [property, value] : quorum_properties) {
+    const bool majority = bucket.*value == 0 && !property.starts_with('p');
+    std::size_t required = majority ? votes(0, list.replicas) : bucket.*value;
+    if (bucket.regions.size() > 1 && bucket.scope != Scope::global)
+      required = std::min(required, list.replicas);
+    // Fallback nodes take writes, but cannot answer for keys that they do not have.
+    const std::size_t available =
+        property == "w" && bucket.sloppy ? std::max(list.seats_up, list.up) : list.up;
+    if (required > available && required <= list.replicas)
+      return UnmetQuorum{{}, property, required, available};
+  }
+  return std::nullopt;
 }
 
-UnmetQuorums oversized_quorums(const State& state, std::size_t nodes, std::size_t before) {
+/// How many nodes own arcs in each region. No key has more replicas there.
+std::map<RegionId, unsigned> owner_counts(const Table& table) {
+  const auto count = [](const std::vector<NodeId>& owners) {
+    return static_cast<unsigned>(std::set<NodeId>(owners.begin(), owners.end()).size());
+  };
+  std::map<RegionId, unsigned> counts{{table.first, count(table.owners)}};
+  for (const auto& [region, owners] : table.other_owners) counts.emplace(region, count(owners));
+  return counts;
+}
+
+/// The largest quorum that a bucket's replicas can meet.
+class QuorumCeiling {
+ public:
+  explicit QuorumCeiling(const Table& table) : first_(table.first), owners_(owner_counts(table)) {}
+
+  unsigned of(const BucketProperties& bucket) const {
+    Layout layout = effective_layout(bucket, first_);
+    for (RegionReplicas& part : layout) {
+      const auto owners = owners_.find(part.region);
+      part.n = owners != owners_.end() ? std::min(part.n, owners->second) : 0;
+    }
+    return largest_list(layout, bucket.scope);
+  }
+
+ private:
+  RegionId first_;
+  std::map<RegionId, unsigned> owners_;
+};
+
+}  // namespace
+
+UnmetQuorums oversized_quorums(const State& state, const Table& table, const Table* before) {
   UnmetQuorums all;
+  const QuorumCeiling ceiling(table), former(before != nullptr ? *before : table);
   for_each_bucket(state, [&](const std::string& name, const BucketProperties& bucket) {
     for (const auto& [property, value] : quorum_properties)
-      if (bucket.*value > nodes && bucket.*value <= before)
-        add_unmet(all, {name, property, bucket.*value, nodes});
+      if (bucket.*value > 1 && bucket.*value > ceiling.of(bucket) &&
+          (before == nullptr || bucket.*value <= former.of(bucket)))
+        add_unmet(all, {name, property, bucket.*value, ceiling.of(bucket)});
   });
   return all;
 }
@@ -78,20 +138,19 @@ UnmetQuorums unreachable_quorums(const State& state, const std::function<bool(No
   for (const auto& [node, member] : state.members)
     if (!member.lost && is_up(node)) up.insert(node);
   if (up.size() == state.members.size()) return all;
-  const std::map<unsigned, WeakestArc> weakest = weakest_arcs(state, up);
-  const auto seats_up = static_cast<std::size_t>(std::ranges::count_if(
-      state.table.seats, [&](const auto& seat) { return up.contains(seat.first); }));
+  const std::map<unsigned, WeakestLists> weakest = weakest_lists(state, up);
   for_each_bucket(state, [&](const std::string& name, const BucketProperties& bucket) {
-    const WeakestArc arc = weakest.at(bucket.family());
-    if (bucket.n == state.defaults.n && arc.up < votes(0, arc.replicas)) return;
-    for (const auto& [property, value] : quorum_properties) {
-      const bool majority = bucket.*value == 0 && !property.starts_with('p');
-      const std::size_t required = majority ? votes(0, arc.replicas) : bucket.*value;
-      // Fallback nodes take writes, but cannot answer for keys that they do not have.
-      const std::size_t available =
-          property == "w" && bucket.sloppy ? std::max(seats_up, arc.up) : arc.up;
-      if (required > available && required <= arc.replicas)
-        return add_unmet(all, {name, property, required, available});
+    const bool several = bucket.regions.size() > 1;
+    const bool whole = several && bucket.scope == Scope::global;
+    const bool needs_majority =
+        several ? bucket.scope == Scope::local : bucket.n == state.defaults.n;
+    for (const auto& [region, list] : weakest.at(bucket.family())) {
+      if (whole == region.has_value()) continue;
+      if (needs_majority && list.up < votes(0, list.replicas)) continue;
+      std::optional<UnmetQuorum> unmet = unmet_in(bucket, list);
+      if (!unmet) continue;
+      unmet->bucket = name;
+      return add_unmet(all, *std::move(unmet));
     }
   });
   return all;

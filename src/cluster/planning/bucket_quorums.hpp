@@ -27,16 +27,14 @@ struct UnmetQuorums {
   std::size_t count = 0;
 };
 
-/// How many nodes own arcs. No key has more replicas.
-std::size_t owner_count(const Table& table);
-
-/// The numeric quorums that exceed the replica count when `nodes` nodes hold data. Every request
-/// that uses one of them is rejected. Quorums that `before` nodes cannot meet either are left out.
-UnmetQuorums oversized_quorums(const State& state, std::size_t nodes,
-                               std::size_t before = StateLimits::n);
+/// The numeric quorums that exceed the replica count with the owners of `table`. Every request that
+/// uses one of them is rejected. Quorums that `before` cannot meet either are left out.
+UnmetQuorums oversized_quorums(const State& state, const Table& table,
+                               const Table* before = nullptr);
 
 /// The quorums that some arc cannot meet because nodes are down, one for each bucket. Left out are
-/// oversized quorums, and buckets with the default n while an arc has lost its majority.
+/// oversized quorums, and buckets with the default n while an arc has lost its majority. So is a
+/// region in which a `local` bucket with several regions has lost it.
 UnmetQuorums unreachable_quorums(const State& state, const std::function<bool(NodeId)>& is_up);
 
 /// "bucket ledger has w=3", or "the bucket defaults have w=3".

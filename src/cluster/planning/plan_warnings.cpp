@@ -3,11 +3,13 @@
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/planning/bucket_quorums.hpp"
+#include "cluster/state/families.hpp"
 #include "cluster/state/quorum_needs.hpp"
 
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <optional>
 
 namespace ouro::cluster {
 namespace {
@@ -17,38 +19,60 @@ bool away(const State& state, const std::set<NodeId>& silent, NodeId node) {
   return silent.contains(node) || known == nullptr || known->lost;
 }
 
-int present(const State& state, const std::set<NodeId>& silent, const std::vector<NodeId>& list) {
-  return static_cast<int>(
-      std::ranges::count_if(list, [&](NodeId node) { return !away(state, silent, node); }));
+/// "n=3", or "regions=eu:3,us:3".
+std::string replicas_text(const State& state, const Layout& layout) {
+  if (has_regions(state)) return "regions=" + layout_text(state, layout);
+  return "n=" + std::to_string(replica_count(layout));
 }
 
-void warn_of_short_lists(std::vector<std::string>& warnings, const Table& after,
-                         const ArcLists& lists) {
+std::string in_region_text(const State& state, std::optional<RegionId> region) {
+  if (!has_regions(state) || !region) return {};
+  return " in region " + std::string(region_name(state, *region));
+}
+
+/// One family for each layout that users' buckets will have.
+std::vector<unsigned> new_layouts(const ArcLists& lists) {
+  std::set<Layout> seen;
+  std::vector<unsigned> families;
   for (const unsigned family : lists.examples())
-    if (const unsigned n = lists.n(family); after.seats.size() < n)
-      warnings.push_back("keys with n=" + std::to_string(n) +
-                         " will have a replica count of only " +
-                         std::to_string(after.seats.size()) + ": there are not enough nodes");
+    if (!is_internal_family(family) && seen.insert(lists.new_layout(family)).second)
+      families.push_back(family);
+  return families;
 }
 
-void warn_of_zones(std::vector<std::string>& warnings, const Table& after, const ArcLists& lists) {
-  std::set<std::string> zones;
-  for (const auto& [node, seat] : after.seats) zones.insert(seat.zone);
-  if (zones.size() < 2) return;
+void warn_of_short_lists(std::vector<std::string>& warnings, const State& state, const Table& after,
+                         const ArcLists& lists) {
+  for (const unsigned family : new_layouts(lists))
+    for (const RegionReplicas& part : lists.new_layout(family))
+      if (const std::size_t nodes = ring_members(after.seats, part.region).size(); nodes < part.n)
+        warnings.push_back("keys with " + replicas_text(state, lists.new_layout(family)) +
+                           " will have a replica count of only " + std::to_string(nodes) +
+                           in_region_text(state, part.region) + ": there are not enough nodes");
+}
+
+void warn_of_zones(std::vector<std::string>& warnings, const State& state, const Table& after,
+                   const ArcLists& lists) {
   const auto zone_of = [&](NodeId node) { return after.seats.at(node).zone; };
-  for (const unsigned family : lists.examples()) {
-    const unsigned n = lists.n(family);
-    std::size_t arcs = 0;
-    for (ring::Arc arc = 0; n > 1 && arc < after.owners.size(); ++arc) {
-      const std::vector<NodeId> list = lists.lists(arc, family).new_list;
-      std::set<std::string> in;
-      std::ranges::transform(list, std::inserter(in, in.end()), zone_of);
-      if (in.size() == 1) ++arcs;
+  for (const unsigned family : new_layouts(lists)) {
+    for (const RegionReplicas& part : lists.new_layout(family)) {
+      std::set<std::string> zones;
+      for (const ring::Member& owner : ring_members(after.seats, part.region))
+        zones.insert(owner.zone);
+      if (zones.size() < 2 || part.n < 2) continue;
+      std::size_t arcs = 0;
+      for (ring::Arc arc = 0; arc < after.owners.size(); ++arc) {
+        const std::vector<NodeId> list =
+            lists.in_region(lists.lists(arc, family).new_list, part.region);
+        std::set<std::string> in;
+        std::ranges::transform(list, std::inserter(in, in.end()), zone_of);
+        if (in.size() == 1) ++arcs;
+      }
+      if (arcs > 0)
+        warnings.push_back("one zone will hold all replicas of " + std::to_string(arcs) + " arcs" +
+                           in_region_text(state, part.region) + " for " +
+                           replicas_text(state, lists.new_layout(family)) +
+                           ": they become unavailable if it fails; add nodes in other zones");
     }
-    if (arcs > 0)
-      warnings.push_back("one zone will hold all replicas of " + std::to_string(arcs) +
-                         " arcs for n=" + std::to_string(n) +
-                         ": they become unavailable if it fails; add nodes in other zones");
   }
 }
 
@@ -57,18 +81,20 @@ std::set<NodeId> missed(const State& state, const ArcLists& lists, ring::Arc arc
                         const std::set<NodeId>& silent) {
   std::set<NodeId> all;
   for (const unsigned family : lists.families()) {
-    const std::vector<NodeId> old_list = lists.lists(arc, family).old_list;
-    std::vector<NodeId> away;
-    std::ranges::copy_if(old_list, std::back_inserter(away), [&](NodeId node) {
-      return silent.contains(node) && !state.members.at(node).lost;
-    });
-    // A receiver must meet all writes before it counts, and of those who do not hear that the arc
-    // is read elsewhere too few must be left to answer a read.
-    const bool unmet =
-        !lists.receivers(arc, family).empty() &&
-        old_list.size() - away.size() < owners_to_meet(state, family, old_list.size());
-    if (unmet || away.size() >= least_reads(state, family, old_list.size()))
-      all.insert(away.begin(), away.end());
+    if (has_regions(state) && !lists.changes(arc, family)) continue;
+    const bool receives = !lists.receivers(arc, family).empty();
+    for (const auto& [nodes, span] : counted_lists(state, lists.lists(arc, family).old_list)) {
+      std::vector<NodeId> away;
+      std::ranges::copy_if(nodes, std::back_inserter(away), [&](NodeId node) {
+        return silent.contains(node) && !state.members.at(node).lost;
+      });
+      // A receiver must meet all writes before it counts, and of those who do not hear that the arc
+      // is read elsewhere too few must be left to answer a read.
+      const bool unmet = receives && nodes.size() - away.size() <
+                                         owners_to_meet(state, family, nodes.size(), span);
+      if (unmet || away.size() >= least_reads(state, family, nodes.size(), span))
+        all.insert(away.begin(), away.end());
+    }
   }
   return all;
 }
@@ -104,7 +130,7 @@ void warn_of_absence(std::vector<std::string>& warnings, const State& state, con
 
 void warn_of_oversized_quorums(std::vector<std::string>& warnings, const State& state,
                                const Table& after) {
-  const UnmetQuorums unmet = oversized_quorums(state, owner_count(after));
+  const UnmetQuorums unmet = oversized_quorums(state, after);
   for (const UnmetQuorum& quorum : unmet.listed)
     warnings.push_back(describe(quorum) + ", but the replica count will be " +
                        std::to_string(quorum.available) +
@@ -115,30 +141,44 @@ void warn_of_oversized_quorums(std::vector<std::string>& warnings, const State& 
                        std::to_string(unmet.count - unmet.listed.size()));
 }
 
+PlannedQuorum planned_quorum(const State& state, const ArcLists& lists, unsigned family,
+                             const QuorumNeeds& needs, const QuorumNeeds::IsUp& is_up) {
+  constexpr int most = std::numeric_limits<int>::max();
+  PlannedQuorum quorum{lists.n(family), most, most, most, most};
+  if (has_regions(state)) quorum.regions = lists.layout(family);
+  quorum.scope = needs.scope();
+  quorum.region = needs.region();
+  for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
+    const ListPair pair = lists.lists(arc, family);
+    const int reads = needs.spare_for_reads(pair.old_list, is_up);
+    const int writes = needs.spare_for_writes(pair.old_list, is_up);
+    quorum.reads_before = std::min(quorum.reads_before, reads);
+    quorum.writes_before = std::min(quorum.writes_before, writes);
+    quorum.reads_during =
+        std::min({quorum.reads_during, reads, needs.spare_for_reads(pair.new_list, is_up)});
+    quorum.writes_during =
+        std::min({quorum.writes_during, writes, needs.spare_for_writes(pair.new_list, is_up)});
+  }
+  return quorum;
+}
+
+std::string requests_text(const State& state, const PlannedQuorum& quorum) {
+  if (quorum.regions.empty()) return "n=" + std::to_string(quorum.n);
+  std::string text = replicas_text(state, quorum.regions);
+  if (quorum.regions.size() > 1) text.append(" and scope=").append(name(quorum.scope));
+  return text + in_region_text(state, quorum.region);
+}
+
 }  // namespace
 
 std::vector<PlannedQuorum> planned_quorums(const State& state, const ArcLists& lists,
                                            const std::set<NodeId>& silent) {
   std::vector<PlannedQuorum> quorums;
+  const QuorumNeeds::IsUp is_up = [&](NodeId node) { return !away(state, silent, node); };
   for (const unsigned family : lists.examples()) {
-    const unsigned n = lists.n(family);
-    const QuorumNeeds needs(state, n);
-    constexpr int most = std::numeric_limits<int>::max();
-    PlannedQuorum quorum{n, most, most, most, most};
-    for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
-      const ListPair pair = lists.lists(arc, family);
-      const int before = present(state, silent, pair.old_list);
-      const int after = present(state, silent, pair.new_list);
-      const int reads = before - needs.reads(pair.old_list.size());
-      const int writes = before - needs.writes(pair.old_list.size());
-      quorum.reads_before = std::min(quorum.reads_before, reads);
-      quorum.writes_before = std::min(quorum.writes_before, writes);
-      quorum.reads_during =
-          std::min({quorum.reads_during, reads, after - needs.reads(pair.new_list.size())});
-      quorum.writes_during =
-          std::min({quorum.writes_during, writes, after - needs.writes(pair.new_list.size())});
-    }
-    quorums.push_back(quorum);
+    if (is_internal_family(family)) continue;
+    for (const QuorumNeeds& needs : QuorumNeeds::of(state, lists.layout(family)))
+      quorums.push_back(planned_quorum(state, lists, family, needs, is_up));
   }
   return quorums;
 }
@@ -148,8 +188,8 @@ std::vector<std::string> plan_warnings(const State& state, const Table& after,
                                        const std::vector<PlannedQuorum>& quorums,
                                        const std::set<NodeId>& silent) {
   std::vector<std::string> warnings;
-  warn_of_short_lists(warnings, after, lists);
-  warn_of_zones(warnings, after, lists);
+  warn_of_short_lists(warnings, state, after, lists);
+  warn_of_zones(warnings, state, after, lists);
   warn_of_absence(warnings, state, lists, silent);
   warn_of_oversized_quorums(warnings, state, after);
   // With all nodes up, a quorum can fail only because it is too large.
@@ -159,7 +199,7 @@ std::vector<std::string> plan_warnings(const State& state, const Table& after,
   for (const PlannedQuorum& quorum : quorums)
     if (quorum.reads_during < 0 || quorum.writes_during < 0)
       warnings.push_back(
-          "some reads or writes with n=" + std::to_string(quorum.n) +
+          "some reads or writes with " + requests_text(state, quorum) +
           (quorum.reads_before < 0 || quorum.writes_before < 0 ? " already fail" : " would fail") +
           ": too many of their replicas are unreachable");
   return warnings;

@@ -1,5 +1,6 @@
 #include "cluster/planning/shard_moves.hpp"
 
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
@@ -31,7 +32,7 @@ std::vector<ShardMove> shard_moves(const State& state) {
 std::vector<ShardMove> planned_shard_moves(const State& state, const std::vector<NodeId>& target) {
   if (state.strong.empty()) return {};
   State trial = state;
-  trial.table = Table{target, seats_after(state)};
+  trial.table = table_after(state, target, {});
   place_shards(trial, Rebalance::yes);
   return shard_moves(trial);
 }

@@ -27,7 +27,8 @@ struct ShardMove {
 
 /// By bucket and shard.
 std::vector<ShardMove> shard_moves(const State& state);
-/// The moves after committing what is staged, with `target` as the owners of the arcs.
+/// The moves after committing what is staged, with `target` as the owners of the arcs in the first
+/// region. They depend only on the seats.
 std::vector<ShardMove> planned_shard_moves(const State& state, const std::vector<NodeId>& target);
 /// How many shards must finish moving, or be sealed, before the running change can end.
 std::size_t shards_awaited_by_change(const State& state);

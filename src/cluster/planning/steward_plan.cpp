@@ -3,6 +3,7 @@
 #include "cluster/apply/apply.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace ouro::cluster {
@@ -11,6 +12,12 @@ namespace {
 bool is_lost(const State& state, NodeId node) {
   const Member* const found = member(state, node);
   return found == nullptr || found->lost;
+}
+
+// A change does not wait for a region that stores only buckets whose lists stay as they are.
+bool needs_confirmations(const State& state, const ArcLists& lists, ring::Arc arc,
+                         unsigned family) {
+  return !has_regions(state) || lists.changes(arc, family);
 }
 
 template <class Visit>
@@ -43,19 +50,22 @@ std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
 std::map<NodeId, Epoch> words_needed(const State& state, const ArcLists& lists) {
   std::map<NodeId, Epoch> needed;
   for_each_arc(state, ArcPhase::read_new, [&](ring::Arc arc) {
-    for (const unsigned family : lists.examples())
+    for (const unsigned family : lists.examples()) {
+      if (!needs_confirmations(state, lists, arc, family)) continue;
       for (const NodeId node : lists.lists(arc, family).old_list)
         if (!is_lost(state, node)) needed[node] = std::max(needed[node], state.changed_at[arc]);
+    }
   });
   return needed;
 }
 
 std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
                                       const std::map<NodeId, Epoch>& applied) {
-  std::map<std::pair<unsigned, std::size_t>, std::size_t> fewest;  // for all arcs: buckets are many
-  const auto enough_to_read = [&](unsigned family, std::size_t list) {
-    const auto [at, is_new] = fewest.try_emplace({family, list});
-    if (is_new) at->second = least_reads(state, family, list);
+  // For all arcs: buckets are many.
+  std::map<std::tuple<unsigned, std::size_t, Span>, std::size_t> fewest;
+  const auto enough_to_read = [&](unsigned family, const CountedList& list) {
+    const auto [at, is_new] = fewest.try_emplace({family, list.nodes.size(), list.span});
+    if (is_new) at->second = least_reads(state, family, list.nodes.size(), list.span);
     return at->second;
   };
   std::vector<ring::Arc> finish;
@@ -65,9 +75,12 @@ std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
       return is_lost(state, node) || (at != applied.end() && at->second >= state.changed_at[arc]);
     };
     const auto enough_know = [&](unsigned family) {
+      if (!needs_confirmations(state, lists, arc, family)) return true;
       const std::vector<NodeId> old_list = lists.lists(arc, family).old_list;
-      const auto know = static_cast<std::size_t>(std::ranges::count_if(old_list, knows));
-      return old_list.size() - know < enough_to_read(family, old_list.size());
+      return std::ranges::all_of(counted_lists(state, old_list), [&](const CountedList& list) {
+        const auto know = static_cast<std::size_t>(std::ranges::count_if(list.nodes, knows));
+        return list.nodes.size() - know < enough_to_read(family, list);
+      });
     };
     if (std::ranges::all_of(lists.families(), enough_know)) finish.push_back(arc);
   });

@@ -22,8 +22,8 @@ std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
 /// must have applied. Lost nodes answer nobody.
 std::map<NodeId, Epoch> words_needed(const State& state, const ArcLists& lists);
 
-/// The arcs in read_new of which so many old owners know that the others are too few for a read,
-/// ascending. `applied`: what each node is known to have applied.
+/// The arcs in read_new of which so many old owners know that the others are too few for a read
+/// of any scope, ascending. `applied`: what each node is known to have applied.
 std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
                                       const std::map<NodeId, Epoch>& applied);
 

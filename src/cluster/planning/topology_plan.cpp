@@ -1,12 +1,16 @@
 #include "cluster/planning/topology_plan.hpp"
 
+#include "cluster/apply/apply.hpp"
 #include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/planning/plan_warnings.hpp"
+#include "cluster/planning/voters.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/state/families.hpp"
 #include "cluster/state/next_owners.hpp"
 #include "cluster/state/plan_hash.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace ouro::cluster {
@@ -22,11 +26,10 @@ std::uint64_t size_of(const PlanKnowledge& knowledge, unsigned n, ring::Arc arc)
 
 /// Error denied if the change would leave fewer nodes than a quorum that can be met now. Taking a
 /// lost node out is always allowed: such a quorum fails already.
-Status check_bucket_quorums(const State& state, const std::vector<NodeId>& owners) {
+Status check_bucket_quorums(const State& state, const Table& after) {
   const auto lost = [&](const auto& seat) { return state.members.at(seat.first).lost; };
   if (std::ranges::any_of(state.table.seats, lost)) return {};
-  const UnmetQuorums unmet =
-      oversized_quorums(state, owner_count({owners, {}}), owner_count(state.table));
+  const UnmetQuorums unmet = oversized_quorums(state, after, &state.table);
   if (unmet.count == 0) return {};
   const UnmetQuorum& first = unmet.listed.front();
   std::string message = describe(first) + ", but this change would reduce the replica count to " +
@@ -37,31 +40,103 @@ Status check_bucket_quorums(const State& state, const std::vector<NodeId>& owner
   return Error{ErrorCode::denied, std::move(message)};
 }
 
+/// Where each arrival is likely to read an arc from: the nearest node that seems alive. Once it has
+/// crossed into a region, the other arrivals there read it from the first. That is a different node
+/// from arc to arc, and each has its own limit on the link.
+std::vector<ReplicaCopy> likely_copies(const State& state, const Table& after, const ListPair& pair,
+                                       const std::set<NodeId>& silent) {
+  std::vector<NodeId> arrivals = pair.new_list;
+  std::erase_if(arrivals, [&](NodeId node) { return std::ranges::count(pair.old_list, node) > 0; });
+  std::vector<ReplicaCopy> copies;
+  std::map<RegionId, NodeId> entered;
+  for (const NodeId to : arrivals) {
+    const Seat& target = after.seats.at(to);
+    const auto rank = [&](NodeId node) {
+      const Seat& source = state.table.seats.at(node);
+      return std::tuple(state.members.at(node).lost || silent.contains(node),
+                        source.region != target.region, source.zone != target.zone);
+    };
+    const NodeId from = *std::ranges::min_element(pair.old_list, {}, rank);
+    if (region_of(state, from) == target.region) {
+      copies.push_back({from, to, false});
+    } else if (!state.members.at(from).lost) {
+      const auto [first, is_new] = entered.try_emplace(target.region, to);
+      copies.push_back({is_new ? from : first->second, to, is_new});
+    }
+  }
+  return copies;
+}
+
+/// As choose_voters() would decide if all seats of `after` were healthy.
+void plan_votes(PlannedRegions& regions, const State& state, const Table& after,
+                const std::set<NodeId>& voters) {
+  std::vector<VoterCandidate> candidates;
+  for (const auto& [node, seat] : after.seats)
+    if (!state.members.at(node).lost)
+      candidates.push_back(
+          {node, seat.zone, VoterHealth::healthy, voters.contains(node), seat.region});
+  for (const VoterCandidate& candidate : candidates) regions.voters[candidate.region] = 0;
+  const std::vector<NodeId> chosen = choose_voters(std::move(candidates));
+  for (const NodeId node : chosen) ++regions.voters[after.seats.at(node).region];
+  for (const auto& [region, count] : regions.voters)
+    if (2 * count > chosen.size()) regions.majority = region;
+}
+
 class Explainer {
  public:
-  Explainer(const State& state, std::vector<NodeId> target, const PlanKnowledge& knowledge)
-      : state_(state),
-        knowledge_(knowledge),
-        after_{std::move(target), seats_after(state)},
-        lists_(state, after_) {}
+  Explainer(const State& state, Table after, ArcLists lists, const PlanKnowledge& knowledge)
+      : state_(state), knowledge_(knowledge), after_(std::move(after)), lists_(std::move(lists)) {}
 
   TopologyPlan run() {
-    plan_.hash = plan_hash(state_, after_.owners);
     plan_.epoch = state_.epoch;
-    plan_.actions = state_.staged;
     for (const unsigned family : lists_.families())
       for (ring::Arc arc = 0; arc < state_.arc_count(); ++arc) add(arc, family);
-    for (const NodeId owner : state_.table.owners) ++before_shares_[owner].arcs;
-    for (const NodeId owner : after_.owners) ++after_shares_[owner].arcs;
+    count_arcs(state_.table, before_shares_);
+    count_arcs(after_, after_shares_);
     collect();
     plan_.quorums = planned_quorums(state_, lists_, knowledge_.silent);
     plan_.warnings = plan_warnings(state_, after_, lists_, plan_.quorums, knowledge_.silent);
+    if (has_regions(state_)) describe_regions();
     plan_.target = std::move(after_.owners);
+    plan_.other_targets = std::move(after_.other_owners);
     return std::move(plan_);
   }
 
  private:
+  static void count_arcs(const Table& table, Shares& shares) {
+    for (const NodeId owner : table.owners) ++shares[owner].arcs;
+    for (const auto& [region, owners] : table.other_owners)
+      for (const NodeId owner : owners) ++shares[owner].arcs;
+  }
+
+  void describe_regions() {
+    PlannedRegions& regions = plan_.regions;
+    for (const auto& [ends, crossing] : crossings_) regions.crossings.push_back(crossing);
+    if (after_.first != state_.table.first) {
+      regions.new_first = after_.first;
+      plan_.warnings.push_back(
+          "region " + std::string(region_name(state_, after_.first)) +
+          " becomes the first region, which stores the buckets without regions");
+    }
+    // Also reveals a mistyped name.
+    std::set<RegionId> seated;
+    for (const auto& [node, seat] : state_.table.seats) seated.insert(seat.region);
+    for (const auto& [node, seat] : after_.seats)
+      if (seated.insert(seat.region).second)
+        plan_.warnings.push_back(title(state_, node) + " adds the new region " +
+                                 std::string(region_name(state_, seat.region)));
+    plan_votes(regions, state_, after_, knowledge_.voters);
+    if (!regions.majority || regions.voters.size() < 2) return;
+    plan_.warnings.push_back("region " + std::string(region_name(state_, *regions.majority)) +
+                             " will hold the metadata majority: while it is unreachable, the "
+                             "cluster's configuration cannot change" +
+                             (regions.voters.size() == 2
+                                  ? "; to avoid that, add a node of weight 0 in a third region"
+                                  : ""));
+  }
+
   void add(ring::Arc arc, unsigned n) {
+    if (is_internal_family(n)) return;
     const ListPair pair = lists_.lists(arc, n);
     const std::uint64_t bytes = size_of(knowledge_, n, arc);
     const auto share = [bytes](NodeShare& of) {
@@ -79,28 +154,26 @@ class Explainer {
     planned.arc = arc;
     planned.receivers.insert(receivers.begin(), receivers.end());
     planned.outgoing.insert(outgoing.begin(), outgoing.end());
-    planned.bytes += bytes * arrivals.size();
-    for (const NodeId to : arrivals) {
-      const NodeId from = source(pair.old_list, to);
-      PlannedLink& link = links_[{from, to}];
-      link.from = from;
-      link.to = to;
-      add_transfer(costs_, knowledge_, n, arc, {from, to});
+    for (const ReplicaCopy& copy : likely_copies(state_, after_, pair, knowledge_.silent)) {
+      PlannedLink& link = links_[{copy.from, copy.to}];
+      link.from = copy.from;
+      link.to = copy.to;
+      add_transfer(costs_, knowledge_, n, arc, copy);
       ++link.replicas;
       link.bytes += bytes;
+      planned.bytes += bytes;
       ++plan_.replicas;
       plan_.bytes += bytes;
+      if (copy.remote) add_crossing(copy, bytes);
     }
   }
 
-  // Of those that seem alive the first in the receiver's zone, or else the first.
-  NodeId source(const std::vector<NodeId>& owners, NodeId to) const {
-    const std::string& zone = after_.seats.at(to).zone;
-    const auto rank = [&](NodeId node) {
-      const bool away = knowledge_.silent.contains(node) || state_.members.at(node).lost;
-      return std::pair(away, state_.table.seats.at(node).zone != zone);
-    };
-    return *std::ranges::min_element(owners, {}, rank);
+  void add_crossing(const ReplicaCopy& copy, std::uint64_t bytes) {
+    const RegionId from = region_of(state_, copy.from), to = region_of(state_, copy.to);
+    RegionCrossing& crossing =
+        crossings_.try_emplace({from, to}, RegionCrossing{from, to}).first->second;
+    ++crossing.replicas;
+    crossing.bytes += bytes;
   }
 
   void collect() {
@@ -122,10 +195,17 @@ class Explainer {
   TopologyPlan plan_;
   std::map<ring::Arc, PlannedArc> arcs_;
   Links links_;
+  std::map<std::pair<RegionId, RegionId>, RegionCrossing> crossings_;
   TransferCosts costs_;
   Shares before_shares_;
   Shares after_shares_;
 };
+
+/// The change that a command has just begun. It may have ended at once.
+TopologyPlan explain_running(const State& state, const PlanKnowledge& knowledge) {
+  const Table& after = state.change ? state.change->target : state.table;
+  return Explainer(state, after, ArcLists(state), knowledge).run();
+}
 
 }  // namespace
 
@@ -142,20 +222,67 @@ Result<TopologyPlan> plan_change(const State& state, const PlanKnowledge& knowle
   const Result<NextOwners> next = next_owners(
       state, sizes == knowledge.sizes.end() ? std::vector<std::uint64_t>{} : sizes->second);
   if (!next) return next.error();
-  if (state.staged.empty() && next->owners == state.table.owners)
+  if (state.staged.empty() && next->owners == state.table.owners &&
+      next->others == state.table.other_owners)
     return Error{
         ErrorCode::invalid_argument,
         "nothing is staged and no arc would move: stage a join, leave, replacement, weight "
         "or zone first"};
-  if (const Status met = check_bucket_quorums(state, next->owners); !met) return met.error();
-  TopologyPlan plan = explain_plan(state, next->owners, knowledge);
+  const Table after = table_after(state, next->owners, next->others);
+  if (const Status kept = check_layouts_keep_owners(state, after); !kept) return kept.error();
+  if (const Status met = check_bucket_quorums(state, after); !met) return met.error();
+  TopologyPlan plan = explain_plan(state, next->owners, knowledge, next->others);
   plan.binding = next->binding;
   return plan;
 }
 
 TopologyPlan explain_plan(const State& state, std::vector<NodeId> target,
-                          const PlanKnowledge& knowledge) {
-  return Explainer(state, std::move(target), knowledge).run();
+                          const PlanKnowledge& knowledge, OtherOwners other_targets) {
+  const Table after = table_after(state, std::move(target), std::move(other_targets));
+  TopologyPlan plan = Explainer(state, after, ArcLists(state, after), knowledge).run();
+  plan.hash = plan_hash(state, plan.target, plan.other_targets);
+  plan.actions = state.staged;
+  return plan;
+}
+
+Result<TopologyPlan> plan_bucket_change(const State& state, const std::string& name,
+                                        const BucketProperties& properties,
+                                        const PlanKnowledge& knowledge) {
+  Command command{SetBucket{name, properties, BucketContent::some}, {}};
+  if (properties.conflicts == Conflicts::strong && !state.strong.contains(name))
+    command.body = CreateStrong{name, CreateStep::suspend, 0, properties};
+  if (const Status able = check_level(command, state.feature_level); !able) return able.error();
+  State next = state;
+  if (const Result<Applied> applied = apply(next, command); !applied) return applied.error();
+  // A change that was running before is not this plan's.
+  if (state.change) next.change.reset();
+  PlanKnowledge own = knowledge;
+  const unsigned before = bucket(state, name).family(), after = bucket(next, name).family();
+  for (auto* const figures : {&own.sizes, &own.overheads})
+    if (const auto known = figures->find(before); known != figures->end())
+      (*figures)[after] = known->second;
+  TopologyPlan plan = explain_running(next, own);
+  plan.epoch = state.epoch;
+  return plan;
+}
+
+Result<TopologyPlan> plan_region_loss(const State& state, const std::string& region,
+                                      const PlanKnowledge& knowledge) {
+  State next = state;
+  const Result<Applied> applied = apply(next, {LoseRegion{region, true}, {}});
+  if (!applied) return applied.error();
+  const RegionId lost = region_named(state, region).value_or(RegionId{});
+  TopologyPlan plan = explain_running(next, knowledge);
+  plan.epoch = state.epoch;
+  if (next.change) plan.actions = next.change->actions;
+  PlannedRegions& regions = plan.regions;
+  if (regions.voters.empty()) plan_votes(regions, next, next.table, knowledge.voters);
+  regions.loses_unconfigured = lost == state.table.first;
+  for (const auto& [name, bucket] : state.buckets)
+    if (!bucket.dropped && is_stored_only_in(state, bucket.properties, lost) &&
+        ++regions.lost_bucket_count <= PlannedRegions::listed_max)
+      regions.lost_buckets.push_back(name);
+  return plan;
 }
 
 Outstanding outstanding(const State& state, const PlanKnowledge& knowledge) {
@@ -171,14 +298,14 @@ Outstanding outstanding(const State& state, const PlanKnowledge& knowledge) {
     std::vector<NodeId> waited_for = uncovered(state, lists, arc);
     // Witnesses have the data.
     std::erase_if(waited_for, [&](NodeId node) { return !receivers.contains(node); });
-    for (const NodeId node : waited_for) {
-      Outstanding::Receiver& receiver = left.receivers[node];
-      ++receiver.arcs;
-      for (const unsigned family : lists.families()) {
-        if (!std::ranges::binary_search(lists.arrivals(arc, family), node)) continue;
-        receiver.bytes += size_of(knowledge, family, arc);
-        const NodeId from = lists.lists(arc, family).old_list.front();
-        add_transfer(costs, knowledge, family, arc, {from, node});
+    for (const NodeId node : waited_for) ++left.receivers[node].arcs;
+    for (const unsigned family : lists.families()) {
+      const ListPair pair = lists.lists(arc, family);
+      for (ReplicaCopy copy : likely_copies(state, state.change->target, pair, knowledge.silent)) {
+        if (!std::ranges::binary_search(waited_for, copy.to)) continue;
+        if (!has_regions(state)) copy.from = pair.old_list.front();  // which is asked first
+        left.receivers[copy.to].bytes += size_of(knowledge, family, arc);
+        add_transfer(costs, knowledge, family, arc, copy);
       }
     }
     if (!waited_for.empty()) ++left.arcs;
@@ -188,6 +315,8 @@ Outstanding outstanding(const State& state, const PlanKnowledge& knowledge) {
   return left;
 }
 
-CommitPlan commit_of(const TopologyPlan& plan) { return {plan.hash, plan.target}; }
+CommitPlan commit_of(const TopologyPlan& plan) {
+  return {plan.hash, plan.target, plan.other_targets};
+}
 
 }  // namespace ouro::cluster

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "cluster/state/commands.hpp"
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/state.hpp"
 #include "ring/planner.hpp"
 
@@ -27,20 +28,32 @@ struct TransferRate {
 
 /// What is known besides the state. None of it is in the hash but through the owners it leads to.
 struct PlanKnowledge {
-  /// By n: the bytes of one replica of each arc. Absent or short: taken as 0.
+  /// By family: the bytes of one replica of each arc. Absent or short: taken as 0.
   std::map<unsigned, std::vector<std::uint64_t>> sizes;
   std::set<NodeId> silent;             ///< Members that do not seem to be alive.
   std::uint64_t bytes_per_second = 0;  ///< Of a node that is not in `rates`; 0: unknown.
   std::map<NodeId, TransferRate> rates = {};
-  /// By n, like `sizes`: what the throttle charges for each arc's keys on top of their bytes.
+  /// By family, like `sizes`: what the throttle charges for each arc's keys on top of their bytes.
   std::map<unsigned, std::vector<std::uint64_t>> overheads = {};
+  std::set<NodeId> voters = {};  ///< Of the metadata group now.
+  /// What one node may fetch from other regions in bulk; 0: no limit.
+  std::uint64_t region_bytes_per_second = 0;
 };
 
-/// What a node has to move, in bytes as the throttle counts them.
-using TransferCosts = std::map<NodeId, std::uint64_t>;
-/// Charges the copy of one replica of an arc to both ends.
-void add_transfer(TransferCosts& costs, const PlanKnowledge& knowledge, unsigned n, ring::Arc arc,
-                  std::pair<NodeId, NodeId> from_to);
+/// What the nodes have to move.
+struct TransferCosts {
+  std::map<NodeId, std::uint64_t> throttled;  ///< In bytes as the throttle counts them.
+  std::map<NodeId, std::uint64_t> remote;     ///< The bytes that each fetches from other regions.
+};
+/// The copy of one replica of an arc.
+struct ReplicaCopy {
+  NodeId from{};
+  NodeId to{};
+  bool remote = false;  ///< Between regions.
+};
+/// Charges it to both ends.
+void add_transfer(TransferCosts& costs, const PlanKnowledge& knowledge, unsigned family,
+                  ring::Arc arc, const ReplicaCopy& copy);
 /// How long the slowest node takes. Nothing if sizes or rates are unknown.
 std::optional<std::uint64_t> transfer_seconds(const TransferCosts& costs,
                                               const PlanKnowledge& knowledge);
@@ -82,6 +95,31 @@ struct PlannedQuorum {
   int writes_before = 0;
   int reads_during = 0;  ///< The worst of any order in which arcs move.
   int writes_during = 0;
+  Layout regions = {};  ///< Of these buckets; empty in a cluster without regions.
+  Scope scope = Scope::local;
+  std::optional<RegionId> region = {};  ///< The serving one, for `local` in several regions.
+};
+
+/// What is streamed from one region to another. An arc crosses once for each region that lacks it.
+struct RegionCrossing {
+  RegionId from{};
+  RegionId to{};
+  std::uint32_t replicas = 0;
+  std::uint64_t bytes = 0;
+};
+
+/// What a plan means for the regions. Empty in a cluster without regions.
+struct PlannedRegions {
+  static constexpr std::size_t listed_max = 100;
+
+  std::vector<RegionCrossing> crossings;   ///< By (from, to).
+  std::map<RegionId, std::size_t> voters;  ///< Of the metadata group afterwards.
+  std::optional<RegionId> majority;        ///< The region that has most of them by itself.
+  std::optional<RegionId> new_first;       ///< Set if the first region changes.
+  /// If a region is lost: the configured buckets stored only there, the first `listed_max` by name.
+  std::vector<std::string> lost_buckets;
+  std::size_t lost_bucket_count = 0;
+  bool loses_unconfigured = false;  ///< The keys of all buckets never configured are lost too.
 };
 
 struct TopologyPlan {
@@ -100,14 +138,24 @@ struct TopologyPlan {
   /// Which the node that receives most will take; nothing if nobody knows.
   std::optional<std::uint64_t> seconds;
   std::vector<std::string> warnings;
+  OtherOwners other_targets = {};  ///< With `target`, which is that of the first region.
+  PlannedRegions regions = {};
 };
 
 /// Error busy while a change runs; invalid_argument if there is nothing to do or the seats fit no
-/// ring; denied if a lost node would stay.
+/// ring; denied if a lost node would stay, or a bucket names a region that would have no owners.
 Result<TopologyPlan> plan_change(const State& state, const PlanKnowledge& knowledge);
 /// What a given target would do, whoever chose it.
 TopologyPlan explain_plan(const State& state, std::vector<NodeId> target,
-                          const PlanKnowledge& knowledge);
+                          const PlanKnowledge& knowledge, OtherOwners other_targets = {});
+/// What SetBucket with these properties would do to a bucket that has keys. Only the sizes of the
+/// bucket's present family are used. The plan has no hash. Errors: those of apply().
+Result<TopologyPlan> plan_bucket_change(const State& state, const std::string& name,
+                                        const BucketProperties& properties,
+                                        const PlanKnowledge& knowledge);
+/// What LoseRegion would do. The plan has no hash. Errors: those of apply().
+Result<TopologyPlan> plan_region_loss(const State& state, const std::string& region,
+                                      const PlanKnowledge& knowledge);
 /// What the running change has still to copy.
 struct Outstanding {
   struct Receiver {

@@ -27,19 +27,20 @@ double seconds_at(TransferRate rate, std::uint64_t cost) {
 
 }  // namespace
 
-void add_transfer(TransferCosts& costs, const PlanKnowledge& knowledge, unsigned n, ring::Arc arc,
-                  std::pair<NodeId, NodeId> from_to) {
-  const std::uint64_t bytes = figure_of(knowledge.sizes, n, arc);
-  const std::uint64_t sent = bytes + figure_of(knowledge.overheads, n, arc);
-  costs[from_to.first] += sent;
-  costs[from_to.second] += sent + bytes;  // the receiver reads the arc again for its checksum
+void add_transfer(TransferCosts& costs, const PlanKnowledge& knowledge, unsigned family,
+                  ring::Arc arc, const ReplicaCopy& copy) {
+  const std::uint64_t bytes = figure_of(knowledge.sizes, family, arc);
+  const std::uint64_t sent = bytes + figure_of(knowledge.overheads, family, arc);
+  costs.throttled[copy.from] += sent;
+  costs.throttled[copy.to] += sent + bytes;  // the receiver reads the arc again for its checksum
+  if (copy.remote) costs.remote[copy.to] += bytes;
 }
 
 std::optional<std::uint64_t> transfer_seconds(const TransferCosts& costs,
                                               const PlanKnowledge& knowledge) {
   if (knowledge.sizes.empty()) return std::nullopt;
   double longest = 0;
-  for (const auto& [node, cost] : costs) {
+  for (const auto& [node, cost] : costs.throttled) {
     const auto known = knowledge.rates.find(node);
     const TransferRate rate =
         known != knowledge.rates.end()
@@ -48,6 +49,9 @@ std::optional<std::uint64_t> transfer_seconds(const TransferCosts& costs,
     if (rate.limit == 0) return std::nullopt;
     longest = std::max(longest, seconds_at(rate, cost));
   }
+  if (const auto limit = static_cast<double>(knowledge.region_bytes_per_second); limit > 0)
+    for (const auto& [node, bytes] : costs.remote)
+      longest = std::max(longest, static_cast<double>(bytes) / limit);
   return static_cast<std::uint64_t>(longest) + 1;
 }
 

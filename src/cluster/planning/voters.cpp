@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <tuple>
+#include <utility>
 
 namespace ouro::cluster {
 namespace {
@@ -31,14 +32,17 @@ std::vector<NodeId> choose_voters(std::vector<VoterCandidate> candidates) {
   std::size_t wanted = std::min(voters_max, candidates.size());
   if (wanted % 2 == 0 && wanted > 0) --wanted;
   std::vector<NodeId> voters;
-  std::map<std::string, std::size_t> in_zone;
+  std::map<RegionId, std::size_t> in_region;
+  std::map<std::pair<RegionId, std::string>, std::size_t> in_zone;
   while (voters.size() < wanted) {
     const auto order = [&](const VoterCandidate& candidate) {
       const int t = tier(candidate);
-      return std::tuple(rank(t), in_zone[candidate.zone], t, candidate.node);
+      return std::tuple(rank(t), in_region[candidate.region],
+                        in_zone[{candidate.region, candidate.zone}], t, candidate.node);
     };
     const auto best = std::ranges::min_element(candidates, {}, order);
-    ++in_zone[best->zone];
+    ++in_region[best->region];
+    ++in_zone[{best->region, best->zone}];
     voters.push_back(best->node);
     candidates.erase(best);
   }

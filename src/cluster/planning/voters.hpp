@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "cluster/state/regions.hpp"
 
 #include <cstdint>
 #include <string>
@@ -23,15 +24,17 @@ struct VoterCandidate {
   std::string zone;
   VoterHealth health = VoterHealth::healthy;
   bool votes = false;  ///< At present.
+  RegionId region{};
 };
 
 constexpr std::size_t voters_max = 5;
 
-/// One voter for one or two candidates, three for three or four, five for more; ascending. Zones
-/// have as equal numbers as their candidates allow. A healthy voter, or one that is away for a
-/// moment, keeps its vote unless zones need another; then healthy members come before degraded
-/// ones, and who is gone only votes if there is nobody else. Its own result, given back as who
-/// votes, it repeats. Candidates: all members but removed and lost ones, each once.
+/// One voter for one or two candidates, three for three or four, five for more; ascending. Regions,
+/// and then the zones within each, have as equal numbers as their candidates allow. A healthy
+/// voter, or one that is away for a moment, keeps its vote unless that spread needs another; then
+/// healthy members come before degraded ones, and who is gone only votes if there is nobody else.
+/// Its own result, given back as who votes, it repeats. Candidates: all members but removed and
+/// lost ones, each once.
 std::vector<NodeId> choose_voters(std::vector<VoterCandidate> candidates);
 
 }  // namespace ouro::cluster

@@ -2,6 +2,7 @@
 
 #include "cluster/apply/apply.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/state/families.hpp"
 #include "cluster/state/quorum_needs.hpp"
 
 #include <algorithm>
@@ -14,33 +15,30 @@ constexpr std::size_t buckets_shown = 100;
 const Origin imagined{"what-if", 0};
 
 Outage outage_of(const State& state, const ArcLists& lists, unsigned family,
-                 const std::set<NodeId>& down) {
-  const unsigned n = lists.n(family);
+                 const QuorumNeeds& needs, const QuorumNeeds::IsUp& is_up) {
   Outage outage;
-  outage.n = n;
-  outage.defaults = state.defaults.n == n;
+  outage.n = lists.n(family);
+  if (has_regions(state)) outage.regions = lists.layout(family);
+  outage.scope = needs.scope();
+  outage.region = needs.region();
+  outage.defaults = needs.includes(state.defaults);
   for (const auto& [name, bucket] : state.buckets)
-    if (!bucket.dropped && bucket.properties.n == n && !state.strong.contains(name) &&
-        outage.buckets.size() < buckets_shown)
+    if (!bucket.dropped && outage.buckets.size() < buckets_shown &&
+        needs.includes(bucket.properties) && !state.strong.contains(name))
       outage.buckets.push_back(name);
-  const QuorumNeeds needs(state, n);
   for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
     const ListPair pair = lists.lists(arc, family);
-    const auto left = [&](const std::vector<NodeId>& list) {
-      return static_cast<int>(std::ranges::count_if(list, [&](NodeId node) {
-        const Member* const known = member(state, node);
-        return !down.contains(node) && known != nullptr && !known->lost;
-      }));
-    };
     const std::vector<NodeId>& read = pair.reads();
-    const int there = left(read);
-    if (there < static_cast<int>(read.size())) ++outage.weakened;
-    if (there == 0) outage.no_replica.push_back(arc);
-    if (there < needs.reads(read.size())) outage.no_reads.push_back(arc);
+    std::vector<NodeId> counted;
+    for (const std::span<const NodeId> part : needs.lists(read))
+      counted.insert(counted.end(), part.begin(), part.end());
+    if (!std::ranges::all_of(counted, is_up)) ++outage.weakened;
+    if (std::ranges::none_of(counted, is_up)) outage.no_replica.push_back(arc);
+    if (needs.spare_for_reads(read, is_up) < 0) outage.no_reads.push_back(arc);
     // While an arc moves a write needs a quorum of either list.
     const bool both = pair.phase == ArcPhase::write_both || pair.phase == ArcPhase::read_new;
     const auto misses = [&](const std::vector<NodeId>& list) {
-      return left(list) < needs.writes(list.size());
+      return needs.spare_for_writes(list, is_up) < 0;
     };
     if (misses(read) || (both && (misses(pair.old_list) || misses(pair.new_list))))
       outage.no_writes.push_back(arc);
@@ -62,22 +60,35 @@ Registration registration_of(std::size_t number) {
 std::vector<Outage> outages(const State& state, const std::set<NodeId>& down) {
   const ArcLists lists(state);
   std::vector<Outage> all;
-  for (const unsigned family : lists.examples())
-    all.push_back(outage_of(state, lists, family, down));
+  const QuorumNeeds::IsUp is_up = [&](NodeId node) {
+    const Member* const known = member(state, node);
+    return !down.contains(node) && known != nullptr && !known->lost;
+  };
+  for (const unsigned family : lists.examples()) {
+    if (is_internal_family(family)) continue;
+    for (const QuorumNeeds& needs : QuorumNeeds::of(state, lists.layout(family)))
+      all.push_back(outage_of(state, lists, family, needs, is_up));
+  }
   return all;
 }
 
 Result<State> imagine(const State& state, const std::vector<Seat>& join,
-                      const std::vector<NodeId>& leave) {
+                      const std::vector<NodeId>& leave, const std::vector<std::string>& regions) {
   State next = state;
   std::size_t number = 0;
-  for (const Seat& seat : join) {
+  for (std::size_t i = 0; i < join.size(); ++i) {
     std::string name;
     do name = "new" + std::to_string(++number);
     while (member_named(next, name));
     Registration registration = registration_of(number);
     registration.features = {next.feature_level, next.feature_level};
-    const Command command{Join{std::move(registration), std::move(name), seat}, imagined};
+    const Command command{Join{std::move(registration),
+                               std::move(name),
+                               join[i],
+                               {},
+                               i < regions.size() ? regions[i] : ""},
+                          imagined};
+    if (const Status able = check_level(command, next.feature_level); !able) return able.error();
     if (const Result<Applied> joined = apply(next, command); !joined) return joined.error();
   }
   for (const NodeId node : leave)

@@ -6,6 +6,7 @@
 #include "cluster/state/state.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -21,14 +22,21 @@ struct Outage {
   std::vector<ring::Arc> no_writes;
   std::vector<ring::Arc> no_replica;  ///< All replicas are down.
   std::size_t weakened = 0;           ///< Arcs with a replica that is down.
+  Layout regions = {};                ///< Of these buckets; empty in a cluster without regions.
+  Scope scope = Scope::local;
+  std::optional<RegionId> region = {};  ///< The serving one, for `local` in several regions.
 };
 
-/// By N. For the bucket that needs most answers; nodes that were declared lost are down as well.
+/// By layout, scope and serving region. For the bucket that needs most answers; nodes that were
+/// declared lost are down as well.
 std::vector<Outage> outages(const State& state, const std::set<NodeId>& down);
 
 /// The state with new nodes, named new1 and so on, that wait to join, and others staged to leave,
 /// beside what is staged already: plan_change() tells the rest. Errors: those of apply().
+/// `regions` names the region of each seat in `join`; where it is short or empty, that is the
+/// first.
 Result<State> imagine(const State& state, const std::vector<Seat>& join,
-                      const std::vector<NodeId>& leave);
+                      const std::vector<NodeId>& leave,
+                      const std::vector<std::string>& regions = {});
 
 }  // namespace ouro::cluster

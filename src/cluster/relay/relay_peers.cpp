@@ -37,6 +37,7 @@ RelayPeers::RelayPeers(Parts parts)
       clock_(parts.direct.clock()),
       control_(parts.control),
       enabled_(parts.enabled),
+      bulk_gate_(parts.direct),
       timer_(clock_.make_timer()),
       nursery_(parts.direct.executor(), clock_) {
   lasting_.publish(std::make_shared<const std::vector<Route>>());
@@ -52,6 +53,7 @@ Task<void> RelayPeers::start(NodeId self, std::size_t offset) {
 Task<void> RelayPeers::close() {
   closing_ = true;
   timer_->wake();
+  co_await bulk_gate_.close();
   co_await nursery_.close();
 }
 
@@ -66,6 +68,11 @@ void RelayPeers::set_addresses(std::vector<PeerAddress> peers) {
   peers_.assign(members.begin(), members.end());
   admission_.set_members(std::move(members));
   direct_.set_addresses(std::move(peers));
+}
+
+void RelayPeers::set_remote(const RemotePeers& peers) {
+  remote_ = peers;
+  direct_.set_remote(peers);
 }
 
 Task<Result<Message>> RelayPeers::introduce(std::string host, std::uint16_t port, Message request,
@@ -87,6 +94,14 @@ bool RelayPeers::reachable(NodeId peer) const {
 void RelayPeers::send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) {
   if (const std::optional<NodeId> via = relay_for(peer); via && !direct_.reachable(peer))
     return send_through({peer, *via}, lane, std::move(request), deadline, std::move(done));
+  send_directly(peer, lane, std::move(request), deadline, std::move(done));
+}
+
+void RelayPeers::send_directly(NodeId peer, PeerLane lane, Message&& request, Instant deadline,
+                               Done&& done) {
+  if (lane == PeerLane::bulk)
+    if (const auto link = remote_.find(peer); link != remote_.end())
+      return bulk_gate_.send(peer, link->second, std::move(request), deadline, std::move(done));
   direct_.send(peer, lane, std::move(request), deadline, std::move(done));
 }
 
@@ -95,12 +110,12 @@ void RelayPeers::send(NodeId peer, PeerLane lane, Message request, Instant deadl
 void RelayPeers::send_through(Route route, PeerLane lane, Message request, Instant deadline,
                               Done done) {
   Message wrapped = wrap(std::move(request), RelayKind::forward, route.target, lane);
-  direct_.send(route.via, lane, std::move(wrapped), deadline,
-               [done = std::move(done)](Result<Message> reply) mutable {
-                 if (reply && reply->kind == kind_of(RelayKind::failed))
-                   reply = decode_error(reply->meta);
-                 done(std::move(reply));
-               });
+  send_directly(route.via, lane, std::move(wrapped), deadline,
+                [done = std::move(done)](Result<Message> reply) mutable {
+                  if (reply && reply->kind == kind_of(RelayKind::failed))
+                    reply = decode_error(reply->meta);
+                  done(std::move(reply));
+                });
 }
 
 bool RelayPeers::try_start(NodeId from, Message& request, Instant deadline, Respond& respond) {
@@ -155,8 +170,11 @@ Task<Message> RelayPeers::forward(NodeId origin, RelayTrailer trailer, Message r
     co_return relay_failure(error);
   }
   Message wrapped = wrap(std::move(request), RelayKind::deliver, origin, trailer.lane);
-  Result<Message> reply =
-      co_await direct_.call(trailer.node, trailer.lane, std::move(wrapped), deadline);
+  Task<Result<Message>> delivered =
+      await_reply<Result<Message>>([&](Reply<Result<Message>> replied) {
+        send_directly(trailer.node, trailer.lane, std::move(wrapped), deadline, std::move(replied));
+      });
+  Result<Message> reply = co_await std::move(delivered);
   if (!reply) co_return relay_failure(reply.error());
   co_return std::move(*reply);
 }
@@ -183,6 +201,7 @@ Task<void> RelayPeers::maintain_routes() {
   while (!closing_) {
     if (enabled_.load()) {
       RouteTable::Links links;
+      links.remote = remote_;
       for (const NodeId peer : peers_)
         if (peer != self_) (direct_.reachable(peer) ? links.up : links.down).push_back(peer);
       for (const Route route : routes_.update(links, clock_.now())) nursery_.spawn(probe(route));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/published.hpp"
+#include "cluster/relay/bulk_gate.hpp"
 #include "cluster/relay/relay_wire.hpp"
 #include "cluster/relay/route_table.hpp"
 #include "runtime/hello.hpp"
@@ -58,6 +59,7 @@ class RelayPeers final : public Peers, private PeerHandler {
   void serve(PeerHandler& handler) override;
   void set_addresses(std::vector<PeerAddress> peers) override;
   void set_loop_position(std::uint8_t position) override { direct_.set_loop_position(position); }
+  void set_remote(const RemotePeers& peers) override;
   std::string own_key() const override { return direct_.own_key(); }
   void set_keys(const PeerKeys& keys) override { direct_.set_keys(keys); }
 
@@ -74,6 +76,7 @@ class RelayPeers final : public Peers, private PeerHandler {
   void turned_away(const PeerIdentity& caller) override { handler_->turned_away(caller); }
 
   std::optional<NodeId> relay_for(NodeId peer) const;
+  void send_directly(NodeId peer, PeerLane lane, Message&& request, Instant deadline, Done&& done);
   void send_through(Route route, PeerLane lane, Message request, Instant deadline, Done done);
   Task<Message> answer_wrapped(NodeId from, Message message, Instant deadline);
   Task<Message> forward(NodeId origin, RelayTrailer trailer, Message request, Instant deadline);
@@ -90,6 +93,8 @@ class RelayPeers final : public Peers, private PeerHandler {
   NodeId self_{};
   std::vector<NodeId> peers_;  // sorted; may include this node
   Admission admission_;        // of origins, by the transport's rule
+  RemotePeers remote_;
+  BulkGate bulk_gate_;
   RouteTable routes_{0};
   std::map<std::pair<NodeId, PeerLane>, Load> forwarded_;  // by origin; no empty loads
   Published<std::vector<Route>> lasting_;

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "cluster/relay/relay_peers.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
 #include <utility>
@@ -54,6 +55,15 @@ Task<void> RelayWorld::close() {
 
 void RelayWorld::set_feature_level(std::uint32_t level) {
   if (level >= relay_feature_level) enabled_.store(true);
+}
+
+void RelayWorld::set_regions(const View& view, NodeId self) {
+  if (!region_links_.update(view, self)) return;
+  control().peers().set_remote(region_links_.remote());
+  for (std::size_t i = 0; i < loop_count(); ++i)
+    post_to(loop(i).executor(), [&peers = loop(i).peers(), remote = region_links_.remote()] {
+      peers.set_remote(remote);
+    });
 }
 
 std::vector<Route> RelayWorld::lasting_routes() const {

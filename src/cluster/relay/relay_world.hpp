@@ -1,6 +1,7 @@
 // A world whose loops route around broken links.
 #pragma once
 
+#include "cluster/relay/region_links.hpp"
 #include "cluster/relay/route.hpp"
 #include "runtime/world.hpp"
 
@@ -28,6 +29,10 @@ class RelayWorld final : public World {
 
   /// No call is relayed before the cluster has reached feature level 3. Any thread.
   void set_feature_level(std::uint32_t level);
+  /// Informs every loop which peers are in other regions. On the control loop, before the
+  /// addresses of new members are set, so that their connections begin with compression.
+  void set_regions(const View& view, NodeId self);
+  RegionLinks& region_links() { return region_links_; }
   /// The control loop's routes around links that stay broken, sorted by target. Any thread.
   std::vector<Route> lasting_routes() const;
   /// How many requests of members the control loop has received. On that loop.
@@ -49,6 +54,7 @@ class RelayWorld final : public World {
 
   World& direct_;
   std::atomic<bool> enabled_ = false;
+  RegionLinks region_links_;
   std::vector<std::unique_ptr<RelayLoop>> loops_;  // the data loops, then the control loop
 };
 

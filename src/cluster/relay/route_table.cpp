@@ -8,6 +8,7 @@
 namespace ouro::cluster {
 
 std::vector<Route> RouteTable::update(const Links& links, Instant now) {
+  if (remote_ != links.remote) remote_ = links.remote;
   std::erase_if(targets_, [&links](const auto& entry) {
     return !std::ranges::binary_search(links.down, entry.first);
   });
@@ -24,25 +25,45 @@ std::vector<Route> RouteTable::update(const Links& links, Instant now) {
   std::vector<Route> probes;
   for (const auto& [since, node] : due) {
     if (links.up.empty() || probes_.size() + search_fanout > probes_max) break;
-    for (const NodeId via : next_relays(targets_.at(node), links.up, now))
+    if (remote_.contains(node) && probes_.size() + search_fanout > probes_max / 2) continue;
+    for (const NodeId via : next_relays(node, links.up, now))
       if (probes_.insert({node, via}).second) probes.push_back({node, via});
   }
   return probes;
 }
 
-std::vector<NodeId> RouteTable::next_relays(Target& target, const std::vector<NodeId>& up,
-                                            Instant now) const {
+bool RouteTable::is_detour(Route route) const {
+  const RegionLink* const link = link_to(remote_, route.via);
+  return link != nullptr && link != link_to(remote_, route.target);
+}
+
+std::vector<NodeId> RouteTable::next_relays(NodeId node, const std::vector<NodeId>& up,
+                                            Instant now) {
+  Target& target = targets_.at(node);
+  std::vector<NodeId> near;
+  std::vector<NodeId> detours;
+  for (const NodeId via : up) (is_detour({node, via}) ? detours : near).push_back(via);
+  const auto next_of = [this](const std::vector<NodeId>& relays, std::size_t& turn) {
+    return relays[(offset_ + turn++) % relays.size()];
+  };
   if (target.via) {
     target.due = now + refresh_interval;
-    return {*target.via};
+    if (near.empty() || !is_detour({node, *target.via})) return {*target.via};
+    return {*target.via, next_of(near, target.tried)};
   }
   target.due = now + target.pause;
   target.pause = std::min(2 * target.pause, search_pause_max);
   std::vector<NodeId> relays;
   const std::optional<NodeId> suggested = std::exchange(target.suggested, std::nullopt);
-  if (suggested && std::ranges::binary_search(up, *suggested)) relays.push_back(*suggested);
-  while (relays.size() < search_fanout)
-    relays.push_back(up[(offset_ + target.tried++) % up.size()]);
+  const bool may_detour = !detours.empty() && target.searched >= near.size();
+  if (suggested && std::ranges::binary_search(may_detour ? up : near, *suggested))
+    relays.push_back(*suggested);
+  if (may_detour) relays.push_back(next_of(detours, target.detours_tried));
+  // During a cut between regions every loop searches for every member beyond it.
+  const bool is_cut = remote_.contains(node) && target.searched >= up.size();
+  const std::size_t count = is_cut ? relays.size() + 1 : search_fanout;
+  for (; !near.empty() && relays.size() < count; ++target.searched)
+    relays.push_back(next_of(near, target.tried));
   return relays;
 }
 
@@ -56,6 +77,9 @@ void RouteTable::probed(Route route, Outcome outcome, Instant now) {
     target.via = route.via;
     target.routed_since = now;
     target.due = now + refresh_interval;
+  } else if (outcome == Outcome::answered && target.via && !is_detour(route) &&
+             is_detour({route.target, *target.via})) {
+    target.via = route.via;
   } else if (outcome == Outcome::failed && target.via == route.via) {
     lose_route(target, now);
   }
@@ -85,6 +109,7 @@ void RouteTable::lose_route(Target& target, Instant now) {
   target.via.reset();
   target.due = now;
   target.pause = search_pause_min;
+  target.searched = 0;
 }
 
 bool RouteTable::is_probing(NodeId target) const {

@@ -4,6 +4,7 @@
 #include "base/node_id.hpp"
 #include "cluster/relay/route.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/region_link.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -19,6 +20,10 @@ namespace ouro::cluster {
 ///
 /// A route is used only after the target itself has answered a probe through it, so a dead node
 /// never has one, whatever the relay still believes about it.
+///
+/// A detour, whose relay is neither in this node's region nor in the target's, is tried only after
+/// all other relays, and is given up when one of those works. Targets in other regions get at most
+/// half of the probes, so that a cut between regions does not delay the search within this one.
 class RouteTable {
  public:
   static constexpr std::size_t probes_max = 32;    ///< In flight.
@@ -33,6 +38,7 @@ class RouteTable {
   struct Links {
     std::vector<NodeId> up;
     std::vector<NodeId> down;
+    RemotePeers remote = {};  ///< Those of them that are in other regions.
   };
   enum class Outcome : std::uint8_t {
     answered,
@@ -60,14 +66,18 @@ class RouteTable {
     std::optional<NodeId> suggested;
     Instant due;
     Duration pause = search_pause_min;
-    std::size_t tried = 0;  // relays, so that each search continues where the last ended
+    std::size_t tried = 0;     // relays, so that each search continues where the last ended
+    std::size_t searched = 0;  // of those, since it last had a route
+    std::size_t detours_tried = 0;
   };
 
   static void lose_route(Target& target, Instant now);
   bool is_probing(NodeId target) const;
-  std::vector<NodeId> next_relays(Target& target, const std::vector<NodeId>& up, Instant now) const;
+  bool is_detour(Route route) const;
+  std::vector<NodeId> next_relays(NodeId node, const std::vector<NodeId>& up, Instant now);
 
   std::size_t offset_;
+  RemotePeers remote_;
   std::map<NodeId, Target> targets_;  // the peers whose link is down
   std::set<Route> probes_;            // in flight
 };

@@ -1,5 +1,7 @@
 #include "cluster/state/arc_lists.hpp"
 
+#include "cluster/state/families.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <tuple>
@@ -19,47 +21,79 @@ std::vector<NodeId> difference(std::vector<NodeId> from, std::vector<NodeId> oth
 
 }  // namespace
 
-ArcLists::ArcLists(const State& state) : old_(ring_of(state.table, state.epoch)) {
+ArcLists::ArcLists(const State& state) : old_(all_rings(state.table)) {
   for (const auto& [node, member] : state.members)
     if (member.lost) lost_.insert(node);
-  for (const auto& [family, n] : cluster::families(state)) families_[family] = {n, n};
   if (state.change) {
-    new_.emplace(ring_of(state.change->target, state.epoch));
+    new_ = all_rings(state.change->target);
     phases_.reserve(state.change->arcs.size());
     for (const ArcMove& arc : state.change->arcs) phases_.push_back(arc.phase);
   }
+  add_families(state, state.change ? state.change->target : state.table);
   if (state.change && state.change->bucket) {
+    const BucketProperties before = bucket(state, state.change->bucket->name);
     const BucketProperties& after = state.change->bucket->properties;
     Family& family = families_[after.family()];
-    family.after = after.n;
-    family.quorums = QuorumChange(bucket(state, state.change->bucket->name), after);
+    family.after = effective_layout(after, state.table.first);
+    family.all_receive = before.regions != after.regions && family.before != family.after;
+    family.quorums = QuorumChange(before, after);
   }
-  if (new_) count_holders(state);
+  if (state.change) count_holders(state);
   find_examples();
 }
 
 ArcLists::ArcLists(const State& state, const Table& after)
-    : old_(ring_of(state.table, 0)), new_(ring_of(after, 0)) {
-  for (const auto& [family, n] : cluster::families(state)) families_[family] = {n, n};
+    : old_(all_rings(state.table)), new_(all_rings(after)) {
+  add_families(state, after);
   find_examples();
+}
+
+void ArcLists::add_families(const State& state, const Table& after) {
+  for (const Table* const table : {&state.table, &after})
+    for (const auto& [node, seat] : table->seats)
+      if (seat.region != RegionId{}) regions_.emplace(node, seat.region);
+  const auto add = [&](const BucketProperties& bucket) {
+    const auto [at, is_new] = families_.try_emplace(bucket.family());
+    if (!is_new) return;
+    Family& family = at->second;
+    family.before = effective_layout(bucket, state.table.first);
+    family.after = effective_layout(bucket, after.first);
+    std::erase_if(family.after, [&](const RegionReplicas& part) {
+      return owners_in(after, part.region) == nullptr;
+    });
+    family.all_receive = family.before != family.after;
+  };
+  add(state.defaults);
+  for (const auto& [name, bucket] : state.buckets)
+    if (!bucket.dropped) add(bucket.properties);
+  for (const RegionId region : internal_regions(state, after))
+    add(internal_properties(state.defaults, region));
 }
 
 // In one pass: there may be very many buckets.
 void ArcLists::count_holders(const State& state) {
-  const std::size_t nodes = new_->preference_list(0, StateLimits::n).size();  // in every arc
+  std::map<RegionId, std::size_t> nodes;  // in every arc
+  for (const auto& [region, ring] : new_)
+    nodes[region] = ring.preference_list(0, StateLimits::n).size();
   const auto raise = [&](const BucketProperties& bucket) {
     Family& family = families_.at(bucket.family());
-    const std::size_t list = std::min<std::size_t>(family.after, nodes);
-    // No change waits for more than a majority: the rest may be dead.
-    family.holders = std::max(family.holders, std::min(votes(bucket.w, list), votes(0, list)));
+    for (const RegionReplicas& part : family.after) {
+      const std::size_t list = std::min<std::size_t>(part.n, nodes[part.region]);
+      std::size_t& holders = family.holders[part.region];
+      // No change waits for more than a majority: the rest may be dead.
+      holders = std::max(holders, std::min(votes(bucket.w, list), votes(0, list)));
+    }
   };
   raise(state.defaults);
   for (const auto& [name, bucket] : state.buckets)
     if (!bucket.dropped) raise(bucket.properties);
+  for (const RegionId region : internal_regions(state, state.change->target))
+    raise(internal_properties(state.defaults, region));
 }
 
+// Internal families have the highest numbers, so they are examples only of lists that no other has.
 void ArcLists::find_examples() {
-  std::set<std::tuple<unsigned, unsigned, std::size_t>> seen;
+  std::set<std::tuple<Layout, Layout, std::map<RegionId, std::size_t>>> seen;
   for (const auto& [number, family] : families_) {
     all_.insert(number);
     if (family.quorums || seen.emplace(family.before, family.after, family.holders).second)
@@ -69,11 +103,38 @@ void ArcLists::find_examples() {
 
 ListPair ArcLists::lists(ring::Arc arc, unsigned family) const {
   ListPair pair;
-  const Family& counts = families_.at(family);
-  pair.old_list = old_.preference_list(arc, counts.before);
-  pair.new_list = new_ ? new_->preference_list(arc, counts.after) : pair.old_list;
+  const Family& layouts = families_.at(family);
+  pair.old_list = list_of(old_, layouts.before, arc);
+  pair.new_list = new_.empty() ? pair.old_list : list_of(new_, layouts.after, arc);
   if (!phases_.empty()) pair.phase = phases_.at(arc);
   return pair;
+}
+
+std::vector<NodeId> ArcLists::in_region(std::vector<NodeId> list, RegionId region) const {
+  std::erase_if(list, [&](NodeId node) {
+    const auto at = regions_.find(node);
+    return (at != regions_.end() ? at->second : RegionId{}) != region;
+  });
+  return list;
+}
+
+std::size_t ArcLists::holders(unsigned family, RegionId region) const {
+  const std::map<RegionId, std::size_t>& holders = families_.at(family).holders;
+  const auto at = holders.find(region);
+  return at != holders.end() ? at->second : 0;
+}
+
+// Of the whole lists, and of each region if there are several.
+std::vector<ListSizes> ArcLists::sizes(const ListPair& pair, const Family& family) const {
+  const auto measure = [](const std::vector<NodeId>& before, const std::vector<NodeId>& after) {
+    return ListSizes{before.size(), after.size(), difference(after, before).size()};
+  };
+  std::vector<ListSizes> all{measure(pair.old_list, pair.new_list)};
+  if (family.after.size() > 1)
+    for (const RegionReplicas& part : family.after)
+      all.push_back(
+          measure(in_region(pair.old_list, part.region), in_region(pair.new_list, part.region)));
+  return all;
 }
 
 std::vector<NodeId> ArcLists::arrivals(ring::Arc arc, unsigned family) const {
@@ -82,20 +143,31 @@ std::vector<NodeId> ArcLists::arrivals(ring::Arc arc, unsigned family) const {
 }
 
 std::vector<NodeId> ArcLists::receivers(ring::Arc arc, unsigned family) const {
-  if (!new_) return {};
-  const auto [old_list, new_list, phase] = lists(arc, family);
-  std::vector<NodeId> arrivals = difference(new_list, old_list);
-  const std::optional<QuorumChange>& quorums = families_.at(family).quorums;
-  const bool all =
-      new_list.size() < old_list.size() || std::ranges::any_of(arrivals, is_lost()) ||
-      (quorums && quorums->may_miss({old_list.size(), new_list.size(), arrivals.size()}));
-  return all ? difference(new_list, {}) : arrivals;
+  if (new_.empty()) return {};
+  const ListPair pair = lists(arc, family);
+  std::vector<NodeId> arrivals = difference(pair.new_list, pair.old_list);
+  const Family& changes = families_.at(family);
+  const auto may_miss = [&](const ListSizes& list) {
+    return list.after < list.before || (changes.quorums && changes.quorums->may_miss(list));
+  };
+  const bool all = changes.all_receive || std::ranges::any_of(arrivals, is_lost()) ||
+                   std::ranges::any_of(sizes(pair, changes), may_miss);
+  return all ? difference(pair.new_list, {}) : arrivals;
 }
 
 std::vector<NodeId> ArcLists::witnesses(ring::Arc arc, unsigned family) const {
+  const ListPair pair = lists(arc, family);
+  const std::vector<NodeId> leaving = difference(pair.old_list, pair.new_list);
+  if (leaving.empty()) return {};
   const std::vector<NodeId> receiving = receivers(arc, family);
-  if (receiving.size() >= holders(family) || outgoing(arc, family).empty()) return {};
-  return difference(lists(arc, family).new_list, receiving);
+  std::vector<NodeId> staying;
+  for (const RegionReplicas& part : new_layout(family)) {
+    if (in_region(receiving, part.region).size() >= holders(family, part.region) ||
+        in_region(leaving, part.region).empty())
+      continue;
+    std::ranges::copy(in_region(pair.new_list, part.region), std::back_inserter(staying));
+  }
+  return difference(std::move(staying), receiving);
 }
 
 bool ArcLists::fetches(NodeId node, ring::Arc arc, unsigned family) const {
@@ -142,17 +214,22 @@ bool ArcLists::stands_still() const {
   return onward;
 }
 
+bool ArcLists::changes(ring::Arc arc, unsigned family) const {
+  if (!receivers(arc, family).empty() || !outgoing(arc, family).empty()) return true;
+  const Family& changes = families_.at(family);
+  return changes.quorums &&
+         std::ranges::any_of(sizes(lists(arc, family), changes), [&](const ListSizes& list) {
+           return changes.quorums && changes.quorums->may_lag(list.before);
+         });
+}
+
 bool ArcLists::changes(ring::Arc arc) const {
-  return std::ranges::any_of(examples_, [&](unsigned family) {
-    if (!receivers(arc, family).empty() || !outgoing(arc, family).empty()) return true;
-    const std::optional<QuorumChange>& quorums = families_.at(family).quorums;
-    return quorums && quorums->may_lag(lists(arc, family).old_list.size());
-  });
+  return std::ranges::any_of(examples_, [&](unsigned family) { return changes(arc, family); });
 }
 
 std::vector<ring::Arc> ArcLists::changing() const {
   std::vector<ring::Arc> arcs;
-  for (ring::Arc arc = 0; arc < old_.arc_count(); ++arc)
+  for (ring::Arc arc = 0; arc < old_.begin()->second.arc_count(); ++arc)
     if (changes(arc)) arcs.push_back(arc);
   return arcs;
 }
@@ -171,9 +248,13 @@ std::vector<NodeId> uncovered(const State& state, const ArcLists& lists, ring::A
     const std::vector<NodeId> receivers = lists.receivers(arc, family);
     add(receivers);
     const std::vector<NodeId> witnesses = lists.witnesses(arc, family);
-    const auto have = static_cast<std::size_t>(
-        std::ranges::count_if(witnesses, [&](NodeId node) { return covered.contains(node); }));
-    if (receivers.size() + have < lists.holders(family)) add(witnesses);
+    for (const RegionReplicas& part : lists.new_layout(family)) {
+      const std::vector<NodeId> local = lists.in_region(witnesses, part.region);
+      const auto have = lists.in_region(receivers, part.region).size() +
+                        static_cast<std::size_t>(std::ranges::count_if(
+                            local, [&](NodeId node) { return covered.contains(node); }));
+      if (have < lists.holders(family, part.region)) add(local);
+    }
   }
   return {missing.begin(), missing.end()};
 }

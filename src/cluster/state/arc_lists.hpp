@@ -1,6 +1,7 @@
 // Which nodes hold each arc before and after the running change.
 #pragma once
 
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/state.hpp"
 
@@ -34,24 +35,29 @@ class ArcLists {
   /// One family for each pair of lists that there are.
   const std::vector<unsigned>& examples() const { return examples_; }
   /// How many replicas its keys have, or had before the running change.
-  unsigned n(unsigned family) const { return families_.at(family).before; }
+  unsigned n(unsigned family) const { return replica_count(layout(family)); }
+  /// The effective layout of its keys, before the running change and after it.
+  const Layout& layout(unsigned family) const { return families_.at(family).before; }
+  const Layout& new_layout(unsigned family) const { return families_.at(family).after; }
+  /// Over all regions.
   ListPair lists(ring::Arc arc, unsigned family) const;
   /// In the new list and not in the old, ascending.
   std::vector<NodeId> arrivals(ring::Arc arc, unsigned family) const;
   /// Who must have all that the old owners had before reads ask the new list, ascending; lost nodes
   /// too. The arrivals; and all of the new list where a quorum of it need not meet the quorum of
   /// the old one that took a write: because it is shorter, because a bucket's quorums change, or
-  /// because an arrival is lost, and with it whatever it had from a node that leaves.
+  /// because an arrival is lost, and with it whatever it had from a node that leaves. Also all of
+  /// the new list if the bucket's `regions` change, or the regions that the list is in.
   std::vector<NodeId> receivers(ring::Arc arc, unsigned family) const;
   /// Nodes that stay, of which so many must have it too that every write is on as many disks as
   /// acknowledged it: an arrival may have kept one for a node that was away, and with the node that
-  /// leaves the other copy goes. Empty where the receivers are enough.
+  /// leaves the other copy goes. Empty where the receivers are enough. Counted in each region.
   std::vector<NodeId> witnesses(ring::Arc arc, unsigned family) const;
   /// Is the node a receiver or a witness?
   bool fetches(NodeId node, ring::Arc arc, unsigned family) const;
-  /// On how many nodes of the new list every write must be then, unless too few are left: as many
-  /// as any bucket wants, but no more than a majority.
-  std::size_t holders(unsigned family) const { return families_.at(family).holders; }
+  /// On how many nodes of the new list in `region` every write must be then, unless too few are
+  /// left: as many as any bucket wants, but no more than a majority.
+  std::size_t holders(unsigned family, RegionId region) const;
   /// In the old list and not in the new, ascending.
   std::vector<NodeId> outgoing(ring::Arc arc, unsigned family) const;
   /// Of any family.
@@ -64,23 +70,31 @@ class ArcLists {
   bool stands_still() const;
   /// Whether anybody has something to do, or to hear, before the arc's new lists and quorums count.
   bool changes(ring::Arc arc) const;
+  bool changes(ring::Arc arc, unsigned family) const;
   std::vector<ring::Arc> changing() const;
+  /// The nodes of `list` that are in `region`, in the same order.
+  std::vector<NodeId> in_region(std::vector<NodeId> list, RegionId region) const;
 
  private:
+  using Rings = std::map<RegionId, ring::Ring>;
   struct Family {
-    unsigned before = 0;  // replicas
-    unsigned after = 0;
+    Layout before;
+    Layout after;
+    bool all_receive = false;  // its regions change
     std::optional<QuorumChange> quorums = {};
-    std::size_t holders = 0;
+    std::map<RegionId, std::size_t> holders = {};
   };
+  void add_families(const State& state, const Table& after);
   void find_examples();
   void count_holders(const State& state);
+  std::vector<ListSizes> sizes(const ListPair& pair, const Family& family) const;
   auto is_lost() const {
     return [this](NodeId node) { return lost_.contains(node); };
   }
 
-  ring::Ring old_;
-  std::optional<ring::Ring> new_;
+  Rings old_;
+  Rings new_;                           // empty while no change runs
+  std::map<NodeId, RegionId> regions_;  // of the seats outside region 0
   std::map<unsigned, Family> families_;
   std::set<unsigned> all_;
   std::vector<unsigned> examples_;

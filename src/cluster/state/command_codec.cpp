@@ -11,7 +11,9 @@ namespace ouro::cluster {
 
 void fields(auto& io, Join& v) {
   io(v.registration, at_most(v.name, StateLimits::name_bytes), v.seat);
-  if (io.trailing(!v.key.empty())) io(at_most(v.key, StateLimits::node_key_bytes));
+  if (io.trailing(!v.key.empty() || !v.region.empty()))
+    io(at_most(v.key, StateLimits::node_key_bytes));
+  if (io.trailing(!v.region.empty())) io(at_most(v.region, StateLimits::name_bytes));
 }
 void fields(auto& io, Register& v) {
   io(v.node, v.registration);
@@ -24,6 +26,7 @@ void fields(auto& io, StageZone& v) { io(v.node, at_most(v.zone, StateLimits::na
 void fields(auto& io, Unstage& v) { io(v.node); }
 void fields(auto& io, CommitPlan& v) {
   io(fixed_width(v.hash), at_most(v.target, ring::arc_count_max));
+  if (io.trailing(!v.other_targets.empty())) io(other_owners_field(v.other_targets));
 }
 void fields(auto& io, StartArcs& v) { io(v.change, at_most(v.arcs, ring::arc_count_max)); }
 void fields(auto& io, Covered& v) { io(v.change, v.session, v.arc, v.node, fixed_width(v.hash)); }
@@ -64,6 +67,12 @@ void fields(auto& io, RecoverShards& v) {
 void fields(auto& io, RaiseEra& v) { io(v.above, bucket_name_field(v.bucket)); }
 void fields(auto& io, RecordBackup& v) { io(v.backup); }
 void fields(auto& io, RetireSlots& v) { io(v.first); }
+void fields(auto& io, RenameRegion& v) {
+  io(at_most(v.from, StateLimits::name_bytes), at_most(v.to, StateLimits::name_bytes));
+}
+void fields(auto& io, LoseRegion& v) {
+  io(at_most(v.region, StateLimits::name_bytes), v.accept_data_loss);
+}
 
 /// What follows the kind and the form. A decoder's body already has the right alternative.
 void fields(auto& io, Command& v) {

@@ -1,6 +1,7 @@
 #include "cluster/state/commands.hpp"
 
 #include "cluster/state/counter_slots.hpp"
+#include "cluster/state/layouts.hpp"
 
 #include <array>
 #include <string>
@@ -21,7 +22,18 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"double_arcs", 1},    {"set_feature_level", 1}, {"seal_boots", 1},      {"close_boots", 1},
      {"close_names", 1},    {"forget_names", 1},      {"truncate_bucket", 1}, {"hold_bucket", 1},
      {"set_node_key", 2},   {"change_access", 2},     {"create_strong", 2},   {"report_shard", 2},
-     {"recover_shards", 2}, {"raise_era", 2},         {"record_backup", 3},   {"retire_slots", 3}}};
+     {"recover_shards", 2}, {"raise_era", 2},         {"record_backup", 3},   {"retire_slots", 3},
+     {"rename_region", 3},  {"lose_region", 3}}};
+
+bool uses_regions(const CommandBody& body) {
+  if (const auto* const join = std::get_if<Join>(&body))
+    return !join->region.empty() || join->seat.region != RegionId{};
+  if (const auto* const plan = std::get_if<CommitPlan>(&body)) return !plan->other_targets.empty();
+  if (const auto* const set = std::get_if<SetBucket>(&body)) return is_regional(set->properties);
+  if (const auto* const set = std::get_if<SetDefaults>(&body)) return is_regional(set->properties);
+  const auto* const create = std::get_if<CreateStrong>(&body);
+  return create != nullptr && is_regional(create->properties);
+}
 
 }  // namespace
 
@@ -38,6 +50,7 @@ Status check_level(const Command& command, std::uint32_t level) {
   if (sets != nullptr && sets->properties.type != BucketType::value) kind.level = types_level;
   const auto* const access = std::get_if<ChangeAccess>(&command.body);
   if (access != nullptr && !access->revocations.empty()) kind.level = 3;
+  if (uses_regions(command.body)) kind.level = regions_level;
   if (level >= kind.level) return {};
   return Error{ErrorCode::unsupported, "the cluster is at feature level " + std::to_string(level) +
                                            ", and this needs " + std::to_string(kind.level) +

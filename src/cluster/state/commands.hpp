@@ -36,6 +36,9 @@ struct Join {
   /// The fingerprint of the TLS key that the node connected with, set by the member that received
   /// the request. Needs feature level 2 unless it is empty.
   std::string key = {};
+  /// Its region, which is created if necessary; `seat.region` is ignored. Empty: the first region.
+  /// Needs feature level 3 unless it is empty.
+  std::string region = {};
 };
 
 /// A member begins a run, or tells another address in the same run.
@@ -77,7 +80,9 @@ struct Unstage {
 /// was made from and the target, so a plan that no longer fits is refused.
 struct CommitPlan {
   std::uint64_t hash = 0;
-  std::vector<NodeId> target;  ///< The owners after it, by arc.
+  std::vector<NodeId> target;  ///< The owners after it, by arc, in what is then the first region.
+  /// The same in the other regions. Needs feature level 3 unless it is empty.
+  std::map<RegionId, std::vector<NodeId>> other_targets = {};
 };
 
 /// Arcs go from before to write_both. Here and below: arcs ascending, each once, at least one.
@@ -249,12 +254,25 @@ struct RetireSlots {
   std::uint32_t first = 0;
 };
 
+struct RenameRegion {
+  std::string from{};
+  std::string to{};
+};
+
+/// Declares all members of a region lost, and removes the region from every layout. Writes that
+/// have not reached another region are lost, and so are the buckets that were stored only there.
+struct LoseRegion {
+  std::string region{};
+  bool accept_data_loss = false;  ///< Required.
+};
+
 using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
                  DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
                  CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
-                 CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots>;
+                 CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots,
+                 RenameRegion, LoseRegion>;
 
 struct Command {
   CommandBody body;

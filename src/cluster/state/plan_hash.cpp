@@ -21,9 +21,32 @@ void put_seat(std::string& out, const Seat& seat) {
   put_varint(out, seat.weight);
 }
 
+void put_regions(std::string& out, const State& state, const OtherOwners& other_targets) {
+  for (const auto& [node, member] : state.members)
+    put_varint(out, static_cast<std::uint64_t>(region_of(state, node)));
+  for (const OtherOwners* const tables : {&state.table.other_owners, &other_targets}) {
+    put_varint(out, tables->size());
+    for (const auto& [region, owners] : *tables) {
+      put_varint(out, static_cast<std::uint64_t>(region));
+      put_owners(out, owners);
+    }
+  }
+  std::set<Layout> layouts;
+  for (const auto& [name, bucket] : state.buckets)
+    if (!bucket.properties.regions.empty()) layouts.insert(bucket.properties.regions);
+  for (const Layout& layout : layouts) {
+    put_varint(out, layout.size());
+    for (const RegionReplicas& part : layout) {
+      put_varint(out, static_cast<std::uint64_t>(part.region));
+      put_varint(out, part.n);
+    }
+  }
+}
+
 }  // namespace
 
-std::uint64_t plan_hash(const State& state, const std::vector<NodeId>& target) {
+std::uint64_t plan_hash(const State& state, const std::vector<NodeId>& target,
+                        const OtherOwners& other_targets) {
   std::string bytes;
   put_fixed(bytes, state.cluster);
   put_owners(bytes, state.table.owners);
@@ -48,6 +71,7 @@ std::uint64_t plan_hash(const State& state, const std::vector<NodeId>& target) {
   for (const unsigned n : counts) put_varint(bytes, n);
   put_varint(bytes, 0);
   put_owners(bytes, target);
+  if (has_regions(state) || !other_targets.empty()) put_regions(bytes, state, other_targets);
   return hash64(bytes, plan_seed);
 }
 

@@ -1,6 +1,7 @@
 // Which plan an operator saw: its name.
 #pragma once
 
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/state.hpp"
 
 #include <cstdint>
@@ -14,7 +15,8 @@ namespace ouro::cluster {
 /// A stable hash of all that a plan is made from (the tables with their seats, what is staged and
 /// since when, nodes declared lost, the replica counts in use) and of the owners it leads to. What
 /// does not matter to it (addresses, runs, r and w of buckets) does not change it.
-std::uint64_t plan_hash(const State& state, const std::vector<NodeId>& target);
+std::uint64_t plan_hash(const State& state, const std::vector<NodeId>& target,
+                        const OtherOwners& other_targets = {});
 
 /// Sixteen lower-case hexadecimal digits, and back.
 std::string plan_hash_text(std::uint64_t hash);

@@ -1,8 +1,44 @@
 #include "cluster/state/quorum_needs.hpp"
 
+#include "cluster/state/families.hpp"
+#include "cluster/state/layouts.hpp"
+
 #include <algorithm>
+#include <limits>
+#include <utility>
 
 namespace ouro::cluster {
+namespace {
+
+// The smallest quorum that a bucket of the family counts in such a list; `least` if none is
+// smaller.
+std::size_t least_quorum(const State& state, unsigned family, unsigned BucketProperties::*wanted,
+                         const std::pair<std::size_t, Span>& list, std::size_t least) {
+  const auto [size, span] = list;
+  if (state.defaults.family() == family || is_internal_family(family))
+    least = std::min(least, votes(state.defaults.*wanted, size));
+  for (const auto& [name, bucket] : state.buckets) {
+    if (bucket.dropped || bucket.properties.family() != family) continue;
+    // Any request may ask for a majority of the whole list.
+    const bool counts = span == Span::region || bucket.properties.scope == Scope::global;
+    least = std::min(least, votes(counts ? bucket.properties.*wanted : 0, size));
+  }
+  return least;
+}
+
+template <class Visit>
+void for_each_with_layout(const State& state, const Layout& layout, Visit visit) {
+  const auto offer = [&](const BucketProperties& bucket) {
+    if (bucket.regions.empty() ? layout == Layout{{state.table.first, bucket.n}}
+                               : layout == bucket.regions)
+      visit(bucket);
+  };
+  offer(state.defaults);
+  for (const auto& [name, bucket] : state.buckets)
+    if (!bucket.dropped) offer(bucket.properties);
+}
+
+}  // namespace
 
 std::size_t votes(unsigned wanted, std::size_t list) {
   return wanted == 0 ? list / 2 + 1 : std::min<std::size_t>(wanted, list);
@@ -40,39 +76,96 @@ bool QuorumChange::may_lag(std::size_t list) const {
   return lags(Of::holders) || lags(Of::primaries);
 }
 
-std::size_t least_writes(const State& state, unsigned family, std::size_t list) {
-  std::size_t least = list;
-  if (state.defaults.family() == family) least = std::min(least, votes(state.defaults.w, list));
-  for (const auto& [name, bucket] : state.buckets)
-    if (!bucket.dropped && bucket.properties.family() == family)
-      least = std::min(least, votes(bucket.properties.w, list));
+std::size_t least_writes(const State& state, unsigned family, std::size_t list, Span span) {
+  return least_quorum(state, family, &BucketProperties::w, {list, span}, list);
+}
+
+std::size_t least_reads(const State& state, unsigned family, std::size_t list, Span span) {
+  const bool defaults = state.defaults.family() == family;
+  return least_quorum(state, family, &BucketProperties::r, {list, span},
+                      votes(defaults ? state.defaults.r : 0, list));
+}
+
+std::size_t owners_to_meet(const State& state, unsigned family, std::size_t list, Span span) {
+  return std::max(list / 2 + 1, list + 1 - least_writes(state, family, list, span));
+}
+
+std::vector<CountedList> counted_lists(const State& state, std::span<const NodeId> list) {
+  std::vector<CountedList> lists;
+  for (const std::span<const NodeId> part : by_region(state, list))
+    lists.push_back({{part.begin(), part.end()}, Span::region});
+  if (lists.size() > 1) lists.push_back({{list.begin(), list.end()}, Span::regions});
+  return lists;
+}
+
+std::vector<SourceQuorum> source_quorums(const State& state, unsigned family,
+                                         std::span<const NodeId> old_list) {
+  std::vector<SourceQuorum> quorums;
+  for (CountedList& list : counted_lists(state, old_list)) {
+    const std::size_t needed = owners_to_meet(state, family, list.nodes.size(), list.span);
+    quorums.push_back({std::move(list.nodes), needed});
+  }
+  return quorums;
+}
+
+QuorumNeeds::QuorumNeeds(const State& state, Layout layout, Scope scope,
+                         std::optional<RegionId> region)
+    : state_(&state), layout_(std::move(layout)), scope_(scope), region_(region) {
+  for_each_with_layout(state, layout_, [this](const BucketProperties& bucket) {
+    if (layout_.size() > 1 && bucket.scope != scope_) return;
+    reads_.insert(bucket.r);
+    writes_.insert(bucket.w);
+  });
+}
+
+std::vector<QuorumNeeds> QuorumNeeds::of(const State& state, const Layout& layout) {
+  if (layout.size() == 1) return {QuorumNeeds(state, layout, Scope::local, std::nullopt)};
+  std::vector<QuorumNeeds> all;
+  for (const RegionReplicas& part : layout)
+    all.push_back(QuorumNeeds(state, layout, Scope::local, part.region));
+  for (const Scope scope : {Scope::global, Scope::each})
+    all.push_back(QuorumNeeds(state, layout, scope, std::nullopt));
+  std::erase_if(all, [](const QuorumNeeds& needs) { return needs.reads_.empty(); });
+  return all;
+}
+
+bool QuorumNeeds::includes(const BucketProperties& bucket) const {
+  return effective_layout(bucket, state_->table.first) == layout_ &&
+         (layout_.size() == 1 || bucket.scope == scope_);
+}
+
+ListParts QuorumNeeds::lists(std::span<const NodeId> list) const {
+  if (scope_ == Scope::global || list.empty()) return {list};
+  if (scope_ == Scope::each) return by_region(*state_, list);
+  const ListParts parts = by_region(*state_, list);
+  for (const std::span<const NodeId> part : parts)
+    if (region_of(*state_, part.front()) == region_) return {part};
+  return {parts.front()};
+}
+
+int QuorumNeeds::spare_for_reads(std::span<const NodeId> list, const IsUp& is_up) const {
+  return spare(list, is_up, reads_);
+}
+
+int QuorumNeeds::spare_for_writes(std::span<const NodeId> list, const IsUp& is_up) const {
+  return spare(list, is_up, writes_);
+}
+
+int QuorumNeeds::spare(std::span<const NodeId> list, const IsUp& is_up,
+                       const std::set<unsigned>& quorums) const {
+  std::size_t largest = scope_ == Scope::global ? list.size() : 0;
+  for (const std::span<const NodeId> part : by_region(*state_, list))
+    largest = std::max(largest, part.size());
+  int least = std::numeric_limits<int>::max();
+  for (const std::span<const NodeId> part : lists(list)) {
+    std::size_t most = 0;
+    // A number that exceeds the largest list is not lowered to fit it.
+    for (const unsigned wanted : quorums)
+      most = std::max<std::size_t>(most, wanted > largest ? wanted : votes(wanted, part.size()));
+    least = std::min(least,
+                     static_cast<int>(std::ranges::count_if(part, is_up)) - static_cast<int>(most));
+  }
   return least;
-}
-
-std::size_t least_reads(const State& state, unsigned family, std::size_t list) {
-  std::size_t least = votes(state.defaults.family() == family ? state.defaults.r : 0, list);
-  for (const auto& [name, bucket] : state.buckets)
-    if (!bucket.dropped && bucket.properties.family() == family)
-      least = std::min(least, votes(bucket.properties.r, list));
-  return least;
-}
-
-std::size_t owners_to_meet(const State& state, unsigned family, std::size_t list) {
-  return std::max(list / 2 + 1, list + 1 - least_writes(state, family, list));
-}
-
-QuorumNeeds::QuorumNeeds(const State& state, unsigned n) {
-  if (state.defaults.n == n) buckets_.push_back(&state.defaults);
-  for (const auto& [name, bucket] : state.buckets)
-    if (!bucket.dropped && bucket.properties.n == n) buckets_.push_back(&bucket.properties);
-}
-
-int QuorumNeeds::most(std::size_t list, unsigned BucketProperties::*wanted) const {
-  std::size_t most = 0;
-  for (const BucketProperties* bucket : buckets_)
-    // What a bucket asks for by number is not less where there are fewer nodes.
-    most = std::max<std::size_t>(most, bucket->*wanted != 0 ? bucket->*wanted : votes(0, list));
-  return static_cast<int>(most);
 }
 
 }  // namespace ouro::cluster

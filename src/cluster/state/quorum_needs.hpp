@@ -1,10 +1,14 @@
-// How many answers do the buckets of one N need?
+// How many answers do the buckets of one layout need?
 #pragma once
 
 #include "cluster/state/state.hpp"
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <span>
 #include <vector>
 
 namespace ouro::cluster {
@@ -49,27 +53,76 @@ class QuorumChange {
   Quorums before_, after_;
 };
 
+/// What kind of list a quorum is counted in.
+enum class Span : std::uint8_t {
+  region,   ///< The replicas in one region. Without regions, that is every list.
+  regions,  ///< All replicas in several regions. Only buckets with `scope=global` count there.
+};
+
 /// The fewest nodes of a list that may hold an acknowledged write of a bucket of the family.
-std::size_t least_writes(const State& state, unsigned family, std::size_t list);
+std::size_t least_writes(const State& state, unsigned family, std::size_t list,
+                         Span span = Span::region);
 /// The fewest answers that a read of any bucket of the family is content with. So many nodes of a
 /// list that have not heard that it is read elsewhere could answer one among themselves.
-std::size_t least_reads(const State& state, unsigned family, std::size_t list);
+std::size_t least_reads(const State& state, unsigned family, std::size_t list,
+                        Span span = Span::region);
 /// How many of a list's nodes must be heard to meet every write that it acknowledged: a majority at
 /// least.
-std::size_t owners_to_meet(const State& state, unsigned family, std::size_t list);
+std::size_t owners_to_meet(const State& state, unsigned family, std::size_t list,
+                           Span span = Span::region);
 
-/// The most that any bucket with this N needs of a list. Borrows the state.
+/// A list in which requests of some scope count their quorums.
+struct CountedList {
+  std::vector<NodeId> nodes;
+  Span span = Span::region;
+};
+/// Each regional part of a preference list, and then the whole list if it has several.
+std::vector<CountedList> counted_lists(const State& state, std::span<const NodeId> list);
+
+/// A receiver needs the fence clocks of `needed` of `nodes`, or of all that are not lost if these
+/// are fewer.
+struct SourceQuorum {
+  std::vector<NodeId> nodes;
+  std::size_t needed = 0;
+
+  bool operator==(const SourceQuorum&) const = default;
+};
+/// The quorums of an arc's old owners that a receiver must all meet: one for each old region, and
+/// one over the whole list if it has several. The last one finds the `global` writes that outlived
+/// a lost region.
+std::vector<SourceQuorum> source_quorums(const State& state, unsigned family,
+                                         std::span<const NodeId> old_list);
+
+/// The buckets of one layout whose quorums are counted in the same lists, and the most that any of
+/// them needs. Borrows the state.
 class QuorumNeeds {
  public:
-  QuorumNeeds(const State& state, unsigned n);
+  using IsUp = std::function<bool(NodeId)>;
 
-  int reads(std::size_t list) const { return most(list, &BucketProperties::r); }
-  int writes(std::size_t list) const { return most(list, &BucketProperties::w); }
+  /// One if the layout has one region. Otherwise one for each scope that its buckets have, and for
+  /// `local` one for each region. `layout` is effective (effective_layout()).
+  static std::vector<QuorumNeeds> of(const State& state, const Layout& layout);
+
+  Scope scope() const { return scope_; }
+  /// The serving region, for `local` buckets in several regions.
+  std::optional<RegionId> region() const { return region_; }
+  bool includes(const BucketProperties& bucket) const;
+  /// The parts of a preference list in which the quorums are counted.
+  ListParts lists(std::span<const NodeId> list) const;
+  /// How many more nodes of a preference list may fail before a request does; negative if it fails.
+  int spare_for_reads(std::span<const NodeId> list, const IsUp& is_up) const;
+  int spare_for_writes(std::span<const NodeId> list, const IsUp& is_up) const;
 
  private:
-  int most(std::size_t list, unsigned BucketProperties::*wanted) const;
+  QuorumNeeds(const State& state, Layout layout, Scope scope, std::optional<RegionId> region);
+  int spare(std::span<const NodeId> list, const IsUp& is_up,
+            const std::set<unsigned>& quorums) const;
 
-  std::vector<const BucketProperties*> buckets_;
+  const State* state_;
+  Layout layout_;
+  Scope scope_;
+  std::optional<RegionId> region_;
+  std::set<unsigned> reads_, writes_;  // the buckets' values of r and w
 };
 
 }  // namespace ouro::cluster

@@ -1,5 +1,8 @@
 #include "cluster/state/rules.hpp"
 
+#include "base/text.hpp"
+#include "cluster/state/layouts.hpp"
+
 #include <algorithm>
 #include <bit>
 #include <string>
@@ -22,10 +25,11 @@ Status check_text(std::string_view what, std::string_view text, std::size_t limi
   return {};
 }
 
-Status check_votes(std::string_view what, unsigned votes, unsigned n) {
+Status check_votes(std::string_view what, unsigned votes, std::string_view limit, unsigned n) {
   if (votes <= n) return {};
   return invalid(std::string(what) + " is " + std::to_string(votes) +
-                 ": it must be 0 (a majority) or up to n, which is " + std::to_string(n));
+                 ": it must be 0 (a majority) or up to " + std::string(limit) + ", which is " +
+                 std::to_string(n));
 }
 
 // Primaries are some of those who must answer anyway.
@@ -40,14 +44,22 @@ Status check_primaries(std::string_view what, unsigned primaries, std::string_vi
 
 Status check_strong_properties(const BucketProperties& properties) {
   if (properties.conflicts != Conflicts::strong) {
+    if (properties.home) return invalid("home applies only to buckets with conflict=strong");
     if (properties.shards == 0) return {};
     return invalid("shards applies only to buckets with conflict=strong");
   }
   if (!std::has_single_bit(properties.shards) || properties.shards > shards_max)
     return invalid("shards is " + std::to_string(properties.shards) +
                    ": it must be a power of two from 1 to " + std::to_string(shards_max));
-  if (properties.n % 2 == 0)
-    return invalid("n is " + std::to_string(properties.n) + ": a strong bucket needs an odd n");
+  if (properties.scope != Scope::local)
+    return invalid("scope does not apply to a strong bucket: leave it out");
+  if (properties.n > StateLimits::n)
+    return invalid("regions has " + std::to_string(properties.n) +
+                   " replicas in all; a strong bucket may have up to " +
+                   std::to_string(StateLimits::n));
+  if (properties.home &&
+      std::ranges::count(properties.regions, *properties.home, &RegionReplicas::region) == 0)
+    return invalid("home must be one of the regions that the property regions lists");
   const BucketProperties usual;
   if (properties.r != usual.r || properties.w != usual.w || properties.pr != usual.pr ||
       properties.pw != usual.pw || properties.durability != usual.durability ||
@@ -57,6 +69,41 @@ Status check_strong_properties(const BucketProperties& properties) {
         "r, w, pr, pw, durability, sloppy, require_context and siblings_max do not apply to a "
         "strong bucket: leave them out");
   return {};
+}
+
+Status check_replicas(const BucketProperties& properties) {
+  const Layout& layout = properties.regions;
+  if (layout.empty()) {
+    if (properties.n >= 1 && properties.n <= StateLimits::n) return {};
+    return invalid("n is " + std::to_string(properties.n) + ": it must be 1 to " +
+                   std::to_string(StateLimits::n));
+  }
+  for (const RegionReplicas& part : layout) {
+    if (part.n < 1 || part.n > RegionLimits::replicas)
+      return invalid("regions has " + std::to_string(part.n) +
+                     " replicas in one region: it must be 1 to " +
+                     std::to_string(RegionLimits::replicas));
+    if (std::ranges::count(layout, part.region, &RegionReplicas::region) > 1)
+      return invalid("regions names a region twice");
+  }
+  const unsigned sum = replica_count(layout);
+  if (sum > RegionLimits::all_replicas)
+    return invalid("regions has " + std::to_string(sum) + " replicas in all; the limit is " +
+                   std::to_string(RegionLimits::all_replicas));
+  if (properties.n == sum) return {};
+  return invalid("n is " + std::to_string(properties.n) + ", but regions has " +
+                 std::to_string(sum) + " replicas in all: leave n out");
+}
+
+Status check_quorums(const BucketProperties& properties) {
+  const unsigned list = largest_list(effective_layout(properties, {}), properties.scope);
+  const std::string_view limit =
+      list == properties.n ? "n" : "the most replicas in one region (unless scope=global)";
+  if (const Status votes = check_votes("r", properties.r, limit, list); !votes) return votes;
+  if (const Status votes = check_votes("w", properties.w, limit, list); !votes) return votes;
+  if (const Status votes = check_primaries("pr", properties.pr, "r", properties.r, list); !votes)
+    return votes;
+  return check_primaries("pw", properties.pw, "w", properties.w, list);
 }
 
 Status check_type(const BucketProperties& properties) {
@@ -92,11 +139,19 @@ Status check_bucket_name(std::string_view name) {
   return {};
 }
 
-Status check_seat(const Seat& seat) {
-  if (seat.weight < 1 || seat.weight > StateLimits::weight)
+Status check_region_name(std::string_view name) {
+  if (name.empty()) return invalid("a region name must not be empty");
+  if (name.find_first_of(" :,=") != std::string_view::npos)
+    return invalid("a region name must not contain a space, ':', ',' or '='");
+  if (!is_utf8(name)) return invalid("a region name must be UTF-8");
+  return check_text("the region name", name, StateLimits::name_bytes);
+}
+
+Status check_seat(const Seat& seat, bool dataless) {
+  if ((seat.weight == 0 && !dataless) || seat.weight > StateLimits::weight)
     return invalid(
-        "the weight is " + std::to_string(seat.weight) + ": it must be 1 to " +
-        std::to_string(StateLimits::weight) +
+        "the weight is " + std::to_string(seat.weight) + ": it must be " + (dataless ? "0" : "1") +
+        " to " + std::to_string(StateLimits::weight) +
         (seat.weight == 0 ? "; to move all data off a node, use ouro cluster leave" : ""));
   return check_text("the zone name", seat.zone, StateLimits::name_bytes);
 }
@@ -109,18 +164,17 @@ Status check_address(std::string_view host, std::uint16_t http_port, std::uint16
 }
 
 Status check_properties(const BucketProperties& properties) {
+  if (const Status stored = check_stored_properties(properties); !stored) return stored;
+  if (properties.conflicts == Conflicts::strong && properties.n % 2 == 0)
+    return invalid("n is " + std::to_string(properties.n) + ": a strong bucket needs an odd n" +
+                   (properties.regions.empty() ? "" : ", which is the sum over its regions"));
+  return {};
+}
+
+Status check_stored_properties(const BucketProperties& properties) {
   if (const Status typed = check_type(properties); !typed) return typed;
-  if (properties.n < 1 || properties.n > StateLimits::n)
-    return invalid("n is " + std::to_string(properties.n) + ": it must be 1 to " +
-                   std::to_string(StateLimits::n));
-  if (const Status votes = check_votes("r", properties.r, properties.n); !votes) return votes;
-  if (const Status votes = check_votes("w", properties.w, properties.n); !votes) return votes;
-  if (const Status votes = check_primaries("pr", properties.pr, "r", properties.r, properties.n);
-      !votes)
-    return votes;
-  if (const Status votes = check_primaries("pw", properties.pw, "w", properties.w, properties.n);
-      !votes)
-    return votes;
+  if (const Status placed = check_replicas(properties); !placed) return placed;
+  if (const Status counted = check_quorums(properties); !counted) return counted;
   if (properties.siblings_max < 1 || properties.siblings_max > StateLimits::siblings)
     return invalid("siblings_max is " + std::to_string(properties.siblings_max) +
                    ": it must be 1 to " + std::to_string(StateLimits::siblings));
@@ -145,6 +199,8 @@ Status check_defaults(const BucketProperties& defaults) {
     return invalid("the defaults cannot be strong: create each strong bucket by name");
   if (defaults.type != BucketType::value)
     return invalid("the defaults cannot have a type: set it on each bucket by name");
+  if (!defaults.regions.empty() || defaults.layout_family != 0)
+    return invalid("the defaults cannot have regions: set them on each bucket by name");
   return check_properties(defaults);
 }
 

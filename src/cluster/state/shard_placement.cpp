@@ -1,5 +1,7 @@
 #include "cluster/state/shard_placement.hpp"
 
+#include "cluster/state/layouts.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <optional>
@@ -27,22 +29,30 @@ class ShardBalancer {
  public:
   explicit ShardBalancer(const State& state) {
     for (const auto& [node, seat] : (state.change ? state.change->target : state.table).seats)
-      if (!state.members.at(node).lost) nodes_[node].seat = &seat;
+      if (!state.members.at(node).lost && seat.weight > 0) nodes_[node].seat = &seat;
   }
 
   /// Counts the members of `list` that stay, and removes the others.
-  void keep(NodeList& list, unsigned n) {
-    std::erase_if(list, [this](NodeId node) { return !nodes_.contains(node); });
-    list.resize(std::min<std::size_t>(list.size(), n));
-    for (const NodeId node : list) ++nodes_.at(node).replicas;
+  void keep(NodeList& list, const Layout& layout) {
+    NodeList kept;
+    for (const NodeId node : list) {
+      if (!nodes_.contains(node)) continue;
+      const auto part = std::ranges::find(layout, region(node), &RegionReplicas::region);
+      if (part == layout.end() || count_in(kept, part->region) >= part->n) continue;
+      kept.push_back(node);
+      ++nodes_.at(node).replicas;
+    }
+    list = std::move(kept);
   }
 
-  void fill(NodeList& list, unsigned n) {
-    while (list.size() < n) {
-      const std::optional<NodeId> best = best_addition(list);
-      if (!best) return;
-      list.push_back(*best);
-      ++nodes_.at(*best).replicas;
+  void fill(NodeList& list, const Layout& layout) {
+    for (const RegionReplicas& part : layout) {
+      while (count_in(list, part.region) < part.n) {
+        const std::optional<NodeId> best = best_addition(list, part.region);
+        if (!best) break;
+        list.push_back(*best);
+        ++nodes_.at(*best).replicas;
+      }
     }
   }
 
@@ -54,8 +64,8 @@ class ShardBalancer {
     for (const NodeId member : by_load) {
       NodeList rest = list;
       std::erase(rest, member);
-      const std::optional<NodeId> best = best_addition(rest, member);
-      if (!best) return false;
+      const std::optional<NodeId> best = best_addition(rest, region(member), member);
+      if (!best) continue;
       const std::size_t before = in_zone_of(rest, member), after = in_zone_of(rest, *best);
       if (after > before || (after == before && !lighter(&Load::replicas, *best, 1, member, 0)))
         continue;
@@ -67,12 +77,20 @@ class ShardBalancer {
     return false;
   }
 
-  void count_leader(const NodeList& list) { ++nodes_.at(list.front()).leaders; }
+  /// First moves a member in `home` to the front, if there is one.
+  void count_leader(NodeList& list, std::optional<RegionId> home) {
+    const auto at_home =
+        std::ranges::find_if(list, [&](NodeId node) { return region(node) == home; });
+    if (at_home != list.end()) std::iter_swap(list.begin(), at_home);
+    ++nodes_.at(list.front()).leaders;
+  }
 
-  /// Moves a less loaded member to the front, if there is one.
-  bool improve_leader(NodeList& list) {
-    const auto best = std::ranges::min_element(
-        list, [this](NodeId a, NodeId b) { return lighter(&Load::leaders, a, 1, b, 1); });
+  /// Moves a less loaded member to the front, if there is one. A leader in `home` stays there.
+  bool improve_leader(NodeList& list, std::optional<RegionId> home) {
+    const auto best = std::ranges::min_element(list, [&](NodeId a, NodeId b) {
+      if ((region(a) == home) != (region(b) == home)) return region(a) == home;
+      return lighter(&Load::leaders, a, 1, b, 1);
+    });
     if (!lighter(&Load::leaders, *best, 1, list.front(), 0)) return false;
     --nodes_.at(list.front()).leaders;
     ++nodes_.at(*best).leaders;
@@ -95,17 +113,26 @@ class ShardBalancer {
            (second.*what + more_b) * first.seat->weight;
   }
 
+  RegionId region(NodeId node) const { return nodes_.at(node).seat->region; }
+
+  std::size_t count_in(const NodeList& list, RegionId wanted) const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(list, [&](NodeId member) { return region(member) == wanted; }));
+  }
+
   std::size_t in_zone_of(const NodeList& list, NodeId node) const {
     return static_cast<std::size_t>(std::ranges::count_if(list, [&](NodeId member) {
-      return nodes_.at(member).seat->zone == nodes_.at(node).seat->zone;
+      return region(member) == region(node) &&
+             nodes_.at(member).seat->zone == nodes_.at(node).seat->zone;
     }));
   }
 
-  std::optional<NodeId> best_addition(const NodeList& list, NodeId except = {}) const {
+  std::optional<NodeId> best_addition(const NodeList& list, RegionId wanted,
+                                      NodeId except = {}) const {
     std::optional<NodeId> best;
     std::size_t best_shared = 0;
     for (const auto& [node, load] : nodes_) {
-      if (node == except || is_listed(list, node)) continue;
+      if (node == except || load.seat->region != wanted || is_listed(list, node)) continue;
       const std::size_t shared = in_zone_of(list, node);
       if (best && (shared > best_shared ||
                    (shared == best_shared && !lighter(&Load::replicas, node, 1, *best, 1))))
@@ -121,7 +148,8 @@ class ShardBalancer {
 
 struct ShardChoice {
   ShardPlacement* shard;
-  unsigned n;
+  Layout layout;
+  std::optional<RegionId> home;
   NodeList wanted;
 };
 
@@ -129,11 +157,14 @@ struct ShardChoice {
 std::vector<ShardChoice> active_shards(State& state) {
   std::vector<ShardChoice> choices;
   auto& buckets = state.strong.edit();
+  const RegionId first = (state.change ? state.change->target : state.table).first;
   for (unsigned number = 0; number < shards_max; ++number)
-    for (auto& [name, bucket] : buckets)
-      if (bucket.phase == StrongPhase::active && number < bucket.shards.size())
-        choices.push_back({&bucket.shards[number], state.buckets.at(name).properties.n,
-                           bucket.shards[number].wanted});
+    for (auto& [name, bucket] : buckets) {
+      if (bucket.phase != StrongPhase::active || number >= bucket.shards.size()) continue;
+      const BucketProperties& properties = state.buckets.at(name).properties;
+      choices.push_back({&bucket.shards[number], effective_layout(properties, first),
+                         properties.home, bucket.shards[number].wanted});
+    }
   return choices;
 }
 
@@ -159,18 +190,20 @@ void place_shards(State& state, Rebalance rebalance) {
   if (state.strong.empty()) return;
   ShardBalancer balancer(state);
   std::vector<ShardChoice> choices = active_shards(state);
-  for (ShardChoice& choice : choices) balancer.keep(choice.wanted, choice.n);
-  for (ShardChoice& choice : choices) balancer.fill(choice.wanted, choice.n);
+  for (ShardChoice& choice : choices) balancer.keep(choice.wanted, choice.layout);
+  for (ShardChoice& choice : choices) balancer.fill(choice.wanted, choice.layout);
+  // A shard whose regions have only lost nodes keeps its placement until they are replaced.
+  std::erase_if(choices, [](const ShardChoice& choice) { return choice.wanted.empty(); });
   for (bool moved = rebalance == Rebalance::yes; moved;) {
     moved = false;
     for (ShardChoice& choice : choices) moved = balancer.improve(choice.wanted) || moved;
   }
-  for (const ShardChoice& choice : choices) balancer.count_leader(choice.wanted);
+  for (ShardChoice& choice : choices) balancer.count_leader(choice.wanted, choice.home);
   for (bool moved = true; moved;) {
     moved = false;
     for (ShardChoice& choice : choices)
       if (rebalance == Rebalance::yes || choice.wanted != choice.shard->wanted)
-        moved = balancer.improve_leader(choice.wanted) || moved;
+        moved = balancer.improve_leader(choice.wanted, choice.home) || moved;
   }
   for (ShardChoice& choice : choices) record_choice(choice, state.epoch);
 }

@@ -14,7 +14,8 @@ namespace ouro::cluster {
 enum class Rebalance : bool { no, yes };
 
 /// Gives every shard of an active bucket min(n, nodes) wanted voters among the nodes that have a
-/// seat after the running change and are not lost, in as many zones as possible. Present choices
+/// seat after the running change and are not lost, in as many zones as possible. That holds
+/// in each of its regions, and the preferred leader is in its `home`. Present choices
 /// are kept, unless `rebalance` and a move evens out the replicas or the leaders by weight.
 void place_shards(State& state, Rebalance rebalance);
 

@@ -3,12 +3,30 @@
 
 #include "base/fields.hpp"
 #include "cluster/state/commands.hpp"
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/state.hpp"
+
+#include <cstdint>
+#include <optional>
 
 namespace ouro::cluster {
 
 void fields(auto& io, Origin& v) { io(at_most(v.who, StateLimits::who_bytes), v.wall_us); }
-void fields(auto& io, Seat& v) { io(at_most(v.zone, StateLimits::name_bytes), v.weight); }
+inline constexpr auto region_field = at_most(region_id_max);
+void fields(auto& io, RegionReplicas& v) { io(region_field(v.region), v.n); }
+inline constexpr auto layout_field = at_most(RegionLimits::regions);
+
+/// One number for the weight and the region, so that a seat in region 0 has the bytes of earlier
+/// releases, which reject all others.
+void fields(auto& io, Seat& v) {
+  constexpr unsigned weight_bits = 32;
+  std::uint64_t both = static_cast<std::uint64_t>(v.region) << weight_bits | v.weight;
+  io(at_most(v.zone, StateLimits::name_bytes), both);
+  io.require(both >> weight_bits <= region_id_max);
+  if (!io.decoding) return;
+  v.weight = static_cast<std::uint32_t>(both);
+  v.region = static_cast<RegionId>(both >> weight_bits);
+}
 void fields(auto& io, Features& v) { io(v.min, v.max); }
 void fields(auto& io, ArcDigest& v) { io(v.arc, v.n, fixed_width(v.hash)); }
 
@@ -17,31 +35,45 @@ void fields(auto& io, Registration& v) {
      v.http_port, v.peer_port, v.features);
 }
 
-/// One number for both, so that the bytes of a bucket without a type are those of earlier releases,
-/// which reject all others.
-void conflicts_and_type_fields(auto& io, BucketProperties& v) {
-  constexpr unsigned type_factor = 4;
-  unsigned both = static_cast<unsigned>(v.conflicts) + type_factor * static_cast<unsigned>(v.type);
-  io(both);
-  io.require(both % type_factor <= static_cast<unsigned>(Conflicts::strong) &&
-             both / type_factor <= static_cast<unsigned>(BucketType::set));
-  if (!io.decoding) return;
-  v.conflicts = static_cast<Conflicts>(both % type_factor);
-  v.type = static_cast<BucketType>(both / type_factor);
+/// One number for both, and for whether region_fields() follow, which it returns. So the bytes of a
+/// bucket without a type or regions are those of earlier releases, which reject all others.
+bool conflicts_and_type_fields(auto& io, BucketProperties& v) {
+  constexpr unsigned type_factor = 4, regional = 16;
+  unsigned all = static_cast<unsigned>(v.conflicts) + type_factor * static_cast<unsigned>(v.type) +
+                 (is_regional(v) ? regional : 0);
+  io(all);
+  io.require(all % type_factor <= static_cast<unsigned>(Conflicts::strong) && all < 2 * regional);
+  if (io.decoding) {
+    v.conflicts = static_cast<Conflicts>(all % type_factor);
+    v.type = static_cast<BucketType>(all % regional / type_factor);
+  }
+  return all >= regional;
+}
+
+void region_fields(auto& io, BucketProperties& v) {
+  unsigned home = v.home ? static_cast<unsigned>(*v.home) + 1 : 0;
+  io(layout_field(v.regions), v.layout_family, at_most(v.scope, Scope::each),
+     at_most(home, region_id_max + 1));
+  if (io.decoding && home != 0) v.home = static_cast<RegionId>(home - 1);
 }
 
 void fields(auto& io, BucketProperties& v) {
   io(v.n, v.r, v.w, v.pr, v.pw);
-  conflicts_and_type_fields(io, v);
+  const bool regional = conflicts_and_type_fields(io, v);
   io(at_most(v.durability, Durability::memory), v.sloppy, v.require_context, v.watch, v.ttl_seconds,
      v.siblings_max, v.value_max, v.generation, at_most(v.placement, StateLimits::name_bytes));
   if (v.conflicts == Conflicts::strong) io(v.shards);
+  if (regional) region_fields(io, v);
 }
 
 void fields(auto& io, BackupRecord& v) {
   io(at_most(v.id, StateLimits::backup_id_bytes),
      at_most(v.destination, StateLimits::backup_destination_bytes), v.started_us, v.finished_us,
      v.keys, v.bytes);
+}
+
+inline auto other_owners_field(OtherOwners& owners) {
+  return map_of(owners, RegionLimits::regions, region_field, at_most(ring::arc_count_max));
 }
 
 inline constexpr auto bucket_name_field = at_most(StateLimits::bucket_name_bytes);

@@ -4,27 +4,73 @@
 
 #include "base/check.hpp"
 #include "cluster/state/counter_slots.hpp"
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/rules.hpp"
 #include "ring/placement.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
 namespace ouro::cluster {
 namespace {
 
+std::string_view founder_region(const Founder& founder) {
+  return founder.region.empty() ? default_region : std::string_view(founder.region);
+}
+
+// By id: ordered by their lowest founder that has a weight, those without any last.
+std::vector<std::string_view> founding_regions(const Founding& founding) {
+  std::map<std::pair<bool, NodeId>, std::string_view> ordered;
+  for (const Founder& founder : founding.founders)
+    ordered.emplace(std::pair(founder.seat.weight == 0, founder.id), founder_region(founder));
+  std::vector<std::string_view> names;
+  for (const auto& [order, name] : ordered)
+    if (std::ranges::count(names, name) == 0) names.push_back(name);
+  return names;
+}
+
+Status check_founding_regions(const Founding& founding) {
+  const std::vector<std::string_view> names = founding_regions(founding);
+  for (const std::string_view name : names) {
+    if (const Status named = check_region_name(name); !named) return named;
+    if (name != default_region && founding.feature_level < regions_level)
+      return invalid("regions need feature level " + std::to_string(regions_level) +
+                     ", but the cluster would start at " + std::to_string(founding.feature_level) +
+                     ": run this release on all nodes");
+  }
+  if (names.size() > RegionLimits::regions)
+    return invalid("the nodes are in " + std::to_string(names.size()) + " regions; the limit is " +
+                   std::to_string(RegionLimits::regions));
+  if (std::ranges::all_of(founding.founders, [](const Founder& f) { return f.seat.weight == 0; }))
+    return invalid("all nodes have weight 0: at least one must store data");
+  if (founding.defaults.scope != Scope::local && founding.feature_level < regions_level)
+    return invalid("a default scope needs feature level " + std::to_string(regions_level));
+  return {};
+}
+
+/// Each region has a ring of its own.
+std::size_t largest_region_size(const Founding& founding) {
+  std::map<std::string_view, std::size_t> sizes;
+  std::size_t most = 0;
+  for (const Founder& founder : founding.founders)
+    most = std::max(most, ++sizes[founder_region(founder)]);
+  return most;
+}
+
 Status check_founders(const Founding& founding) {
   if (founding.founders.empty()) return invalid("the cluster has no nodes: specify at least one");
-  if (founding.founders.size() > founding.arcs)
+  if (const std::size_t most = largest_region_size(founding); most > founding.arcs)
     return invalid("there are more nodes than arcs: use at least " +
-                   std::to_string(std::bit_ceil(founding.founders.size())) + " arcs");
+                   std::to_string(std::bit_ceil(most)) + " arcs");
   std::set<NodeId> ids;
   std::set<std::string_view> names;
   std::set<std::uint64_t> instances;
+  const bool several = founding_regions(founding).size() > 1;
   for (const Founder& founder : founding.founders) {
     const Member& member = founder.member;
     if (const Status named = check_node_name(member.name); !named) return named;
-    if (const Status seated = check_seat(founder.seat); !seated) return seated;
+    if (const Status seated = check_seat(founder.seat, several); !seated) return seated;
     if (const Status found = check_address(member.host, member.http_port, member.peer_port); !found)
       return found;
     if (const Status able = check_features(member.features, founding.feature_level); !able)
@@ -41,16 +87,24 @@ Status check_founders(const Founding& founding) {
   return {};
 }
 
-Table found_table(const Founding& founding) {
-  std::vector<ring::Member> members;
-  Table table;
+void found_table(State& state, const Founding& founding) {
+  const std::vector<std::string_view> names = founding_regions(founding);
+  std::map<RegionId, std::vector<ring::Member>> members;
   for (const Founder& founder : founding.founders) {
-    members.push_back({founder.id, founder.seat.zone, founder.seat.weight});
-    table.seats.emplace(founder.id, founder.seat);
+    Seat seat = founder.seat;
+    seat.region =
+        static_cast<RegionId>(std::ranges::find(names, founder_region(founder)) - names.begin());
+    if (names.size() > 1 || names.front() != default_region)
+      state.regions.emplace(seat.region, founder_region(founder));
+    if (seat.weight > 0) members[seat.region].push_back({founder.id, seat.zone, seat.weight});
+    state.table.seats.emplace(founder.id, std::move(seat));
   }
-  const ring::Ring ring = ring::place(1, founding.arcs, std::move(members));
-  table.owners.assign(ring.owners().begin(), ring.owners().end());
-  return table;
+  state.next_region = static_cast<std::uint16_t>(names.size());
+  for (auto& [region, owners] : members) {
+    const ring::Ring ring = ring::place(1, founding.arcs, std::move(owners));
+    (region == state.table.first ? state.table.owners : state.table.other_owners[region])
+        .assign(ring.owners().begin(), ring.owners().end());
+  }
 }
 
 }  // namespace
@@ -72,10 +126,14 @@ std::string_view name(MemberStatus status) {
 }
 
 ring::Ring ring_of(const Table& table, Epoch epoch) {
-  std::vector<ring::Member> members;
-  members.reserve(table.seats.size());
-  for (const auto& [node, seat] : table.seats) members.push_back({node, seat.zone, seat.weight});
-  return {epoch, table.owners, std::move(members)};
+  return {epoch, table.owners, ring_members(table.seats, table.first)};
+}
+
+RegionRings region_rings(const Table& table, Epoch epoch) {
+  RegionRings rings{table.first};
+  for (const auto& [region, owners] : table.other_owners)
+    rings.others.emplace(region, ring::Ring(epoch, owners, ring_members(table.seats, region)));
+  return rings;
 }
 
 Result<State> found(const Founding& founding) {
@@ -84,6 +142,7 @@ Result<State> found(const Founding& founding) {
     return invalid("the number of arcs is " + std::to_string(founding.arcs) +
                    ": it must be a power of two up to " + std::to_string(ring::arc_count_max));
   if (const Status checked = check_founders(founding); !checked) return checked.error();
+  if (const Status checked = check_founding_regions(founding); !checked) return checked.error();
   if (const Status checked = check_defaults(founding.defaults); !checked) return checked.error();
   if (const Status checked = check_origin(founding.origin); !checked) return checked.error();
 
@@ -92,7 +151,7 @@ Result<State> found(const Founding& founding) {
   state.hash_seed = founding.hash_seed;
   state.founding_id = founding.founding_id;
   state.epoch = 1;
-  state.table = found_table(founding);
+  found_table(state, founding);
   state.changed_at.assign(founding.arcs, 1);
   state.staged_at = 1;
   state.defaults = founding.defaults;
@@ -156,6 +215,24 @@ const Seat* seat(const State& state, NodeId node) {
   return target == state.change->target.seats.end() ? nullptr : &target->second;
 }
 
+RegionId region_of(const State& state, NodeId node) {
+  const Seat* const place = seat(state, node);
+  return place != nullptr ? place->region : state.table.first;
+}
+
+std::string_view region_name(const State& state, RegionId region) {
+  if (state.regions.empty() && region == RegionId{}) return default_region;
+  const auto at = state.regions.find(region);
+  return at != state.regions.end() ? std::string_view(at->second) : std::string_view();
+}
+
+std::optional<RegionId> region_named(const State& state, std::string_view name) {
+  if (state.regions.empty() && name == default_region) return RegionId{};
+  for (const auto& [region, known] : state.regions)
+    if (known == name) return region;
+  return std::nullopt;
+}
+
 std::map<NodeId, Seat> seats_with(std::map<NodeId, Seat> seats, const Actions& actions) {
   for (const auto& [node, action] : actions) {
     if (action.kind == ActionKind::leave) {
@@ -213,6 +290,9 @@ std::map<unsigned, unsigned> families(const State& state) {
   std::map<unsigned, unsigned> families{{state.defaults.family(), state.defaults.n}};
   for (const auto& [name, bucket] : state.buckets)
     if (!bucket.dropped) families.emplace(bucket.properties.family(), bucket.properties.n);
+  for (const RegionId region :
+       internal_regions(state, state.change ? state.change->target : state.table))
+    families.emplace(internal_family(static_cast<unsigned>(region)), state.defaults.n);
   return families;
 }
 

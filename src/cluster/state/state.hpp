@@ -8,6 +8,7 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "cluster/state/access.hpp"
+#include "cluster/state/families.hpp"
 #include "cluster/state/view.hpp"
 #include "ring/ring.hpp"
 
@@ -38,7 +39,8 @@ struct StateLimits {
   static constexpr std::size_t held = 100;             ///< Buckets that are being configured.
   static constexpr std::size_t audit = 1000;
   static constexpr std::size_t own_families = 64;  ///< Each costs a clock for every arc.
-  static constexpr std::size_t digests = (7 + own_families) * ring::arc_count_max;
+  static constexpr std::size_t digests =
+      (7 + own_families + layouts_max + RegionLimits::regions) * ring::arc_count_max;
   static constexpr std::uint32_t counter_slots = 2 * members;  ///< Lets every member restart once.
   static constexpr std::uint32_t weight = 65535;
   static constexpr unsigned n = 7;
@@ -57,7 +59,8 @@ struct Origin {
 /// What a list walk and the planner see of a node: its seat in a table of owners.
 struct Seat {
   std::string zone;
-  std::uint32_t weight = 1;
+  std::uint32_t weight = 1;  ///< 0, in a cluster with regions: the node owns no arcs.
+  RegionId region{};         ///< Never changes.
 
   bool operator==(const Seat&) const = default;
 };
@@ -65,12 +68,17 @@ struct Seat {
 /// Who owns the arcs, and all nodes that take part, also those that own nothing. Each table walks
 /// by its own zones: a change of zones shows in the new lists only, arc by arc.
 struct Table {
-  std::vector<NodeId> owners;  ///< By arc.
-  std::map<NodeId, Seat> seats;
+  std::vector<NodeId> owners;    ///< By arc, in the first region.
+  std::map<NodeId, Seat> seats;  ///< Of all regions.
+  RegionId first{};              ///< Stores the buckets that have no `regions`.
+  /// By arc, in each other region that has seats of a weight above 0.
+  std::map<RegionId, std::vector<NodeId>> other_owners = {};
 };
 
-/// The ring that a table makes, at `epoch`.
+/// The ring that a table makes in its first region, at `epoch`.
 ring::Ring ring_of(const Table& table, Epoch epoch);
+/// The same in the other regions.
+RegionRings region_rings(const Table& table, Epoch epoch);
 
 struct Features {
   std::uint32_t min = 1;  ///< The lowest and the highest cluster feature level that a build speaks.
@@ -234,6 +242,11 @@ struct State {
   /// Numbered consecutively from `first_slot`. Each names its last holder, also if that is closed.
   std::vector<CounterSlot> counter_slots;
   std::uint32_t first_slot = 0;  ///< Changed only by RetireSlots.
+  /// The names of the regions that have members. Empty: all are in region 0, named `default`.
+  std::map<RegionId, std::string> regions;
+  std::uint16_t next_region = 1;  ///< Ids from here on were never given.
+  /// The layouts that have had a shared family; the family of `layouts[i]` is layout_family(i + 1).
+  std::vector<Layout> layouts;
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };
@@ -242,7 +255,8 @@ struct State {
 struct Founder {
   NodeId id{};
   Member member;
-  Seat seat;
+  Seat seat;                ///< Its `region` is ignored.
+  std::string region = {};  ///< Empty: `default`. The lowest id with a weight is in the first.
 };
 
 /// How a cluster begins.
@@ -272,6 +286,14 @@ std::string title(const State& state, NodeId node);
 /// The seat in force; of a member that has none yet, the one it asked for. Null if unknown.
 const Seat* seat(const State& state, NodeId node);
 
+/// The first region if there is no such member.
+RegionId region_of(const State& state, NodeId node);
+/// Do the members belong to more than one region?
+inline bool has_regions(const State& state) { return state.regions.size() > 1; }
+/// Empty if the region has no members.
+std::string_view region_name(const State& state, RegionId region);
+std::optional<RegionId> region_named(const State& state, std::string_view name);
+
 /// The seats that there will be when actions are carried out on some.
 std::map<NodeId, Seat> seats_with(std::map<NodeId, Seat> seats, const Actions& actions);
 /// The same when the running change and all staged actions are carried out.
@@ -285,7 +307,8 @@ BucketProperties bucket(const State& state, std::string_view name);
 /// Every bucket that differs from the defaults, dropped ones (by their generation) too: what
 /// View::bucket must know.
 SharedMap<BucketProperties> bucket_properties(const State& state);
-/// The families of buckets in use, with their replica counts now.
+/// The families of buckets in use, with their replica counts now. They include those of the
+/// regions' internal buckets.
 std::map<unsigned, unsigned> families(const State& state);
 
 /// Every node's last boot that ended: of a member the one before its present run, of a removed node

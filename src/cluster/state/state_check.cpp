@@ -4,6 +4,7 @@
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/counter_slots.hpp"
 #include "cluster/state/families.hpp"
+#include "cluster/state/layouts.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/shard_placement.hpp"
 
@@ -28,6 +29,7 @@ class Checker {
     expect(state_.access.revision <= state_.epoch, "access control was changed in the future");
     check_table(state_.table, "the table");
     if (state_.change) check_table(state_.change->target, "the target");
+    check_regions();
     check_epochs();
     check_staged();
     check_buckets();
@@ -86,19 +88,67 @@ class Checker {
     expect(std::has_single_bit(table.owners.size()) && table.owners.size() <= ring::arc_count_max,
            name + " has no power of two of arcs");
     expect(table.owners.size() == state_.changed_at.size(), name + " has another number of arcs");
-    expect(!table.seats.empty() && table.seats.size() <= table.owners.size(),
-           name + " has no seats, or more than arcs");
-    const bool owned = std::ranges::all_of(
-        table.owners, [&](NodeId owner) { return table.seats.contains(owner); });
-    expect(owned, name + " has an owner without a seat");
+    check_owners(table, table.first, table.owners, name);
+    expect(!table.other_owners.contains(table.first), name + " has its first region twice");
+    for (const auto& [region, owners] : table.other_owners)
+      check_owners(table, region, owners, name);
     bool anybody = false;
     for (const auto& [node, seat] : table.seats) {
-      expect(check_seat(seat), who(node));
+      expect(check_seat(seat, may_have_regions()), who(node));
+      expect(seat.weight == 0 || owners_in(table, seat.region) != nullptr,
+             name + " has no owners in the region of " + who(node));
+      expect(seat.region == region_of(state_, node), who(node) + " changes its region");
       const auto at = state_.members.find(node);
       expect(at != state_.members.end(), name + " has a seat for " + who(node) + ", no member");
-      anybody = anybody || (at != state_.members.end() && !at->second.lost);
+      anybody = anybody || (at != state_.members.end() && !at->second.lost && seat.weight > 0);
     }
     expect(anybody, name + " has lost nodes only");
+  }
+
+  void check_owners(const Table& table, RegionId region, const std::vector<NodeId>& owners,
+                    const std::string& name) {
+    const std::vector<ring::Member> seats = ring_members(table.seats, region);
+    expect(owners.size() == table.owners.size(), name + " has a region with other arcs");
+    expect(!seats.empty() && seats.size() <= owners.size(),
+           name + " has no seats, or more than arcs");
+    const bool owned = std::ranges::all_of(owners, [&](NodeId owner) {
+      return std::ranges::binary_search(seats, owner, {}, &ring::Member::id);
+    });
+    expect(owned, name + " has an owner without a seat");
+  }
+
+  bool may_have_regions() const { return state_.feature_level >= regions_level; }
+
+  void check_regions() {
+    std::set<RegionId> used;
+    for (const auto& [node, member] : state_.members) used.insert(region_of(state_, node));
+    for (const RegionId region : used)
+      expect(!region_name(state_, region).empty(), "a member is in a region without a name");
+    std::set<std::string_view> names;
+    for (const auto& [region, name] : state_.regions) {
+      expect(check_region_name(name), "region " + name);
+      expect(names.insert(name).second, "region " + name + " has the name of another");
+      expect(used.contains(region), "region " + name + " has no members");
+      expect(static_cast<unsigned>(region) < state_.next_region,
+             "region " + name + " has an id never given");
+    }
+    expect(state_.regions.size() <= RegionLimits::regions && state_.next_region >= 1 &&
+               state_.next_region <= region_id_max + 1 && state_.layouts.size() <= layouts_max,
+           "the regions or layouts exceed their range");
+    expect(may_have_regions() || (state_.regions.empty() && state_.layouts.empty()),
+           "there are regions below their feature level");
+  }
+
+  /// `table`: where the properties are in force.
+  bool has_sound_layout(const BucketProperties& bucket, const Table& table) const {
+    if (bucket.regions.empty()) return bucket.layout_family == 0;
+    const unsigned number = layout_of(bucket.layout_family);
+    const auto has_owners = [&](const RegionReplicas& part) {
+      return owners_in(table, part.region) != nullptr;
+    };
+    return bucket.layout_family == layout_family(number) && number >= 1 &&
+           number <= state_.layouts.size() && state_.layouts[number - 1] == bucket.regions &&
+           std::ranges::all_of(bucket.regions, has_owners);
   }
 
   void check_epochs() {
@@ -128,12 +178,16 @@ class Checker {
       expect(seated(node) != joins, who(node) + " is staged for what it is");
       expect(named.insert(node).second, who(node) + " is staged twice");
       expect(running_action(state_, node) == nullptr, who(node) + " is staged and in the change");
-      expect(check_seat(action.seat), who(node));
+      expect(check_seat(action.seat, may_have_regions()), who(node));
+      expect(action.kind == ActionKind::leave || action.seat.region == region_of(state_, node),
+             who(node) + " is staged for another region");
       expect((action.replaces != NodeId{}) == (action.kind == ActionKind::replace),
              who(node) + " replaces nobody, or should not");
       if (action.kind != ActionKind::replace) continue;
       expect(named.insert(action.replaces).second, who(action.replaces) + " is staged twice");
       expect(seated(action.replaces), who(action.replaces) + " has no seat to be replaced in");
+      expect(region_of(state_, action.replaces) == action.seat.region,
+             who(node) + " replaces a node of another region");
       expect(running_action(state_, action.replaces) == nullptr,
              who(action.replaces) + " is staged and in the change");
     }
@@ -154,7 +208,10 @@ class Checker {
       expect(check_bucket_name(name), "bucket " + name);
       expect(bucket.properties.conflicts != Conflicts::strong || state_.strong.contains(name),
              "bucket " + name + " is strong and has no shards");
-      if (!bucket.dropped) expect(check_properties(bucket.properties), "bucket " + name);
+      if (!bucket.dropped) expect(check_stored_properties(bucket.properties), "bucket " + name);
+      expect(has_sound_layout(bucket.properties, state_.table) &&
+                 (!bucket.dropped || !is_regional(bucket.properties)),
+             "bucket " + name + " has regions that it cannot have");
       expect(!bucket.dropped || bucket.properties.type == BucketType::value,
              "bucket " + name + " is dropped and has a type");
       expect(generation >= (bucket.dropped ? 2u : 1u) && generation < state_.next_generation,
@@ -164,9 +221,10 @@ class Checker {
       expect(bucket.properties.former < (bucket.dropped ? 1 : generation),
              "bucket " + name + " has a former generation that it cannot have");
       const unsigned own = bucket.properties.own_family;
-      expect(own == 0 || (birth_of(own) >= 1 && birth_of(own) < state_.next_birth &&
-                          parent_of(own) >= 1 && families.insert(own).second),
-             "bucket " + name + " has a family never given, or another's");
+      expect(
+          own == 0 || (birth_of(own) >= 1 && birth_of(own) < state_.next_birth && is_family(own) &&
+                       !is_internal_family(own) && families.insert(own).second),
+          "bucket " + name + " has a family never given, or another's");
     }
   }
 
@@ -242,7 +300,9 @@ class Checker {
     const bool configured = at != state_.buckets.end() && !at->second.dropped;
     if (!change.name.empty() && !configured) return false;
     const BucketProperties present = bucket(state_, change.name);
-    return check_properties(change.properties) && change.properties.family() == present.family() &&
+    return check_properties(change.properties) &&
+           has_sound_layout(change.properties, state_.change->target) &&
+           change.properties.family() == present.family() &&
            change.properties.generation == present.generation &&
            change.properties.former == present.former && change.properties.type == present.type;
   }

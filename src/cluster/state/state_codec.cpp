@@ -91,6 +91,15 @@ void former_generations_fields(auto& io, State& state) {
   }
 }
 
+void regions_fields(auto& io, State& state) {
+  io(map_of(state.regions, RegionLimits::regions, region_field, at_most(StateLimits::name_bytes)),
+     state.next_region, sequence_of(state.layouts, layouts_max, layout_field),
+     region_field(state.table.first), other_owners_field(state.table.other_owners));
+  if (!state.change) return;
+  Table& target = state.change->target;
+  io(region_field(target.first), other_owners_field(target.other_owners));
+}
+
 Error damaged(const std::string& why) {
   return {ErrorCode::corruption,
           "the metadata snapshot is corrupt (" + why + "): fetch it from another node"};
@@ -105,7 +114,8 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool slotted = state.first_slot != 0 || !state.counter_slots.empty();
+  const bool regional = !state.regions.empty() || state.next_region != 1 || !state.layouts.empty();
+  const bool slotted = regional || state.first_slot != 0 || !state.counter_slots.empty();
   const bool revokes = slotted || !state.access.revocations.empty();
   const bool backed_up = revokes || state.last_backup.has_value();
   const bool sharded = backed_up || state.era != 0 || !state.strong.empty();
@@ -133,6 +143,7 @@ void fields(auto& io, State& state) {
     io(map_of(state.access.revocations, AccessLimits::revocations, at_most(key_fingerprint_size)));
   if (io.trailing(slotted))
     io(state.first_slot, at_most(state.counter_slots, StateLimits::counter_slots));
+  if (io.trailing(regional)) regions_fields(io, state);
 }
 
 std::string encode_state(const State& state) {

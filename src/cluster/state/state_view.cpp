@@ -1,6 +1,7 @@
 #include "cluster/state/state_view.hpp"
 
 #include "cluster/state/counter_slots.hpp"
+#include "cluster/state/layouts.hpp"
 
 #include <string>
 #include <utility>
@@ -40,6 +41,8 @@ View view_of(const State& state, const View* previous) {
     if (const Seat* const place = seat(state, id)) {
       node.zone = place->zone;
       node.weight = place->weight;
+      node.region = place->region;
+      if (place->weight == 0) parts.dataless.insert(id);
     }
     parts.nodes.push_back(std::move(node));
   }
@@ -48,7 +51,10 @@ View view_of(const State& state, const View* previous) {
   parts.feature_level = state.feature_level;
   parts.strong = state.strong;
   parts.counter_slots = current_counter_slots(state);
+  parts.region_names = state.regions;
+  parts.regions = region_rings(state.table, state.epoch);
   if (state.change) {
+    parts.target_regions = region_rings(state.change->target, state.epoch);
     parts.target = ring_of(state.change->target, state.epoch);
     for (const ArcMove& arc : state.change->arcs) parts.phases.push_back(arc.phase);
     parts.bucket_change = state.change->bucket;
@@ -75,8 +81,14 @@ Result<State> found(const Settings& settings) {
     founder.member.http_port = node.http_port;
     founder.member.peer_port = node.peer_port;
     founder.seat = {node.zone, node.weight};
+    if (const auto name = settings.region_names.find(node.region);
+        name != settings.region_names.end() && name->second != default_region) {
+      founder.region = name->second;
+      founding.feature_level = regions_level;
+    }
     founding.founders.push_back(std::move(founder));
   }
+  for (Founder& founder : founding.founders) founder.member.features.max = founding.feature_level;
   return found(founding);
 }
 

@@ -14,6 +14,16 @@ bool is_in(const ring::Ring& ring, NodeId node) {
   return std::ranges::find(ring.members(), node, &ring::Member::id) != ring.members().end();
 }
 
+bool same_ring(const ring::Ring* a, const ring::Ring* b) {
+  if (a == nullptr || b == nullptr) return a == b;
+  return std::ranges::equal(a->owners(), b->owners()) &&
+         std::ranges::equal(a->members(), b->members());
+}
+
+std::string internal_suffix(RegionId region) {
+  return "." + std::to_string(static_cast<unsigned>(region));
+}
+
 bool is_former(const BucketProperties& bucket, std::uint64_t generation) {
   return bucket.former != 0 && generation == bucket.former;
 }
@@ -25,43 +35,151 @@ bool Replicas::contains(NodeId node) const {
          std::ranges::find(joint, node) != joint.end();
 }
 
+Layout effective_layout(const BucketProperties& bucket, RegionId first) {
+  return bucket.regions.empty() ? Layout{{first, bucket.n}} : bucket.regions;
+}
+
+BucketProperties internal_properties(BucketProperties defaults, RegionId region) {
+  defaults.regions = {{region, defaults.n}};
+  defaults.layout_family = internal_family(static_cast<unsigned>(region));
+  defaults.scope = Scope::local;
+  return defaults;
+}
+
 View::View(ViewParts parts, const View* previous) : parts_(std::move(parts)) {
   check(!parts_.target || parts_.phases.size() == parts_.ring.arc_count());
   check(parts_.target || !parts_.bucket_change);
   add_family(parts_.defaults);
   for (const auto& [name, bucket] : parts_.buckets) add_family(bucket);
+  add_internal_buckets();
   if (parts_.bucket_change) {
     const BucketProperties& after = parts_.bucket_change->properties;
-    families_[after.family()].next = after.n;
+    families_[after.family()].next.layout = effective_layout(after, first_on(Side::next));
   }
-  const ViewParts* const old = previous != nullptr ? &previous->parts_ : nullptr;
-  lists_ = walk(parts_.ring, &Counts::now, old != nullptr ? &old->ring : nullptr,
-                old != nullptr ? &previous->lists_ : nullptr);
+  walk(Side::now, previous);
   if (!parts_.target) return;
-  const bool had_target = old != nullptr && old->target;
-  target_lists_ = walk(*parts_.target, &Counts::next, had_target ? &*old->target : nullptr,
-                       had_target ? &previous->target_lists_ : nullptr);
+  walk(Side::next, previous);
   is_ending_ = std::ranges::none_of(parts_.phases, [](ArcPhase phase) {
     return phase == ArcPhase::before || phase == ArcPhase::write_both;
   });
 }
 
 void View::add_family(const BucketProperties& bucket) {
-  families_[bucket.family()] = {bucket.n, bucket.n};
+  if (families_.contains(bucket.family())) return;
+  families_[bucket.family()] = {{effective_layout(bucket, first_on(Side::now))},
+                                {effective_layout(bucket, first_on(Side::next))}};
   youngest_ = std::max(youngest_, birth_of(bucket.family()));
 }
 
-View::Lists View::walk(const ring::Ring& ring, unsigned Counts::*n, const ring::Ring* before,
-                       const Lists* known) const {
-  const bool same = before != nullptr && std::ranges::equal(ring.owners(), before->owners()) &&
-                    std::ranges::equal(ring.members(), before->members());
-  Lists lists;
-  for (const auto& [family, counts] : families_) {
-    auto& list = lists[counts.*n];
-    if (!list && same && known->contains(counts.*n)) list = known->at(counts.*n);
-    if (!list) list = std::make_shared<const ring::PreferenceTable>(ring, counts.*n);
+void View::add_internal_buckets() {
+  for (const auto& [region, name] : parts_.region_names) {
+    if (region == RegionId{} && region == first_region()) continue;
+    if (ring(region) == nullptr || (parts_.target && target(region) == nullptr)) continue;
+    add_family(internal_[region] = internal_properties(parts_.defaults, region));
   }
-  return lists;
+}
+
+RegionId View::first_on(Side side) const {
+  return side == Side::next && parts_.target ? parts_.target_regions.first : parts_.regions.first;
+}
+
+const ring::Ring* View::ring_on(Side side, RegionId region) const {
+  if (side == Side::next && !parts_.target) return nullptr;
+  const RegionRings& rings = side == Side::now ? parts_.regions : parts_.target_regions;
+  if (region == rings.first) return side == Side::now ? &parts_.ring : &*parts_.target;
+  const auto at = rings.others.find(region);
+  return at != rings.others.end() ? &at->second : nullptr;
+}
+
+void View::walk(Side side, const View* previous) {
+  const auto placement = side == Side::now ? &Family::now : &Family::next;
+  const auto is_unchanged = [&](const RegionReplicas& part) {
+    return same_ring(ring_on(side, part.region), previous->ring_on(side, part.region));
+  };
+  std::map<Layout, SharedLists> known;
+  if (previous != nullptr && previous->ring().arc_count() == ring().arc_count())
+    for (const auto& [number, family] : previous->families_) {
+      const Placement& old = family.*placement;
+      if (old.lists && !known.contains(old.layout) && std::ranges::all_of(old.layout, is_unchanged))
+        known.emplace(old.layout, old.lists);
+    }
+  for (auto& [number, family] : families_) {
+    SharedLists& lists = known[(family.*placement).layout];
+    if (!lists) {
+      std::vector<ring::PreferenceTable> tables;
+      for (const RegionReplicas& part : (family.*placement).layout)
+        if (const ring::Ring* const regional = ring_on(side, part.region))
+          tables.emplace_back(*regional, part.n);
+      lists = std::make_shared<const ring::PreferenceTable>(tables, ring().arc_count());
+    }
+    (family.*placement).lists = lists;
+  }
+}
+
+std::vector<RegionId> View::regions() const {
+  std::vector<RegionId> all{first_region()};
+  for (const auto& [region, name] : parts_.region_names)
+    if (region != first_region()) all.push_back(region);
+  return all;
+}
+
+RegionId View::region_of(NodeId id) const {
+  if (!has_regions()) return first_region();
+  const Node* const member = node(id);
+  return member != nullptr ? member->region : first_region();
+}
+
+std::string_view View::region_name(RegionId region) const {
+  if (parts_.region_names.empty() && region == RegionId{}) return default_region;
+  const auto at = parts_.region_names.find(region);
+  return at != parts_.region_names.end() ? std::string_view(at->second) : std::string_view();
+}
+
+std::optional<RegionId> View::region_named(std::string_view name) const {
+  for (const RegionId region : regions())
+    if (region_name(region) == name) return region;
+  return std::nullopt;
+}
+
+const ring::Ring* View::ring(RegionId region) const { return ring_on(Side::now, region); }
+
+const ring::Ring* View::target(RegionId region) const { return ring_on(Side::next, region); }
+
+std::string View::internal_bucket(std::string_view base, RegionId region) const {
+  return std::string(base) + (internal_.contains(region) ? internal_suffix(region) : "");
+}
+
+const BucketProperties& View::unconfigured(std::string_view name) const {
+  if (!name.starts_with(".ouro-")) return parts_.defaults;
+  for (const auto& [region, properties] : internal_)
+    if (name.ends_with(internal_suffix(region))) return properties;
+  return parts_.defaults;
+}
+
+ListParts View::by_region(std::span<const NodeId> list) const {
+  if (!has_regions()) return list.empty() ? ListParts() : ListParts{list};
+  return split_by_region(list, [this](NodeId id) { return region_of(id); });
+}
+
+std::span<const NodeId> View::serving(std::span<const NodeId> list, RegionId origin) const {
+  if (!has_regions() || list.empty()) return list;
+  const ListParts parts = by_region(list);
+  for (const std::span<const NodeId> part : parts)
+    if (region_of(part.front()) == origin) return part;
+  return parts.front();
+}
+
+Replicas View::serving(const Replicas& replicas, RegionId origin) const {
+  if (!has_regions()) return replicas;
+  Replicas part{serving(replicas.reads, origin), serving(replicas.writes, origin),
+                serving(replicas.joint, origin)};
+  if (std::ranges::equal(part.writes, part.joint)) part.joint = {};
+  return part;
+}
+
+ListParts View::quorum_lists(std::span<const NodeId> list, Scope scope, RegionId origin) const {
+  if (list.empty() || scope == Scope::each) return by_region(list);
+  return {scope == Scope::global ? list : serving(list, origin)};
 }
 
 const Node* View::node(NodeId id) const {
@@ -76,7 +194,8 @@ const Node* View::node_named(std::string_view name) const {
 
 const BucketProperties& View::bucket(std::string_view name) const {
   const auto at = parts_.buckets.find(name);
-  return at != parts_.buckets.end() ? at->second : parts_.defaults;
+  if (at != parts_.buckets.end()) return at->second;
+  return internal_.empty() ? parts_.defaults : unconfigured(name);
 }
 
 const BucketProperties& View::bucket(std::string_view name, std::uint64_t generation) const {
@@ -98,6 +217,7 @@ Terms View::terms(std::string_view name, ring::Arc arc) const {
   const BucketProperties& before = bucket(name);
   if (!is_changing(name)) return {before, before};
   const BucketProperties& after = parts_.bucket_change->properties;
+  if (after.family() != before.family()) return {before, before};  // a region's internal bucket
   return is_moved(arc) ? Terms{after, before} : Terms{before, after};
 }
 
@@ -109,13 +229,16 @@ bool View::is_changing(std::string_view bucket) const {
 
 std::vector<unsigned> View::families() const {
   std::vector<unsigned> families;
-  for (const auto& [family, counts] : families_) families.push_back(family);
+  for (const auto& [number, family] : families_) families.push_back(number);
   return families;
 }
 
 unsigned View::n(unsigned family) const {
   const auto at = families_.find(family);
-  return at != families_.end() ? at->second.now : 0;
+  if (at == families_.end()) return 0;
+  unsigned sum = 0;
+  for (const RegionReplicas& part : at->second.now.layout) sum += part.n;
+  return sum;
 }
 
 const std::string* View::bucket_of(unsigned family) const {
@@ -136,9 +259,9 @@ bool View::watches(unsigned family) const {
 Replicas View::replicas(ring::Arc arc, unsigned family) const {
   const auto at = families_.find(family);
   if (at == families_.end()) return {};
-  const std::span<const NodeId> now = lists_.at(at->second.now)->list(arc);
+  const std::span<const NodeId> now = at->second.now.lists->list(arc);
   if (!parts_.target) return {now, now, {}};
-  const std::span<const NodeId> target = target_lists_.at(at->second.next)->list(arc);
+  const std::span<const NodeId> target = at->second.next.lists->list(arc);
   const bool same = std::ranges::equal(now, target);
   switch (phase(arc)) {
     case ArcPhase::before:
@@ -153,20 +276,30 @@ Replicas View::replicas(ring::Arc arc, unsigned family) const {
   return {target, target, {}};
 }
 
-std::vector<NodeId> View::fallbacks(ring::Arc arc, unsigned family) const {
+std::vector<NodeId> View::fallbacks(ring::Arc arc, unsigned family, RegionId region) const {
   const auto at = families_.find(family);
   if (at == families_.end()) return {};
   const bool moved = is_moved(arc);
-  const ring::Ring& ring = moved ? *parts_.target : parts_.ring;
-  return ring.fallbacks(arc, moved ? at->second.next : at->second.now);
+  for (const Side side : {moved ? Side::next : Side::now, moved ? Side::now : Side::next}) {
+    const Layout& layout = (side == Side::now ? at->second.now : at->second.next).layout;
+    const auto part = std::ranges::find(layout, region, &RegionReplicas::region);
+    const ring::Ring* const regional = ring_on(side, region);
+    if (part != layout.end() && regional != nullptr) return regional->fallbacks(arc, part->n);
+    if (phase(arc) == ArcPhase::before || phase(arc) == ArcPhase::after) break;
+  }
+  return {};
+}
+
+bool View::is_owner(Side side, NodeId node) const {
+  const ring::Ring* const regional = ring_on(side, region_of(node));
+  return regional != nullptr && is_in(*regional, node);
 }
 
 bool View::stays(NodeId node) const {
-  if (parts_.target && is_in(*parts_.target, node)) return true;
-  return !is_ending_ && is_in(parts_.ring, node);
+  return is_owner(Side::next, node) || (!is_ending_ && is_owner(Side::now, node));
 }
 
-bool View::leaves(NodeId node) const { return is_in(parts_.ring, node) && !stays(node); }
+bool View::leaves(NodeId node) const { return is_owner(Side::now, node) && !stays(node); }
 
 bool View::may_hold(const Node& node) const {
   return !node.lost && (stays(node.id) || leaves(node.id));

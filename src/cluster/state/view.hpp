@@ -4,6 +4,7 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "cluster/state/feature_level.hpp"
+#include "cluster/state/regions.hpp"
 #include "cluster/state/shared_map.hpp"
 #include "cluster/state/strong_bucket.hpp"
 #include "ring/preference_table.hpp"
@@ -32,6 +33,7 @@ struct Node {
   std::string zone;
   std::uint32_t weight = 1;
   bool lost = false;  ///< Given up for good, and still in the ring.
+  RegionId region{};
 };
 
 /// What becomes of writes that did not know of each other.
@@ -89,17 +91,30 @@ struct BucketProperties {
   std::uint64_t former = 0;
   unsigned shards = 0;  ///< Of a strong bucket; 0 for all others.
   BucketType type = BucketType::value;
+  /// Empty: `n` replicas in the cluster's first region. Otherwise `n` is the sum over the regions.
+  Layout regions = {};
+  /// The shared family of the buckets with these `regions`, assigned by the log; 0 without them.
+  unsigned layout_family = 0;
+  Scope scope = Scope::local;         ///< Of requests that name none.
+  std::optional<RegionId> home = {};  ///< Of a strong bucket: where its leaders should be.
 
   /// Whose owners and clocks it shares: see families.hpp.
-  unsigned family() const { return own_family != 0 ? own_family : n; }
+  unsigned family() const { return own_family != 0 ? own_family : shared_family(); }
+  /// The family of all buckets with the same replicas.
+  unsigned shared_family() const { return layout_family != 0 ? layout_family : n; }
   bool operator==(const BucketProperties&) const = default;
 };
 
 /// Whether keys are stored in the same places and the same form. If not, an empty bucket that
 /// changes from one to the other begins a new generation.
 inline bool same_place(const BucketProperties& a, const BucketProperties& b) {
-  return a.n == b.n && a.placement == b.placement && a.type == b.type;
+  return a.n == b.n && a.regions == b.regions && a.placement == b.placement && a.type == b.type;
 }
+
+/// The bucket's `regions`, or what their absence means where `first` is the first region.
+Layout effective_layout(const BucketProperties& bucket, RegionId first);
+/// The properties of the internal buckets that are stored in `region` alone.
+BucketProperties internal_properties(BucketProperties defaults, RegionId region);
 
 /// How far an arc has come on its way from the owners of before a change to those after it. A list
 /// comes from the whole table of before or the whole table of after: a walk over a half-changed one
@@ -149,11 +164,17 @@ struct CounterSlot {
   bool operator==(const CounterSlot&) const = default;
 };
 
+/// Completes the ring of the first region to the rings of all. They have the same arcs.
+struct RegionRings {
+  RegionId first{};                            ///< Stores the buckets that have no `regions`.
+  std::map<RegionId, ring::Ring> others = {};  ///< Of the other regions that have owners.
+};
+
 /// What a View is made of.
 struct ViewParts {
   std::uint64_t cluster = 0;    ///< The cluster's id: nodes of different ones never talk.
   std::uint64_t hash_seed = 0;  ///< Of tokens; the same for the cluster's whole life.
-  ring::Ring ring;              ///< Who owns the arcs. Its epoch() is the view's.
+  ring::Ring ring;              ///< The owners in the first region. Its epoch() is the view's.
   std::vector<Node> nodes;      ///< All members, also those that own nothing. Sorted by id.
   BucketProperties defaults;    ///< Of a bucket that was never configured.
   SharedMap<BucketProperties> buckets = {};
@@ -171,6 +192,12 @@ struct ViewParts {
   SharedMap<StrongBucket> strong = {};
   /// Of the boot that each member has registered last, if that has one.
   std::map<NodeId, CounterSlot> counter_slots = {};
+  /// The regions that have members. Empty: only `default`.
+  std::map<RegionId, std::string> region_names = {};
+  RegionRings regions = {};         ///< With `ring`.
+  RegionRings target_regions = {};  ///< With `target`.
+  /// Members of weight 0. They own no arcs and store nothing, but may vote on the metadata.
+  std::set<NodeId> dataless = {};
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -186,6 +213,7 @@ class View {
   std::uint64_t hash_seed() const { return parts_.hash_seed; }
   /// Every member supports this level: see feature_level.hpp.
   std::uint32_t feature_level() const { return parts_.feature_level; }
+  /// Of the first region, like target(). All regions have as many arcs.
   const ring::Ring& ring() const { return parts_.ring; }
   const std::optional<ring::Ring>& target() const { return parts_.target; }
   ring::Arc arc_of(ring::Token token) const { return parts_.ring.arc_of(token); }
@@ -194,6 +222,37 @@ class View {
   /// Null if there is no such member.
   const Node* node(NodeId id) const;
   const Node* node_named(std::string_view name) const;
+
+  /// Do the members belong to more than one region?
+  bool has_regions() const { return parts_.region_names.size() > 1; }
+  /// The regions that have members: the first region, then the others by id.
+  std::vector<RegionId> regions() const;
+  RegionId first_region() const { return parts_.regions.first; }
+  /// The first region if there is no such member.
+  RegionId region_of(NodeId id) const;
+  bool same_region(NodeId a, NodeId b) const {
+    return !has_regions() || region_of(a) == region_of(b);
+  }
+  /// Empty if the region has no members.
+  std::string_view region_name(RegionId region) const;
+  std::optional<RegionId> region_named(std::string_view name) const;
+  /// Null if the region has no owners: before the running change, or after it.
+  const ring::Ring* ring(RegionId region) const;
+  const ring::Ring* target(RegionId region) const;
+  /// The name of an internal bucket (`base` begins with ".ouro-") that is stored in `region` alone.
+  /// It is `base`, which is stored in the first region, for region 0 as long as that is the first,
+  /// and for a region that lacks owners before or after the running change.
+  std::string internal_bucket(std::string_view base, RegionId region) const;
+
+  /// The regional lists of which `list`, one of Replicas, is the concatenation.
+  ListParts by_region(std::span<const NodeId> list) const;
+  /// The part of `list` in the region that serves requests received in `origin`: that region if it
+  /// is in the list, and otherwise the list's first.
+  std::span<const NodeId> serving(std::span<const NodeId> list, RegionId origin) const;
+  /// The same of each of the three lists. `joint` is empty if its part equals that of `writes`.
+  Replicas serving(const Replicas& replicas, RegionId origin) const;
+  /// The parts of `list` in each of which a request needs its quorum. None if `list` is empty.
+  ListParts quorum_lists(std::span<const NodeId> list, Scope scope, RegionId origin) const;
 
   /// While the bucket is being changed: as it was before.
   const BucketProperties& bucket(std::string_view name) const;
@@ -217,10 +276,11 @@ class View {
   /// Can changes of some bucket of the family be followed?
   bool watches(unsigned family) const;
 
-  /// Empty lists if no bucket is of the family.
+  /// Over all regions. Empty lists if no bucket is of the family.
   Replicas replicas(ring::Arc arc, unsigned family) const;
-  /// Nodes that may stand in for the replicas that reads ask, in the order of the walk.
-  std::vector<NodeId> fallbacks(ring::Arc arc, unsigned family) const;
+  /// Nodes of `region` that may stand in for its replicas, in the order of the walk. They are those
+  /// of the list that reads ask, or of the joint list if only that has the region.
+  std::vector<NodeId> fallbacks(ring::Arc arc, unsigned family, RegionId region) const;
   ArcPhase phase(ring::Arc arc) const;
   /// Whether others may rely on what the node keeps for them: it has a part in the ring, and no
   /// running change is about to remove it.
@@ -233,23 +293,31 @@ class View {
   Epoch changed_at(ring::Arc arc) const;
 
  private:
-  using Lists = std::map<unsigned, std::shared_ptr<const ring::PreferenceTable>>;  // by n
-  struct Counts {
-    unsigned now = 0;   // replicas
-    unsigned next = 0;  // after the change that runs
+  using SharedLists = std::shared_ptr<const ring::PreferenceTable>;
+  struct Placement {
+    Layout layout;  // effective
+    SharedLists lists = {};
   };
+  struct Family {
+    Placement now;
+    Placement next;  // after the change that runs
+  };
+  enum class Side : std::uint8_t { now, next };
 
   void add_family(const BucketProperties& bucket);
-  Lists walk(const ring::Ring& ring, unsigned Counts::*n, const ring::Ring* before,
-             const Lists* known) const;
+  RegionId first_on(Side side) const;
+  void add_internal_buckets();
+  void walk(Side side, const View* previous);
+  const ring::Ring* ring_on(Side side, RegionId region) const;
+  bool is_owner(Side side, NodeId node) const;
+  const BucketProperties& unconfigured(std::string_view name) const;
   bool is_moved(ring::Arc arc) const;
   bool is_changing(std::string_view bucket) const;
 
   ViewParts parts_;
-  std::map<unsigned, Counts> families_;
+  std::map<unsigned, Family> families_;
+  std::map<RegionId, BucketProperties> internal_;  // see internal_bucket()
   unsigned youngest_ = 0;
-  Lists lists_;
-  Lists target_lists_;  // empty: no change runs
   bool is_ending_ = false;
 };
 
@@ -259,6 +327,8 @@ class Metadata {
  public:
   virtual ~Metadata() = default;
   virtual std::shared_ptr<const View> view() const = 0;
+  /// A request waits for this epoch, which a peer seems to have. From any thread.
+  virtual void note_awaited(Epoch /*epoch*/) const {}
 };
 
 /// What a configuration says of the cluster.
@@ -268,6 +338,8 @@ struct Settings {
   std::uint32_t arcs = ring::arc_count_default;
   BucketProperties defaults;
   std::vector<Node> nodes;
+  /// The names of the values of Node::region. A region without one is `default`.
+  std::map<RegionId, std::string> region_names = {};
 };
 
 }  // namespace ouro::cluster

@@ -68,6 +68,20 @@ void Swim::set_members(std::vector<NodeId> nodes, Instant now) {
   }
 }
 
+void Swim::set_regions(Regions regions) {
+  regions_ = std::move(regions);
+  Zones sites;
+  for (const auto& [node, region] : regions_)
+    sites.emplace(node, std::to_string(static_cast<unsigned>(region)));
+  region_trips_.set_zones(std::move(sites), self_);
+}
+
+bool Swim::same_region(NodeId a, NodeId b) const {
+  const auto one = regions_.find(a);
+  const auto other = regions_.find(b);
+  return one == regions_.end() || other == regions_.end() || one->second == other->second;
+}
+
 void Swim::set_report(Epoch epoch, std::uint64_t run) {
   if (own_.report.epoch == epoch && own_.report.run == run) return;
   own_.report.epoch = epoch;
@@ -137,7 +151,7 @@ void Swim::receive(NodeId from, const Packet& packet, Instant now) {
 }
 
 void Swim::take_packet(NodeId from, const Packet& packet, Instant now) {
-  for (const Record& record : packet.records) learn(record, now);
+  for (const Record& record : packet.records) learn(from, record, now);
   Member* const sender = members_.find(from);
   if (sender != nullptr && contains(packet.records, from)) sender->reported = now;
   switch (packet.kind) {
@@ -154,10 +168,17 @@ void Swim::take_packet(NodeId from, const Packet& packet, Instant now) {
   }
 }
 
-void Swim::learn(const Record& record, Instant now) {
+void Swim::learn(NodeId from, const Record& record, Instant now) {
   if (record.id == self_) return learn_about_self(record);
   Member* const member = members_.find(record.id);
   if (member == nullptr) return;
+  // What another region concluded during a cut must not take down this node's neighbors. A probe
+  // decides instead, and the member refutes the rumor when it arrives there.
+  if (is_remote(from) && !is_remote(record.id) && record.state != State::alive) {
+    if (member->state == State::alive && record.incarnation >= member->incarnation)
+      recheck(record.id);
+    return;
+  }
   const bool degraded = member->degraded();
   const Change change = members_.merge(*member, record, now);
   take_in(*member, change);
@@ -187,7 +208,9 @@ void Swim::learn_about_self(const Record& record) {
   if (record.state == State::alive) return;
   own_.incarnation = record.incarnation + 1;
   rumours_.add(self_);
-  adjust_local_health(1);
+  // After a cut the other regions have accused every member of this one, or declared it dead.
+  const auto is_near = [this](NodeId accuser) { return !is_remote(accuser); };
+  if (regions_.empty() || std::ranges::any_of(record.accusers, is_near)) adjust_local_health(1);
 }
 
 void Swim::confirm_by_lot(NodeId node, Instant now) {
@@ -209,7 +232,8 @@ void Swim::settle_suspicions(Instant now) {
 Instant Swim::suspicion_end(const Member& member) const {
   const std::size_t accusers = std::max<std::size_t>(member.suspicion->accusers.size(), 1);
   const Duration time = suspicion_time(settings_, cluster_size(), accusers);
-  return member.suspicion->since + time * (member.degraded() ? settings_.degraded_patience : 1);
+  return member.suspicion->since + time * (member.degraded() ? settings_.degraded_patience : 1) +
+         distance(member.id);
 }
 
 void Swim::gossip(Instant now) {

@@ -53,6 +53,9 @@ class Swim {
   void set_members(std::vector<NodeId> nodes, Instant now);
   /// Including this node's own. Until the first call all members count as in one zone.
   void set_zones(Zones zones) { zones_.set_zones(std::move(zones), self_); }
+  /// The same for regions. A member of another region gets its usual round trip as extra time, is
+  /// probed indirectly through its own region, and its silence does not count against this node.
+  void set_regions(Regions regions);
   /// What this node says of itself; its version is counted here.
   void set_report(Epoch epoch, std::uint64_t run);
   void set_health(Health health);
@@ -75,6 +78,9 @@ class Swim {
   std::vector<Event> take_events() { return std::exchange(events_, {}); }
 
   const Members& members() const { return members_; }
+  bool is_remote(NodeId node) const { return !same_region(node, self_); }
+  /// The usual round trip to a member of another region; zero within this node's.
+  Duration distance(NodeId node) const { return region_trips_.usual(node); }
   NodeId self() const { return self_; }
   Incarnation incarnation() const { return own_.incarnation; }
   const SelfReport& report() const { return own_.report; }
@@ -92,6 +98,7 @@ class Swim {
     unsigned nacks = 0;        ///< Of them.
     bool indirect = false;     ///< Helpers have been asked, or there are none.
     bool unreachable = false;  ///< The ping itself did not arrive.
+    bool remote = false;       ///< The target or a helper is in another region.
     bool timed = true;         ///< The time of the answer means something.
   };
   struct Relay {
@@ -102,7 +109,7 @@ class Swim {
 
   // swim.cpp: taking part
   void take_packet(NodeId from, const Packet& packet, Instant now);
-  void learn(const Record& record, Instant now);
+  void learn(NodeId from, const Record& record, Instant now);
   void learn_about_self(const Record& record);
   void take_in(const Member& member, Change change);
   void report_change(const Member& member);
@@ -117,6 +124,7 @@ class Swim {
   void add_records(NodeId to, std::vector<Record>& records, bool fill);
   /// Up to `count` members that look no worse than `worst`.
   std::vector<NodeId> draw(std::size_t count, State worst, NodeId except);
+  bool same_region(NodeId a, NodeId b) const;
   std::size_t cluster_size() const { return members_.size() + 1; }
 
   // swim_probe.cpp: probing
@@ -124,6 +132,7 @@ class Swim {
   bool start_probe(NodeId node, Instant now);
   void ping(NodeId node, std::uint32_t sequence, Instant deadline);
   void reconnect(Instant now);
+  std::vector<NodeId> draw_helpers(NodeId target);
   void ask_others(Probe& probe, Instant now);
   void check_probes(Instant now);
   void probe_failed(const Probe& probe, Instant now);
@@ -142,6 +151,8 @@ class Swim {
   Random& random_;
   Members members_;
   ZoneRoundTrips zones_;
+  Regions regions_;
+  ZoneRoundTrips region_trips_;  // with each region as one zone
   Record own_;
   Health told_health_ = health_good;  // by the owner
   bool superseded_ = false;

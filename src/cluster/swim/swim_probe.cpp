@@ -45,8 +45,8 @@ bool Swim::start_probe(NodeId node, Instant now) {
   probe.target = node;
   probe.sequence = ++last_sequence_;
   probe.sent = now;
-  probe.indirect_due = now + stretched(settings_.probe_timeout) * patience;
-  probe.end = now + stretched(settings_.probe_interval) * patience;
+  probe.indirect_due = now + stretched(settings_.probe_timeout) * patience + distance(node);
+  probe.end = now + stretched(settings_.probe_interval) * patience + 2 * distance(node);
   ping(node, probe.sequence, probe.end + 2 * settings_.probe_interval);
   return true;
 }
@@ -73,13 +73,31 @@ void Swim::reconnect(Instant now) {
   if (!dead.empty()) probe_now(dead[random_.below(dead.size())], now);
 }
 
+// Members of the target's region, whose verdict does not depend on the link between regions. If it
+// has no other member that is alive, any member.
+std::vector<NodeId> Swim::draw_helpers(NodeId target) {
+  std::vector<NodeId> near;
+  if (!regions_.empty())
+    for (const Member& member : members_.all())
+      if (member.state == State::alive && member.id != target && same_region(member.id, target))
+        near.push_back(member.id);
+  if (near.empty()) return draw(settings_.indirect_probes, State::alive, target);
+  const std::size_t count = std::min<std::size_t>(settings_.indirect_probes, near.size());
+  for (std::size_t i = 0; i < count; ++i)
+    std::swap(near[i], near[i + random_.below(near.size() - i)]);
+  near.resize(count);
+  return near;
+}
+
 void Swim::ask_others(Probe& probe, Instant now) {
   probe.indirect = true;
   const NodeId target = probe.target;
   const std::uint32_t sequence = probe.sequence;
   const Instant deadline = std::max(probe.end, now + settings_.probe_timeout);
-  const std::vector<NodeId> helpers = draw(settings_.indirect_probes, State::alive, target);
+  const std::vector<NodeId> helpers = draw_helpers(target);
   probe.helpers = static_cast<unsigned>(helpers.size());
+  probe.remote = is_remote(target) ||
+                 std::ranges::any_of(helpers, [this](NodeId helper) { return is_remote(helper); });
   for (const NodeId helper : helpers)
     send(helper, {PacketKind::ping_req, sequence, target, {}}, deadline, false);
 }
@@ -104,10 +122,9 @@ void Swim::check_probes(Instant now) {
 // Helpers that do not even say no, and a silence that only this node has heard, are reasons to look
 // for the fault here (Lifeguard's LHA-Probe).
 void Swim::probe_failed(const Probe& probe, Instant now) {
-  if (probe.helpers > 0)
-    adjust_local_health(static_cast<int>(probe.helpers - probe.nacks));
-  else if (!probe.unreachable)
-    adjust_local_health(1);
+  const unsigned silences =
+      probe.helpers > 0 ? probe.helpers - probe.nacks : static_cast<unsigned>(!probe.unreachable);
+  if (!probe.remote) adjust_local_health(static_cast<int>(silences));
   failed_.push_back(probe);
   if (failed_.size() > failed_max) failed_.pop_front();
   Member* const member = members_.find(probe.target);
@@ -179,7 +196,7 @@ void Swim::help(NodeId from, const Packet& packet, Instant now) {
   relay.asked_by = from;
   relay.target = packet.target;
   relay.their_sequence = packet.sequence;
-  relay.nack_due = now + settings_.probe_timeout;
+  relay.nack_due = now + settings_.probe_timeout + distance(packet.target);
   if (packet.target == self_)
     return send(from, {PacketKind::ack, packet.sequence, self_, {}}, now, false);
   if (members_.find(packet.target) == nullptr || relays_.size() >= relays_max)
@@ -200,6 +217,7 @@ void Swim::time_answer(Member& member, Instant sent, Instant now) {
   RoundTrips& trips = *member.round_trips;
   trips.add(now - sent);
   if (trips.settled()) zones_.add(member.id, trips.median(), now);
+  region_trips_.add(member.id, trips.median(), now);
   const Duration usual = zones_.usual(member.id);
   trips.judge(usual, settings_);
   if (trips.undecided(usual, settings_)) recheck(member.id);

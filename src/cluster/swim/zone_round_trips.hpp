@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "cluster/state/regions.hpp"
 #include "runtime/clock.hpp"
 
 #include <chrono>
@@ -13,6 +14,8 @@ namespace ouro::cluster::swim {
 
 /// The zone of each member.
 using Zones = std::map<NodeId, std::string>;
+/// The region of each member.
+using Regions = std::map<NodeId, RegionId>;
 
 /// Keeps, for each zone but this node's own, the lowest median round trip of the last hour to any
 /// of its members. That is the cost of the distance, which no member of the zone can avoid.

@@ -51,17 +51,36 @@ class MissedNodes {
     return names;
   }
 
+  /// Whether an arc's quorums are met as `scope` demands, by the replicas for which `responded` is
+  /// true. Notes the regions in which they are not.
+  bool suffice(const cluster::View& view, const ScanQuorums& quorums, cluster::Scope scope,
+               const Reachable& responded) {
+    std::size_t met = 0;
+    for (const auto& [replicas, needed] : quorums) {
+      if (std::cmp_greater_equal(std::ranges::count_if(replicas, responded), needed))
+        ++met;
+      else
+        regions_.emplace(view.region_name(view.region_of(replicas.front())));
+    }
+    return met == quorums.size() || (scope == cluster::Scope::local && met > 0);
+  }
+
+  std::vector<std::string> region_names() const { return {regions_.begin(), regions_.end()}; }
+
   Failure no_quorum(const cluster::View& view, const cluster::BucketProperties& bucket) const {
-    const auto needed = [&](ring::Arc, std::size_t count) { return backup_quorum(bucket, count); };
+    const auto quorums = [&](ring::Arc arc) {
+      return backup_quorums(view, bucket, view.replicas(arc, bucket.family()).reads);
+    };
     Failure failure = quorum_not_met(0, backup_quorum(bucket, bucket.n), false);
-    failure.detail = "no read quorum: " + silent_arcs(view, bucket.family(), needed,
-                                                      [this](NodeId id) { return !contains(id); });
+    failure.detail = "no read quorum: " +
+                     silent_arcs(view, quorums, [this](NodeId id) { return !contains(id); });
     return failure;
   }
 
  private:
   const Collaborators& with_;
   std::set<NodeId> nodes_;
+  std::set<std::string> regions_;
 };
 
 Failure backup_failure(FailureCode code, std::string detail) {
@@ -93,8 +112,10 @@ class WindowRead {
     }
     for (const ring::Arc arc : window_.arcs) {
       const cluster::BucketProperties& terms = view_.terms(request_.bucket, arc).now;
+      const auto was_read = [&](NodeId node) { return read_.contains({node, arc}); };
       if (window_.reaches(arc) &&
-          window_.replicas_read[arc] < backup_quorum(terms, replicas(arc).size()))
+          !missed_.suffice(view_, backup_quorums(view_, terms, replicas(arc)), request_.scope,
+                           was_read))
         co_return missed_.no_quorum(view_, terms);
     }
     const Status merged = walk.advance(std::move(window_), output);
@@ -148,8 +169,11 @@ class WindowRead {
     for (const NodeId node : replicas(arc))
       if (missed_.usable(node)) nodes.push_back(node);
     if (nodes.empty()) return;
-    const bool here = std::ranges::find(nodes, parts_.with.self) != nodes.end();
-    const NodeId bearer = bearers_[arc] = here ? parts_.with.self : nodes.front();
+    const NodeId self = parts_.with.self;
+    const auto distance = [&](NodeId node) {
+      return node == self ? 0 : view_.same_region(node, self) ? 1 : 2;
+    };
+    const NodeId bearer = bearers_[arc] = *std::ranges::min_element(nodes, {}, distance);
     for (const NodeId node : nodes)
       if (node != bearer) plan[node].push_back(arc);
   }
@@ -162,8 +186,13 @@ class WindowRead {
       fan_out.send(node, order);
     }
     auto responses = co_await fan_out.collect(abort_on);
-    for (auto& [node, page] : responses.pages)
-      if (!window_.add(plan[node], std::move(page), !order.kept)) missed_.add(node);
+    for (auto& [node, page] : responses.pages) {
+      const std::size_t arcs = page.arcs.size();
+      if (!window_.add(plan[node], std::move(page), !order.kept))
+        missed_.add(node);
+      else if (!order.kept)
+        for (std::size_t i = 0; i < arcs; ++i) read_.emplace(node, plan[node][i]);
+    }
     for (const auto& [node, error] : responses.failed) missed_.add(node);
     if (responses.aborted)
       co_return backup_failure(FailureCode::stale_epoch,
@@ -179,6 +208,7 @@ class WindowRead {
   MissedNodes& missed_;
   RangeWindow window_;
   std::map<ring::Arc, NodeId> bearers_;
+  std::set<std::pair<NodeId, ring::Arc>> read_;  // the replicas that have returned a page
 };
 
 /// The position of buckets(): the hints of each node by id, then the data of each node.
@@ -217,11 +247,12 @@ struct NamesCursor {
 };
 
 bool defaults_have_quorum(const cluster::View& view, MissedNodes& missed) {
+  const auto usable = [&missed](NodeId node) { return missed.usable(node); };
   for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
     const std::span<const NodeId> replicas = view.replicas(arc, view.defaults().family()).reads;
-    const auto usable =
-        std::ranges::count_if(replicas, [&](NodeId id) { return missed.usable(id); });
-    if (std::cmp_less(usable, backup_quorum(view.defaults(), replicas.size()))) return false;
+    if (!missed.suffice(view, backup_quorums(view, view.defaults(), replicas), cluster::Scope::each,
+                        usable))
+      return false;
   }
   return true;
 }
@@ -256,7 +287,7 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
     if (walk->done() || output.keys_left == 0 || output.records.size() >= record_page_size / 2 ||
         clock.now() >= enough)
       co_return RecordPage{walk->cursor(), walk->token(), missed.names(*view),
-                           std::move(output.records)};
+                           std::move(output.records), missed.region_names()};
     output.conflicts = bucket.conflicts;
     output.type = bucket.type;
     output.now = with.time();
@@ -269,7 +300,8 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
   }
 }
 
-Task<Outcome<BucketNames>> BackupPath::buckets(std::string cursor, Instant deadline) {
+Task<Outcome<BucketNames>> BackupPath::buckets(std::string cursor, cluster::Scope scope,
+                                               Instant deadline) {
   constexpr std::size_t names_enough = 1000;
   NamesCursor at;
   if (!cursor.empty() && !at.decode(cursor)) co_return invalid_request("the cursor is malformed");
@@ -293,7 +325,10 @@ Task<Outcome<BucketNames>> BackupPath::buckets(std::string cursor, Instant deadl
     at.query.position = reply ? reply->next : std::string();
     if (at.query.position.empty()) ++at.node;
   }
-  if (!defaults_have_quorum(*view, missed)) co_return missed.no_quorum(*view, view->defaults());
+  const bool may_miss = view->has_regions() && scope == cluster::Scope::local;
+  if (!defaults_have_quorum(*view, missed) && !may_miss)
+    co_return missed.no_quorum(*view, view->defaults());
+  page.missed_regions = missed.region_names();
   page.names.assign(names.begin(), names.end());
   page.missed = missed.names(*view);
   co_return page;

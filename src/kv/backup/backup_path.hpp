@@ -29,7 +29,8 @@ class BackupPath final : public BackupSource {
   explicit BackupPath(Parts parts) : parts_(parts) {}
 
   Task<Outcome<RecordPage>> read(RangeRead request) override;
-  Task<Outcome<BucketNames>> buckets(std::string cursor, Instant deadline) override;
+  Task<Outcome<BucketNames>> buckets(std::string cursor, cluster::Scope scope,
+                                     Instant deadline) override;
 
   static bool is_request(std::uint16_t kind);
   /// Serves a peer's request for which is_request() is true.

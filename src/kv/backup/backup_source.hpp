@@ -23,12 +23,16 @@ struct RangeRead {
   std::size_t limit = 10'000;  ///< The most keys, 1 to list_limit_max.
   std::string cursor{};        ///< Of the previous page of the same range.
   Instant deadline{};
+  /// `each` needs a read quorum in every region of the bucket, and `local` in one of them. Both
+  /// read all nodes that respond.
+  cluster::Scope scope = cluster::Scope::each;
 };
 
 struct BucketNames {
-  std::vector<std::string> names{};   ///< A name can recur on later pages.
-  std::string cursor{};               ///< Empty: this is the last page.
-  std::vector<std::string> missed{};  ///< As RecordPage::missed.
+  std::vector<std::string> names{};           ///< A name can recur on later pages.
+  std::string cursor{};                       ///< Empty: this is the last page.
+  std::vector<std::string> missed{};          ///< As RecordPage::missed.
+  std::vector<std::string> missed_regions{};  ///< As RecordPage::missed_regions.
 };
 
 /// Serves one event loop, on that loop only.
@@ -47,8 +51,10 @@ class BackupSource {
   virtual Task<Outcome<RecordPage>> read(RangeRead request) = 0;
 
   /// The buckets of which some node holds a key or a hint. Fails with quorum_not_met if a bucket
-  /// with the default properties could be hidden on the missed nodes.
-  virtual Task<Outcome<BucketNames>> buckets(std::string cursor, Instant deadline) = 0;
+  /// with the default properties could be hidden on the missed nodes, unless the cluster has
+  /// regions and `scope` is `local`.
+  virtual Task<Outcome<BucketNames>> buckets(std::string cursor, cluster::Scope scope,
+                                             Instant deadline) = 0;
 };
 
 }  // namespace ouro::kv

@@ -66,6 +66,14 @@ std::size_t backup_quorum(const cluster::BucketProperties& bucket, std::size_t r
   return std::max(r, std::min(replicas - w + 1, quorum_size(0, replicas)));
 }
 
+ScanQuorums backup_quorums(const cluster::View& view, const cluster::BucketProperties& bucket,
+                           std::span<const NodeId> replicas) {
+  ScanQuorums quorums = scan_quorums(view.by_region(replicas), 0);
+  if (quorums.size() > 1 && bucket.scope == cluster::Scope::global) return quorums;
+  for (ScanQuorum& quorum : quorums) quorum.needed = backup_quorum(bucket, quorum.replicas.size());
+  return quorums;
+}
+
 bool RangeWindow::reaches(ring::Arc arc) const {
   return end.empty() || token_bytes(ring::first_token(arc, arc_count)) < end;
 }
@@ -78,7 +86,6 @@ bool RangeWindow::add(const std::vector<ring::Arc>& asked, Page page, bool from_
   if (count < asked.size()) lower_end(end, token_bytes(ring::first_token(asked[count], arc_count)));
   for (ArcPage& arc : page.arcs) {
     lower_end(end, arc.end);
-    replicas_read[arc.arc] += from_replica ? 1 : 0;
     if (from_replica || !arc.keys.empty()) pages[arc.arc].push_back(std::move(arc));
   }
   return true;

@@ -3,11 +3,13 @@
 
 #include "cluster/state/view.hpp"
 #include "kv/backup/backup_source.hpp"
+#include "kv/scan/coverage.hpp"
 #include "kv/scan/page.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -16,6 +18,10 @@ namespace ouro::kv {
 /// How many of `replicas` must respond: the bucket's read quorum, raised to a majority if that is
 /// needed to overlap its write quorum.
 std::size_t backup_quorum(const cluster::BucketProperties& bucket, std::size_t replicas);
+/// The same for each region of `replicas`. The quorums of a bucket with the scope `global` are not
+/// meant for one region, so it needs majorities.
+ScanQuorums backup_quorums(const cluster::View& view, const cluster::BucketProperties& bucket,
+                           std::span<const NodeId> replicas);
 
 /// What the nodes returned for a few consecutive arcs.
 struct RangeWindow {
@@ -23,7 +29,6 @@ struct RangeWindow {
   std::uint32_t arc_count = 0;
   std::string end;  ///< Every response is complete before this data key. Empty: no bound.
   std::map<ring::Arc, std::vector<ArcPage>> pages{};
-  std::map<ring::Arc, std::size_t> replicas_read{};
 
   /// Whether some of the arc lies before `end`.
   bool reaches(ring::Arc arc) const;

@@ -1,6 +1,7 @@
 #include "kv/coordinator/catch_up.hpp"
 
 #include "base/check.hpp"
+#include "kv/coordinator/write_parts.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/targets.hpp"
@@ -13,6 +14,7 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 
 namespace ouro::kv {
@@ -24,6 +26,7 @@ constexpr Duration wait_most = std::chrono::milliseconds(500);
 constexpr Duration grace = std::chrono::milliseconds(100);
 
 struct Answer {
+  NodeId node{};
   bool kept = false;  // by one that is no replica of the key
   Result<FetchAnswer> fetched;
 };
@@ -40,67 +43,123 @@ Task<void> ask(Collaborators with, NodeId node, FetchOrder order, std::uint64_t 
   } else if (answer) {
     answer->object.reset();
   }
-  answers->send({order.kept, std::move(answer)});
+  answers->send({node, order.kept, std::move(answer)});
 }
 
+/// The responses of one list of replicas.
+struct ListCount {
+  std::span<const NodeId> nodes;
+  std::size_t enough = 0;
+  std::size_t responded = 0;
+  std::size_t open = 0;
+};
+
 struct Asked {
-  std::size_t replicas = 0;
+  boost::container::small_vector<ListCount, 3> lists;
   std::size_t stand_ins = 0;
+  bool stale = false;  ///< A replica knows of a newer phase of the arc.
+
+  /// Null if all have enough responses.
+  [[nodiscard]] const ListCount* unmet() const {
+    const auto found =
+        std::ranges::find_if(lists, [](const auto& list) { return list.responded < list.enough; });
+    return found == lists.end() ? nullptr : &*found;
+  }
+
+  [[nodiscard]] bool awaits_more(Lookup lookup) const {
+    if (const ListCount* const list = unmet()) return list->open > 0;
+    const auto is_open = [](const ListCount& list) { return list.open > 0; };
+    return stand_ins > 0 || (lookup == Lookup::all && std::ranges::any_of(lists, is_open));
+  }
+
+  [[nodiscard]] bool has_majorities() const {
+    return std::ranges::all_of(
+        lists, [](const ListCount& list) { return 2 * list.responded > list.nodes.size(); });
+  }
+
+  void count(const Answer& answer) {
+    if (answer.kept) return check(stand_ins-- > 0);
+    const auto has_node = [&](const ListCount& list) {
+      return std::ranges::count(list.nodes, answer.node) > 0;
+    };
+    const auto list = std::ranges::find_if(lists, has_node);
+    check(list != lists.end() && list->open > 0);
+    --list->open;
+    if (answer.fetched) ++list->responded;
+    stale = stale || (!answer.fetched && answer.fetched.error().code == ErrorCode::stale_epoch);
+  }
 };
 
 // All that answer at all; and where replicas are away those who may keep writes for them, which may
 // be all that is left of one.
-Asked ask_others(const Collaborators& with, const Placed& placed, FetchOrder order,
-                 std::uint64_t digest_here, Instant deadline,
+Asked ask_others(const Collaborators& with, const Placed& placed, const cluster::ListParts& lists,
+                 FetchOrder order, std::uint64_t digest_here, Instant deadline,
                  const std::shared_ptr<Answers>& answers) {
-  Asked asked;
-  const auto ask_one = [&](NodeId node, Instant until, std::size_t& count) {
-    if (node == with.self || !with.loop.peers().reachable(node) || with.watch.mute(node)) return;
+  const cluster::View& view = *placed.view;
+  const auto ask_one = [&](NodeId node, bool kept, Instant until) {
+    if (node == with.self || !with.loop.peers().reachable(node) || with.watch.mute(node))
+      return false;
+    order.kept = kept;
     with.nursery.spawn(ask(with, node, order, digest_here, until, answers));
-    ++count;
+    return true;
   };
-  for (const NodeId node : placed.replicas.reads) ask_one(node, deadline, asked.replicas);
-  const auto here = std::ranges::count(placed.replicas.reads, with.self);
-  const bool all = asked.replicas + static_cast<std::size_t>(here) == placed.replicas.reads.size();
-  if (all || !placed.bucket->sloppy) return asked;
-  order.kept = true;
-  const Instant until = std::min(deadline, with.loop.clock().now() + wait_most);
-  for (const NodeId node : fallbacks_of(*placed.view, placed.arc))
-    ask_one(node, until, asked.stand_ins);
+  const Instant kept_until = std::min(deadline, with.loop.clock().now() + wait_most);
+  Asked asked;
+  for (const std::span<const NodeId> nodes : lists) {
+    ListCount& list = asked.lists.emplace_back(ListCount{nodes, quorum_size(0, nodes.size())});
+    const cluster::ListParts regions = view.by_region(nodes);
+    order.global = regions.size() > 1;
+    const bool counts_itself = !order.global || !with.reader.rebuilding().is_regional(placed.arc);
+    for (const std::span<const NodeId> region : regions) {
+      bool all = true;
+      for (const NodeId node : region) {
+        const bool sent = ask_one(node, false, deadline);
+        list.open += sent;
+        list.responded += node == with.self && counts_itself;
+        all = all && (sent || node == with.self);
+      }
+      if (all || !placed.bucket->sloppy) continue;
+      for (const NodeId node : fallbacks_of(view, placed.arc, view.region_of(region.front())))
+        asked.stand_ins += ask_one(node, true, kept_until);
+    }
+  }
   return asked;
 }
 
-Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, Lookup lookup,
-                                     Instant deadline) {
-  std::size_t enough = quorum_size(0, placed.replicas.reads.size());
+Failure not_begun(const Placed& placed, const WriteDemands& demands) {
+  const std::size_t replicas = write_lists(placed, placed.replicas.reads, demands).front().size();
+  return too_late(0, quorum_size(0, replicas), false);
+}
+
+Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDemands demands,
+                                     Lookup lookup, Instant deadline) {
   const Instant began = with.loop.clock().now();
   const WallTime as_of = with.time();
   const Result<LocalObject> here =
       co_await read_replica(with, placed.arc, placed.data_key, as_of, deadline);
-  if (!here && here.error().code == ErrorCode::timeout) co_return too_late(0, enough, false);
+  if (!here && here.error().code == ErrorCode::timeout) co_return not_begun(placed, demands);
   if (!here) co_return local_failure(here.error());
   const auto answers = std::make_shared<Answers>(with.loop.clock());
   FetchOrder order{
       placed.view->changed_at(placed.arc.arc), placed.data_key, placed.arc.n, true, false, as_of};
-  Asked open = ask_others(with, placed, std::move(order), digest(here->object), deadline, answers);
+  Asked asked = ask_others(with, placed, write_lists(placed, placed.replicas.reads, demands),
+                           std::move(order), digest(here->object), deadline, answers);
   // What only those have that are away cannot be learnt now; two attempts are then shown as one.
-  auto told = static_cast<std::size_t>(std::ranges::count(placed.replicas.reads, with.self));
-  if (lookup == Lookup::reachable) enough = std::min(enough, told + open.replicas);
+  if (lookup == Lookup::reachable)
+    for (ListCount& list : asked.lists)
+      list.enough = std::min(list.enough, list.responded + list.open);
   DotSet contexts;
   Instant until = deadline;
-  const auto awaits_more = [&] {
-    if (told < enough) return open.replicas > 0;
-    return open.stand_ins > 0 || (lookup == Lookup::all && open.replicas > 0);
-  };
-  while (awaits_more()) {
+  while (asked.awaits_more(lookup)) {
     const Instant now = with.loop.clock().now();
-    if (told >= enough) until = std::min(until, now + std::max(grace, now - began));
+    const ListCount* const unmet = asked.unmet();
+    if (unmet == nullptr) until = std::min(until, now + std::max(grace, now - began));
     std::optional<Answer> answer = co_await answers->next(until);
-    if (!answer && told >= enough) break;
-    if (!answer) co_return too_late(told, enough, false);
-    std::size_t& unanswered = answer->kept ? open.stand_ins : open.replicas;
-    check(unanswered > 0);
-    --unanswered;
+    if (!answer && unmet == nullptr) break;
+    if (!answer)
+      co_return writing::naming_regions(too_late(unmet->responded, unmet->enough, false),
+                                        *placed.view, unmet->nodes);
+    asked.count(*answer);
     if (!answer->fetched) continue;
     // Even with equal digests: it may know of a delete that other replicas lack.
     contexts.add(answer->fetched->context);
@@ -110,10 +169,14 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, Lookup l
       const Status merged = co_await with.homes.apply(std::move(news));
       if (!merged) co_return local_failure(merged.error());
     }
-    if (!answer->kept) ++told;
   }
-  if (told < enough) co_return quorum_not_met(told, enough, false);
-  co_return CaughtUp{std::move(contexts), told >= quorum_size(0, placed.replicas.reads.size())};
+  // A phase often ends within a round trip between regions. The write is then planned again.
+  if (asked.unmet() != nullptr && asked.stale && placed.view->has_regions())
+    co_return writing::stale_epoch(placed.view->epoch(), false);
+  if (const ListCount* const unmet = asked.unmet())
+    co_return writing::naming_regions(quorum_not_met(unmet->responded, unmet->enough, false),
+                                      *placed.view, unmet->nodes);
+  co_return CaughtUp{std::move(contexts), asked.has_majorities()};
 }
 
 using Outcomes = Inbox<Outcome<CaughtUp>>;
@@ -127,13 +190,13 @@ Task<void> tell(Task<Outcome<CaughtUp>> merging, std::shared_ptr<Outcomes> ended
 
 // What others tell is merged on this node's disk, which may stand still for longer than anybody
 // waits. So that goes on by itself.
-Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, Lookup lookup,
-                                 Instant deadline) {
+Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, WriteDemands demands,
+                                 Lookup lookup, Instant deadline) {
   check(reads_first(lookup) && placed.replicas.contains(with.self));
   const auto ended = std::make_shared<Outcomes>(with.loop.clock());
-  with.nursery.spawn(tell(merge_others(with, placed, lookup, deadline), ended));
+  with.nursery.spawn(tell(merge_others(with, placed, demands, lookup, deadline), ended));
   std::optional<Outcome<CaughtUp>> outcome = co_await ended->next(deadline);
-  if (!outcome) co_return too_late(0, quorum_size(0, placed.replicas.reads.size()), false);
+  if (!outcome) co_return not_begun(placed, demands);
   co_return std::move(*outcome);
 }
 

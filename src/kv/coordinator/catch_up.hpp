@@ -17,9 +17,10 @@ struct CaughtUp {
 /// this one among them, have told; with Lookup::reachable fewer if no more can be reached. With
 /// Lookup::all the others get as long again as that took, and at least 100 ms. Where some cannot be
 /// reached, those that stand in for them are asked as well. Equal digests cost no data. Returns
-/// the contexts of the responses. It returns by `deadline`.
+/// the contexts of the responses. It returns by `deadline`. With regions, all this applies to
+/// each list of the write's scope.
 /// Failures quorum_not_met, timeout: too few answered; nothing was written by anybody's order.
-Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, Lookup lookup,
-                                 Instant deadline);
+Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, WriteDemands demands,
+                                 Lookup lookup, Instant deadline);
 
 }  // namespace ouro::kv

@@ -69,6 +69,22 @@ Outcome<Written> after_first_round(Outcome<Written> outcome) {
   return failure;
 }
 
+std::optional<Failure> unreachable_in(std::span<const NodeId> list, const PendingWrite& write,
+                                      NodeId self, const Reachable& reachable) {
+  const auto primaries = static_cast<std::size_t>(
+      std::ranges::count_if(list, [&](NodeId node) { return node == self || reachable(node); }));
+  if (primaries == list.size()) return std::nullopt;
+  const WriteNeed need = write_need(write.order, *write.placed.bucket, list.size());
+  const std::size_t votes =
+      votes_possible(write.placed, list, self, write.demands.sloppy, reachable);
+  if (votes < need.w) return quorum_not_met(votes, need.w, false);
+  if (primaries < need.pw) return quorum_not_met(primaries, need.pw, false);
+  const std::size_t majority = quorum_size(0, list.size());
+  if (needs_majority(write.lookup) && primaries < majority)
+    return quorum_not_met(primaries, majority, false);
+  return std::nullopt;
+}
+
 }  // namespace
 
 Waiter::Waiter(std::span<WritePtr> all, Timer& to_wake, Instant first_alarm)
@@ -133,11 +149,15 @@ WritePtr PendingWrite::successor() {
 
 Outcome<Written> PendingWrite::tally_outcome() const {
   check(phase == Phase::replicating && tally.has_value());
-  const WriteQuorum& quorum = tally->quorum().critical();
-  if (tally->quorum().state() != WriteState::met)
-    return tally->open() ? too_late(quorum.acknowledged(), quorum.required(), true)
-                         : quorum_not_met(quorum.acknowledged(), quorum.required(), true);
-  check(quorum.acknowledged() >= quorum.required());
+  if (tally->quorum().state() != WriteState::met) {
+    const WriteQuorum& quorum = tally->quorum().critical();
+    const NodeList list = quorum.primaries();
+    return naming_regions(tally->open()
+                              ? too_late(quorum.acknowledged(), quorum.required(), true)
+                              : quorum_not_met(quorum.acknowledged(), quorum.required(), true),
+                          *placed.view, {list.data(), list.size()});
+  }
+  const VoteCounts counts = tally->quorum().counts();
   Written written;
   written.existed = local.existed;
   written.siblings = static_cast<unsigned>(local.siblings);
@@ -148,9 +168,9 @@ Outcome<Written> PendingWrite::tally_outcome() const {
             : encode_context(placed.key_hash, client_context(local.context, DotSet{local.dot}));
   if (!order.removes) written.etag = local.typed ? local.typed->etag : to_string(local.dot);
   if (!order.removes && local.typed) written.sum = local.typed->sum;
-  written.acknowledged = static_cast<unsigned>(quorum.acknowledged());
-  written.primaries = static_cast<unsigned>(quorum.primaries_acknowledged());
-  written.replicas = static_cast<unsigned>(placed.replicas.writes.size());
+  written.acknowledged = static_cast<unsigned>(counts.acknowledged);
+  written.primaries = static_cast<unsigned>(counts.primaries);
+  written.replicas = static_cast<unsigned>(counts.replicas);
   // A majority would promise that the write has replaced every earlier one.
   if (read_too_few && !order.context)
     written.primaries = std::min(written.primaries, written.replicas / 2);
@@ -160,18 +180,32 @@ Outcome<Written> PendingWrite::tally_outcome() const {
 
 std::optional<Failure> unreachable_quorum(const PendingWrite& write, NodeId self,
                                           const Reachable& reachable) {
-  const std::span<const NodeId> replicas = write.placed.replicas.writes;
-  const auto primaries = static_cast<std::size_t>(std::ranges::count_if(
-      replicas, [&](NodeId node) { return node == self || reachable(node); }));
-  if (primaries == replicas.size()) return std::nullopt;
-  const WriteDemands& demands = write.demands;
-  const std::size_t votes = votes_possible(write.placed, self, demands.sloppy, reachable);
-  if (votes < demands.w) return quorum_not_met(votes, demands.w, false);
-  if (primaries < demands.pw) return quorum_not_met(primaries, demands.pw, false);
-  const std::size_t majority = quorum_size(0, replicas.size());
-  if (needs_majority(write.lookup) && primaries < majority)
-    return quorum_not_met(primaries, majority, false);
+  const Placed& placed = write.placed;
+  if (!placed.view->has_regions())
+    return unreachable_in(placed.replicas.writes, write, self, reachable);
+  for (const std::span<const NodeId> list :
+       write_lists(placed, placed.replicas.writes, write.demands))
+    if (std::optional<Failure> unmet = unreachable_in(list, write, self, reachable))
+      return naming_regions(*std::move(unmet), *placed.view, list);
   return std::nullopt;
+}
+
+NodeList coordinators_of(const PendingWrite& write, NodeId self, const Reachable& reachable) {
+  const cluster::View& view = *write.placed.view;
+  const std::span<const NodeId> replicas = write.placed.replicas.writes;
+  if (!view.has_regions()) return write_coordinators(replicas, self, reachable);
+  NodeList nodes =
+      write_coordinators(view.serving(replicas, write.demands.origin), self, reachable);
+  if (nodes.empty() && write.demands.scope == cluster::Scope::global)
+    return write_coordinators(replicas, self, reachable);
+  return nodes;
+}
+
+bool may_stand_in(const Placed& placed, NodeId self) {
+  const cluster::View& view = *placed.view;
+  const auto is_local = [&](NodeId node) { return view.same_region(node, self); };
+  return std::ranges::any_of(placed.replicas.writes, is_local) &&
+         !view.parts().dataless.contains(self);
 }
 
 NodeId node_of(const Group& group) { return static_cast<NodeId>(group.destination); }

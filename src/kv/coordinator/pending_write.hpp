@@ -36,6 +36,13 @@ struct Waiter {
   std::size_t open;  ///< Writes that are not done.
 };
 
+/// A replica of another region that was asked to relay a write.
+struct RelayAttempt {
+  NodeId relay{};
+  Instant sent;
+  bool open = true;  ///< It has not responded yet.
+};
+
 enum class Phase : std::uint8_t {
   waiting,      ///< In a queue, or in a coroutine that ends by the deadline.
   committing,   ///< Sent to its home loop, which has not returned its frame yet.
@@ -86,6 +93,7 @@ struct PendingWrite {
   Message frame;                       ///< `local.frame`, encoded once for all replicas.
   std::optional<Tally> tally;
   std::shared_ptr<StandIns> stand_ins;  ///< Null until a replica fails or is late.
+  std::vector<RelayAttempt> relays;
 
   // Complete.
   Waiter* waiter = nullptr;  ///< Null once the write is done or its request has ended.
@@ -97,6 +105,12 @@ struct PendingWrite {
 /// Why the write cannot succeed with the nodes that `self` reaches; nothing if it can.
 std::optional<Failure> unreachable_quorum(const PendingWrite& write, NodeId self,
                                           const Reachable& reachable);
+
+/// The reachable replicas of the serving region, in the list's order. If it has none, those of the
+/// other regions may coordinate a `global` write.
+NodeList coordinators_of(const PendingWrite& write, NodeId self, const Reachable& reachable);
+/// Whether `self`, which is no replica, is a node that may store the key.
+bool may_stand_in(const Placed& placed, NodeId self);
 
 /// Writes that share one message or one hop to a home loop.
 struct Group {

@@ -8,6 +8,7 @@
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/read_quorum.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/targets.hpp"
 #include "kv/model/types/rendered.hpp"
@@ -17,9 +18,12 @@
 #include "runtime/inbox.hpp"
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -39,9 +43,10 @@ constexpr Duration repair_time = 5s;
 // This node's own copy, from its disk.
 Task<Result<FetchAnswer>> fetch_here(HintCollaborators with, ArcId arc, FetchOrder order,
                                      Instant deadline, OpenSpan span) {
+  if (order.global && with.reader.rebuilding().is_regional(arc)) co_return refilled_regionally();
   const Instant began = with.loop.clock().now();
   PeerWatch::Call call(with.watch, PeerWatch::own_disk, PeerWatch::Call::Kind::read);
-  const bool unconfirmed = with.homes.unconfirmed(arc);
+  const bool unconfirmed = is_unconfirmed(with, arc, order.global);
   Result<LocalObject> local =
       co_await read_replica(with, arc, std::move(order.data_key), order.as_of, deadline);
   span.end();
@@ -94,29 +99,59 @@ Task<void> repair(HintCollaborators with, NodeId node, ArcId arc, ApplyOrder ord
   answers->send(std::move(repaired));
 }
 
-// Primaries, and who may have stood in for those that are away: before these, which are asked
-// all the same if nobody else can answer.
-std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with, const ReadQuestion& question) {
+ReadNeeds needs_of(const ReadQuestion& question) {
+  ReadNeeds needs;
+  for (const ReadList& list : question.lists) needs.push_back(list.need);
+  if (needs.empty())
+    needs.push_back(
+        read_need(question.demands.r, question.demands.pr, question.placed.replicas.reads.size()));
+  return needs;
+}
+
+// Appends the primaries, and who may have stood in for those that are away: before these, which are
+// asked all the same if nobody else can answer.
+void add_replicas(const HintCollaborators& with, const ReadQuestion& question,
+                  std::span<const NodeId> primaries, std::vector<ReadReplica>& order) {
   const Placed& placed = question.placed;
+  const cluster::View& view = *placed.view;
   const auto reachable = [&with](NodeId node) { return with.loop.peers().reachable(node); };
   const auto expected = [&](NodeId node) {
     if (node != with.self) return with.watch.expected(node);
     return question.at_hand ? Duration() : with.watch.expected(PeerWatch::own_disk);
   };
   const auto behind = [&with](NodeId node) { return with.hints.reader().keeps_for(node); };
+  const auto is_away = [&](NodeId node) { return node != with.self && !reachable(node); };
+  NodeList nodes = order_for_read(primaries, with.self, reachable, expected, behind);
+  const auto away = std::ranges::find_if(nodes, is_away);
+  if (view.has_regions())
+    std::stable_partition(nodes.begin(), away,
+                          [&](NodeId node) { return view.same_region(node, with.self); });
+  for (auto node = nodes.begin(); node != away; ++node)
+    order.push_back({*node, true, *node == with.self});
+  if (away == nodes.end()) return;
+  for (const std::span<const NodeId> part : view.by_region(primaries)) {
+    if (!placed.bucket->sloppy || std::ranges::none_of(part, is_away)) continue;
+    for (const NodeId node : fallbacks_of(view, placed.arc, view.region_of(part.front())))
+      if (!is_away(node)) order.push_back({node, false, node == with.self});
+  }
+  for (auto node = away; node != nodes.end(); ++node) order.push_back({*node, true, false});
+}
+
+/// The replicas that are asked at once come first.
+std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with, const ReadQuestion& question) {
   std::vector<ReadReplica> order;
-  order.reserve(placed.replicas.reads.size());
-  for (const NodeId node :
-       order_for_read(placed.replicas.reads, with.self, reachable, expected, behind))
-    order.push_back({node, true, node == with.self});
-  const auto away = std::ranges::find_if(order, [&](const ReadReplica& replica) {
-    return !replica.local && !reachable(replica.node);
-  });
-  if (away == order.end() || !placed.bucket->sloppy) return order;
-  std::vector<ReadReplica> fallbacks;
-  for (const NodeId node : fallbacks_of(*placed.view, placed.arc))
-    if (node == with.self || reachable(node)) fallbacks.push_back({node, false, node == with.self});
-  order.insert(away, fallbacks.begin(), fallbacks.end());
+  order.reserve(question.placed.replicas.reads.size());
+  if (question.lists.size() <= 1) {
+    add_replicas(with, question, question.placed.replicas.reads, order);
+    return order;
+  }
+  for (std::size_t list = 0; list < question.lists.size(); ++list) {
+    const std::size_t first = order.size();
+    add_replicas(with, question, question.lists[list].replicas, order);
+    for (ReadReplica& replica : std::span(order).subspan(first))
+      replica.list = static_cast<std::uint8_t>(list);
+  }
+  put_quorums_first(order, needs_of(question));
   return order;
 }
 
@@ -151,13 +186,14 @@ Epoch arc_epoch(const Placed& placed) { return placed.view->changed_at(placed.ar
 
 FetchOrder fetch_order(const ReadQuestion& question, bool digest_only, bool kept) {
   const Placed& placed = question.placed;
-  return {arc_epoch(placed), placed.data_key, placed.arc.n, digest_only, kept, question.as_of};
+  return {arc_epoch(placed), placed.data_key, placed.arc.n, digest_only, kept, question.as_of, {},
+          question.global};
 }
 
 /// The usual read: this node's copy is in memory, and one other primary only has to agree.
 bool is_comparison(const ReadQuestion& question, const std::vector<ReadReplica>& order) {
   return question.at_hand && question.demands.r == 2 && question.demands.pr == 0 &&
-         order[0].local && order[0].primary && order[1].primary;
+         question.lists.size() <= 1 && order[0].local && order[0].primary && order[1].primary;
 }
 
 /// One read under way.
@@ -169,7 +205,7 @@ class Reading {
       : with_(with),
         question_(question),
         order_(std::move(order)),
-        quorum_(order_, question_.demands.r, question_.demands.pr, holders(question_)),
+        quorum_(order_, needs_of(question_)),
         tracer_(tracer),
         fetcher_(fetcher),
         journey_(journey),
@@ -202,7 +238,7 @@ class Reading {
       const Instant now = clock.now();
       // What comes last may be a word that somebody else has waited too long.
       if (now >= question_.deadline && state != ReadState::done) co_return unmet(too_late);
-      const bool more = next_ < order_.size();
+      const bool more = choose_next();
       const bool stuck = state == ReadState::waiting && outstanding_ == 0;
       const bool late_now = !heard && now >= late;
       const bool patient = now < too_long;
@@ -224,11 +260,18 @@ class Reading {
   }
 
  private:
-  // Who asks for most of the primaries wants no later answer of this kind to be older: so many must
-  // have this one first.
-  static std::size_t holders(const ReadQuestion& question) {
-    const std::size_t pr = question.demands.pr;
-    return 2 * pr > question.placed.replicas.reads.size() ? pr : 0;
+  // With several lists, moves a replica of one that is short to the next place. False if no replica
+  // is left that could help.
+  bool choose_next() {
+    if (question_.lists.size() <= 1) return next_ < order_.size();
+    const auto next = order_.begin() + static_cast<std::ptrdiff_t>(next_);
+    const auto wanted = std::find_if(next, order_.end(), [this](const ReadReplica& replica) {
+      return quorum_.is_short(replica.list);
+    });
+    if (wanted != order_.end()) std::rotate(next, wanted, wanted + 1);
+    // A replica that has sent its digest may still be slow with its object or its repair.
+    return wanted != order_.end() ||
+           (next != order_.end() && quorum_.state() != ReadState::waiting);
   }
 
   // A replica that has just started counts once the primaries that can be reached have answered.
@@ -261,7 +304,8 @@ class Reading {
     }
     LocalObject& here = *question_.at_hand;
     const DotSet context = filled_context(here.object, here.seen);
-    if (with_.homes.unconfirmed(question_.placed.arc)) quorum_.mark_unconfirmed(replica.node);
+    if (is_unconfirmed(with_, question_.placed.arc, question_.global))
+      quorum_.mark_unconfirmed(replica.node);
     quorum_.add_data(replica.node, std::move(here.object), context);
   }
 
@@ -338,21 +382,45 @@ class Reading {
     }
   }
 
+  using Reason = Failure (*)(std::size_t, std::size_t, bool);
+
   // `why`: too_late or quorum_not_met.
-  Failure unmet(Failure (*why)(std::size_t, std::size_t, bool)) const {
-    const auto [r, pr] = question_.demands;
-    if (quorum_.answered() < r) {
-      Failure too_few = why(quorum_.answered(), r, false);
+  Failure unmet(Reason why) const {
+    const std::size_t list = weakest_list();
+    Failure failure = unmet_in(list, why);
+    if (!question_.lists.empty())
+      failure.detail.insert(
+          0, regions_text(*question_.placed.view, question_.lists[list].replicas) + ": ");
+    return failure;
+  }
+
+  // A list that cannot meet its quorum any more, or else the first one that has not met it yet.
+  std::size_t weakest_list() const {
+    const ReadNeeds& needs = quorum_.needs();
+    for (std::size_t list = 0; list < needs.size(); ++list)
+      if (quorum_.is_lost(list)) return list;
+    for (std::size_t list = 0; list < needs.size(); ++list) {
+      const auto [answered, primaries, holders] = quorum_.count(list);
+      if (answered < needs[list].r || primaries < needs[list].pr || holders < needs[list].holders)
+        return list;
+    }
+    return 0;
+  }
+
+  Failure unmet_in(std::size_t list, Reason why) const {
+    const ReadNeed& need = quorum_.needs()[list];
+    const auto [answered, primaries, holders] = quorum_.count(list);
+    if (answered < need.r) {
+      Failure too_few = why(answered, need.r, false);
       if (!corruption_.empty())
         too_few.detail =
-            "quorum not met: " + std::to_string(quorum_.answered()) + " of " + std::to_string(r) +
+            "quorum not met: " + std::to_string(answered) + " of " + std::to_string(need.r) +
             " required replicas responded, and a replica's copy is corrupt (see `ouro doctor`): " +
             corruption_;
       return too_few;
     }
-    const std::size_t primaries = quorum_.primaries_answered();
-    const bool few = primaries < pr;
-    Failure failure = why(few ? primaries : quorum_.holders(), pr, false);
+    const bool few = primaries < need.pr;
+    Failure failure = why(few ? primaries : holders, need.pr, false);
     failure.detail =
         (few ? "too few primaries: " : "read repair of stale replicas failed: ") + failure.detail;
     return failure;

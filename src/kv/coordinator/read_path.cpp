@@ -4,6 +4,7 @@
 #include "kv/flow/epochs.hpp"
 #include "kv/flow/value_throttle.hpp"
 #include "kv/model/failure.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -20,6 +21,25 @@ std::size_t throttled_size(const std::optional<LocalObject>& here) {
   if (here)
     for (const Sibling& sibling : here->object.live) bytes += size_of(sibling);
   return bytes > ValueThrottle::small_value ? bytes : 0;
+}
+
+/// Limits the question to the replicas within the request's scope, and sets its lists.
+Outcome<ReadDemands> apply_scope(ReadQuestion& question, const Get& request, NodeId self) {
+  Placed& placed = question.placed;
+  const cluster::ListParts lists = read_lists(*placed.view, placed.replicas.reads,
+                                              request.scope.value_or(placed.bucket->scope), self);
+  const Outcome<ReadNeeds> needs = read_needs(request, *placed.bucket, lists);
+  if (!needs) return needs.error();
+  if (lists.size() == 1) placed.replicas.reads = lists.front();
+  question.global = lists.size() == 1 && placed.view->by_region(lists.front()).size() > 1;
+  ReadDemands sum{0, 0};
+  for (std::size_t i = 0; i < lists.size(); ++i) {
+    const ReadNeed& need = (*needs)[i];
+    question.lists.push_back({lists[i], need});
+    sum.r += need.r;
+    sum.pr += need.pr;
+  }
+  return sum;
 }
 
 }  // namespace
@@ -57,9 +77,12 @@ bool ReadPath::try_locally(Read& read, const TimeSpan& time) {
   const Placed& placed = question.placed = place(with_.metadata.view(), name);
   // What this replica does for the reads of other nodes is counted as they ask.
   if (first_attempt && placed.replicas.contains(with_.self)) load_.read(placed.arc);
+  question.lists.clear();
+  question.global = false;
   const Outcome<ReadDemands> demands =
-      placed.view->strong(name.bucket) != nullptr
-          ? strong_bucket(name.bucket)
+      placed.view->strong(name.bucket) != nullptr ? strong_bucket(name.bucket)
+      : placed.view->has_regions()
+          ? apply_scope(question, read.request, with_.self)
           : read_demands(read.request, *placed.bucket, placed.replicas.reads.size());
   if (!demands) {
     read.outcome = demands.error();
@@ -70,6 +93,7 @@ bool ReadPath::try_locally(Read& read, const TimeSpan& time) {
   question.as_of = time.earliest;
   question.at_hand.reset();
   if (std::ranges::count(placed.replicas.reads, with_.self) == 0) return false;
+  if (question.global && with_.reader.rebuilding().is_regional(placed.arc)) return false;
   OpenSpan span = tracer_.begin(read.journey.trace, "storage");
   question.at_hand = replica_at_hand(with_, placed.arc, placed.data_key, question.as_of);
   span.end();

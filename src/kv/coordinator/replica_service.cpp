@@ -3,6 +3,7 @@
 #include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/hints/stand_ins.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -60,6 +61,7 @@ struct ReplicaService::Frames {
   std::vector<HomeFrames> homes;
   std::size_t open_homes = 0;
   std::vector<FrameResult> results;
+  std::shared_ptr<writing::RelayedBatch> relayed;  ///< Null unless they came from another region.
 };
 
 bool ReplicaService::is_request(std::uint16_t kind) {
@@ -212,6 +214,11 @@ void ReplicaService::place_next(Frames& frames, const Result<ArcId>& arc) {
     if (place == 0) home->places.reserve(frames.orders.size());
   }
   ApplyOrder& order = frames.orders[place];
+  if (order.relay) {
+    if (!frames.relayed)
+      frames.relayed = relay_.begin(frames.orders.size(), frames.request.deadline);
+    relay_.add(frames.relayed, place, order);
+  }
   home->frames.push_back({*arc, std::move(order.data_key), std::move(order.frame), order.epoch,
                           frames.request.deadline, false, order.unconditional,
                           std::move(order.record_head)});
@@ -222,13 +229,26 @@ void ReplicaService::place_next(Frames& frames, const Result<ArcId>& arc) {
 void ReplicaService::apply(const std::shared_ptr<Frames>& frames) {
   frames->open_homes = frames->homes.size();
   if (frames->homes.empty()) return reply(*frames);
+  if (frames->relayed) relay_.flush(frames->work);
   for (HomeFrames& home : frames->homes)
     with_.homes.start_frames(std::move(home.frames), home.durability, frames->work,
                              [this, frames, &home](std::vector<FrameResult> results) {
                                for (std::size_t i = 0; i < results.size(); ++i)
                                  frames->results[home.places[i]] = std::move(results[i]);
-                               if (--frames->open_homes == 0) reply(*frames);
+                               if (--frames->open_homes == 0) on_applied(frames);
                              });
+}
+
+void ReplicaService::on_applied(const std::shared_ptr<Frames>& frames) {
+  if (frames->relayed && frames->relayed->wants_votes)
+    frames->work.spawn(reply_with_votes(frames));
+  else
+    reply(*frames);
+}
+
+Task<void> ReplicaService::reply_with_votes(std::shared_ptr<Frames> frames) {
+  co_await relay_.await_votes(frames->relayed);
+  reply(*frames);
 }
 
 void ReplicaService::reply(Frames& frames) {
@@ -236,12 +256,17 @@ void ReplicaService::reply(Frames& frames) {
   const WallTime now = with_.clocks.local_wall();
   const Message taken = encode_apply_reply(Status(), epoch, now);
   Packer& replies = frames.request.replies;
-  for (const auto& [status, context] : frames.results) {
+  const bool has_votes = frames.relayed && frames.relayed->wants_votes;
+  for (std::size_t place = 0; place < frames.results.size(); ++place) {
+    const auto& [status, context] = frames.results[place];
     if (!status) frames.span.fail();
-    if (status && context.empty())
+    if (status && context.empty() && !has_votes) {
       replies.add(taken);
-    else
-      replies.add(encode_apply_reply(status, epoch, now, context));
+      continue;
+    }
+    Message own = encode_apply_reply(status, epoch, now, context);
+    if (has_votes) add_votes(own, frames.relayed->votes(place));
+    replies.add(std::move(own));
   }
   frames.span.end();
   finish(frames.request, replies.take());
@@ -257,7 +282,8 @@ std::optional<Message> ReplicaService::cached_reply(const MessageView& fetch) {
       arc_for_replica(*view, order->epoch, order->data_key, order->n, with_.self);
   if (!arc) return std::nullopt;
   FetchAnswer answer;
-  answer.unconfirmed = with_.homes.unconfirmed(*arc);
+  if (order->global && with_.reader.rebuilding().is_regional(*arc)) return std::nullopt;
+  answer.unconfirmed = is_unconfirmed(with_, *arc, order->global);
   std::optional<LocalObject> local = replica_at_hand(with_, *arc, order->data_key, order->as_of);
   if (!local) return std::nullopt;
   load_.read(*arc);
@@ -295,7 +321,9 @@ Task<Message> ReplicaService::answer_fetch(Message request, Instant deadline) {
   const Epoch epoch = with_.metadata.view()->epoch();
   if (!arc) co_return encode_fetch_reply(arc.error(), epoch);
   load_.read(*arc);
-  const bool unconfirmed = with_.homes.unconfirmed(*arc);
+  if (order->global && with_.reader.rebuilding().is_regional(*arc))
+    co_return encode_fetch_reply(refilled_regionally(), epoch);
+  const bool unconfirmed = is_unconfirmed(with_, *arc, order->global);
   Result<LocalObject> local =
       co_await read_replica(with_, *arc, std::move(order->data_key), order->as_of, deadline);
   if (!local) co_return encode_fetch_reply(local.error(), epoch);

@@ -1,6 +1,7 @@
 // What other nodes ask of this one about single keys.
 #pragma once
 
+#include "kv/coordinator/region_relay.hpp"
 #include "kv/coordinator/write_dispatcher.hpp"
 #include "kv/flow/arc_load.hpp"
 #include "kv/hints/hint_collaborators.hpp"
@@ -23,7 +24,7 @@ namespace ouro::kv {
 class ReplicaService {
  public:
   ReplicaService(HintCollaborators with, Tracer& tracer, ArcLoad& load, WriteDispatcher& writes)
-      : with_(with), tracer_(tracer), load_(load), writes_(writes) {}
+      : with_(with), tracer_(tracer), load_(load), writes_(writes), relay_(with, tracer) {}
 
   static bool is_request(std::uint16_t kind);
   /// As PeerHandler::try_start() and answer().
@@ -48,6 +49,8 @@ class ReplicaService {
   void place_next(Frames& frames, const Result<ArcId>& arc);
   Task<void> place_rest(std::shared_ptr<Frames> frames);
   void apply(const std::shared_ptr<Frames>& frames);
+  void on_applied(const std::shared_ptr<Frames>& frames);
+  Task<void> reply_with_votes(std::shared_ptr<Frames> frames);
   void reply(Frames& frames);
   void finish(PeerRequest& request, Message reply);
 
@@ -57,6 +60,7 @@ class ReplicaService {
   Tracer& tracer_;
   ArcLoad& load_;
   WriteDispatcher& writes_;
+  writing::RegionRelay relay_;
   std::atomic<Epoch> missed_epoch_ = 0;
 };
 

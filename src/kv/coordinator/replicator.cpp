@@ -6,20 +6,21 @@
 
 namespace ouro::kv::writing {
 
-void Replicator::add(const WritePtr& write) {
-  const NodeList& replicas = write->tally->waited_for();
-  if (replicas.empty()) return;
-  const Placed& placed = write->placed;
+void encode_frame(PendingWrite& write) {
+  const Placed& placed = write.placed;
   ApplyOrder order;
   order.epoch = placed.view->changed_at(placed.arc.arc);
   order.data_key = placed.data_key;
   order.n = placed.arc.n;
-  order.frame = std::move(write->local.frame);
-  order.record_head = std::exchange(write->local.record_head, {});
-  order.durability = write->demands.durability;
-  if (write->lookup == Lookup::votes) order.unconditional = write->local.dot;
-  write->frame = encode(order);
-  write->local.frame = std::move(order.frame);
+  order.frame = std::move(write.local.frame);
+  order.record_head = std::exchange(write.local.record_head, {});
+  order.durability = write.demands.durability;
+  if (write.lookup == Lookup::votes) order.unconditional = write.local.dot;
+  write.frame = encode(order);
+  write.local.frame = std::move(order.frame);
+}
+
+void Replicator::add(const WritePtr& write, const NodeList& replicas) {
   const std::size_t bytes = write->frame.meta.size() + write->frame.attachment_size();
   for (const NodeId replica : replicas) queued_.add(write, to_integer(replica), bytes);
 }
@@ -93,9 +94,7 @@ Task<void> Replicator::keep_hint(WritePtr write, Answer answer) {
   listener_(write, answer);
 }
 
-void Replicator::stand_in_early(const WritePtr& write) {
-  // A copy, because a spawned task may run at once and change the tally.
-  const NodeList late = write->tally->waited_for();
+void Replicator::stand_in_early(const WritePtr& write, NodeList late) {
   for (const NodeId replica : late) with_.nursery.spawn(keep_hint_early(write, replica));
 }
 

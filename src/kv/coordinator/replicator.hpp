@@ -13,7 +13,10 @@
 
 namespace ouro::kv::writing {
 
-/// The replication stage of one loop's WritePipeline. Its work goes on after the client has its
+/// Sets `write.frame`.
+void encode_frame(PendingWrite& write);
+
+/// The replication stage of one loop within its region. Its work goes on after the client has its
 /// response, so that a slow replica still gets the write.
 class Replicator {
  public:
@@ -22,14 +25,15 @@ class Replicator {
   Replicator(HintCollaborators with, Tracer& tracer, Listener listener)
       : with_(with), tracer_(tracer), listener_(std::move(listener)) {}
 
-  /// Queues the write's frame for all nodes that its tally waits for.
-  void add(const WritePtr& write);
+  /// Queues the write's encoded frame for these nodes of this node's region.
+  void add(const WritePtr& write, const NodeList& replicas);
   /// Sends what was queued, as one message per peer and group. What a replica does not take is kept
   /// as a hint. The listener gets one answer for each write and replica.
   void flush(const Nursery::Ticket& work);
   bool has_queued() const { return !queued_.empty(); }
-  /// Stores hints for the replicas that have not responded yet, and reports those that succeed.
-  void stand_in_early(const WritePtr& write);
+  /// Stores hints for replicas that have not responded yet, and reports those that succeed. `late`
+  /// is a copy, because the listener may be called at once.
+  void stand_in_early(const WritePtr& write, NodeList late);
 
  private:
   void send(Group group, const Nursery::Ticket& work);

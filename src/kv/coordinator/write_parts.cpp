@@ -4,6 +4,7 @@
 #include "kv/coordinator/restored_values.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/model/targets.hpp"
 #include "kv/model/types/rendered.hpp"
 
@@ -14,29 +15,29 @@
 namespace ouro::kv::writing {
 namespace {
 
-// The quorums of a write: of the arc's list, and while the arc moves of the other list too.
-JointQuorum quorum_of(const Placed& placed, const WriteOrder& asked, const WriteDemands& demands) {
-  const auto list = [](std::span<const NodeId> nodes) {
-    return NodeList(nodes.begin(), nodes.end());
-  };
-  std::optional<WriteQuorum> joint;
-  if (const std::size_t size = placed.replicas.joint.size(); size > 0) {
-    const cluster::BucketProperties& bucket = *placed.joint;
-    const std::size_t pw = std::min<std::size_t>(size, asked.terms.pw.value_or(bucket.pw));
-    const std::size_t w = std::min(size, quorum_size(asked.w.value_or(bucket.w), size));
-    joint.emplace(list(placed.replicas.joint), std::max(w, pw), pw);
-  }
-  return JointQuorum(WriteQuorum(list(placed.replicas.writes), demands.w, demands.pw),
-                     std::move(joint));
+WriteQuorum quorum_of(std::span<const NodeId> list, WriteNeed need) {
+  return {NodeList(list.begin(), list.end()), need.w, need.pw};
 }
 
-NodeList others(const cluster::Replicas& replicas, NodeId self) {
-  NodeList nodes;
-  for (const NodeId node : replicas.writes)
-    if (node != self) nodes.push_back(node);
-  for (const NodeId node : replicas.joint)
-    if (node != self && std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
-  return nodes;
+// The quorums of a write: of the arc's list, and while the arc moves of the other list too.
+JointQuorum quorum_of(const Placed& placed, const WriteOrder& asked, const WriteDemands& demands) {
+  const cluster::Replicas& replicas = placed.replicas;
+  if (!placed.view->has_regions() && replicas.joint.empty())
+    return {quorum_of(replicas.writes, {demands.w, demands.pw}), std::nullopt};
+  const auto quorum_in = [&](std::span<const NodeId> list, bool joint) {
+    return quorum_of(list, write_need(asked, joint ? *placed.joint : *placed.bucket, list.size()));
+  };
+  const cluster::ListParts lists = write_lists(placed, replicas.writes, demands);
+  const cluster::ListParts joint_lists = placed.view->quorum_lists(
+      replicas.joint, asked.terms.scope.value_or(placed.joint->scope), demands.origin);
+  std::optional<WriteQuorum> joint;
+  if (!joint_lists.empty()) joint = quorum_in(joint_lists.front(), true);
+  JointQuorum quorum(quorum_in(lists.front(), false), std::move(joint));
+  for (std::size_t i = 1; i < lists.size(); ++i)
+    quorum.add_region(quorum_in(lists[i], false), false);
+  for (std::size_t i = 1; i < joint_lists.size(); ++i)
+    quorum.add_region(quorum_in(joint_lists[i], true), true);
+  return quorum;
 }
 
 LocalTerms local_terms(const WriteOrder& order, const cluster::BucketProperties& bucket,
@@ -65,7 +66,7 @@ Failure bad_context(const Error& error) {
 Tally::Tally(const Placed& placed, const WriteOrder& asked, const WriteDemands& demands,
              NodeId self)
     : quorum_(quorum_of(placed, asked, demands)),
-      waited_for_(others(placed.replicas, self)),
+      waited_for_(other_replicas(placed.replicas, self)),
       self_(self),
       removed_(placed.view->node(self) == nullptr) {}
 
@@ -92,6 +93,26 @@ void Tally::take(const Answer& answer) {
 bool Tally::open() const {
   const WriteState state = quorum_.state();
   return state == WriteState::waiting || (state == WriteState::lost && stale_ && !here_);
+}
+
+NodeList other_replicas(const cluster::Replicas& replicas, NodeId self) {
+  NodeList nodes;
+  for (const NodeId node : replicas.writes)
+    if (node != self) nodes.push_back(node);
+  for (const NodeId node : replicas.joint)
+    if (node != self && std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
+  return nodes;
+}
+
+NodeList in_region(const cluster::View& view, NodeList nodes, cluster::RegionId region) {
+  const auto is_elsewhere = [&](NodeId node) { return view.region_of(node) != region; };
+  nodes.erase(std::remove_if(nodes.begin(), nodes.end(), is_elsewhere), nodes.end());
+  return nodes;
+}
+
+Failure naming_regions(Failure failure, const cluster::View& view, std::span<const NodeId> list) {
+  if (view.has_regions()) failure.detail.insert(0, regions_text(view, list) + ": ");
+  return failure;
 }
 
 bool has_others(const cluster::Replicas& replicas, NodeId self) {

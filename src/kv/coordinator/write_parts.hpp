@@ -10,6 +10,7 @@
 #include "kv/wire/wire.hpp"
 
 #include <optional>
+#include <span>
 
 namespace ouro::kv::writing {
 
@@ -50,6 +51,11 @@ class Tally {
   bool stale_ = false;
 };
 
+/// The nodes of both lists but `self`, each once.
+NodeList other_replicas(const cluster::Replicas& replicas, NodeId self);
+NodeList in_region(const cluster::View& view, NodeList nodes, cluster::RegionId region);
+/// In a cluster with regions, the failure's text begins with those of `list`.
+Failure naming_regions(Failure failure, const cluster::View& view, std::span<const NodeId> list);
 /// Whether another node must have the write.
 bool has_others(const cluster::Replicas& replicas, NodeId self);
 /// Approximate encoded size.

@@ -35,6 +35,12 @@ bool is_same_or_later_write(const Dot& dot, const Dot& write) {
   return dot.actor == write.actor && dot.counter >= write.counter;
 }
 
+/// Those of the node's own region that have not responded.
+NodeList local_replicas(const writing::PendingWrite& write, NodeId self) {
+  const cluster::View& view = *write.placed.view;
+  return writing::in_region(view, write.tally->waited_for(), view.region_of(self));
+}
+
 }  // namespace
 
 /// The writes of one call of start(), with one timer for all their timeouts.
@@ -68,6 +74,10 @@ WritePipeline::WritePipeline(HintCollaborators with, Tracer& tracer, ArcLoad& lo
                   [this](const WritePtr& write, const writing::Answer& answer) {
                     on_answer(write, answer);
                   }),
+      regions_(with, tracer,
+               [this](const WritePtr& write, const writing::Answer& answer) {
+                 on_answer(write, answer);
+               }),
       flush_timer_(with.loop.clock().make_timer()) {}
 
 WritePipeline::~WritePipeline() = default;
@@ -128,7 +138,8 @@ void WritePipeline::on_alarm(const WritePtr& write, Instant now) {
     complete(write);
   } else {
     write->enter(writing::Phase::replicating, write->deadline);
-    replicator_.stand_in_early(write);
+    replicator_.stand_in_early(write, local_replicas(*write, with_.self));
+    regions_.hedge(write);
   }
 }
 
@@ -158,8 +169,10 @@ void WritePipeline::flush() {
   for (writing::Group& group : forwards_.take())
     if (work) forward(std::move(group), work);
   replicator_.flush(work);
+  if (regions_.has_queued()) regions_.flush(work);
   flush_scheduled_ = false;
-  if (!local_.empty() || !commits_.empty() || !forwards_.empty() || replicator_.has_queued())
+  if (!local_.empty() || !commits_.empty() || !forwards_.empty() || replicator_.has_queued() ||
+      regions_.has_queued())
     schedule_flush();
 }
 
@@ -189,6 +202,8 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
       return write->finish(std::move(*wrong));
     order.epoch = changed;  // which the coordinator must have reached
     order.last_resort = write->repeats;
+    if (!write->repeats && placed.view->has_regions())
+      order.origin = placed.view->region_of(with_.self);
   }
   write->typed = nullptr;
   write->read_too_few = false;
@@ -198,8 +213,7 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
     write->typed = std::move(*typed);
   }
   if (const auto wrong = check_sizes(order, *placed.bucket)) return fail(write, *wrong);
-  const Outcome<WriteDemands> demands =
-      settle_terms(order.w, order.terms, *placed.bucket, placed.replicas.writes.size());
+  const Outcome<WriteDemands> demands = settle_terms(order, placed);
   if (!demands) return write->finish(demands.error());
   write->demands = *demands;
   write->lookup = write->repeats ? Lookup::none : lookup_of(order, placed, *demands);
@@ -228,7 +242,7 @@ Outcome<NodeList> WritePipeline::candidates(const writing::PendingWrite& write) 
     return NodeList{with_.self};
   }
   if (unmet) return *std::move(unmet);
-  NodeList nodes = write_coordinators(write.placed.replicas.writes, with_.self, reachable);
+  NodeList nodes = coordinators_of(write, with_.self, reachable);
   const auto responsive = [this](NodeId node) {
     return node == with_.self || !(with_.watch.silent(node) || with_.watch.slow(node));
   };
@@ -266,11 +280,11 @@ void WritePipeline::reroute(const WritePtr& write, const Failure& failure, bool 
 /// are up and full: readers ask them, and would not find the write. Nor for a write that must
 /// read from a majority of them, nor for a counter, whose own share only a replica is sure to have.
 void WritePipeline::stand_in_or_fail(const WritePtr& write, const Failure& failure) {
-  const bool stands_in = write->demands.sloppy && !needs_majority(write->lookup) &&
-                         write->placed.bucket->type != cluster::BucketType::counter &&
-                         !writing::is_stale(failure) && !writing::is_full(failure) &&
-                         !write->placed.replicas.contains(with_.self) &&
-                         !is_removed(write->placed, with_.self);
+  const bool stands_in =
+      write->demands.sloppy && !needs_majority(write->lookup) &&
+      write->placed.bucket->type != cluster::BucketType::counter && !writing::is_stale(failure) &&
+      !writing::is_full(failure) && !write->placed.replicas.contains(with_.self) &&
+      !is_removed(write->placed, with_.self) && writing::may_stand_in(write->placed, with_.self);
   if (!stands_in) return fail(write, failure);
   local_.push_back(write);
   schedule_flush();
@@ -350,7 +364,8 @@ Task<void> WritePipeline::prepare(WritePtr write) {
     write->elsewhere = std::make_unique<LocalObject>(std::move(held));
     write->read_too_few = write->lookup != Lookup::votes;
   } else if (reads_first(write->lookup)) {
-    Outcome<CaughtUp> found = co_await catch_up(with_, placed, write->lookup, deadline);
+    Outcome<CaughtUp> found =
+        co_await catch_up(with_, placed, write->demands, write->lookup, deadline);
     if (!found) co_return reroute(write, found.error());
     write->also_replaces = std::move(found->contexts);
     write->read_too_few = !found->majority;
@@ -358,7 +373,7 @@ Task<void> WritePipeline::prepare(WritePtr write) {
     if (!write->order.last_resort) co_return reroute(write, writing::still_behind());
     // A replica that is late is left out: then its vote tells, and nothing is lost.
     const Instant until = std::min(deadline, with_.loop.clock().now() + look_first_timeout);
-    static_cast<void>(co_await catch_up(with_, placed, Lookup::reachable, until));
+    static_cast<void>(co_await catch_up(with_, placed, write->demands, Lookup::reachable, until));
   }
   queue_commit(std::move(write));
   schedule_flush();
@@ -438,7 +453,13 @@ void WritePipeline::replicate(const WritePtr& write, Instant now) {
   write->tally.emplace(write->placed, write->order, write->demands, with_.self);
   write->enter(writing::Phase::replicating, time_for_stand_ins(now, write->deadline));
   if (write->tally->waited_for().empty()) return;
-  replicator_.add(write);
+  encode_frame(*write);
+  if (write->placed.view->has_regions()) {
+    replicator_.add(write, local_replicas(*write, with_.self));
+    regions_.add(write);
+  } else {
+    replicator_.add(write, write->tally->waited_for());
+  }
   schedule_flush();
 }
 
@@ -461,7 +482,8 @@ void WritePipeline::complete(const WritePtr& write) {
   if (outcome && write->lookup == Lookup::votes && !write->tally->missed().empty())
     return repeat(write);
   if (outcome && outcome->siblings > 1) with_.statistics.siblings_created.add();
-  if (outcome && write->tally->quorum().critical().primaries_acknowledged() < outcome->acknowledged)
+  if (outcome && outcome->primaries < outcome->acknowledged &&
+      write->tally->quorum().counts().hinted)
     with_.statistics.sloppy_writes.add();
   write->finish(std::move(outcome));
 }
@@ -491,8 +513,7 @@ Task<void> WritePipeline::renew(WritePtr write) {
     if (!co_await std::move(reached)) co_return write->finish(changed);
     placed = place(with_.metadata.view(), write->order.name);
   } while (!cluster::takes_values(*placed.bucket));
-  const Outcome<WriteDemands> demands = settle_terms(write->order.w, write->order.terms,
-                                                     *placed.bucket, placed.replicas.writes.size());
+  const Outcome<WriteDemands> demands = settle_terms(write->order, placed);
   if (!demands || placed.data_key != write->placed.data_key || is_removed(placed, with_.self))
     co_return write->finish(changed);
   const Deadline until{&with_.loop.clock(), write->deadline};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "kv/coordinator/pending_write.hpp"
+#include "kv/coordinator/region_replicator.hpp"
 #include "kv/coordinator/replicator.hpp"
 #include "kv/flow/arc_load.hpp"
 #include "kv/hints/hint_collaborators.hpp"
@@ -82,6 +83,7 @@ class WritePipeline {
   writing::Grouper forwards_;    // by coordinator
   writing::Grouper commits_;     // by home loop
   writing::Replicator replicator_;
+  writing::RegionReplicator regions_;
   std::unique_ptr<Timer> flush_timer_;
   bool flush_scheduled_ = false;
   std::vector<std::unique_ptr<Request>> requests_;  // in progress, in no order

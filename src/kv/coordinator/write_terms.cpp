@@ -28,6 +28,27 @@ Failure name_is_closed() {
   return failure;
 }
 
+std::size_t largest_of(const cluster::ListParts& lists) {
+  std::size_t largest = 0;
+  for (const std::span<const NodeId> list : lists) largest = std::max(largest, list.size());
+  return largest;
+}
+
+/// What the quorum of a write tells about earlier writes.
+struct Overlap {
+  bool strict = false;       ///< It has a majority of primaries, and others to read from.
+  bool other_votes = false;  ///< It needs a vote besides the coordinator's.
+};
+
+Overlap overlap_of(const Placed& placed, const WriteDemands& demands) {
+  if (!placed.view->has_regions())
+    return {is_strict_write(demands.pw, placed.replicas.writes.size()), demands.w > 1};
+  const cluster::ListParts lists = write_lists(placed, placed.replicas.writes, demands);
+  const std::size_t largest = largest_of(lists);
+  if (lists.size() > 1) return {2 * demands.pw > largest, true};
+  return {is_strict_write(demands.pw, largest), demands.w > 1};
+}
+
 }  // namespace
 
 Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& terms,
@@ -42,6 +63,7 @@ Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& 
   if (demands.pw > 0) {
     const Outcome<std::size_t> own = checked_quorum("pw", terms.pw, bucket.pw, replicas);
     if (!own) return own.error();
+    demands.pw = *own;
   }
   if (w && terms.pw && *terms.pw > *w)
     return invalid_request("pw is " + std::to_string(*terms.pw) + " and w is " +
@@ -50,14 +72,41 @@ Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& 
   return demands;
 }
 
+Outcome<WriteDemands> settle_terms(const WriteOrder& order, const Placed& placed) {
+  const cluster::BucketProperties& bucket = *placed.bucket;
+  const std::span<const NodeId> replicas = placed.replicas.writes;
+  if (!placed.view->has_regions())
+    return settle_terms(order.w, order.terms, bucket, replicas.size());
+  const cluster::Scope scope = order.terms.scope.value_or(bucket.scope);
+  const cluster::RegionId origin = order.origin.value_or(placed.view->first_region());
+  const std::size_t largest = largest_of(placed.view->quorum_lists(replicas, scope, origin));
+  cluster::BucketProperties capped;
+  capped.w = std::min(bucket.w, static_cast<unsigned>(largest));
+  capped.pw = std::min(bucket.pw, static_cast<unsigned>(largest));
+  capped.durability = bucket.durability;
+  capped.sloppy = bucket.sloppy;
+  Outcome<WriteDemands> demands = settle_terms(order.w, order.terms, capped, largest);
+  if (!demands) return demands;
+  demands->scope = scope;
+  demands->origin = origin;
+  return demands;
+}
+
+WriteNeed write_need(const WriteOrder& order, const cluster::BucketProperties& bucket,
+                     std::size_t replicas) {
+  const unsigned asked = order.terms.pw.value_or(bucket.pw);
+  const std::size_t pw = asked == 0 ? 0 : capped_quorum(asked, replicas);
+  return {std::max(capped_quorum(order.w.value_or(bucket.w), replicas), pw), pw};
+}
+
 Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDemands& demands) {
   // The expiry is fixed with the dot, so votes would come too late. A context does not help: it
   // names the replaced values without their expiries, and may name one that only one replica has.
   const bool always_keeps = order.update == Update::patch || order.update == Update::add;
   if (order.terms.keep_ttl && !always_keeps) return Lookup::all;
+  const Overlap overlap = overlap_of(placed, demands);
   // A repeated write could show strict readers a replaced value again.
-  if (!order.context && is_strict_write(demands.pw, placed.replicas.writes.size()))
-    return Lookup::majority;
+  if (!order.context && overlap.strict) return Lookup::majority;
   // An earlier attempt may have gone through another node.
   if (!order.terms.idempotency_key.empty()) return Lookup::reachable;
   // A typed write is never repeated: that would count an increment twice, or erase fields.
@@ -66,8 +115,8 @@ Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDeman
                                                                   : Lookup::none;
   // With require_context the write was accepted because there was nothing to replace.
   const bool repeatable = !order.context && !placed.bucket->require_context;
-  return repeatable && demands.w > 1 && placed.view->feature_level() >= 3 ? Lookup::votes
-                                                                          : Lookup::none;
+  return repeatable && overlap.other_votes && placed.view->feature_level() >= 3 ? Lookup::votes
+                                                                                : Lookup::none;
 }
 
 engine::Durability on_disk(cluster::Durability durability) {

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 
 namespace ouro::kv {
 
@@ -21,6 +22,9 @@ struct WriteDemands {
   std::size_t pw = 0;  ///< How many of those must be primaries; at most w.
   cluster::Durability durability = cluster::Durability::disk;
   bool sloppy = true;
+  /// Where the votes count. With several lists, `w` and `pw` are those of the largest.
+  cluster::Scope scope = cluster::Scope::local;
+  cluster::RegionId origin{};
 
   bool operator==(const WriteDemands&) const = default;
 };
@@ -30,6 +34,24 @@ struct WriteDemands {
 /// the request's, w is raised to pw: more is promised than was asked, never less.
 Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& terms,
                                    const cluster::BucketProperties& bucket, std::size_t replicas);
+/// The same for a placed write. With regions, the bucket's own numbers may be meant for another
+/// scope or region, so they are capped instead of rejected.
+Outcome<WriteDemands> settle_terms(const WriteOrder& order, const Placed& placed);
+
+/// The parts of `list`, one of the key's, in each of which the write needs a quorum.
+inline cluster::ListParts write_lists(const Placed& placed, std::span<const NodeId> list,
+                                      const WriteDemands& demands) {
+  return placed.view->quorum_lists(list, demands.scope, demands.origin);
+}
+
+/// The votes that a write needs of one list.
+struct WriteNeed {
+  std::size_t w = 1;
+  std::size_t pw = 0;
+};
+/// The order's numbers, or else the bucket's, capped at the list's size.
+WriteNeed write_need(const WriteOrder& order, const cluster::BucketProperties& bucket,
+                     std::size_t replicas);
 
 /// How a write without a context learns of earlier writes that its coordinator has missed.
 enum class Lookup : std::uint8_t {

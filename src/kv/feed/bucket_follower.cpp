@@ -123,7 +123,8 @@ void BucketFollower::check_contact() {
   const std::set<NodeId> silent = context_.pulse.silent_since(context_.now() - feed_silence_max);
   const unsigned family = view()->bucket(bucket_).family();
   for (ring::Arc arc = 0; !silent.empty() && arc < position_->size(); ++arc) {
-    const std::span<const NodeId> replicas = view()->replicas(arc, family).reads;
+    const std::span<const NodeId> replicas =
+        watched_replicas(*view(), arc, family, context_.with.self);
     const auto away = std::ranges::count_if(replicas, [&](NodeId n) { return silent.contains(n); });
     if (2 * static_cast<std::size_t>(away) >= replicas.size()) cut_off.insert(arc);
   }

@@ -172,7 +172,7 @@ Task<ArcClocks> ChangeReader::read_clocks(std::set<ring::Arc> arcs) {
 }
 
 std::size_t ChangeReader::replica_count(const cluster::View& view, ring::Arc arc) const {
-  return view.replicas(arc, properties().family()).reads.size();
+  return watched_replicas(view, arc, properties().family(), context_.with.self).size();
 }
 
 // Every failure shows as an arc with too few answers.
@@ -222,7 +222,7 @@ Task<void> ChangeReader::read_keys(Round round) {
 Task<std::optional<std::vector<KeyChange>>> ChangeReader::look_up(Round& round, Instant deadline) {
   const bool composite = is_composite(properties().type);
   const std::size_t at_once = composite ? composites_at_once : round.wanted.size();
-  ArcReader reader({context_.with, context_.pages}, 0);
+  ArcReader reader({context_.with, context_.pages}, ArcReader::local_majority());
   std::vector<KeyChange> changes;
   for (auto next = round.wanted.begin(); next != round.wanted.end();) {
     LookOrder order;
@@ -298,7 +298,7 @@ Task<void> ChangeReader::list_some() {
   for (auto arc = unlisted_.begin(); arc != unlisted_.end() && order.arcs.size() < asked_at_once;)
     order.arcs.push_back(*arc++);
   const KeyFilter filter = order.filter;
-  ArcReader reader({context_.with, context_.pages}, 0);
+  ArcReader reader({context_.with, context_.pages}, ArcReader::local_majority());
   auto pages = co_await reader.read(view_, std::move(order), context_.now() + feed_silence_max);
   if (!pages) {
     note_failure(first);

@@ -1,6 +1,7 @@
 #include "kv/feed/client_feed.hpp"
 
 #include "kv/model/failure.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/replica/log_retention.hpp"
 #include "runtime/coroutine.hpp"
@@ -20,14 +21,6 @@ constexpr Duration catch_up_wait = std::chrono::seconds(1);
 constexpr std::size_t value_reads_at_once = 32;  // of one watch
 // A batch of values is returned after this time, even if it has room for more.
 constexpr Duration value_batch_time = std::chrono::milliseconds(500);
-
-Failure cannot_follow(std::size_t replicas) {
-  Failure failure = quorum_not_met(0, replicas / 2 + 1, false);
-  failure.detail =
-      "this node cannot reach a majority of the replicas of the watched keys, so it cannot learn "
-      "of changes: continue the watch on another node, or retry";
-  return failure;
-}
 
 ChangeEvent event_with_values(std::string key, Found found) {
   ChangeEvent event;
@@ -105,6 +98,23 @@ bool ClientFeed::is_cut_off(const BucketFollower& follower) const {
   return !only || follower.cut_off().contains(*only);
 }
 
+std::optional<cluster::RegionId> ClientFeed::region_in(const cluster::View& view) const {
+  if (!view.has_regions()) return std::nullopt;
+  return view.region_of(context_.with.self);
+}
+
+Failure ClientFeed::cannot_follow(const cluster::View& view) const {
+  const cluster::BucketProperties& bucket = view.bucket(request_.bucket);
+  const auto replicas = watched_replicas(view, 0, bucket.family(), context_.with.self);
+  Failure failure =
+      quorum_not_met(0, (view.has_regions() ? replicas.size() : bucket.n) / 2 + 1, false);
+  failure.detail =
+      "this node cannot reach a majority of the replicas of the watched keys, so it cannot learn "
+      "of changes: continue the watch on another node, or retry";
+  if (view.has_regions()) failure.detail.insert(0, regions_text(view, replicas) + ": ");
+  return failure;
+}
+
 Task<Outcome<FeedCursor>> ClientFeed::resolve(std::string token, Instant deadline) {
   return issuer_.resolve(std::move(token), deadline);
 }
@@ -115,24 +125,26 @@ Task<std::optional<Failure>> ClientFeed::begin(std::optional<FeedCursor> from, I
     if (std::string ended = end_of_watch(*view); !ended.empty())
       co_return invalid_request(std::move(ended));
     const std::shared_ptr<BucketFollower> follower = BucketFollower::of(context_, view, request_);
-    if (is_cut_off(*follower)) co_return cannot_follow(view->bucket(request_.bucket).n);
+    if (is_cut_off(*follower)) co_return cannot_follow(*view);
     const std::vector<ring::Arc> arcs = arcs_in(*follower->view());
     const auto has_all = [&arcs](const std::shared_ptr<const ArcClocks>& clocks) {
       return clocks && std::ranges::all_of(arcs, [&](ring::Arc arc) { return !!(*clocks)[arc]; });
     };
     std::shared_ptr<const ArcClocks> present;
-    if (!from || !has_all(follower->position()))
+    const bool foreign =
+        from && !from->arcs.empty() && from->region != region_in(*follower->view());
+    const bool needs_present = !from || foreign;
+    if (needs_present || !has_all(follower->position()))
       present = co_await follower->survey(arcs, deadline);
-    if (has_all(from ? follower->position() : present)) {
+    if (has_all(needs_present ? present : follower->position())) {
       subscribe(follower);
       if (from)
-        start_after(*from);
+        start_after(*from, foreign ? present.get() : nullptr);
       else
         start_at(*present);
       co_return std::nullopt;
     }
-    if (context_.now() + feed_retry_pause >= deadline)
-      co_return cannot_follow(view->bucket(request_.bucket).n);
+    if (context_.now() + feed_retry_pause >= deadline) co_return cannot_follow(*view);
     co_await sleep_until(context_.clock(), context_.now() + feed_retry_pause);
   }
 }
@@ -143,13 +155,16 @@ void ClientFeed::subscribe(std::shared_ptr<BucketFollower> follower) {
   subscription_.emplace(context_, std::move(follower), request_.prefix, *timer_);
 }
 
-void ClientFeed::start_after(const FeedCursor& from) {
+// `present` is given for a cursor of another region, which may cover writes that have not arrived
+// here. They are reported again when they do: an event in between shows a state without them.
+void ClientFeed::start_after(const FeedCursor& from, const ArcClocks* present) {
   constexpr auto kept = std::chrono::duration_cast<std::chrono::seconds>(log_kept);
   const auto log_begins = from.made + static_cast<std::uint64_t>(kept.count());
   late_ = late_ || (!from.arcs.empty() && log_begins < seconds_now());
   const cluster::View& view = *subscription_->follower().view();
   for (const ring::Arc arc : arcs_in(view)) {
     std::optional<DotSet> known = from.told(arc, view.ring().arc_count());
+    if (known && present != nullptr) known = known->intersection(*(*present)[arc]);
     SharedClock told = known ? std::make_shared<const DotSet>(*std::move(known)) : nullptr;
     if (!told || request_.brief || !subscription_->join(arc, told))
       own_reader().add(arc, std::move(told));
@@ -240,7 +255,7 @@ Task<void> ClientFeed::deliver_values() {
       else if (results.front().error().code == FailureCode::overloaded)
         pending_.failure = results.front().error();
       else
-        pending_.failure = cannot_follow(context_.with.metadata.view()->bucket(request_.bucket).n);
+        pending_.failure = cannot_follow(*context_.with.metadata.view());
       continue;
     }
     for (Outcome<Found>& found : results) {
@@ -297,7 +312,7 @@ void ClientFeed::check_health() {
   if (!pending_.ended.empty())
     pending_.failure.reset();
   else if (is_cut_off(subscription_->follower()) || (own_ && !own_->failed().empty()))
-    pending_.failure = cannot_follow(view->bucket(request_.bucket).n);
+    pending_.failure = cannot_follow(*view);
 }
 
 Task<void> ClientFeed::read_own(bool lists, Instant deadline) {
@@ -344,6 +359,7 @@ FeedCursor ClientFeed::position() const {
   cursor.generation = generation_;
   cursor.made = seconds_now();
   cursor.arc_count = view.ring().arc_count();
+  cursor.region = region_in(view);
   subscription_->describe(cursor);
   if (own_) own_->describe(cursor);
   backlog_.rewind(cursor);

@@ -49,7 +49,9 @@ class ClientFeed final : public Feed, private ChangeSink {
   std::vector<ring::Arc> arcs_in(const cluster::View& view) const;
   bool is_cut_off(const BucketFollower& follower) const;
   void subscribe(std::shared_ptr<BucketFollower> follower);
-  void start_after(const FeedCursor& from);
+  std::optional<cluster::RegionId> region_in(const cluster::View& view) const;
+  Failure cannot_follow(const cluster::View& view) const;
+  void start_after(const FeedCursor& from, const ArcClocks* present);
   void start_at(const ArcClocks& present);
   ChangeReader& own_reader();
   Task<void> collect(Instant deadline);

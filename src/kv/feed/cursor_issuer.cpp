@@ -24,9 +24,8 @@ constexpr std::size_t request_line_room = 15'000;
 /// Bounds the memory that decoding a token takes, in proportion to the ring.
 constexpr std::size_t intervals_per_arc_max = 256;
 
-KeyName base_key(const CursorBase& base) {
-  return {std::string(CursorIssuer::base_bucket),
-          std::to_string(base.stored) + "-" + std::to_string(base.id)};
+KeyName base_key(std::string bucket, const CursorBase& base) {
+  return {std::move(bucket), std::to_string(base.stored) + "-" + std::to_string(base.id)};
 }
 
 Failure base_failure(Failure failure, std::string_view action) {
@@ -36,13 +35,14 @@ Failure base_failure(Failure failure, std::string_view action) {
   return failure;
 }
 
-Failure base_expired() {
+Failure base_unusable(const std::string& why) {
   Failure failure;
   failure.code = FailureCode::cursor_too_old;
-  failure.detail =
-      "the cursor has expired: list the bucket and watch from now, or watch with since=0";
+  failure.detail = why + ": list the bucket and watch from now, or watch with since=0";
   return failure;
 }
+
+Failure base_expired() { return base_unusable("the cursor has expired"); }
 
 }  // namespace
 
@@ -66,7 +66,8 @@ Task<Outcome<std::string>> CursorIssuer::issue(FeedCursor position, Instant dead
 
   const CursorBase reference{with_.loop.random().next(), position.made};
   Put put;
-  put.name = base_key(reference);
+  std::string bucket = bucket_for(position);
+  put.name = base_key(bucket, reference);
   put.value = SharedBytes(std::string(whole));
   put.content_type = "text/plain";
   put.w = majority_for(put.name);
@@ -77,7 +78,7 @@ Task<Outcome<std::string>> CursorIssuer::issue(FeedCursor position, Instant dead
   if (!written && fits_request_line(whole)) co_return whole;
   if (!written) co_return base_failure(written.error(), "store");
   const FeedCursor relative = relative_to(position, position, reference);
-  base_.emplace(Base{reference, std::move(whole)});
+  base_.emplace(Base{reference, std::move(whole), std::move(bucket)});
   co_return encode_cursor(relative, bucket_, prefix_);
 }
 
@@ -86,16 +87,24 @@ Task<Outcome<FeedCursor>> CursorIssuer::resolve(std::string token, Instant deadl
   if (!cursor || !cursor->base) co_return cursor;
   const CursorBase reference = *cursor->base;
   Get get;
-  get.name = base_key(reference);
+  std::string bucket = bucket_for(*cursor);
+  get.name = base_key(bucket, reference);
   get.r = majority_for(get.name);
   get.deadline = deadline;
+  const Placed placed = place(with_.metadata.view(), get.name);
+  const bool remote = !std::ranges::all_of(placed.replicas.reads, [&](NodeId node) {
+    return placed.view->same_region(node, with_.self);
+  });
   const Outcome<Found> found = co_await coordinator_.get(std::move(get));
+  // The link may be down for days, so a retry would not help the client.
+  if (!found && remote && cursor->region != placed.view->region_of(with_.self))
+    co_return base_unusable("the cursor was issued in another region, which does not respond");
   if (!found) co_return base_failure(found.error(), "read");
   if (found->values.empty()) co_return base_expired();
   const std::string_view encoded = found->values.front().value.view();
   Outcome<FeedCursor> stored = decode(encoded);
   if (!stored || stored->arc_count != cursor->arc_count) co_return base_expired();
-  base_.emplace(Base{reference, std::string(encoded)});
+  base_.emplace(Base{reference, std::string(encoded), std::move(bucket)});
   co_return resolved_with(*std::move(cursor), *std::move(stored));
 }
 
@@ -105,6 +114,7 @@ bool CursorIssuer::fits_request_line(const std::string& token) const {
 
 std::optional<std::string> CursorIssuer::relative_token(const FeedCursor& position) const {
   if (!base_ || position.made >= base_->reference.stored + base_reuse_seconds) return std::nullopt;
+  if (base_->bucket != bucket_for(position)) return std::nullopt;
   const Outcome<FeedCursor> base = decode(base_->encoded);
   if (!base || base->arc_count != position.arc_count) return std::nullopt;
   std::string token =
@@ -119,6 +129,11 @@ Outcome<FeedCursor> CursorIssuer::decode(std::string_view token) const {
   Result<FeedCursor> cursor = decode_cursor(token, bucket_, prefix_, limit);
   if (!cursor) return invalid_request(cursor.error().message);
   return *std::move(cursor);
+}
+
+std::string CursorIssuer::bucket_for(const FeedCursor& cursor) const {
+  if (!cursor.region) return std::string(base_bucket);
+  return with_.metadata.view()->internal_bucket(base_bucket, *cursor.region);
 }
 
 unsigned CursorIssuer::majority_for(const KeyName& name) const {

@@ -3,6 +3,7 @@
 // A position holds one clock per arc, so it has no size bound. It normally fits into the token. If
 // it does not, it is stored as an expiring value in an internal bucket (the "base"), and the token
 // holds a reference to it plus the arcs that have advanced since. Any node can resolve either form.
+// Each region has a bucket of its own for bases.
 #pragma once
 
 #include "kv/coordinator.hpp"
@@ -32,18 +33,20 @@ class CursorIssuer {
   Task<Outcome<std::string>> issue(FeedCursor position, Instant deadline);
 
   /// Returns the position that `token` stands for. Failures: invalid_argument, cursor_too_old if
-  /// its base has expired, and those of a read.
+  /// its base has expired or is in another region that does not respond, and those of a read.
   Task<Outcome<FeedCursor>> resolve(std::string token, Instant deadline);
 
  private:
   struct Base {
     CursorBase reference;
     std::string encoded;  // a small fraction of the decoded size, and every watch may have one
+    std::string bucket;   // in which it is stored
   };
 
   bool fits_request_line(const std::string& token) const;
   std::optional<std::string> relative_token(const FeedCursor& position) const;
   Outcome<FeedCursor> decode(std::string_view token) const;
+  std::string bucket_for(const FeedCursor& cursor) const;
   unsigned majority_for(const KeyName& name) const;
 
   Collaborators with_;

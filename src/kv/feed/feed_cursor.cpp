@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "cluster/state/boot_numbers.hpp"
+#include "cluster/state/families.hpp"
 #include "kv/scan/cursor_seal.hpp"
 #include "kv/wire/wire_parts.hpp"
 
@@ -16,7 +17,7 @@ namespace {
 
 constexpr std::uint64_t watches = 0x66656564;
 constexpr char compact_version = 2;
-constexpr std::uint64_t has_base = 1, has_listing = 2;
+constexpr std::uint64_t has_base = 1, has_listing = 2, has_region = 4;
 constexpr std::size_t actors_max = 65'536;
 constexpr std::size_t intervals_max = std::size_t{1} << 20;
 
@@ -106,7 +107,9 @@ bool read_arcs(Reader& reader, FeedCursor& cursor) {
 }
 
 bool read_compact(Reader& reader, std::size_t interval_limit, FeedCursor& cursor) {
-  const std::uint64_t flags = reader.varint_up_to(has_base | has_listing);
+  const std::uint64_t flags = reader.varint_up_to(has_base | has_listing | has_region);
+  if ((flags & has_region) != 0)
+    cursor.region = static_cast<cluster::RegionId>(reader.varint_up_to(cluster::region_id_max));
   if ((flags & has_base) != 0) {
     CursorBase& base = cursor.base.emplace();
     base.id = reader.fixed<std::uint64_t>();
@@ -163,7 +166,9 @@ FeedCursor resolved_with(FeedCursor relative, FeedCursor base) {
 std::string encode_cursor(const FeedCursor& cursor, std::string_view bucket,
                           std::string_view prefix) {
   std::string bytes = cursor_head(compact_version, cursor, name_of(bucket, prefix));
-  put_varint(bytes, (cursor.base ? has_base : 0) | (cursor.listing ? has_listing : 0));
+  put_varint(bytes, (cursor.base ? has_base : 0) | (cursor.listing ? has_listing : 0) |
+                        (cursor.region ? has_region : 0));
+  if (cursor.region) put_varint(bytes, static_cast<std::uint64_t>(*cursor.region));
   if (cursor.base) {
     put_fixed(bytes, cursor.base->id);
     put_varint(bytes, cursor.base->stored);

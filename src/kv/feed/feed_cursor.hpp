@@ -1,6 +1,7 @@
 // What was a client told of?
 #pragma once
 
+#include "cluster/state/regions.hpp"
 #include "kv/model/dot_set.hpp"
 #include "ring/token.hpp"
 
@@ -45,6 +46,8 @@ struct FeedCursor {
   std::optional<PartialListing> listing{};
   /// If set, `arcs` has only those that differ from the base: see resolved_with().
   std::optional<CursorBase> base{};
+  /// Of the node that issued it, which also stores the base. Unset in a cluster without regions.
+  std::optional<cluster::RegionId> region{};
 
   bool operator==(const FeedCursor&) const = default;
   /// What of an arc of a ring with `count` arcs is known: both halves of an arc have its clock.
@@ -64,7 +67,7 @@ std::string encode_cursor(const FeedCursor& cursor, std::string_view bucket,
                           std::string_view prefix);
 
 /// The same in version 1, which nodes of feature level 1 read. It is larger, and has no room for
-/// `listing` and `base`.
+/// `listing`, `base` and `region`.
 std::string encode_cursor_v1(const FeedCursor& cursor, std::string_view bucket,
                              std::string_view prefix);
 

@@ -1,4 +1,4 @@
-// All replicas of some arcs are asked what is new.
+// The serving region's replicas of some arcs are asked what is new.
 #pragma once
 
 #include "kv/feed/feed_messages.hpp"
@@ -7,9 +7,16 @@
 
 #include <map>
 #include <memory>
+#include <span>
 #include <vector>
 
 namespace ouro::kv {
+
+/// The replicas that a watch on node `self` follows: those of the serving region.
+inline std::span<const NodeId> watched_replicas(const cluster::View& view, ring::Arc arc,
+                                                unsigned family, NodeId self) {
+  return view.serving(view.replicas(arc, family).reads, view.region_of(self));
+}
 
 /// What was answered, by arc: by all replicas that could be reached, or by those that did in time.
 using NewsByArc = std::map<ring::Arc, std::vector<ArcNews>>;

@@ -1,5 +1,6 @@
 #include "kv/feed/pulse.hpp"
 
+#include "kv/feed/news_round.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <chrono>
@@ -15,6 +16,19 @@ using namespace std::chrono_literals;
 // twice this, which leaves the same time for the round trip.
 constexpr Duration pulse_wait = 1s;
 constexpr Duration pulse_retry_pause = 500ms;
+
+std::set<cluster::RegionId> followed_regions(const cluster::View& view, NodeId self) {
+  std::set<cluster::RegionId> regions{view.region_of(self)};
+  for (const unsigned family : view.families()) {
+    if (!view.watches(family)) continue;
+    // The serving region differs between arcs only during a topology change.
+    const ring::Arc arcs = view.target() ? view.ring().arc_count() : 1;
+    for (ring::Arc arc = 0; arc < arcs; ++arc)
+      for (const NodeId node : watched_replicas(view, arc, family, self))
+        regions.insert(view.region_of(node));
+  }
+  return regions;
+}
 
 }  // namespace
 
@@ -48,14 +62,25 @@ void Pulse::follow_all() {
   const std::shared_ptr<const cluster::View> view = with_.metadata.view();
   const Instant now = with_.loop.clock().now();
   for (const cluster::Node& node : view->nodes())
-    if (heard_.try_emplace(node.id, now).second) with_.nursery.spawn(follow(node.id));
+    if (!heard_.contains(node.id) && is_followed(node.id)) {
+      heard_.emplace(node.id, now);
+      with_.nursery.spawn(follow(node.id));
+    }
+}
+
+bool Pulse::is_followed(NodeId node) {
+  const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+  if (view->node(node) == nullptr) return false;
+  if (!view->has_regions()) return true;
+  if (std::exchange(regions_epoch_, view->epoch()) != view->epoch())
+    regions_ = followed_regions(*view, with_.self);
+  return regions_.contains(view->region_of(node));
 }
 
 Task<void> Pulse::follow(NodeId node) {
   ActivityOrder order;
   // A closed source responds without suspending, so asking it again would never yield the loop.
-  while (!source_.is_closed() && !listeners_.empty() &&
-         with_.metadata.view()->node(node) != nullptr) {
+  while (!source_.is_closed() && !listeners_.empty() && is_followed(node)) {
     const Result<Activity> told = co_await ask(node, order);
     if (!told) {
       co_await sleep_until(with_.loop.clock(), with_.loop.clock().now() + pulse_retry_pause);

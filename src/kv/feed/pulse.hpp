@@ -7,14 +7,15 @@
 #include <cstdint>
 #include <list>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
 namespace ouro::kv {
 
 /// Follows the activity of all members, this node's too, for the watches of one event loop: however
-/// many there are, each member is asked once. Only while somebody listens. Borrows what it is
-/// given.
+/// many there are, each member is asked once. Only while somebody listens. Another region is
+/// followed only if it serves a watched bucket for this one. Borrows what it is given.
 class Pulse {
  public:
   Pulse(Collaborators with, FeedSource& source) : with_(with), source_(source) {}
@@ -41,6 +42,7 @@ class Pulse {
 
  private:
   void follow_all();
+  bool is_followed(NodeId node);
   Task<void> follow(NodeId node);
   Task<Result<Activity>> ask(NodeId node, ActivityOrder order);
   void changed(const std::vector<ring::Arc>& arcs);
@@ -48,9 +50,11 @@ class Pulse {
   Collaborators with_;
   FeedSource& source_;
   std::list<Timer*> listeners_;
-  std::map<NodeId, Instant> heard_;    // the followed members, and when each last responded
-  std::uint64_t count_ = 0;            // of reports
-  std::vector<std::uint64_t> latest_;  // by arc: the report that told of it last
+  std::optional<Epoch> regions_epoch_;   // of the view that `regions_` was derived from
+  std::set<cluster::RegionId> regions_;  // whose members are followed
+  std::map<NodeId, Instant> heard_;      // the followed members, and when each last responded
+  std::uint64_t count_ = 0;              // of reports
+  std::vector<std::uint64_t> latest_;    // by arc: the report that told of it last
 };
 
 }  // namespace ouro::kv

@@ -61,9 +61,11 @@ Task<void> ValueReader::serve(Waiters::iterator key, std::size_t bytes) {
 
 Get ValueReader::strict_get(const Waiters::key_type& key, Instant deadline) const {
   KeyName name{key.first, key.second};
-  const std::size_t replicas = place(with_.metadata.view(), name).replicas.reads.size();
-  const auto quorum = static_cast<unsigned>(quorum_size(0, replicas));
-  return {std::move(name), quorum, deadline, quorum};
+  const Placed placed = place(with_.metadata.view(), name);
+  const unsigned quorum = placed.view->has_regions()
+                              ? majority_of_each
+                              : static_cast<unsigned>(quorum_size(0, placed.replicas.reads.size()));
+  return {std::move(name), quorum, deadline, quorum, cluster::Scope::local};
 }
 
 }  // namespace ouro::kv

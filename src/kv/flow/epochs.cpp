@@ -20,6 +20,7 @@ Task<bool> reach_epoch(const cluster::Metadata& metadata, Clock& clock, Epoch ep
   const Instant end = std::min(deadline, clock.now() + patience);
   while (metadata.view()->epoch() < epoch) {
     if (clock.now() >= end) co_return false;
+    metadata.note_awaited(epoch);
     co_await sleep_until(clock, std::min(end, clock.now() + look_again));
   }
   co_return true;

@@ -64,30 +64,39 @@ Duration PeerRecord::expected(Instant now) const {
   return std::max({reading, silent(now), applying < slow_least ? Duration() : applying});
 }
 
-Duration PeerRecord::patience() const {
-  if (sampled_ == Instant()) return first_guess;
-  return std::clamp(mean_ + 4 * deviation_, patience_least, patience_most);
+Duration PeerRecord::patience(Duration distance) const {
+  if (sampled_ == Instant()) return first_guess + distance;
+  return std::clamp(mean_ + 4 * deviation_, patience_least + distance, patience_most + distance);
 }
 
 Duration PeerRecord::silent(Instant now) const {
   return under_way_ == 0 ? Duration() : now - waiting_since_;
 }
 
+void PeerWatch::refresh(Instant now) {
+  if (liveness_ == nullptr || now < look_again_) return;
+  look_again_ = now + between_looks;
+  degraded_.clear();
+  distances_.clear();
+  const std::shared_ptr<const cluster::LivenessView> view = liveness_->view();
+  for (const cluster::MemberLiveness& member : view->members) {
+    if (member.degraded() || member.state != cluster::swim::State::alive)
+      degraded_.insert(member.id);
+    if (member.remote) distances_.emplace(member.id, member.distance);
+  }
+}
+
 Duration PeerWatch::expected(NodeId peer) {
   const Instant now = clock_.now();
-  if (liveness_ != nullptr && now >= look_again_) {
-    look_again_ = now + between_looks;
-    degraded_.clear();
-    const std::shared_ptr<const cluster::LivenessView> view = liveness_->view();
-    for (const cluster::MemberLiveness& member : view->members)
-      if (member.degraded() || member.state != cluster::swim::State::alive)
-        degraded_.insert(member.id);
-  }
-  return records_[peer].expected(now) + (degraded_.contains(peer) ? degraded_time : Duration());
+  if (now >= look_again_) refresh(now);
+  return std::max(records_[peer].expected(now), distance(peer)) +
+         (degraded_.contains(peer) ? degraded_time : Duration());
 }
 
 bool PeerWatch::slow(NodeId peer) {
-  const Duration here = expected(peer);
+  Duration here = expected(peer);
+  // A response from another region may take a second round trip, and jitter grows with distance.
+  here -= 2 * distance(peer);
   if (here < slow_least) return false;
   // Where all are slow it is this node, or the load, and no reason to go elsewhere. (A disk says
   // nothing of the roads.)

@@ -29,8 +29,9 @@ class PeerRecord {
   /// What a read will probably take, or a write where that takes much longer. A peer that was slow
   /// and is not asked any more looks a little better with time, so that it is tried again.
   Duration expected(Instant now) const;
-  /// After this time hardly any answer is still to come.
-  Duration patience() const;
+  /// After this time hardly any answer is still to come. `distance` is the usual round trip to a
+  /// peer in another region.
+  Duration patience(Duration distance = {}) const;
   /// For how long it has been asked without a sign of life.
   Duration silent(Instant now) const;
 
@@ -76,12 +77,12 @@ class PeerWatch {
   };
 
   /// For how long to wait for a read before another is asked too.
-  Duration patience(NodeId peer) { return records_[peer].patience(); }
+  Duration patience(NodeId peer) { return records_[peer].patience(distance(peer)); }
   /// It is asked and answers nothing at all: nobody should depend on it alone.
-  bool silent(NodeId peer) { return records_[peer].silent(clock_.now()) > silence_max; }
+  bool silent(NodeId peer) { return is_silent_for(peer, silence_max); }
   /// For so long that there is no use in asking on: what it should have is kept for it.
-  bool mute(NodeId peer) { return records_[peer].silent(clock_.now()) > muteness_max; }
-  /// It answers much later than the others do: nobody should wait for it who need not.
+  bool mute(NodeId peer) { return is_silent_for(peer, muteness_max); }
+  /// It answers much later than the others do, even allowing for the distance to its region.
   bool slow(NodeId peer);
   /// What a read will probably take; for nodes that are known to be slow more than for all others.
   Duration expected(NodeId peer);
@@ -94,9 +95,25 @@ class PeerWatch {
   static constexpr Duration muteness_max = std::chrono::seconds(4);
   static constexpr int much = 8;
 
+  void refresh(Instant now);
+  /// The usual round trip to a peer in another region; zero within this node's region.
+  Duration distance(NodeId peer) {
+    if (distances_.empty()) return {};
+    const auto found = distances_.find(peer);
+    return found == distances_.end() ? Duration() : found->second;
+  }
+  bool is_silent_for(NodeId peer, Duration time) {
+    const Instant now = clock_.now();
+    const Duration silence = records_[peer].silent(now);
+    if (silence <= time) return false;
+    refresh(now);
+    return silence > time + distance(peer);
+  }
+
   const Clock& clock_;
   const cluster::Liveness* liveness_;
-  std::set<NodeId> degraded_;  // as of a moment ago
+  std::set<NodeId> degraded_;             // as of a moment ago
+  std::map<NodeId, Duration> distances_;  // the same; only of other regions
   Instant look_again_{};
   std::map<NodeId, PeerRecord> records_;  // one for each member at most
 };

@@ -112,6 +112,8 @@ struct Statistics {
   Counter forwarded;                     ///< Writes that another node coordinated.
   Counter frames_sent;                   ///< For each write and replica,
   Counter frame_messages;                ///< in so many messages.
+  Counter frames_relayed;                ///< For each write and other region, with retries.
+  Counter frames_not_relayed;            ///< Left to anti-entropy.
   Counter loop_hops;                     ///< Writes and frames passed to their home loop.
 
   // Replicas that differ.

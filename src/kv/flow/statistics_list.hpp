@@ -30,6 +30,11 @@ void for_each_statistic(Visit&& visit) {
   visit("replicated_writes", "Writes sent to other replicas, counted once for each replica.",
         &S::frames_sent);
   visit("replication_messages", "Messages that carried those writes.", &S::frame_messages);
+  visit("region_writes_sent", "Writes sent to other regions, counted once for each attempt.",
+        &S::frames_relayed);
+  visit("region_writes_deferred",
+        "Writes left to anti-entropy because another region was unreachable or its queue was full.",
+        &S::frames_not_relayed);
   visit("write_loop_hops", "Writes passed from one event loop to the loop that owns their key.",
         &S::loop_hops);
 
@@ -59,7 +64,6 @@ void for_each_statistic(Visit&& visit) {
 
   visit("scanned_keys", "Keys examined by scans.", &S::scanned_keys);
   visit("feed_events", "Change events sent to watchers.", &S::feed_events);
-
   visit("refusals", "Requests rejected because of overload.", &S::refusals, "reason");
   visit("stale_epochs", "Operations restarted because the cluster epoch changed.",
         &S::stale_epochs);

@@ -18,14 +18,16 @@ constexpr std::size_t attempts_max = 3;
 
 std::vector<NodeId> other_keepers(const cluster::View& view, const HintKey& key, NodeId self) {
   const ring::Arc arc = view.arc_of(key.token);
-  std::vector<NodeId> keepers = fallbacks_of(view, {arc, key.n, view.ring().arc_count()});
+  std::vector<NodeId> keepers =
+      fallbacks_of(view, {arc, key.n, view.ring().arc_count()}, view.region_of(self));
   for (const cluster::Node& node : view.nodes())
     if (view.stays(node.id) && std::ranges::find(keepers, node.id) == keepers.end())
       keepers.push_back(node.id);
   // An owner has or gets the write itself: what is kept there too is no second copy.
   const cluster::Replicas owners = view.replicas(arc, key.n);
   const auto is_unfit = [&](NodeId node) {
-    return node == self || node == key.target || owners.contains(node);
+    return node == self || node == key.target || owners.contains(node) ||
+           !view.same_region(node, self);
   };
   std::erase_if(keepers, is_unfit);
   return keepers;

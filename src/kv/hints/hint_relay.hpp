@@ -14,7 +14,7 @@
 namespace ouro::kv {
 
 /// Who may keep a hint for `target` instead of `self`, best first: who stands in for its replicas,
-/// for readers ask those, then everybody else who stays.
+/// for readers ask those, then the other nodes that stay. All are in the region of `self`.
 std::vector<NodeId> other_keepers(const cluster::View& view, const HintKey& key, NodeId self);
 
 /// For use on one loop; borrows its parts.

@@ -8,16 +8,18 @@ namespace ouro::kv {
 HintRoute route_hint(const cluster::View& view, const HintKey& key, WallTime since, HintTimes times,
                      NodeId self, const std::function<bool(NodeId)>& reachable, bool to_all) {
   const ring::Arc arc = view.arc_of(key.token);
-  const cluster::Replicas replicas = view.replicas(arc, key.n);
+  const cluster::Replicas all = view.replicas(arc, key.n);
+  const NodeId local = view.node(key.target) != nullptr ? key.target : self;
+  const cluster::Replicas replicas = view.serving(all, view.region_of(local));
   const auto lost = [&view](NodeId node) {
     const cluster::Node* const known = view.node(node);
     return known != nullptr && known->lost;
   };
-  const bool owner = replicas.contains(key.target) && !lost(key.target);
+  const bool owner = all.contains(key.target) && !lost(key.target);
   const bool there = owner && reachable(key.target);
   // While the arc moves, what only an old owner gets may come after the new ones have asked it for
   // all: a hint then goes where a write would.
-  const bool moves = to_all || !replicas.joint.empty();
+  const bool moves = to_all || !all.joint.empty();
   if (there && !moves) return {{key.target}, false, false};
   const bool old = since + times.age_max < times.now;
   if (owner && !old && !moves) return {};

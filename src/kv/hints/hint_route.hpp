@@ -35,7 +35,8 @@ struct HintTimes {
 /// away for too long to some other owner, this node itself before all: a hint that counted for a
 /// write may be the only copy outside of the target's list, so it is never just deleted, and not
 /// handed to fewer owners than a majority before it is too old. `to_all`: the owners have changed
-/// since, and whoever was added may have been filled before the target got the write.
+/// since, and whoever was added may have been filled before the target got the write. With regions
+/// the owners are those that serve `local` requests of the target's region.
 HintRoute route_hint(const cluster::View& view, const HintKey& key, WallTime since, HintTimes times,
                      NodeId self, const std::function<bool(NodeId)>& reachable,
                      bool to_all = false);

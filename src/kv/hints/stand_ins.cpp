@@ -16,21 +16,22 @@ constexpr std::size_t fallbacks_max = 8;
 
 }  // namespace
 
-std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc) {
-  std::vector<NodeId> nodes = view.fallbacks(arc.arc, arc.n);
+std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc, cluster::RegionId region) {
+  std::vector<NodeId> nodes = view.fallbacks(arc.arc, arc.n, region);
   const cluster::Replicas replicas = view.replicas(arc.arc, arc.n);
   std::erase_if(nodes, [&](NodeId node) { return replicas.contains(node) || !view.stays(node); });
   nodes.resize(std::min(nodes.size(), fallbacks_max));
   return nodes;
 }
 
-std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc) {
-  std::vector<NodeId> nodes = fallbacks_of(view, arc);
+std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc, cluster::RegionId region) {
+  std::vector<NodeId> nodes = fallbacks_of(view, arc, region);
   const auto [reads, writes, joint] = view.replicas(arc.arc, arc.n);
   if (joint.empty()) return nodes;
   const auto add = [&](std::span<const NodeId> in, std::span<const NodeId> not_in) {
     for (const NodeId node : in)
-      if (std::ranges::find(not_in, node) == not_in.end() && view.stays(node))
+      if (std::ranges::find(not_in, node) == not_in.end() && view.stays(node) &&
+          view.region_of(node) == region)
         nodes.push_back(node);
   };
   add(writes, joint);
@@ -38,18 +39,25 @@ std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc) {
   return nodes;
 }
 
-std::size_t votes_possible(const Placed& placed, NodeId self, bool sloppy,
-                           const Reachable& reachable) {
+std::size_t votes_possible(const Placed& placed, std::span<const NodeId> list, NodeId self,
+                           bool sloppy, const Reachable& reachable) {
+  const cluster::View& view = *placed.view;
   const auto there = [&](NodeId node) { return node == self || reachable(node); };
   const auto count = [&](const auto& nodes) {
     return static_cast<std::size_t>(std::ranges::count_if(nodes, there));
   };
-  const std::span<const NodeId> writes = placed.replicas.writes;
-  const std::size_t reached = count(writes);
-  if (!sloppy || reached == writes.size()) return reached;
-  std::vector<NodeId> holders = holders_of(*placed.view, placed.arc);
-  std::erase_if(holders, [&](NodeId node) { return std::ranges::count(writes, node) > 0; });
-  return std::min(writes.size(), reached + count(holders));
+  std::size_t votes = 0;
+  for (const std::span<const NodeId> part : view.by_region(list)) {
+    const std::size_t reached = count(part);
+    // In another region, only a replica can pass the write on to fallback nodes.
+    const bool has_relay = reached > 0 || view.same_region(part.front(), self);
+    std::vector<NodeId> holders;
+    if (sloppy && has_relay && reached < part.size())
+      holders = holders_of(view, placed.arc, view.region_of(part.front()));
+    std::erase_if(holders, [&](NodeId node) { return std::ranges::count(part, node) > 0; });
+    votes += std::min(part.size(), reached + count(holders));
+  }
+  return votes;
 }
 
 // What is kept since an arc was cut in two has dots of its half, and what is kept since a bucket
@@ -130,7 +138,9 @@ Task<Result<NodeId>> StandIns::give_away(std::shared_ptr<StandIns> write, NodeId
 
 // Where this node is the next on the walk it keeps the hint itself, as it does after the last.
 std::optional<NodeId> StandIns::next(NodeId replica, Instant deadline) {
-  if (!fallbacks_) fallbacks_ = sloppy_ ? holders_of(*view_, arc_) : std::vector<NodeId>();
+  if (!fallbacks_)
+    fallbacks_ =
+        sloppy_ ? holders_of(*view_, arc_, view_->region_of(replica)) : std::vector<NodeId>();
   const auto can_keep = [&](NodeId node) {
     return node != replica && (node == with_.self || with_.loop.peers().reachable(node));
   };

@@ -12,24 +12,26 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 namespace ouro::kv {
 
 /// The nodes that may stand in for members of a key's lists, best first: the next ones on the ring
-/// walk that are in no list of the key (a copy and a hint on one disk would be one vote).
-std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc);
+/// walk that are in no list of the key (a copy and a hint on one disk would be one vote). They
+/// stand in for the replicas in `region`, and are all in that region.
+std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc, cluster::RegionId region);
 
 /// The same for a write's hints. While the arc moves, after them those that are in one of its lists
 /// only: in the other a hint of theirs is a vote like any. So a node that dies half way stops no
 /// writes, also where the cluster has no more nodes than the bucket had replicas.
-std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc);
+std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc, cluster::RegionId region);
 
-/// How many replicas a write can have votes of now: those that can be reached, and with `sloppy`
-/// one more for each healthy fallback, as far as there are replicas to stand in for.
-std::size_t votes_possible(const Placed& placed, NodeId self, bool sloppy,
-                           const Reachable& reachable);
+/// How many replicas of `list` a write can have votes of now: those that can be reached, and with
+/// `sloppy` one more for each healthy fallback, as far as there are replicas to stand in for.
+std::size_t votes_possible(const Placed& placed, std::span<const NodeId> list, NodeId self,
+                           bool sloppy, const Reachable& reachable);
 
 /// The hints that this node keeps of a key for the replicas it has now, merged. Nobody waits for it
 /// after `deadline`.

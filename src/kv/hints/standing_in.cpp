@@ -10,6 +10,7 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -44,9 +45,11 @@ Task<LocalObject> held_elsewhere(HintCollaborators with, const Placed& placed, I
   order.epoch = placed.view->epoch();
   order.data_key = placed.data_key;
   order.n = placed.arc.n;
-  std::vector<NodeId> nodes(placed.replicas.reads.begin(), placed.replicas.reads.end());
+  const cluster::RegionId region = placed.view->region_of(with.self);
+  const std::span<const NodeId> serving = placed.view->serving(placed.replicas.reads, region);
+  std::vector<NodeId> nodes(serving.begin(), serving.end());
   const std::size_t replicas = nodes.size();
-  for (const NodeId node : fallbacks_of(*placed.view, placed.arc)) nodes.push_back(node);
+  for (const NodeId node : fallbacks_of(*placed.view, placed.arc, region)) nodes.push_back(node);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     if (nodes[i] == with.self || !with.loop.peers().reachable(nodes[i])) continue;
     order.kept = i >= replicas;

@@ -74,7 +74,7 @@ Result<ArcId> arc_for_replica(const cluster::View& view, Epoch epoch, std::strin
                               unsigned n, NodeId self) {
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key) return key.error();
-  if (cluster::parent_of(n) == 0 || cluster::birth_of(n) > cluster::births_max)
+  if (!cluster::is_family(n))
     return Error{ErrorCode::corruption, "a peer requested a key with n = " + std::to_string(n)};
   // What was kept for this node before the bucket parted from others belongs to it all the same.
   const ArcId named{view.arc_of(key->token), n, view.ring().arc_count()};

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace ouro::kv {
 
@@ -39,10 +40,20 @@ std::vector<Sibling> join(const Object& left, const DotSet& left_context, const 
 
 ReadQuorum::ReadQuorum(std::vector<ReadReplica> replicas, std::size_t r, std::size_t pr,
                        std::size_t holders)
-    : required_(r), required_primaries_(pr), required_holders_(holders) {
-  check(r >= 1 && r <= replicas.size() && pr <= r && holders <= pr);
+    : ReadQuorum(std::move(replicas), ReadNeeds{{r, pr, holders}}) {}
+
+ReadQuorum::ReadQuorum(std::vector<ReadReplica> replicas, ReadNeeds needs)
+    : needs_(std::move(needs)) {
+  check(!needs_.empty());
+  for (std::size_t list = 0; list < needs_.size(); ++list) {
+    const auto [r, pr, holders] = needs_[list];
+    const auto size = std::ranges::count(replicas, list, &ReadReplica::list);
+    check(r >= 1 && std::cmp_less_equal(r, size) && pr <= r && holders <= pr);
+    wants_holders_ = wants_holders_ || holders > 0;
+  }
+  replies_.reserve(replicas.size());
   for (const ReadReplica& replica : replicas) {
-    check(find(replica.node) == nullptr);
+    check(find(replica.node) == nullptr && replica.list < needs_.size());
     replies_.emplace_back();
     replies_.back().replica = replica;
   }
@@ -55,7 +66,7 @@ void ReadQuorum::add_data(NodeId node, Object object, const DotSet& context) {
   reply->counts = has_vote(reply->replica, context);
   reply->holds = reply->digest = digest(object);
   reply->object = std::move(object);
-  if (required_holders_ > 0) reply->context = context;
+  if (wants_holders_) reply->context = context;
   take_in(*reply->object, context);
   resolve_digests();
 }
@@ -80,43 +91,76 @@ void ReadQuorum::mark_unconfirmed(NodeId node) {
   if (Reply* const reply = find(node)) reply->unconfirmed = true;
 }
 
-std::vector<NodeId> ReadQuorum::witnesses() const {
-  std::vector<NodeId> nodes;
-  if (required_primaries_ == 0 || skip_witnesses_) return nodes;
+bool ReadQuorum::needs_witnesses(std::size_t list) const {
+  const std::size_t pr = needs_[list].pr;
+  if (pr == 0 || skip_witnesses_) return false;
   std::size_t answered = 0, confirmed = 0;
   for (const Reply& reply : replies_) {
-    if (!reply.replica.primary || reply.progress != Progress::known) continue;
+    if (reply.replica.list != list || !reply.replica.primary || reply.progress != Progress::known)
+      continue;
     ++answered;
     confirmed += reply.unconfirmed ? 0 : 1;
   }
-  if (answered < required_primaries_ || confirmed >= required_primaries_) return nodes;
-  for (const Reply& reply : replies_)
-    if (reply.replica.primary &&
-        (reply.progress == Progress::asked || reply.progress == Progress::digest))
-      nodes.push_back(reply.replica.node);
+  return answered >= pr && confirmed < pr;
+}
+
+std::vector<NodeId> ReadQuorum::witnesses() const {
+  std::vector<NodeId> nodes;
+  for (std::size_t list = 0; list < needs_.size(); ++list) {
+    if (!needs_witnesses(list)) continue;
+    for (const Reply& reply : replies_)
+      if (reply.replica.list == list && reply.replica.primary &&
+          (reply.progress == Progress::asked || reply.progress == Progress::digest))
+        nodes.push_back(reply.replica.node);
+  }
   return nodes;
 }
 
 ReadState ReadQuorum::state() const {
   if (enough(Progress::known)) {
     if (!witnesses().empty()) return needed().empty() ? ReadState::waiting : ReadState::need_data;
-    return holders() >= required_holders_ ? ReadState::done : ReadState::need_repair;
+    for (std::size_t list = 0; wants_holders_ && list < needs_.size(); ++list)
+      if (count(list).holders < needs_[list].holders) return ReadState::need_repair;
+    return ReadState::done;
   }
   if (enough(Progress::digest)) return ReadState::need_data;
   return enough(Progress::asked) ? ReadState::waiting : ReadState::lost;
 }
 
-// Would those that have come so far do, if all goes well with them?
+bool ReadQuorum::is_short(std::size_t list) const {
+  return !enough(list, Progress::digest) || needs_witnesses(list);
+}
+
 bool ReadQuorum::enough(Progress least) const {
+  for (std::size_t list = 0; list < needs_.size(); ++list)
+    if (!enough(list, least)) return false;
+  return true;
+}
+
+// Would those that have come so far do, if all goes well with them?
+bool ReadQuorum::enough(std::size_t list, Progress least) const {
   std::size_t answers = 0, primaries = 0, holders = 0;
   for (const Reply& reply : replies_) {
-    if (reply.progress < least || !reply.counts) continue;
+    if (reply.replica.list != list || reply.progress < least || !reply.counts) continue;
     ++answers;
     if (!reply.replica.primary) continue;
     ++primaries;
     if (reply.repair != Repair::refused) ++holders;
   }
-  return answers >= required_ && primaries >= required_primaries_ && holders >= required_holders_;
+  const ReadNeed& need = needs_[list];
+  return answers >= need.r && primaries >= need.pr && holders >= need.holders;
+}
+
+ReadQuorum::Count ReadQuorum::count(std::size_t list) const {
+  Count sum;
+  for (const Reply& reply : replies_) {
+    if (reply.replica.list != list || reply.progress != Progress::known || !reply.counts) continue;
+    ++sum.answered;
+    if (!reply.replica.primary) continue;
+    ++sum.primaries;
+    if (holds_answer(reply)) ++sum.holders;
+  }
+  return sum;
 }
 
 std::vector<NodeId> ReadQuorum::needed() const {
@@ -155,7 +199,7 @@ std::size_t ReadQuorum::holders() const {
 // the next who asks it, and another that still has the old value, would be shown that.
 bool ReadQuorum::holds_answer(const Reply& reply) const {
   if (reply.holds != merged_digest_) return false;
-  return required_holders_ == 0 || !merged_.live.empty() || reply.context.covers(context_);
+  return !wants_holders_ || !merged_.live.empty() || reply.context.covers(context_);
 }
 
 std::vector<std::pair<NodeId, Frame>> ReadQuorum::repairs() const {
@@ -184,7 +228,7 @@ void ReadQuorum::begin_repair(NodeId node) {
   if (reply == nullptr) return;
   reply->repair = Repair::under_way;
   reply->sent = merged_digest_;
-  if (required_holders_ > 0) reply->sent_context = context_;
+  if (wants_holders_) reply->sent_context = context_;
 }
 
 // What was merged meanwhile is another repair.
@@ -228,7 +272,7 @@ void ReadQuorum::resolve_digests() {
       else
         continue;
       reply.progress = Progress::known;
-      if (required_holders_ == 0) reply.context = DotSet();
+      if (!wants_holders_) reply.context = DotSet();
       changed = true;
     }
   }

@@ -10,6 +10,8 @@
 #include "kv/model/merge.hpp"
 #include "kv/model/object.hpp"
 
+#include <boost/container/small_vector.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -21,9 +23,19 @@ namespace ouro::kv {
 /// One that is asked.
 struct ReadReplica {
   NodeId node{};
-  bool primary = true;  ///< Of the preference list. A fallback that knows no write is no vote.
-  bool local = false;   ///< Its data costs no network: asked first.
+  bool primary = true;    ///< Of the preference list. A fallback that knows no write is no vote.
+  bool local = false;     ///< Its data costs no network: asked first.
+  std::uint8_t list = 0;  ///< The index of the ReadNeed that it counts for.
 };
+
+/// What a read needs of one list of replicas: `r` responses, `pr` of them from primaries, and then
+/// `holders` primaries that hold the result.
+struct ReadNeed {
+  std::size_t r = 1;
+  std::size_t pr = 0;
+  std::size_t holders = 0;
+};
+using ReadNeeds = boost::container::small_vector<ReadNeed, 1>;
 
 enum class ReadState : std::uint8_t {
   waiting,      ///< Too few have answered; asking more may help.
@@ -42,6 +54,8 @@ class ReadQuorum {
   /// hold it, at most `pr` (checked). To hold that there is nothing they must know what is dead.
   ReadQuorum(std::vector<ReadReplica> replicas, std::size_t r, std::size_t pr = 0,
              std::size_t holders = 0);
+  /// The same with one quorum for each list. All of them must be met.
+  ReadQuorum(std::vector<ReadReplica> replicas, ReadNeeds needs);
 
   /// `context`: the replica's filled_context() for the key, of the same durable state.
   void add_data(NodeId node, Object object, const DotSet& context);
@@ -58,6 +72,17 @@ class ReadQuorum {
   void skip_witnesses() { skip_witnesses_ = true; }
 
   ReadState state() const;
+  /// Whether the list needs the response of a further replica.
+  bool is_short(std::size_t list) const;
+  /// Whether too many replicas of the list have failed.
+  bool is_lost(std::size_t list) const { return !enough(list, Progress::asked); }
+
+  struct Count {
+    std::size_t answered = 0, primaries = 0, holders = 0;
+  };
+  /// answered(), primaries_answered() and holders() within one list.
+  Count count(std::size_t list) const;
+  const ReadNeeds& needs() const noexcept { return needs_; }
 
   /// In state need_data: of whom the full object is needed; one per distinct digest, the local one
   /// first. Asking again for the same is harmless.
@@ -105,11 +130,12 @@ class ReadQuorum {
   Frame repair() const;
   bool holds_answer(const Reply& reply) const;
   bool enough(Progress least) const;
+  bool enough(std::size_t list, Progress least) const;
+  bool needs_witnesses(std::size_t list) const;
 
   std::vector<Reply> replies_;
-  std::size_t required_;
-  std::size_t required_primaries_;
-  std::size_t required_holders_;
+  ReadNeeds needs_;
+  bool wants_holders_ = false;
   std::uint64_t nothing_ = digest(Object());  // the digest of an absent key
   Object merged_;
   DotSet context_;

@@ -49,22 +49,31 @@ Result<ArcId> parse_arc_key(char expected, std::string_view bytes) {
 
 constexpr unsigned n_bits = 3;
 constexpr unsigned arc_bits = 16;
+constexpr unsigned layout_birth_bits = 9;
+static_assert(cluster::layout_births_max + 1 == 1u << layout_birth_bits &&
+              cluster::layouts_max + 1 + cluster::region_id_max < 1u << (16 - layout_birth_bits));
 static_assert(ring::arc_count_max == 1u << arc_bits && cluster::own_families_from == 1u << n_bits);
 
 }  // namespace
 
 std::uint8_t arc_kind(ArcId arc) {
-  return static_cast<std::uint8_t>(arc.bits << n_bits | cluster::parent_of(arc.n));
+  return static_cast<std::uint8_t>(arc.bits << n_bits | arc.n % cluster::own_families_from);
 }
 
-std::uint32_t arc_number(ArcId arc) { return cluster::birth_of(arc.n) << arc_bits | arc.arc; }
+std::uint32_t arc_number(ArcId arc) {
+  const unsigned upper = cluster::layout_of(arc.n) << layout_birth_bits | cluster::birth_of(arc.n);
+  return upper << arc_bits | arc.arc;
+}
 
 std::optional<ArcId> arc_id(std::uint8_t kind, std::uint32_t number) {
   const std::uint32_t arc_count = std::uint32_t{1} << (kind >> n_bits);
   const ring::Arc arc = number & (ring::arc_count_max - 1);
   if (arc_count > ring::arc_count_max || arc >= arc_count) return std::nullopt;
   const unsigned n = kind & ((1u << n_bits) - 1);
-  return ArcId{arc, cluster::own_family(number >> arc_bits, n), arc_count};
+  const unsigned upper = number >> arc_bits;
+  if (n != 0) return ArcId{arc, cluster::own_family(upper, n), arc_count};
+  const unsigned parent = cluster::layout_family(upper >> layout_birth_bits);
+  return ArcId{arc, cluster::own_family(upper & cluster::layout_births_max, parent), arc_count};
 }
 
 std::string data_key_prefix(ring::Token token, std::string_view bucket, std::uint64_t generation) {

@@ -46,7 +46,8 @@ struct ArcId {
 };
 
 /// How an ArcId is written on disk and in messages: N and the number of arcs in one byte, then the
-/// arc's number, which has in its upper half when the family parted.
+/// arc's number, which has in its upper half when the family parted. The family of a layout has
+/// N = 0, and the layout's number in the top 7 bits of that half.
 std::uint8_t arc_kind(ArcId arc);
 std::uint32_t arc_number(ArcId arc);
 /// Nothing if nobody would write that.

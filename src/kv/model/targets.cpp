@@ -43,12 +43,17 @@ void sort_by_time(std::span<NodeId> nodes, NodeId self, const Expected& expected
 }  // namespace
 
 std::size_t quorum_size(unsigned requested, std::size_t replicas) {
-  return requested != 0 ? requested : replicas / 2 + 1;
+  return requested != 0 && requested != majority_of_each ? requested : replicas / 2 + 1;
+}
+
+std::size_t capped_quorum(unsigned requested, std::size_t replicas) {
+  return std::min(quorum_size(requested, replicas), replicas);
 }
 
 Outcome<std::size_t> checked_quorum(std::string_view name, std::optional<unsigned> requested,
                                     unsigned bucket_default, std::size_t replicas) {
-  const std::size_t size = requested ? *requested : quorum_size(bucket_default, replicas);
+  const std::size_t size =
+      requested == 0U ? 0 : quorum_size(requested.value_or(bucket_default), replicas);
   if (size >= 1 && size <= replicas) return size;
   Failure failure;
   failure.code = FailureCode::invalid_argument;
@@ -67,6 +72,7 @@ Outcome<ReadDemands> read_demands(const Get& request, const cluster::BucketPrope
   if (demands.pr > 0) {
     const Outcome<std::size_t> pr = checked_quorum("pr", request.pr, bucket.pr, replicas);
     if (!pr) return pr.error();
+    demands.pr = *pr;
   }
   if (request.r && request.pr && *request.pr > *request.r) {
     Failure failure;

@@ -16,8 +16,11 @@ namespace ouro::kv {
 
 using Reachable = std::function<bool(NodeId)>;
 
-/// `requested`, or the majority of `replicas` if it is 0.
+/// `requested`, or the majority of `replicas` if it is 0 or majority_of_each.
 std::size_t quorum_size(unsigned requested, std::size_t replicas);
+
+/// The same, but at most `replicas`.
+std::size_t capped_quorum(unsigned requested, std::size_t replicas);
 
 /// Whether a write that needs `pw` of so many replicas is strict, and has others to read from.
 constexpr bool is_strict_write(std::size_t pw, std::size_t replicas) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <tuple>
 #include <utility>
 
 namespace ouro::kv {
@@ -64,6 +65,17 @@ std::size_t WriteQuorum::primaries_acknowledged() const {
       std::count_if(votes_.begin(), votes_.end(), [](const Vote& vote) { return vote.own; }));
 }
 
+NodeList WriteQuorum::primaries() const {
+  NodeList nodes;
+  for (const Vote& vote : votes_) nodes.push_back(vote.primary);
+  return nodes;
+}
+
+bool WriteQuorum::awaits(NodeId primary) const {
+  const auto vote = std::ranges::find(votes_, primary, &Vote::primary);
+  return vote != votes_.end() && !vote->own && !vote->refused && state() == WriteState::waiting;
+}
+
 WriteQuorum::Vote* WriteQuorum::find(NodeId primary) {
   const auto at = std::find_if(votes_.begin(), votes_.end(),
                                [primary](const Vote& vote) { return vote.primary == primary; });
@@ -91,35 +103,78 @@ WriteQuorum::Voters WriteQuorum::voted(bool at_best) const {
   return result;
 }
 
+template <class Self, class Visit>
+void JointQuorum::for_each(Self& self, Visit visit) {
+  visit(self.first_, false);
+  if (self.second_) visit(*self.second_, true);
+  for (auto& region : self.regional_) visit(region.quorum, region.joint);
+}
+
+void JointQuorum::add_region(WriteQuorum quorum, bool joint) {
+  check(!joint || second_.has_value());
+  regional_.push_back({std::move(quorum), joint});
+}
+
 void JointQuorum::acknowledge(NodeId node) {
-  first_.acknowledge(node);
-  if (second_) second_->acknowledge(node);
+  for_each(*this, [node](WriteQuorum& quorum, bool) { quorum.acknowledge(node); });
 }
 
 void JointQuorum::acknowledge_hint(NodeId primary, NodeId holder) {
-  first_.acknowledge_hint(primary, holder);
-  if (second_) second_->acknowledge_hint(primary, holder);
+  for_each(*this, [=](WriteQuorum& quorum, bool) { quorum.acknowledge_hint(primary, holder); });
 }
 
 void JointQuorum::refuse(NodeId node) {
-  first_.refuse(node);
-  if (second_) second_->refuse(node);
+  for_each(*this, [node](WriteQuorum& quorum, bool) { quorum.refuse(node); });
 }
 
 WriteState JointQuorum::state() const {
-  const WriteState first = first_.state();
-  const WriteState second = second_ ? second_->state() : WriteState::met;
-  if (first == WriteState::lost || second == WriteState::lost) return WriteState::lost;
-  return first == WriteState::met ? second : first;
+  WriteState all = WriteState::met;
+  for_each(*this, [&all](const WriteQuorum& quorum, bool) {
+    const WriteState one = quorum.state();
+    if (one != WriteState::met && all != WriteState::lost) all = one;
+  });
+  return all;
+}
+
+bool JointQuorum::awaits(NodeId node) const {
+  bool any = false;
+  for_each(*this, [&](const WriteQuorum& quorum, bool) { any = any || quorum.awaits(node); });
+  return any;
 }
 
 const WriteQuorum& JointQuorum::critical() const {
   const auto strength = [](const WriteQuorum& quorum) {
     const std::size_t missing =
         quorum.required() - std::min(quorum.required(), quorum.acknowledged());
-    return std::pair(-static_cast<std::ptrdiff_t>(missing), quorum.primaries_acknowledged());
+    return std::tuple(quorum.state() != WriteState::lost, -static_cast<std::ptrdiff_t>(missing),
+                      quorum.primaries_acknowledged());
   };
-  return second_ && strength(*second_) < strength(first_) ? *second_ : first_;
+  const WriteQuorum* weakest = &first_;
+  for_each(*this, [&](const WriteQuorum& quorum, bool) {
+    if (&quorum != weakest && strength(quorum) < strength(*weakest)) weakest = &quorum;
+  });
+  return *weakest;
+}
+
+VoteCounts JointQuorum::counts() const {
+  const WriteQuorum& weakest = critical();
+  bool of_joint = false;
+  for_each(*this, [&](const WriteQuorum& quorum, bool joint) {
+    if (&quorum == &weakest) of_joint = joint;
+  });
+  VoteCounts counts;
+  bool majorities = true;
+  for_each(*this, [&](const WriteQuorum& quorum, bool joint) {
+    if (!joint) counts.replicas += quorum.replicas();
+    majorities = majorities &&
+                 (regional_.empty() || 2 * quorum.primaries_acknowledged() > quorum.replicas());
+    if (joint != of_joint) return;
+    counts.acknowledged += quorum.acknowledged();
+    counts.primaries += quorum.primaries_acknowledged();
+  });
+  counts.hinted = counts.primaries < counts.acknowledged;
+  if (!majorities) counts.primaries = std::min(counts.primaries, counts.replicas / 2);
+  return counts;
 }
 
 }  // namespace ouro::kv

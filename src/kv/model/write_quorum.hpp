@@ -38,6 +38,9 @@ class WriteQuorum {
   std::size_t primaries_acknowledged() const;  ///< Votes by the primaries themselves.
   std::size_t required() const noexcept { return required_; }
   std::size_t replicas() const noexcept { return votes_.size(); }
+  NodeList primaries() const;
+  /// Whether the quorum is not met yet, and `primary` is one that can still add to it.
+  bool awaits(NodeId primary) const;
 
  private:
   struct Vote {
@@ -56,25 +59,50 @@ class WriteQuorum {
   std::size_t own_;  // of required_, by the primaries themselves
 };
 
+/// What a successful write reports. `primaries` exceeds half of `replicas` only if the write is on
+/// a majority of every list.
+struct VoteCounts {
+  std::size_t acknowledged = 0;
+  std::size_t primaries = 0;
+  std::size_t replicas = 0;
+  bool hinted = false;  ///< A hint is among the votes.
+};
+
 /// A write while its arc moves from one list of replicas to another: it needs a quorum of each, so
-/// that readers of either find it (joint consensus, after Ongaro 2014, 4.3).
+/// that readers of either find it (joint consensus, after Ongaro 2014, 4.3). With Scope::each it
+/// needs one for every region of these lists.
 class JointQuorum {
  public:
   JointQuorum(WriteQuorum first, std::optional<WriteQuorum> second)
       : first_(std::move(first)), second_(std::move(second)) {}
 
+  /// The quorum of another region: of the first list, or with `joint` of the second.
+  void add_region(WriteQuorum quorum, bool joint);
+
   void acknowledge(NodeId node);
   void acknowledge_hint(NodeId primary, NodeId holder);
   void refuse(NodeId node);
-  WriteState state() const;  ///< `met` when both are, `lost` as soon as one is.
+  WriteState state() const;  ///< `met` when all are, `lost` as soon as one is.
+  bool awaits(NodeId node) const;
+  /// Of the list that critical() belongs to, summed over its regions.
+  VoteCounts counts() const;
 
   /// Of the list that is further from its quorum, or has fewer primaries with the write: what to
   /// tell the client, as readers may ask either list.
   const WriteQuorum& critical() const;
 
  private:
+  struct Regional {
+    WriteQuorum quorum;
+    bool joint = false;
+  };
+  /// Calls `visit(quorum, joint)` for all of them.
+  template <class Self, class Visit>
+  static void for_each(Self& self, Visit visit);
+
   WriteQuorum first_;
   std::optional<WriteQuorum> second_;
+  std::vector<Regional> regional_;
 };
 
 }  // namespace ouro::kv

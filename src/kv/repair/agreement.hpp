@@ -24,7 +24,7 @@ struct AgreeOrder {
 struct ArcAgreement {
   ArcId arc;
   std::uint64_t seen = 0;   ///< Hash of what its clock has of the boots.
-  std::uint64_t rests = 0;  ///< Hash of all rests; 0: there are none.
+  std::uint64_t rests = 0;  ///< Hash of all rests (with regions: of their sealed dots); 0: none.
 
   bool operator==(const ArcAgreement&) const = default;
 };

@@ -6,6 +6,7 @@
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace ouro::kv {
@@ -19,6 +20,16 @@ constexpr Duration answer_within = 2s;
 constexpr Duration pull_time = 60s;
 /// Arcs in one message.
 constexpr std::ptrdiff_t compared_at_once = 32;
+/// The same between regions, where each message takes a long round trip.
+constexpr std::ptrdiff_t compared_remotely_at_once = 256;
+/// A comparison between regions waits behind the writes that are queued on the link.
+constexpr Duration remote_answer_within = 5s;
+/// Per interval: how often the lag behind other regions is measured.
+constexpr int region_ticks = 4;
+/// How long a remote write may be missing while others arrive late.
+constexpr int backlog_intervals = 10;
+/// After so many failed remote fetches of an arc, the next replica of the region takes over.
+constexpr unsigned remote_failures_max = 3;
 /// For so many intervals after a start, a node that has not caught up compares more often.
 constexpr int catch_up_intervals = 10;
 constexpr int catch_up_speed = 4;
@@ -29,6 +40,11 @@ constexpr Duration level_poll_interval = 100ms;
 /// For the notes on a key. The log of an arc is this long only while an owner is away.
 constexpr LoggedLimits noted_writes{100'000, 100};
 
+/// Whether the writes that were missing since `oldest` have arrived, after at least `grace`.
+bool arrived_late(const OwnerRecord& record, Instant oldest, Duration grace, Instant now) {
+  return oldest != Instant() && record.here.since() != oldest && now - oldest >= grace;
+}
+
 }  // namespace
 
 AntiEntropy::AntiEntropy(Parts parts)
@@ -36,7 +52,10 @@ AntiEntropy::AntiEntropy(Parts parts)
       arcs_(parts_.home.state(), parts_.self),
       trimmer_(parts_, arcs_),
       boots_(parts_, arcs_),
+      meter_(parts_, arcs_),
       timer_(parts_.loop.clock().make_timer()),
+      region_timer_(parts_.loop.clock().make_timer()),
+      remote_window_(parts_.limits.remote_pulls),
       nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
 
 AntiEntropy::~AntiEntropy() = default;
@@ -44,8 +63,13 @@ AntiEntropy::~AntiEntropy() = default;
 void AntiEntropy::begin_catch_up() {
   look_at_ring();
   for (const auto& [peer, arcs] : arcs_.by_peer())
-    startup_lag_.look(peer, arcs, parts_.loop.clock().now());
+    startup_lag_of(peer).look(peer, arcs, parts_.loop.clock().now());
   startup_lag_.publish();
+  remote_startup_lag_.publish();
+}
+
+Lag& AntiEntropy::startup_lag_of(NodeId peer) {
+  return arcs_.is_remote(peer) ? remote_startup_lag_ : startup_lag_;
 }
 
 // In the first interval connections are still being made.
@@ -67,6 +91,7 @@ Task<void> AntiEntropy::close() {
   trimmer_.stop();
   boots_.stop();
   timer_->wake();
+  region_timer_->wake();
   co_await nursery_.close();
 }
 
@@ -78,6 +103,8 @@ Task<void> AntiEntropy::run() {
       begin_pulls();
       trimmer_.start_round(nursery_);
       boots_.start_round(nursery_);
+      if (arcs_.view()->has_regions() && !std::exchange(watches_regions_, true))
+        nursery_.spawn(watch_regions());
     }
     const Duration pause = parts_.limits.interval / (catching_up() ? catch_up_speed : 1);
     co_await timer_->wait_until(parts_.loop.clock().now() + pause);
@@ -89,12 +116,15 @@ void AntiEntropy::look_at_ring() {
   if (!arcs_.follow(parts_.metadata.view())) return;
   boots_.ring_changed();
   lag_.keep(arcs_.by_peer());
-  startup_lag_.keep(arcs_.by_peer());
-  startup_lag_.publish();
+  for (Lag* const lag : {&startup_lag_, &remote_startup_lag_}) {
+    lag->keep(arcs_.by_peer());
+    lag->publish();
+  }
 }
 
 void AntiEntropy::compare_all() {
-  for (const auto& [peer, arcs] : arcs_.by_peer()) lag_.look(peer, arcs, parts_.loop.clock().now());
+  for (const auto& [peer, arcs] : arcs_.by_peer())
+    if (!arcs_.is_remote(peer)) lag_.look(peer, arcs, parts_.loop.clock().now());
   lag_.publish();
   for (const auto& [peer, arcs] : arcs_.by_peer()) {
     if (!parts_.loop.peers().reachable(peer)) {
@@ -117,15 +147,18 @@ std::vector<ArcId> AntiEntropy::next_arcs(NodeId peer) {
 
 // Bit by bit, for while arcs differ each costs both sides a few microseconds, and clients wait.
 Task<void> AntiEntropy::compare(NodeId peer, std::vector<ArcId> arcs) {
-  const auto times = static_cast<Duration::rep>(arcs.size() / compared_at_once + 1);
-  const Duration pause = catching_up() ? Duration() : parts_.limits.interval * 3 / 4 / times;
+  const bool remote = arcs_.is_remote(peer);
+  const std::ptrdiff_t at_once = remote ? compared_remotely_at_once : compared_at_once;
+  const Duration::rep times = std::ssize(arcs) / at_once + 1;
+  const Duration pause =
+      remote || catching_up() ? Duration() : parts_.limits.interval * 3 / 4 / times;
   const std::shared_ptr<const cluster::View> view = arcs_.view();
   bool answered = true;
   for (auto next = arcs.begin();
        next != arcs.end() && answered && !closing_ && view == arcs_.view();) {
     if (next != arcs.begin())
       co_await sleep_until(parts_.loop.clock(), parts_.loop.clock().now() + pause);
-    const auto end = next + std::min<std::ptrdiff_t>(compared_at_once, arcs.end() - next);
+    const auto end = next + std::min<std::ptrdiff_t>(at_once, arcs.end() - next);
     Task<bool> comparing = compare_some(peer, std::vector<ArcId>(next, end));
     answered = co_await std::move(comparing);
     next = end;
@@ -150,8 +183,12 @@ Task<bool> AntiEntropy::compare_some(NodeId peer, std::vector<ArcId> arcs) {
     sent.push_back({arc, std::move(*clock)});
   }
   const Instant asked = parts_.loop.clock().now();
+  // Between regions the bulk lane is rate-limited, and transfers must not starve comparisons.
+  const bool remote = arcs_.is_remote(peer);
+  const PeerLane lane = remote ? PeerLane::foreground : PeerLane::bulk;
+  const Instant deadline = asked + (remote ? remote_answer_within : answer_within);
   const Result<Message> reply =
-      co_await parts_.loop.peers().call(peer, PeerLane::bulk, encode(order), asked + answer_within);
+      co_await parts_.loop.peers().call(peer, lane, encode(order), deadline);
   if (!reply) co_return false;
   Result<Compared> compared = decode_compare_reply(*reply);
   if (!compared) co_return false;
@@ -164,6 +201,7 @@ void AntiEntropy::take(NodeId peer, Instant asked, std::vector<ArcClock> sent, C
   const WallTime wall = parts_.loop.clock().wall();
   std::map<ArcId, DotSet> different;
   for (ArcClock& theirs : compared.different) different[theirs.arc] = std::move(theirs.clock);
+  std::ranges::sort(compared.fetching);
   for (ArcClock& own : sent) {
     OwnedArc* const owned = arcs_.find(own.arc);
     // The ring may have changed.
@@ -173,15 +211,22 @@ void AntiEntropy::take(NodeId peer, Instant asked, std::vector<ArcClock> sent, C
     if (!mine) continue;
     const auto theirs = different.find(own.arc);
     DotSet seen = theirs != different.end() ? std::move(theirs->second) : std::move(own.clock);
-    owned->ledger.compared(peer, std::move(seen), *mine, now, wall);
     OwnerRecord& record = owned->ledger.peers[peer];
+    const Instant oldest = record.here.since();
+    owned->ledger.compared(peer, std::move(seen), *mine, now, wall);
+    if (arcs_.is_remote(peer) && arrived_late(record, oldest, parts_.limits.grace, now) &&
+        !pulling_.contains(own.arc))
+      late_arrival_ = now;
     record.asked = asked;
+    record.was_equal = theirs == different.end();
+    if (std::ranges::binary_search(compared.fetching, own.arc)) record.fetching = now;
     lag_.compared(peer, own.arc, record.here, now);
     // Writes of closed boots are not in `here`, and a disk that was rolled back may lack them too.
-    if (record.closed.empty()) startup_lag_.compared(peer, own.arc, record.here, now);
+    if (record.closed.empty()) startup_lag_of(peer).compared(peer, own.arc, record.here, now);
   }
   lag_.publish();
   startup_lag_.publish();
+  remote_startup_lag_.publish();
 }
 
 // Nobody answers: what it is known to lack grows, and others bring what it had.
@@ -195,21 +240,49 @@ void AntiEntropy::miss(NodeId peer) {
   }
 }
 
+/// How often each arc is compared with an owner.
+Duration AntiEntropy::comparison_period() const {
+  std::size_t most = 1;
+  for (const auto& [peer, arcs] : arcs_.by_peer()) most = std::max(most, arcs.size());
+  return parts_.limits.interval * static_cast<Duration::rep>((most - 1) / parts_.limits.marks + 1);
+}
+
+FetchTimes AntiEntropy::fetch_times() const {
+  const RepairLimits& limits = parts_.limits;
+  FetchTimes times;
+  times.now = parts_.loop.clock().now();
+  const bool hints_come = parts_.arrivals != nullptr && parts_.arrivals->suffice(times.now);
+  times.grace = limits.grace;
+  times.local_grace = hints_come ? limits.grace_for_hints : limits.grace;
+  // Fetching the writes that are queued on a slow link would make it slower still.
+  const bool backlog =
+      late_arrival_ != Instant() && times.now - late_arrival_ < 2 * limits.remote_grace();
+  times.remote_grace = backlog ? backlog_intervals * limits.interval : limits.remote_grace();
+  times.stall = 3 * comparison_period() + answer_within;
+  return times;
+}
+
 // Those that failed come last: they would keep the others from their turn.
-std::vector<AntiEntropy::DuePull> AntiEntropy::due_pulls() const {
-  const Instant now = parts_.loop.clock().now();
-  const auto reachable = [this](NodeId node) { return parts_.loop.peers().reachable(node); };
-  const bool hints_come = parts_.arrivals != nullptr && parts_.arrivals->suffice(now);
-  const Duration grace = hints_come ? parts_.limits.grace_for_hints : parts_.limits.grace;
+std::vector<AntiEntropy::DuePull> AntiEntropy::due_pulls() {
+  const std::function<bool(NodeId)> reachable = [this](NodeId node) {
+    return parts_.loop.peers().reachable(node);
+  };
+  FetchTimes times = fetch_times();
   std::vector<DuePull> due;
-  for (const auto& [arc, owned] : arcs_.all()) {
-    const ArcLedger& ledger = owned.ledger;
-    if (now < ledger.rests_until) continue;
-    const Duration closing =
+  for (auto& [arc, owned] : arcs_.all()) {
+    ArcLedger& ledger = owned.ledger;
+    ledger.fetches_remotely = pulling_remotely_.contains(arc);
+    if (times.now < ledger.rests_until || pulling_.contains(arc)) continue;
+    times.local_closing =
         startup_lag_.behind(arc, reachable) ? closing_time_at_start : ArcLedger::closing_time;
-    const NodeId source = ledger.source(now, grace, reachable, closing);
-    if (source == NodeId{}) continue;
-    const Instant failed = std::max(ledger.peers.at(source).failed, ledger.failed_here);
+    FetchSource source;
+    if (owned.region.empty())
+      source.node = ledger.source(times.now, times.local_grace, reachable, times.local_closing);
+    else
+      source = choose_source(ledger, owned.region, parts_.self, times, reachable);
+    if (source.node == NodeId{}) continue;
+    ledger.fetches_remotely = source.remote;
+    const Instant failed = std::max(ledger.peers.at(source.node).failed, ledger.failed_here);
     due.push_back({failed, arc, source});
   }
   std::ranges::stable_sort(due, {}, &DuePull::failed);
@@ -217,36 +290,54 @@ std::vector<AntiEntropy::DuePull> AntiEntropy::due_pulls() const {
 }
 
 void AntiEntropy::begin_pulls() {
-  for (const auto& [failed, arc, source] : due_pulls()) {
-    if (closing_ || paused_ || pulling_.size() >= parts_.limits.pulls) return;
-    if (pulling_.insert(arc).second) nursery_.spawn(pull(arc, source, false));
-  }
+  if (closing_ || paused_) return;
+  const std::vector<DuePull> due = due_pulls();
+  if (pulling_remotely_.empty() &&
+      std::ranges::none_of(due, [](const DuePull& each) { return each.source.remote; }))
+    remote_window_ = parts_.limits.remote_pulls;
+  for (const auto& [failed, arc, source] : due)
+    if (has_room(source.remote)) begin_pull(arc, source, false);
   for (auto& [arc, sources] : boots_.rests_wanted()) {
-    if (closing_ || paused_ || pulling_.size() >= parts_.limits.pulls) return;
-    if (sources.empty() || arcs_.find(arc) == nullptr || !pulling_.insert(arc).second) continue;
-    nursery_.spawn(pull(arc, sources.back(), true));
+    if (sources.empty() || arcs_.find(arc) == nullptr || pulling_.contains(arc)) continue;
+    const FetchSource source{sources.back(), arcs_.is_remote(sources.back())};
+    if (!has_room(source.remote)) continue;
+    begin_pull(arc, source, true);
     sources.pop_back();
   }
 }
 
-Task<void> AntiEntropy::pull(ArcId arc, NodeId source, bool with_rests) {
+// Separate limits, so that a slow or dead link delays no fetch within the region.
+bool AntiEntropy::has_room(bool remote) const {
+  if (remote) return pulling_remotely_.size() < remote_window_;
+  return pulling_.size() - pulling_remotely_.size() < parts_.limits.pulls;
+}
+
+void AntiEntropy::begin_pull(ArcId arc, FetchSource source, bool with_rests) {
+  if (!pulling_.insert(arc).second) return;
+  if (source.remote) pulling_remotely_.insert(arc);
+  nursery_.spawn(pull(arc, source, with_rests));
+}
+
+Task<void> AntiEntropy::pull(ArcId arc, FetchSource source, bool with_rests) {
   PullOrder order;
   order.arc = arc;
-  order.source = source;
+  order.source = source.node;
   order.epoch = arcs_.view()->changed_at(arc.arc);
   const Instant began = parts_.loop.clock().now();
   order.deadline = began + pull_time;
   if (OwnedArc* const owned = arcs_.find(arc))
-    order.may_stream = owned->ledger.peers[source].log_is_cut;
+    order.may_stream = owned->ledger.peers[source.node].log_is_cut;
   order.with_rests = with_rests;
   const bool streamed = order.may_stream;
   bool source_failed = false;
   const Result<Pulled> pulled = co_await parts_.receiver.pull(std::move(order), &source_failed);
   pulling_.erase(arc);
+  if (source.remote) end_remote_pull(arc, pulled.has_value(), source_failed);
   OwnedArc* const owned = arcs_.find(arc);
-  if (owned == nullptr || !owned->ledger.peers.contains(source)) co_return;
+  if (owned == nullptr || !owned->ledger.peers.contains(source.node)) co_return;
   ArcLedger& ledger = owned->ledger;
-  OwnerRecord& record = ledger.peers[source];
+  OwnerRecord& record = ledger.peers[source.node];
+  if (!owned->region.empty()) forget_fetched(arc, ledger);
   if (!pulled) {
     const Instant now = parts_.loop.clock().now();
     (source_failed ? record.failed : ledger.failed_here) = now;
@@ -263,8 +354,85 @@ Task<void> AntiEntropy::pull(ArcId arc, NodeId source, bool with_rests) {
   if (!pulled->stream_needed) {
     record.here = Missing();
     arcs_streamed_ += streamed && pulled->rounds > 0 ? 1 : 0;
+    // Under load some remote writes are always in flight, so no comparison would reset these.
+    for (auto& [peer, other] : ledger.peers)
+      if (source.remote && arcs_.is_remote(peer)) other.urgent = other.log_is_cut = false;
   }
   begin_pulls();
+}
+
+// On a slow link, the chunks of too many transfers would all time out.
+void AntiEntropy::end_remote_pull(ArcId arc, bool delivered, bool source_failed) {
+  pulling_remotely_.erase(arc);
+  const bool link_failed = !delivered && source_failed;
+  remote_window_ = link_failed ? std::max<std::size_t>(remote_window_ / 2, 1)
+                               : std::min(remote_window_ + 1, parts_.limits.remote_pulls);
+  if (OwnedArc* const owned = arcs_.find(arc))
+    owned->ledger.remote_failures = link_failed ? owned->ledger.remote_failures + 1 : 0;
+}
+
+// Otherwise the same writes would be requested from each other owner too.
+void AntiEntropy::forget_fetched(ArcId arc, ArcLedger& ledger) {
+  const Result<DotSet> mine = parts_.home.streams().visible_clock(arc);
+  if (!mine) return;
+  for (auto& [peer, record] : ledger.peers) record.update(*mine, parts_.loop.clock().now());
+}
+
+bool AntiEntropy::fetches_remotely(ArcId arc) const {
+  const auto owned = arcs_.all().find(arc);
+  return owned != arcs_.all().end() && !paused_ && owned->second.ledger.fetches_remotely &&
+         owned->second.ledger.remote_failures < remote_failures_max;
+}
+
+bool AntiEntropy::region_covers(ArcId arc, cluster::RegionId region, const DotSet& dots) const {
+  const auto owned = arcs_.all().find(arc);
+  if (owned == arcs_.all().end()) return true;
+  const std::map<NodeId, OwnerRecord>& peers = owned->second.ledger.peers;
+  bool has_owner = false;
+  for (const NodeId owner : owned->second.readers) {
+    if (arcs_.view()->region_of(owner) != region) continue;
+    has_owner = true;
+    const auto record = peers.find(owner);
+    if (record != peers.end() && record->second.lacks(dots) == 0) return true;
+  }
+  return !has_owner;
+}
+
+Task<void> AntiEntropy::watch_regions() {
+  Clock& clock = parts_.loop.clock();
+  co_await meter_.load();
+  while (!closing_) {
+    note_arrivals();
+    meter_.measure(comparison_period() + 3 * parts_.limits.interval / 2);
+    begin_pulls();
+    if (!arcs_.view()->has_regions()) break;
+    if (!std::exchange(saves_lag_, true)) nursery_.spawn(save_lag());
+    co_await region_timer_->wait_until(clock.now() + parts_.limits.interval / region_ticks);
+  }
+  watches_regions_ = false;
+}
+
+// Apart from the measurements, which must not wait for the disk.
+Task<void> AntiEntropy::save_lag() {
+  co_await meter_.save();
+  saves_lag_ = false;
+}
+
+// Most writes that a remote comparison finds missing are on the link, and arrive just after it.
+void AntiEntropy::note_arrivals() {
+  const Instant now = parts_.loop.clock().now();
+  for (auto& [arc, owned] : arcs_.all()) {
+    std::optional<Result<DotSet>> mine;
+    for (auto& [peer, record] : owned.ledger.peers) {
+      if (record.here.empty() || !arcs_.is_remote(peer)) continue;
+      if (!mine) mine = parts_.home.streams().visible_clock(arc);
+      if (!*mine) break;
+      const Instant oldest = record.here.since();
+      record.update(**mine, now);
+      if (arrived_late(record, oldest, parts_.limits.grace, now) && !pulling_.contains(arc))
+        late_arrival_ = now;
+    }
+  }
 }
 
 void AntiEntropy::pause(bool paused) {

@@ -5,7 +5,7 @@
 // the other's clock comes back, which says exactly which writes are missing here. What is still
 // missing at the next look is fetched with the machinery that moves arcs (rule R12): by the dot
 // log, or as one stream where the log was cut. Writes that all owners have leave the dot log.
-// (docs/internals/anti-entropy.md.)
+// With several regions, region_fetch.hpp chooses the source. (docs/internals/anti-entropy.md.)
 #pragma once
 
 #include "kv/repair/boot_agreement.hpp"
@@ -15,6 +15,8 @@
 #include "kv/repair/key_notes.hpp"
 #include "kv/repair/old_names.hpp"
 #include "kv/repair/owned_arcs.hpp"
+#include "kv/repair/region_fetch.hpp"
+#include "kv/repair/region_lag.hpp"
 #include "kv/repair/repair_parts.hpp"
 #include "kv/replica/lag.hpp"
 #include "runtime/nursery.hpp"
@@ -31,11 +33,11 @@
 namespace ouro::kv {
 
 /// For the arcs at home on one loop; for use on that loop only. Borrows its parts.
-class AntiEntropy {
+class AntiEntropy final : public RemoteOwners {
  public:
   using Parts = RepairParts;
   explicit AntiEntropy(Parts parts);
-  ~AntiEntropy();
+  ~AntiEntropy() override;
 
   /// Marks every arc as not caught up with any co-owner. Once, before the node answers reads.
   void begin_catch_up();
@@ -65,16 +67,24 @@ class AntiEntropy {
   /// Of these arcs alone: what scrub and canary say is not in it.
   RepairStatus status(bool all_arcs) const;
 
-  /// On any thread.
+  /// Whether the arc's other replicas in this region should leave fetching from other regions to
+  /// this node.
+  bool fetches_remotely(ArcId arc) const;
+  bool region_covers(ArcId arc, cluster::RegionId region, const DotSet& dots) const override;
+
+  /// Behind the co-owners in this node's region. On any thread.
   const Lag& lag() const { return lag_; }
-  /// The co-owners with which each arc has not caught up since begin_catch_up(). On any thread.
+  /// Those of them with which each arc has not caught up since begin_catch_up(). On any thread.
   const Lag& startup_lag() const { return startup_lag_; }
+  const Lag& remote_startup_lag() const override { return remote_startup_lag_; }
+  /// On any thread.
+  RegionLags region_lags() const { return meter_.lags(); }
 
  private:
   struct DuePull {
     Instant failed;  // the last time
     ArcId arc;
-    NodeId source{};
+    FetchSource source;
   };
 
   Task<void> run();
@@ -88,23 +98,41 @@ class AntiEntropy {
   std::vector<ArcId> next_arcs(NodeId peer);
   std::vector<ArcClock> clocks_shared_with(NodeId peer) const;
   Lacking lacking(NodeId peer, const std::vector<ArcClock>& had, Instant since) const;
-  std::vector<DuePull> due_pulls() const;
+  Lag& startup_lag_of(NodeId peer);
+  Duration comparison_period() const;
+  FetchTimes fetch_times() const;
+  std::vector<DuePull> due_pulls();
   void begin_pulls();
-  Task<void> pull(ArcId arc, NodeId source, bool with_rests);
+  bool has_room(bool remote) const;
+  void begin_pull(ArcId arc, FetchSource source, bool with_rests);
+  Task<void> pull(ArcId arc, FetchSource source, bool with_rests);
+  void end_remote_pull(ArcId arc, bool delivered, bool source_failed);
+  void forget_fetched(ArcId arc, ArcLedger& ledger);
+  Task<void> watch_regions();
+  Task<void> save_lag();
+  void note_arrivals();
 
   Parts parts_;
   OwnedArcs arcs_;
   DotLogTrimmer trimmer_;
   BootAgreement boots_;
+  RegionLagMeter meter_;
   std::unique_ptr<Timer> timer_;
+  std::unique_ptr<Timer> region_timer_;
   Lag lag_;
   Lag startup_lag_;
+  Lag remote_startup_lag_;
   std::map<NodeId, std::size_t> turn_;  // where the next comparison with a peer begins
   std::set<NodeId> comparing_;
   std::set<ArcId> pulling_;
+  std::set<ArcId> pulling_remotely_;  // a subset
+  std::size_t remote_window_;         // how many of those may run; failures halve it
+  Instant late_arrival_{};            // when a remote write last arrived late without being fetched
   std::uint64_t rounds_ = 0, keys_repaired_ = 0, arcs_streamed_ = 0;
   Instant started_{};
   bool paused_ = false;
+  bool watches_regions_ = false;
+  bool saves_lag_ = false;
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };

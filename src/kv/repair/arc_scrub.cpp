@@ -80,12 +80,16 @@ Task<void> ArcScrub::scrub(ArcId arc) {
   bool compared = true;
   const std::vector<NodeId> with = others(arc);
   if (with.empty()) co_return;
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const auto is_local = [&](NodeId node) { return view->same_region(node, parts_.self); };
+  const bool has_local = std::ranges::any_of(with, is_local);
   for (const NodeId other : with) {
     SumsOrder order;
     order.arc = arc;
     const Differences found = co_await compare(std::move(order), other);
     report(arc, other, found);
-    compared = compared && found.complete;
+    // Under load, clocks in different regions are seldom equal. That must not stall the round.
+    compared = compared && (found.complete || (has_local && !is_local(other)));
   }
   if (closing_) co_return;
   std::erase(postponed_, arc);
@@ -129,20 +133,25 @@ std::optional<ArcId> ArcScrub::next_in_round() {
   return first;
 }
 
-/// On this loop.
+/// On this loop, and within this node's region.
 bool ArcScrub::is_first_owner(const cluster::View& view, ArcId arc) const {
   if (arc.arc_count() != view.ring().arc_count() || !parts_.home.state().at_home(arc)) return false;
   const cluster::Replicas replicas = view.replicas(arc.arc, arc.n);
-  return !replicas.reads.empty() && replicas.reads.front() == parts_.self;
+  return !replicas.reads.empty() &&
+         view.serving(replicas.reads, view.region_of(parts_.self)).front() == parts_.self;
 }
 
 std::vector<NodeId> ArcScrub::others(ArcId arc) const {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
-  std::vector<NodeId> nodes(replicas.reads.begin(), replicas.reads.end());
-  std::erase_if(nodes, [&](NodeId node) {
-    return node == parts_.self || !parts_.loop.peers().reachable(node);
-  });
+  std::vector<NodeId> nodes;
+  for (const NodeId node : replicas.reads) {
+    if (node == parts_.self || !parts_.loop.peers().reachable(node)) continue;
+    const bool represented = !nodes.empty() && view->same_region(nodes.back(), node);
+    if (view->same_region(node, parts_.self) ||
+        (replicas.reads.front() == parts_.self && !represented))
+      nodes.push_back(node);
+  }
   return nodes;
 }
 

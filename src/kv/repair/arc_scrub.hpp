@@ -92,7 +92,8 @@ class ArcScrub {
   std::optional<ArcId> next_arc();
   std::optional<ArcId> next_in_round();
   bool is_first_owner(const cluster::View& view, ArcId arc) const;
-  /// Those that can be reached.
+  /// The reachable owners in this node's region. The first of all owners also gets one of each
+  /// other region.
   std::vector<NodeId> others(ArcId arc) const;
   /// Of `order` the arc, and the key to be taken for spoilt.
   Task<Differences> compare(SumsOrder order, NodeId other);

@@ -52,12 +52,14 @@ RepairStatus status_of_arcs(const RepairParts& parts, const OwnedArcs& arcs, Ins
       arc.peers.push_back(difference_of(node, ledger, parts.loop, started));
       const Duration age = arc.peers.back().missing_for;
       // What is on its way is no difference.
-      const bool lasting = age >= parts.limits.grace;
+      const Duration grace = arcs.is_remote(node)
+                                 ? parts.limits.remote_grace() + parts.limits.interval
+                                 : parts.limits.grace;
+      const bool lasting = age >= grace;
       differs = differs || lasting;
       if (lasting) status.oldest_missing = std::max(status.oldest_missing, age);
       const auto known = ledger.peers.find(node);
-      if (known != ledger.peers.end() && known->second.there.age(now) < parts.limits.grace)
-        continue;
+      if (known != ledger.peers.end() && known->second.there.age(now) < grace) continue;
       // Nobody knows what a node has that was not there since this one started: the log keeps all.
       const std::uint64_t writes =
           known != ledger.peers.end() ? known->second.there.count : ledger.log_rows;

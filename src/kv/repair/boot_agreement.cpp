@@ -13,8 +13,8 @@ namespace {
 
 using Word = Result<std::uint64_t>;
 
-// Of all keys with a rest and what that is; 0 if there are none.
-Word hash_rests(engine::Db& db, ArcId arc) {
+// Of all keys with a rest and what that is; 0 if there are none. `only`: other dots do not count.
+Word hash_rests(engine::Db& db, ArcId arc, const std::optional<DotSet>& only) {
   const std::string prefix = rest_prefix(arc);
   const auto rows = db.scan(clocks_table, {prefix, prefix_end(prefix)});
   std::uint64_t sum = 0;
@@ -26,7 +26,8 @@ Word hash_rests(engine::Db& db, ArcId arc) {
     if (!*record) continue;
     const Result<Object> object = decode_record(**record);
     if (!object) return object.error();
-    if (!object->rest.empty()) sum += hash64(*key, object->rest.hash()) | 1;
+    const DotSet rest = only ? object->rest.intersection(*only) : object->rest;
+    if (!rest.empty()) sum += hash64(*key, rest.hash()) | 1;
   }
   if (const Status status = rows->status(); !status) return status.error();
   return sum;
@@ -41,12 +42,12 @@ Word count_hints(engine::Db& db) {
 
 }  // namespace
 
-Task<Word> BootAgreement::rests_of(ArcId arc) {
+Task<Word> BootAgreement::rests_of(ArcId arc, std::optional<DotSet> only) {
   if (parts_.home.state().settled(arc)) co_return std::uint64_t{0};
   if (!parts_.home.state().log_is_whole(arc))
     co_return Error{ErrorCode::busy,
                     "the markers of the arc's unsettled keys are still being written"};
-  auto work = [&db = parts_.db, arc] { return hash_rests(db, arc); };
+  auto work = [&db = parts_.db, arc, only = std::move(only)] { return hash_rests(db, arc, only); };
   auto hashing = on_lane<std::uint64_t>(parts_.lane, std::move(work));
   co_return co_await std::move(hashing);
 }
@@ -62,7 +63,10 @@ Task<Result<Agreement>> BootAgreement::agree(DotSet boots) {
   for (const ArcId arc : arcs) {
     const Result<DotSet> clock = co_await parts_.home.streams().durable_clock(arc);
     if (!clock) co_return clock.error();
-    const Word rests = co_await rests_of(arc);
+    // Under replication lag, the other dots of residual contexts differ all the time.
+    std::optional<DotSet> sealed;
+    if (arcs_.view()->has_regions()) sealed = boots.difference(*clock);
+    const Word rests = co_await rests_of(arc, std::move(sealed));
     if (!rests) co_return rests.error();
     agreement.arcs.push_back({arc, clock->intersection(boots).hash(), *rests});
     const OwnedArc* const owned = arcs_.find(arc);

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 namespace ouro::kv {
@@ -32,7 +33,7 @@ class BootAgreement {
   void stop() { stopping_ = true; }
 
  private:
-  Task<Result<std::uint64_t>> rests_of(ArcId arc);
+  Task<Result<std::uint64_t>> rests_of(ArcId arc, std::optional<DotSet> only);
   Task<void> close_boots();
   Task<bool> take_closed(const cluster::ClosedBoots& closed);
 

@@ -21,9 +21,10 @@ constexpr unsigned names_max = 10'000;
 // each other most of all then.
 std::optional<ArcScrub::Planted> ArcScrub::choose() {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const std::string bucket = view->internal_bucket(canary_bucket, view->region_of(parts_.self));
   for (unsigned i = 0; i < names_max; ++i) {
     last_name_ = (last_name_ + 1) % names_max;
-    const KeyName name{std::string(canary_bucket), std::to_string(last_name_)};
+    const KeyName name{bucket, std::to_string(last_name_)};
     const Placed placed = place(view, name);
     if (!parts_.home.state().at_home(placed.arc)) continue;
     const auto reads = placed.replicas.reads;

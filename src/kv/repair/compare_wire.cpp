@@ -11,7 +11,9 @@ void fields(auto& io, CompareOrder& v) {
   io(fixed_width(v.arc_count), until_end(v.marks, CompareOrder::marks_max));
 }
 void fields(auto& io, ArcClock& v) { io(v.arc, v.clock); }
-void fields(auto& io, Compared& v) { io(fixed_width(v.time)); }
+void fields(auto& io, Compared& v) {
+  io(fixed_width(v.time), until_end(v.fetching, CompareOrder::marks_max));
+}
 void attachment_fields(auto& io, Compared& v) {
   io(until_end(v.different, CompareOrder::marks_max));
 }

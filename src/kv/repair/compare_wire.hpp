@@ -34,6 +34,8 @@ struct ArcClock {
 struct Compared {
   WallTime time = 0;  ///< By the wall clock of the node that answers.
   std::vector<ArcClock> different;
+  /// Those of the arcs that the node is fetching from another region. Empty without regions.
+  std::vector<ArcId> fetching = {};
 };
 
 Message encode(const CompareOrder& order);

@@ -4,6 +4,7 @@
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/read_quorum.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/model/targets.hpp"
 #include "kv/repair/key_notes.hpp"
 #include "kv/replica/replica_read.hpp"
@@ -104,6 +105,17 @@ bool is_idle(const KeyCopy& copy) {
          copy.notes.hints.empty();
 }
 
+/// With regions, the sum over the lists of the bucket's scope.
+unsigned default_read_quorum(const Placed& placed, NodeId self) {
+  const cluster::BucketProperties& bucket = *placed.bucket;
+  if (!placed.view->has_regions())
+    return static_cast<unsigned>(quorum_size(bucket.r, placed.replicas.reads.size()));
+  std::size_t sum = 0;
+  for (const auto list : read_lists(*placed.view, placed.replicas.reads, bucket.scope, self))
+    sum += capped_quorum(bucket.r, list.size());
+  return static_cast<unsigned>(sum);
+}
+
 }  // namespace
 
 Task<Result<KeyNotes>> notes_here(RepairCollaborators with, NotesOrder order) {
@@ -129,10 +141,12 @@ Task<Outcome<KeyReport>> Examiner::examine(KeyName name, Instant deadline) {
   report.conflicts = placed->bucket->conflicts;
   report.type = placed->bucket->type;
   report.now = with_.time();
-  report.r = static_cast<unsigned>(quorum_size(placed->bucket->r, placed->replicas.reads.size()));
+  report.r = default_read_quorum(*placed, with_.self);
   for (const NodeId node : placed->replicas.reads) report.copies.push_back(not_heard(node, true));
-  for (const NodeId node : fallbacks_of(*placed->view, placed->arc))
-    report.copies.push_back(not_heard(node, false));
+  const cluster::View& view = *placed->view;
+  for (const auto region : view.by_region(placed->replicas.reads))
+    for (const NodeId node : fallbacks_of(view, placed->arc, view.region_of(region.front())))
+      report.copies.push_back(not_heard(node, false));
 
   // All at once: one that stands still would take the others' time as well.
   const auto copies = std::make_shared<Copies>(with_.loop.clock());

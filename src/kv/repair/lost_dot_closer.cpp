@@ -17,9 +17,11 @@ constexpr Duration own_write_lifetime = std::chrono::seconds(65);
 constexpr Duration lost_dots_pause_max = std::chrono::minutes(10);
 constexpr Duration fence_timeout = std::chrono::seconds(5);
 
-DotSet first_dots(Actor actor, std::uint64_t count) {
+/// The dots of this run up to `last`.
+DotSet own_dots(const HomeState& state, std::uint64_t last) {
   DotSet dots;
-  dots.add(Interval{actor, 1, count});
+  if (last > state.counter_base())
+    dots.add(Interval{state.parts.self, state.counter_base() + 1, last});
   return dots;
 }
 
@@ -49,7 +51,7 @@ LostDotCloser::LostDots LostDotCloser::find_lost_dots() const {
     if (arc.lives == 0 || arc.counter == 0 || arc.dropping || gate_.covers(id)) continue;
     if (id.arc_count() != view->ring().arc_count()) continue;
     if (!view->replicas(id.arc, id.n).contains(parts_.node)) continue;
-    DotSet missing = first_dots(state.parts.self, arc.counter).difference(arc.seen);
+    DotSet missing = own_dots(state, arc.counter).difference(arc.seen);
     if (!missing.empty()) lost.emplace(id, std::move(missing));
   }
   return lost;
@@ -98,7 +100,7 @@ Task<std::vector<ArcId>> LostDotCloser::agreed_arcs() {
   const Actor self = home_.state().parts.self;
   std::uint64_t last = 1;
   for (const auto& [arc, dots] : lost_) last = std::max(last, dots.last_counter(self));
-  const AgreeOrder order{view->epoch(), first_dots(self, last)};
+  const AgreeOrder order{view->epoch(), own_dots(home_.state(), last)};
   const AgreementPoll poll{parts_.loop, parts_.self, parts_.node, closing_};
   const std::optional<Agreements> answers = co_await poll.run(parts_.administration.state(), order);
   std::vector<ArcId> arcs;

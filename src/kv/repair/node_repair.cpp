@@ -86,6 +86,14 @@ Task<RepairStatus> NodeRepair::status(bool all_arcs) {
   co_return all;
 }
 
+RegionLags NodeRepair::region_lags() const {
+  RegionLags all;
+  for (const Part& part : parts_)
+    for (const auto& [region, lag] : part.repair->region_lags())
+      all[region] = std::max(all[region], lag);
+  return all;
+}
+
 Task<Status> NodeRepair::pause(bool paused) {
   for (const Part& part : parts_) {
     auto telling = on_executor(part.loop->executor(), pause_one(*part.repair, paused));

@@ -24,6 +24,8 @@ class NodeRepair final : public RepairDesk {
   Task<RepairStatus> status(bool all_arcs) override;
   Task<Status> pause(bool paused) override;
   Task<void> run(std::optional<ring::Arc> arc) override;
+  /// The maximum over the loops. On any thread.
+  RegionLags region_lags() const;
 
  private:
   std::vector<Part> parts_;

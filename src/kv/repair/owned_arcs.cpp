@@ -34,6 +34,10 @@ bool OwnedArcs::follow(std::shared_ptr<const cluster::View> view) {
       add_other_nodes(owned.others, replicas.writes, self_);
       add_other_nodes(owned.others, replicas.joint, self_);
       for (const NodeId reader : owned.readers) by_peer_[reader].push_back(id);
+      if (view_->has_regions()) {
+        const std::span<const NodeId> own = view_->serving(replicas.reads, view_->region_of(self_));
+        owned.region.assign(own.begin(), own.end());
+      }
       owned.ledger = std::move(before[id].ledger);
       owned.ledger.keep(owned.readers);
     }

@@ -14,6 +14,8 @@ namespace ouro::kv {
 struct OwnedArc {
   std::vector<NodeId> readers;  ///< The other owners whose copies are complete.
   std::vector<NodeId> others;   ///< Those and future owners: all that may ask for missing writes.
+  /// With regions: the readers in this node's region, in order and including this node.
+  std::vector<NodeId> region;
   ArcLedger ledger;
 };
 
@@ -35,6 +37,9 @@ class OwnedArcs {
   std::vector<ArcId> ids() const;
   /// The arcs of which each other node is a reader.
   const std::map<NodeId, std::vector<ArcId>>& by_peer() const { return by_peer_; }
+
+  /// Whether `node` is in another region than this node.
+  bool is_remote(NodeId node) const { return !view_->same_region(node, self_); }
 
   /// The stored arcs that wait to be handed over in `view` (kv/transfer/hand_over.hpp). They may
   /// hold writes that no owner has.

@@ -6,8 +6,10 @@
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <limits>
 #include <set>
 #include <string>
@@ -17,6 +19,9 @@ namespace ouro::kv {
 namespace {
 
 constexpr TokenRange whole_ring{0, std::numeric_limits<ring::Token>::max()};
+constexpr std::size_t completed_at_once = 16;
+/// Then the caller looks for new corruption.
+constexpr Duration completion_time = std::chrono::seconds(5);
 
 /// Any row of the table `clocks` may describe any arc; a data key begins with its token.
 TokenRange affected_tokens(const engine::Damage& damage, const cluster::View& view) {
@@ -73,6 +78,10 @@ Status RangeRebuild::load() {
   if (!marker) return marker.error();
   marker_ = std::move(*marker);
   parts_.gate.set(marker_.ranges, marker_.clocks_suspect);
+  saved_regional_ = is_regional(parts_.node);
+  TokenRanges regional;
+  if (saved_regional_) regional.add(whole_ring);
+  parts_.gate.set_regional(std::move(regional));
   return {};
 }
 
@@ -141,10 +150,20 @@ Task<Status> RangeRebuild::reset_clocks_table() {
 }
 
 Task<Status> RangeRebuild::advance() {
+  const Status rebuilt = co_await rebuild_pending();
+  if (saved_regional_) co_await complete_regional();
+  co_return rebuilt;
+}
+
+Task<Status> RangeRebuild::rebuild_pending() {
   if (marker_.ranges.empty()) co_return Status();
   if (marker_.clocks_suspect) {
     const Status reset = co_await reset_clocks_table();
     if (!reset) co_return reset;
+  }
+  if (parts_.node.metadata.view()->has_regions()) {
+    const Status marked = co_await mark_regional();
+    if (!marked) co_return marked;
   }
   const std::uint32_t count = parts_.node.metadata.view()->ring().arc_count();
   for (ring::Arc arc = 0; arc < count && !parts_.node.closing; ++arc) {
@@ -158,6 +177,50 @@ Task<Status> RangeRebuild::advance() {
   // If the marker stays, the next run only compares these arcs once more.
   if (marker_.ranges.empty()) co_return co_await save(marker_);
   co_return Error{ErrorCode::unreachable, "too few other replicas have delivered their copies"};
+}
+
+// Saved each time, because the row may have been in the blocks that were discarded.
+Task<Status> RangeRebuild::mark_regional() {
+  TokenRanges regional = parts_.gate.regional();
+  for (const TokenRange& range : marker_.ranges.ranges()) regional.add(range);
+  parts_.gate.set_regional(std::move(regional));
+  saved_regional_ = true;
+  return save_regional(parts_.node.db, true);
+}
+
+Task<void> RangeRebuild::complete_regional() {
+  Clock& clock = parts_.node.clock;
+  const Instant end = clock.now() + completion_time;
+  const std::shared_ptr<const cluster::View> view = parts_.node.metadata.view();
+  const std::uint32_t count = view->ring().arc_count();
+  for (std::uint32_t left = count; left > 0 && clock.now() < end && !parts_.node.closing;) {
+    std::vector<Task<void>> arcs;
+    for (; left > 0 && arcs.size() < completed_at_once; --left) {
+      const ArcId arc{next_regional_++ % count, 0, count};
+      if (parts_.gate.is_regional(arc) && !parts_.gate.covers(arc))
+        arcs.push_back(complete(arc.arc, view));
+    }
+    co_await when_all(clock, std::move(arcs));
+  }
+  if (!parts_.gate.regional().empty()) co_return;
+  const Status saved = co_await save_regional(parts_.node.db, false);
+  saved_regional_ = !saved;
+}
+
+Task<void> RangeRebuild::complete(ring::Arc arc, std::shared_ptr<const cluster::View> view) {
+  const std::uint32_t count = view->ring().arc_count();
+  const std::vector<unsigned> families = view->families();
+  for (const unsigned family : families) {
+    if (!view->replicas(arc, family).contains(parts_.node.self)) continue;
+    const ArcId id{arc, family, count};
+    const bool delivered = co_await complete_across_regions(parts_.node, id, parts_.peers);
+    if (!delivered) co_return;
+  }
+  const std::shared_ptr<const cluster::View> now = parts_.node.metadata.view();
+  if (now->ring().arc_count() != count || now->changed_at(arc) != view->changed_at(arc)) co_return;
+  TokenRanges regional = parts_.gate.regional();
+  regional.remove(tokens_of({arc, 0, count}));
+  parts_.gate.set_regional(std::move(regional));
 }
 
 Task<bool> RangeRebuild::rebuild(ring::Arc arc, std::uint32_t arc_count) {
@@ -198,14 +261,18 @@ Status RangeRebuild::check_sources(ArcId arc) const {
     return Error{ErrorCode::busy, "the number of arcs is changing"};
   const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
   if (replicas.reads.empty()) return {};  // all buckets of this family were dropped
-  const std::size_t needed = sources_needed(replicas, parts_.node.self);
+  const cluster::ListParts lists = refill_sources(*view, replicas.reads, parts_.node.self);
   const std::string name = "arc " + std::to_string(arc.arc);
-  if (needed == 0) return Error{ErrorCode::not_found, name + " has no other replica"};
+  if (lists.empty()) return Error{ErrorCode::not_found, name + " has no other replica"};
   const auto is_source = [this](NodeId node) {
     return node != parts_.node.self && parts_.peers.reachable(node);
   };
-  const auto reachable = static_cast<std::size_t>(std::ranges::count_if(replicas.reads, is_source));
-  if (reachable >= needed) return {};
+  std::size_t needed = 0, reachable = 0;
+  for (const std::span<const NodeId> list : lists) {
+    needed = sources_needed(list, parts_.node.self);
+    reachable = static_cast<std::size_t>(std::ranges::count_if(list, is_source));
+    if (reachable >= needed) return {};
+  }
   return Error{ErrorCode::unreachable, std::to_string(reachable) + " of the " +
                                            std::to_string(needed) + " replicas needed to rebuild " +
                                            name + " are reachable"};

@@ -8,6 +8,8 @@
 //   2. Give up the clocks of those arcs (rule R17).
 //   3. Replace the file with its readable entries.
 //   4. Stream each arc from its other owners, then open the gate for it.
+//   5. With regions, step 4 uses one region. Fetch the differences from the others, after which the
+//      arc also counts for reads with Scope::global. This step follows a refill too (refill.hpp).
 //
 // A crash after any step is safe: the marker closes the gate again before the node serves.
 #pragma once
@@ -20,6 +22,7 @@
 #include "runtime/peers.hpp"
 #include "runtime/task.hpp"
 
+#include <memory>
 #include <vector>
 
 namespace ouro::kv {
@@ -43,7 +46,7 @@ class RangeRebuild {
   /// them are up. After any error it can be called again.
   Task<Status> quarantine(engine::Damage damage);
 
-  /// Step 4: tries each remaining arc once.
+  /// Step 4: tries each remaining arc once. Then continues step 5 for a few seconds.
   Task<Status> advance();
 
   /// What remains to be rebuilt.
@@ -54,13 +57,19 @@ class RangeRebuild {
   Task<Status> quarantine_names(engine::Damage damage);
   Task<Status> discard(engine::Damage damage);
   Task<Status> reset_clocks_table();
+  Task<Status> rebuild_pending();
+  Task<Status> mark_regional();
+  Task<void> complete_regional();
+  Task<void> complete(ring::Arc arc, std::shared_ptr<const cluster::View> view);
   Task<bool> rebuild(ring::Arc arc, std::uint32_t arc_count);
   Task<Status> save(RebuildMarker marker);
   Task<std::vector<ArcId>> stored_arcs(TokenRange range);
   Status check_sources(ArcId arc) const;
 
   Parts parts_;
-  RebuildMarker marker_;  // the one on disk covers at least this
+  RebuildMarker marker_;         // the one on disk covers at least this
+  ring::Arc next_regional_ = 0;  // where step 5 continues
+  bool saved_regional_ = false;  // see save_regional()
 };
 
 }  // namespace ouro::kv

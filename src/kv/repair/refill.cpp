@@ -7,6 +7,7 @@
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -23,6 +24,9 @@ using namespace std::chrono_literals;
 constexpr Duration pull_time = 60s;
 constexpr Duration try_again = 500ms;
 constexpr std::string_view refill_key = "lost";  // docs/formats.md
+constexpr std::string_view regional_key = "lost-regional";
+/// With regions, where a transfer may spend most of its time waiting for the link.
+constexpr std::size_t refilled_at_once = 8;
 
 /// The row that says up to which repair this node has dealt with.
 struct Dealt {
@@ -43,14 +47,19 @@ Result<Dealt> read_row(engine::Db& db) {
   return dealt;
 }
 
-Task<Status> write_row(engine::Db& db, Dealt dealt) {
+bool needs_refill(const Dealt& dealt, std::uint64_t lost) {
+  return lost != 0 && (lost != dealt.repairs || dealt.refilling);
+}
+
+Task<Status> write_row(RepairedNode& node, Dealt dealt) {
   std::string value;
   put_fixed(value, dealt.repairs);
   put_fixed(value, static_cast<std::uint8_t>(dealt.refilling));
   engine::Batch batch;
   batch.put(clocks_table, refill_key, std::move(value));
   if (dealt.refilling) forget_index(batch);
-  return committed(db, std::move(batch), engine::Durability::disk);
+  if (node.metadata.view()->has_regions()) batch.put(clocks_table, regional_key, std::string());
+  return committed(node.db, std::move(batch), engine::Durability::disk);
 }
 
 bool may_pass(const Status& status) {
@@ -60,10 +69,10 @@ bool may_pass(const Status& status) {
 
 // A repaired database often starts with a full level 0 and refuses writes until it has compacted.
 Task<Status> write_row_patiently(RepairedNode& node, Dealt dealt) {
-  Status written = co_await write_row(node.db, dealt);
+  Status written = co_await write_row(node, dealt);
   while (may_pass(written) && !node.closing) {
     co_await sleep_until(node.clock, node.clock.now() + try_again);
-    written = co_await write_row(node.db, dealt);
+    written = co_await write_row(node, dealt);
   }
   co_return written;
 }
@@ -88,6 +97,34 @@ std::vector<ArcId> arcs_of(const cluster::View& view, NodeId self) {
   return arcs;
 }
 
+/// `differences`: the arc is streamed only if the source's dot log does not suffice. The key
+/// verifier then finds what the values left on this node had replaced.
+Task<Status> pull_from(RepairedNode& node, const cluster::View& view, ArcId arc, NodeId source,
+                       bool differences) {
+  PullOrder order;
+  order.arc = arc;
+  order.source = source;
+  order.epoch = view.changed_at(arc.arc);
+  order.deadline = node.clock.now() + pull_time;
+  order.with_rests = true;
+  order.may_stream = !differences;
+  Result<Pulled> pulled = co_await node.homes.pull(order);
+  if (pulled && pulled->stream_needed) {
+    order.may_stream = true;
+    pulled = co_await node.homes.pull(order);
+  }
+  if (!pulled) co_return pulled.error();
+  co_return Status();
+}
+
+Task<void> refill_patiently(RepairedNode& node, ArcId arc) {
+  bool fetched = co_await refill_arc(node, arc);
+  while (!fetched && !node.closing) {
+    co_await sleep_until(node.clock, node.clock.now() + try_again);
+    fetched = co_await refill_arc(node, arc);
+  }
+}
+
 }  // namespace
 
 Task<Status> give_up_clocks(RepairedNode& node, std::vector<ArcId> arcs) {
@@ -102,28 +139,78 @@ Task<Status> give_up_clocks(RepairedNode& node, std::vector<ArcId> arcs) {
 }
 
 // Every majority with this node in it then has one of those that were asked.
-std::size_t sources_needed(const cluster::Replicas& replicas, NodeId self) {
-  const std::size_t n = replicas.reads.size();
-  const std::size_t others = n - static_cast<std::size_t>(std::ranges::count(replicas.reads, self));
+std::size_t sources_needed(std::span<const NodeId> owners, NodeId self) {
+  const std::size_t n = owners.size();
+  const std::size_t others = n - static_cast<std::size_t>(std::ranges::count(owners, self));
   return std::min(others, n - n / 2);
+}
+
+cluster::ListParts refill_sources(const cluster::View& view, std::span<const NodeId> owners,
+                                  NodeId self) {
+  cluster::ListParts lists;
+  for (const std::span<const NodeId> list : view.by_region(owners)) {
+    if (sources_needed(list, self) == 0) continue;
+    if (view.same_region(list.front(), self)) {
+      lists.assign(1, list);
+      break;
+    }
+    lists.push_back(list);
+  }
+  return lists;
 }
 
 Task<bool> refill_arc(RepairedNode& node, ArcId arc) {
   const std::shared_ptr<const cluster::View> view = node.metadata.view();
-  const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
-  std::size_t reached = 0;
-  for (const NodeId source : replicas.reads) {
-    if (source == node.self) continue;
-    PullOrder order;
-    order.arc = arc;
-    order.source = source;
-    order.epoch = view->changed_at(arc.arc);
-    order.deadline = node.clock.now() + pull_time;
-    order.with_rests = true;
-    const Result<Pulled> pulled = co_await node.homes.pull(std::move(order));
-    reached += pulled ? 1 : 0;
+  const cluster::ListParts lists =
+      refill_sources(*view, view->replicas(arc.arc, arc.n).reads, node.self);
+  for (const std::span<const NodeId> list : lists) {
+    const bool remote = !view->same_region(list.front(), node.self);
+    const std::size_t needed = sources_needed(list, node.self);
+    std::size_t reached = 0;
+    for (const NodeId source : list) {
+      if (source == node.self || (remote && reached == needed)) continue;
+      // Only the first remote source streams, because this node has no clock until then.
+      const Status pulled = co_await pull_from(node, *view, arc, source, remote);
+      reached += pulled ? 1 : 0;
+    }
+    if (reached >= needed) co_return true;
   }
-  co_return reached >= sources_needed(replicas, node.self);
+  co_return lists.empty();
+}
+
+Task<bool> complete_across_regions(RepairedNode& node, ArcId arc, const Peers& peers) {
+  const std::shared_ptr<const cluster::View> view = node.metadata.view();
+  const std::span<const NodeId> owners = view->replicas(arc.arc, arc.n).reads;
+  if (view->by_region(owners).size() < 2) co_return true;
+  std::vector<NodeId> sources;
+  for (const bool local : {true, false})
+    for (const NodeId owner : owners)
+      if (owner != node.self && view->same_region(owner, node.self) == local &&
+          peers.reachable(owner))
+        sources.push_back(owner);
+  std::size_t needed = sources_needed(owners, node.self);
+  for (std::size_t next = 0; needed > 0 && sources.size() - next >= needed; ++next) {
+    const Status pulled = co_await pull_from(node, *view, arc, sources[next], true);
+    needed -= pulled ? 1 : 0;
+  }
+  co_return needed == 0;
+}
+
+Task<Status> save_regional(engine::Db& db, bool regional) {
+  engine::Batch batch;
+  if (regional)
+    batch.put(clocks_table, regional_key, std::string());
+  else
+    batch.remove(clocks_table, regional_key);
+  return committed(db, std::move(batch), engine::Durability::disk);
+}
+
+bool is_regional(const RepairedNode& node) {
+  if (!node.metadata.view()->has_regions()) return false;
+  const auto row = node.db.get(clocks_table, regional_key);
+  const Result<Dealt> dealt = read_row(node.db);
+  const Result<std::uint64_t> lost = hash_of_lost(node.files, node.directory);
+  return !row || row->has_value() || !dealt || !lost || needs_refill(*dealt, *lost);
 }
 
 // Every repair that changes anything leaves there what it replaced.
@@ -143,7 +230,7 @@ Task<Status> refill_after_repair(RepairedNode node, std::function<void(double)> 
   if (!dealt) co_return dealt.error();
   const Result<std::uint64_t> lost = hash_of_lost(node.files, node.directory);
   if (!lost) co_return lost.error();
-  if (*lost == 0 || (*lost == dealt->repairs && !dealt->refilling)) co_return Status();
+  if (!needs_refill(*dealt, *lost)) co_return Status();
   if (progress) progress(1);
   if (*lost != dealt->repairs) {
     const Status given_up = co_await give_up_all_clocks(node);
@@ -153,14 +240,12 @@ Task<Status> refill_after_repair(RepairedNode node, std::function<void(double)> 
     if (!noted) co_return noted;
   }
   const std::vector<ArcId> arcs = arcs_of(*node.metadata.view(), node.self);
-  std::size_t left = arcs.size();
-  for (const ArcId arc : arcs) {
-    bool fetched = co_await refill_arc(node, arc);
-    while (!fetched && !node.closing) {
-      co_await sleep_until(node.clock, node.clock.now() + try_again);
-      fetched = co_await refill_arc(node, arc);
-    }
-    --left;
+  const std::size_t at_once = node.metadata.view()->has_regions() ? refilled_at_once : 1;
+  for (std::size_t left = arcs.size(); left > 0;) {
+    std::vector<Task<void>> refills;
+    for (; left > 0 && refills.size() < at_once; --left)
+      refills.push_back(refill_patiently(node, arcs[arcs.size() - left]));
+    co_await when_all(node.clock, std::move(refills));
     if (progress) progress(static_cast<double>(left) / static_cast<double>(arcs.size()));
   }
   if (node.closing)

@@ -11,10 +11,12 @@
 #include "engine/db.hpp"
 #include "kv/transfer/transfer_homes.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/peers.hpp"
 #include "runtime/task.hpp"
 
 #include <cstddef>
 #include <functional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -38,11 +40,26 @@ Result<std::uint64_t> hash_of_lost(FileSystem& files, const std::string& databas
 Task<Status> give_up_clocks(RepairedNode& node, std::vector<ArcId> arcs);
 
 /// How many other owners must deliver an arc so that one of them has every write that a majority
-/// acknowledged. 0 if there is no other owner.
-std::size_t sources_needed(const cluster::Replicas& replicas, NodeId self);
+/// of `owners` acknowledged. 0 if there is no other owner.
+std::size_t sources_needed(std::span<const NodeId> owners, NodeId self);
 
-/// Pulls the arc from its other owners. True if sources_needed() of them delivered it.
+/// The parts of `owners` from which `self` can refill an arc; sources_needed() of any one suffice.
+/// That is its own region or, if it is the only replica there, each other region. Empty if there is
+/// no other owner.
+cluster::ListParts refill_sources(const cluster::View& view, std::span<const NodeId> owners,
+                                  NodeId self);
+
+/// Pulls the arc from refill_sources(). True if enough of them delivered it.
 Task<bool> refill_arc(RepairedNode& node, ArcId arc);
+
+/// Fetches what a refilled arc still lacks to count for reads with Scope::global. True if
+/// sources_needed() of all its owners delivered, or if they are all in one region.
+Task<bool> complete_across_regions(RepairedNode& node, ArcId arc, const Peers& peers);
+
+/// Durably records whether some arcs await complete_across_regions().
+Task<Status> save_regional(engine::Db& db, bool regional);
+/// Whether that is so, or will be after refill_after_repair(). Also true if it cannot be read.
+bool is_regional(const RepairedNode& node);
 
 /// Looks whether the database was repaired since this was asked last; if so it returns when every
 /// arc has been brought by so many of its owners that one of them has whatever a majority

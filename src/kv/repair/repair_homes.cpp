@@ -10,12 +10,14 @@
 namespace ouro::kv {
 namespace {
 
-Task<Compared> differing_clocks(const HomeStore& store, std::vector<ClockMark> marks) {
+Task<Compared> differing_clocks(const HomeStore& store, const AntiEntropy& repair,
+                                std::vector<ClockMark> marks) {
   Compared compared;
   for (const ClockMark& mark : marks) {
     Result<DotSet> clock = store.streams().visible_clock(mark.arc);
     if (!clock) clock = DotSet();  // an unavailable clock claims no dots
     if (clock->hash() != mark.hash) compared.different.push_back({mark.arc, std::move(*clock)});
+    if (repair.fetches_remotely(mark.arc)) compared.fetching.push_back(mark.arc);
   }
   co_return compared;
 }
@@ -43,9 +45,11 @@ Task<Compared> RepairHomes::compare(std::vector<ClockMark> marks) {
   for (std::size_t loop = 0; loop < by_home.size(); ++loop) {
     if (by_home[loop].empty()) continue;
     Task<Compared> comparing =
-        homes_.on_loop(loop, differing_clocks(*homes_.home(loop).store, std::move(by_home[loop])));
+        homes_.on_loop(loop, differing_clocks(*homes_.home(loop).store, *repairs_[loop].repair,
+                                              std::move(by_home[loop])));
     Compared some = co_await std::move(comparing);
     std::ranges::move(some.different, std::back_inserter(all.different));
+    std::ranges::copy(some.fetching, std::back_inserter(all.fetching));
   }
   co_return all;
 }

@@ -24,6 +24,8 @@ struct RepairLimits {
   Duration grace_for_hints = std::chrono::minutes(10);
   std::size_t marks = 1024;  ///< Arcs in one comparison; where there are more they take turns.
   std::size_t pulls = 4;     ///< At a time.
+  /// From other regions, in addition. There are more because each waits for several round trips.
+  std::size_t remote_pulls = 16;
   /// An arc's dot log is looked at so often, or when so many of its rows can go.
   Duration log_interval = std::chrono::seconds(10);
   std::uint64_t log_rows = 4096;
@@ -33,6 +35,9 @@ struct RepairLimits {
   /// Of dropped buckets that nobody uses again; the cluster forgets what is beyond.
   std::size_t old_names = 1000;
   CloserLimits closer = {};  ///< When ended boots are closed.
+
+  /// `grace` for the writes of another region, which may wait in the queue of the link.
+  Duration remote_grace() const { return 2 * grace; }
 };
 
 }  // namespace ouro::kv

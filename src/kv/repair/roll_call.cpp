@@ -1,10 +1,14 @@
 #include "kv/repair/roll_call.hpp"
 
 #include "kv/hints/hint_desk.hpp"
+#include "kv/repair/region_backlog.hpp"
 #include "kv/repair/repair_limits.hpp"
+#include "kv/storage/rebuild_gate.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -14,17 +18,45 @@ namespace {
 // In rounds of anti-entropy.
 constexpr int between_looks = 5;
 constexpr int between_calls = 600;
+constexpr int between_backlog_samples = 60;
+/// A write from another region is fetched by one replica first, and from that by the others.
+constexpr int rounds_between_regions = 5;
 
 /// To compare every clock twice, and to fetch what was on its way.
 int rounds_to_answer(const cluster::View& view) {
   const std::size_t clocks = view.ring().arc_count() * view.families().size();
-  return 5 + static_cast<int>(2 * clocks / RepairLimits().marks);
+  return 5 + (view.has_regions() ? rounds_between_regions : 0) +
+         static_cast<int>(2 * clocks / RepairLimits().marks);
 }
 
 bool has_counters(const cluster::View& view) {
   return std::ranges::any_of(view.parts().buckets, [](const auto& bucket) {
     return bucket.second.type == cluster::BucketType::counter;
   });
+}
+
+/// Whether another region holds data and none of its nodes that do is reachable.
+bool misses_region(const cluster::View& view, NodeId self, const Peers& peers) {
+  std::map<cluster::RegionId, bool> reached;
+  for (const cluster::Node& node : view.nodes())
+    if (view.may_hold(node) && !view.same_region(node.id, self))
+      reached[node.region] = reached[node.region] || peers.reachable(node.id);
+  return std::ranges::any_of(reached, [](const auto& region) { return !region.second; });
+}
+
+/// Of the tokens in the arcs that `self` owns, the share that precedes `token`.
+double owned_share_before(const cluster::View& view, NodeId self, ring::Token token) {
+  const std::uint32_t count = view.ring().arc_count();
+  double before = 0, all = 0;
+  for (const unsigned family : view.families()) {
+    for (ring::Arc arc = 0; arc < count; ++arc) {
+      if (!view.replicas(arc, family).contains(self)) continue;
+      const TokenRange tokens = tokens_of({arc, family, count});
+      all += static_cast<double>(tokens.last - tokens.first);
+      before += static_cast<double>(std::clamp(token, tokens.first, tokens.last) - tokens.first);
+    }
+  }
+  return all > 0 ? before / all : 1;
 }
 
 }  // namespace
@@ -50,6 +82,7 @@ Task<void> RollCall::run() {
   while (!closing_) {
     co_await timer_->wait_until(clock.now() + pause * parts_.round);
     const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
+    if (!closing_) co_await measure_backlog(view);
     if (closing_ || !is_time(*view)) continue;
     const Status called = co_await call(view);
     // Each try has all hints for this node offered again, also those that it refuses.
@@ -58,6 +91,30 @@ Task<void> RollCall::run() {
     called_at_ = view->epoch();
     due_ = clock.now() + between_calls * parts_.round;
   }
+}
+
+Task<void> RollCall::measure_backlog(std::shared_ptr<const cluster::View> view) {
+  const HintCollaborators& with = parts_.with;
+  if (!view->has_regions() || !misses_region(*view, with.self, with.loop.peers())) {
+    if (std::exchange(backlog_due_, Instant()) != Instant()) backlog_.publish(nullptr);
+    co_return;
+  }
+  if (with.loop.clock().now() < backlog_due_) co_return;
+  backlog_due_ = with.loop.clock().now() + between_backlog_samples * parts_.round;
+  const WallTime now = with.time();
+  const BacklogQuery query{now - std::min(now, ExpiryHorizon::delay), parts_.horizon.time()};
+  auto work = [&db = parts_.db, query, view, self = with.self] {
+    return sample_backlog(
+        db, query, [&](ring::Token token) { return owned_share_before(*view, self, token); });
+  };
+  auto sampling = on_lane<RegionBacklog>(parts_.lane, std::move(work));
+  const Result<RegionBacklog> found = co_await std::move(sampling);
+  if (found) backlog_.publish(std::make_shared<const RegionBacklog>(*found));
+}
+
+RegionBacklog RollCall::backlog() const {
+  const auto backlog = backlog_.read();
+  return backlog.get() != nullptr ? *backlog : RegionBacklog();
 }
 
 bool RollCall::is_time(const cluster::View& view) const {

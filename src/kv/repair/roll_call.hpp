@@ -6,9 +6,13 @@
 // moves keys out of former generations (kv/repair/former_keys.hpp).
 #pragma once
 
+#include "base/lane.hpp"
+#include "base/published.hpp"
+#include "engine/db.hpp"
 #include "kv/hints/hint_arrivals.hpp"
 #include "kv/hints/hint_collaborators.hpp"
 #include "kv/repair/former_keys.hpp"
+#include "kv/repair/region_report.hpp"
 #include "kv/storage/expiry.hpp"
 #include "runtime/nursery.hpp"
 
@@ -25,14 +29,20 @@ class RollCall {
     ExpiryHorizon& horizon;
     FormerKeys& former_keys;
     Duration round{};  ///< Of anti-entropy (RepairLimits::interval), which does the work.
+    engine::Db& db;
+    Lane& lane;  ///< Blocking reads.
   };
   explicit RollCall(Parts parts);
 
   void start();
   Task<void> close();
 
+  /// What waits for an unreachable region. On any thread.
+  RegionBacklog backlog() const;
+
  private:
   Task<void> run();
+  Task<void> measure_backlog(std::shared_ptr<const cluster::View> view);
   bool is_time(const cluster::View& view) const;
   Task<Status> level(const cluster::View& view, NodeId target);
   Task<Status> call(std::shared_ptr<const cluster::View> view);
@@ -41,6 +51,8 @@ class RollCall {
   std::unique_ptr<Timer> timer_;
   Instant due_;
   Epoch called_at_ = 0;  // the last time that all went well
+  Instant backlog_due_{};
+  Published<RegionBacklog> backlog_;
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };

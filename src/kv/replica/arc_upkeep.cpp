@@ -6,6 +6,7 @@
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 namespace ouro::kv {
@@ -42,7 +43,10 @@ Result<DataKeys> unsettled_keys(engine::Db& db, ArcId arc, const std::string& la
 }  // namespace
 
 Task<void> ArcUpkeep::settle(Lane& lane) {
-  constexpr std::size_t arcs_at_once = 16;
+  // With regions, writes in flight keep creating residual contexts, and the first arcs would take
+  // every turn.
+  const bool has_regions = parts_.metadata != nullptr && parts_.metadata->view()->has_regions();
+  const std::size_t arcs_at_once = has_regions ? std::numeric_limits<std::size_t>::max() : 16;
   co_await settle_heirs();
   co_await give_all_marks(lane);
   std::vector<ArcId> due;

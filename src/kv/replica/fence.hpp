@@ -5,6 +5,7 @@
 #include "kv/model/storage_key.hpp"
 #include "ring/token.hpp"
 
+#include <cstdint>
 #include <limits>
 
 namespace ouro::kv {
@@ -22,8 +23,14 @@ class Fence {
   /// before it are refused: they may be meant for replicas that are none any more.
   virtual Epoch changed_at(ArcId arc) const = 0;
 
-  /// Is this node's run registered, so that no other run can mint the same dots?
+  /// Is it certain that no other run can mint the same dots as this one?
   virtual bool may_mint() const = 0;
+
+  /// Does the metadata log name this run? One that mints without that has a counter_base().
+  virtual bool is_registered() const { return may_mint(); }
+
+  /// This run's counters start above it (kv/model/run_counters.hpp). Fixed once may_mint().
+  virtual std::uint64_t counter_base() const { return 0; }
 
   /// Is this node in any list, old or new, of the arc: may anybody still write here?
   virtual bool writable(ArcId arc) const = 0;

@@ -4,6 +4,7 @@
 #include "base/hash.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/retries.hpp"
+#include "kv/model/run_counters.hpp"
 #include "kv/model/shown.hpp"
 
 #include <algorithm>
@@ -47,7 +48,7 @@ bool same(const Object& a, const Object& b) {
 }
 
 std::string named(ArcId arc) {
-  const bool own = arc.parent() != arc;
+  const bool own = arc.n >= cluster::own_families_from;
   return "arc " + std::to_string(arc.arc) + (own ? " (family " : " (n = ") + std::to_string(arc.n) +
          ")";
 }
@@ -140,6 +141,10 @@ DotSet HomeState::without_others(const ArcState& arc, const std::string& key, Do
   return dots;
 }
 
+std::uint64_t HomeState::last_counter(const ArcState& arc, const DotSet& seen) const {
+  return last_counter_of_run(seen, parts.self, std::max(arc.counter, counter_base()));
+}
+
 void HomeState::note_minted(ArcState& arc, Dot dot, const std::string& key) {
   arc.recent.emplace_back(dot, hash64(key));
   if (arc.recent.size() > recent_max) arc.recent.pop_front();
@@ -160,7 +165,7 @@ Result<std::optional<Dot>> HomeState::reconcile_retries(ArcState& arc, const std
     if (!late) return std::optional<Dot>();  // readers are not shown such values meanwhile
     return Error{ErrorCode::busy, "this boot of the node is not registered yet: try again later"};
   }
-  const std::uint64_t last = std::max(arc.counter, seen.last_counter(parts.self));
+  const std::uint64_t last = last_counter(arc, seen);
   if (last == counter_max) return std::optional<Dot>();
   arc.counter = last + 1;
   const Dot dot{parts.self, arc.counter};

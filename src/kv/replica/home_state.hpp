@@ -128,6 +128,12 @@ struct HomeState {
   static DotSet fold_passed(const ArcState& arc, const std::string& key, Object& object);
   /// Removes the recent dots of other keys from `dots`.
   static DotSet without_others(const ArcState& arc, const std::string& key, DotSet dots);
+  /// This run's counters start above it.
+  std::uint64_t counter_base() const {
+    return parts.fence != nullptr ? parts.fence->counter_base() : 0;
+  }
+  /// The counter after which this run continues in an arc whose clock is `seen`.
+  std::uint64_t last_counter(const ArcState& arc, const DotSet& seen) const;
   static void note_minted(ArcState& arc, Dot dot, const std::string& key);
   /// After a merge, stores late_records() and takes away what replaced_attempts() names
   /// (kv/model/retries.hpp). Returns the dot of that change, if there was one. Error busy: the

@@ -53,6 +53,11 @@ Task<void> report_frames(Task<std::vector<FrameResult>> applying, FramesHandler 
   done(std::move(results));
 }
 
+Task<bool> covered_in(const RemoteOwners* remote, ArcId arc, cluster::RegionId region,
+                      DotSet dots) {
+  co_return remote == nullptr || remote->region_covers(arc, region, dots);
+}
+
 }  // namespace
 
 Task<Result<Coordinated>> Homes::coordinate(LocalWrite write) {
@@ -121,6 +126,15 @@ bool Homes::behind(ArcId arc, const std::function<bool(NodeId)>& reachable) cons
 bool Homes::unconfirmed(ArcId arc) const {
   const Lag* const lag = home(arc).startup_lag;
   return lag != nullptr && lag->behind(arc, [](NodeId) { return true; });
+}
+
+bool Homes::unconfirmed_remotely(ArcId arc) const {
+  const RemoteOwners* const remote = home(arc).remote;
+  return remote != nullptr && remote->remote_startup_lag().behind(arc, [](NodeId) { return true; });
+}
+
+Task<bool> Homes::region_covers(ArcId arc, cluster::RegionId region, DotSet dots) {
+  return at_home(arc, covered_in(home(arc).remote, arc, region, std::move(dots)));
 }
 
 Task<Status> Homes::expire(ArcId arc, std::string data_key, WallTime now) {

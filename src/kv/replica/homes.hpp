@@ -27,6 +27,7 @@ class Homes {
     const Lag* lag = nullptr;
     const Lag* startup_lag = nullptr;
     const ValueThrottle* throttle = nullptr;  ///< Null: large values do not wait.
+    const RemoteOwners* remote = nullptr;
   };
   /// `homes[i]` holds the arcs that `map` gives to loop i; `here` is the caller's own, or nowhere.
   static constexpr std::size_t nowhere = static_cast<std::size_t>(-1);
@@ -48,11 +49,17 @@ class Homes {
   Task<Status> sync(std::vector<ArcId> arcs);
   std::size_t here() const { return here_; }
   std::size_t loop_of(ArcId arc) const { return map_.loop_of(arc); }
-  /// Lag::behind(). False where there is no anti-entropy.
+  /// Lag::behind(), within the node's region. False where there is no anti-entropy.
   bool behind(ArcId arc, const std::function<bool(NodeId)>& reachable) const;
   /// Whether the arc has a co-owner with which this node has not caught up since it started. Until
-  /// then the replica may lack writes that it acknowledged, if its disk was rolled back.
+  /// then the replica may lack writes that it acknowledged, if its disk was rolled back. Only
+  /// co-owners in the node's region count.
   bool unconfirmed(ArcId arc) const;
+  /// The same for the co-owners in other regions, which matter to reads with Scope::global.
+  bool unconfirmed_remotely(ArcId arc) const;
+  /// Whether an owner in another region had all of `dots` at its last comparison, which happens
+  /// about once a second. Also true if anti-entropy compares the arc with no owner there.
+  Task<bool> region_covers(ArcId arc, cluster::RegionId region, DotSet dots);
   Task<Status> expire(ArcId arc, std::string data_key, WallTime now);
   Task<Status> forget_clock(ArcId arc);
   /// All arcs of which this node has something.

@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "base/published.hpp"
+#include "cluster/state/regions.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/replica/ledger.hpp"
 #include "runtime/clock.hpp"
@@ -57,6 +58,16 @@ class Lag {
   bool changed_ = false;
   std::atomic<bool> any_{false};
   Published<Peers> published_;
+};
+
+/// What anti-entropy knows about the owners in other regions.
+class RemoteOwners {
+ public:
+  virtual ~RemoteOwners() = default;
+  /// See Homes::region_covers(). On the arc's home loop.
+  virtual bool region_covers(ArcId arc, cluster::RegionId region, const DotSet& dots) const = 0;
+  /// Those with which each arc has not caught up since the node started. On any thread.
+  virtual const Lag& remote_startup_lag() const = 0;
 };
 
 }  // namespace ouro::kv

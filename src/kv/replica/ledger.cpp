@@ -19,7 +19,7 @@ DotSet take_closed(DotSet& dots) {
 
 }  // namespace
 
-void Missing::update(const DotSet& dots, Instant now) {
+void Missing::update(const DotSet& dots, Instant now, Instant covered) {
   count = dots.dot_count();
   DotSet fresh = dots;
   for (Batch& batch : batches) {
@@ -27,7 +27,7 @@ void Missing::update(const DotSet& dots, Instant now) {
     fresh.subtract(batch.dots);
   }
   std::erase_if(batches, [](const Batch& batch) { return batch.dots.empty(); });
-  if (!fresh.empty()) batches.push_back({std::move(fresh), now});
+  if (!fresh.empty()) batches.push_back({std::move(fresh), now, covered});
   if (batches.size() <= batches_max) return;
   // The two that were missed nearest to each other become one.
   const auto gap = [this](std::size_t at) { return batches[at].since - batches[at - 1].since; };
@@ -43,7 +43,7 @@ void OwnerRecord::update(const DotSet& mine, Instant now) {
   DotSet lacking_there = mine.difference(seen);
   closed.update(take_closed(lacking_here), now);
   static_cast<void>(take_closed(lacking_there));
-  here.update(lacking_here, now);
+  here.update(lacking_here, now, asked);
   there.update(lacking_there, now);
 }
 

@@ -23,13 +23,16 @@ struct Missing {
   struct Batch {
     DotSet dots;
     Instant since{};  ///< When the first of them was missed.
+    /// When the last comparison began that did not show them; Instant() if there was none.
+    Instant covered{};
   };
   static constexpr std::size_t batches_max = 8;
 
   std::uint64_t count = 0;
   std::vector<Batch> batches;  ///< Each dot once, those that were missed first in front.
 
-  void update(const DotSet& dots, Instant now);
+  /// `covered`: see Batch::covered, for the dots that are new.
+  void update(const DotSet& dots, Instant now, Instant covered = {});
   bool empty() const { return batches.empty(); }
   Instant since() const { return empty() ? Instant() : batches.front().since; }
   Duration age(Instant now) const { return empty() ? Duration{} : now - since(); }
@@ -47,6 +50,8 @@ struct OwnerRecord {
   bool urgent = false;      ///< What is missing is fetched without waiting whether it still comes.
   bool log_is_cut = false;  ///< Its dot log cannot name what is missing here: it must stream.
   Instant failed{};         ///< When fetching from it last failed, if nothing has come since.
+  bool was_equal = false;   ///< The last comparison found the same clock on both sides.
+  Instant fetching{};       ///< When it last reported that it fetches from another region.
 
   /// What either side lacks, by `seen` and this node's clock. Also while the other is away: this
   /// node goes on, and gets from others what it lacked.
@@ -69,7 +74,9 @@ struct ArcLedger {
   Instant looked_at_log{};
   /// When fetching last failed and it was no source's fault, if it has not succeeded since.
   Instant failed_here{};
-  Instant rests_until{};  ///< Nothing is fetched before: see rest_after().
+  Instant rests_until{};          ///< Nothing is fetched before: see rest_after().
+  bool fetches_remotely = false;  ///< A fetch from another region runs, or waits for its turn.
+  unsigned remote_failures = 0;   ///< Of such fetches in a row.
 
   /// The clocks of both sides as they were at about the same time.
   void compared(NodeId peer, DotSet theirs, const DotSet& mine, Instant now, WallTime wall);

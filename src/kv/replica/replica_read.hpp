@@ -21,4 +21,9 @@ std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
 Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::string data_key,
                                        WallTime as_of, Instant deadline);
 
+/// Homes::unconfirmed() for a read that counts over several regions if `global`, or in this one.
+inline bool is_unconfirmed(const Collaborators& with, ArcId arc, bool global) {
+  return with.homes.unconfirmed(arc) || (global && with.homes.unconfirmed_remotely(arc));
+}
+
 }  // namespace ouro::kv

@@ -194,7 +194,7 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   const DotSet passed = state_.fold_passed(arc, data_key, draft.object);
   result.existed = count_shown(draft.object, write.terms, now) > 0;
   // R1: never allocate a dot that the clock already has, whichever node reported it.
-  arc.counter = std::max(arc.counter, draft.seen.last_counter(parts_.self));
+  arc.counter = state_.last_counter(arc, draft.seen);
   if (counter_max - arc.counter < sibling_count_max)
     return not_registered();  // this node was removed
   result.dot = {parts_.self, arc.counter + 1};

@@ -2,6 +2,7 @@
 
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/failure.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/scan/fan_out.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "runtime/coroutine.hpp"
@@ -28,38 +29,37 @@ LookOrder part_of(const LookOrder& order, const std::vector<ring::Arc>&, bool) {
 struct ArcReader::Window {
   struct Wanted {
     ring::Arc arc = 0;
-    std::vector<NodeId> replicas;  // that have not told yet
-    std::size_t needed = 0;
+    ScanQuorums open;  // the replicas that have not responded yet, and how many more are needed
     std::vector<ArcPage> told;
     bool short_of = false;  // replicas: it makes do with fewer
+
+    std::size_t missing() const {
+      std::size_t sum = 0;
+      for (const ScanQuorum& quorum : open) sum += quorum.needed;
+      return sum;
+    }
   };
   std::vector<Wanted> arcs;  // those behind what somebody could not reach any more are cut off
 
   using Plan = std::map<NodeId, std::vector<ring::Arc>>;
 
-  /// `r` says how many replicas of an arc are needed; 0: a majority.
-  template <class Quorum>
-  Window(const cluster::View& view, std::span<const ring::Arc> wanted, unsigned n, Quorum r) {
-    for (const ring::Arc arc : wanted) {
-      const std::span<const NodeId> reads = view.replicas(arc, n).reads;
-      const std::size_t needed = std::min(quorum_size(r(arc), reads.size()), reads.size());
-      arcs.push_back({arc, {reads.begin(), reads.end()}, needed, {}, false});
-    }
+  /// `quorums` maps an arc to its ScanQuorums.
+  template <class Quorums>
+  Window(std::span<const ring::Arc> wanted, const Quorums& quorums) {
+    for (const ring::Arc arc : wanted) arcs.push_back({arc, quorums(arc), {}, false});
   }
 
   /// Whom to ask for what. Empty: everybody needed has told, or too few are left for the first arc.
   Plan plan(Coverage& coverage, const Reachable& reachable, bool make_do) {
     Plan plan;
     for (auto arc = arcs.begin(); arc != arcs.end(); ++arc) {
-      if (arc->told.size() >= arc->needed) continue;
-      const std::size_t left = coverage.left(arc->replicas);
-      if (make_do && arc->told.size() + left < arc->needed) {
-        arc->needed = arc->told.size() + left;
+      for (ScanQuorum& quorum : arc->open) {
+        if (!make_do || coverage.left(quorum) >= quorum.needed) continue;
+        quorum.needed = coverage.left(quorum);
         arc->short_of = true;
-        if (left == 0) continue;
       }
-      const std::size_t missing = arc->needed - arc->told.size();
-      const std::vector<NodeId> nodes = coverage.choose(arc->replicas, missing, reachable);
+      if (arc->missing() == 0) continue;
+      const std::vector<NodeId> nodes = coverage.choose(arc->open, reachable);
       if (nodes.empty()) {
         arcs.erase(std::next(arc, arc == arcs.begin() ? 1 : 0), arcs.end());
         break;
@@ -70,13 +70,15 @@ struct ArcReader::Window {
   }
 
   bool complete() const {
-    return std::ranges::all_of(arcs, [](const Wanted& w) { return w.told.size() >= w.needed; });
+    return std::ranges::all_of(arcs, [](const Wanted& w) { return w.missing() == 0; });
   }
 
   /// Does an arc make do without a replica that could tell?
   bool leaves_out(const Reachable& there) const {
     return std::ranges::any_of(arcs, [&there](const Wanted& arc) {
-      return arc.short_of && std::ranges::any_of(arc.replicas, there);
+      return arc.short_of && std::ranges::any_of(arc.open, [&there](const ScanQuorum& quorum) {
+               return std::ranges::any_of(quorum.replicas, there);
+             });
     });
   }
 
@@ -90,7 +92,12 @@ struct ArcReader::Window {
     for (ArcPage& told : page.arcs) {
       const auto at = std::ranges::lower_bound(arcs, told.arc, {}, &Wanted::arc);
       if (at == arcs.end()) break;  // cut off meanwhile
-      std::erase(at->replicas, node);
+      for (auto& [replicas, needed] : at->open) {
+        const auto replica = std::ranges::find(replicas, node);
+        if (replica == replicas.end()) continue;
+        replicas.erase(replica);
+        if (needed > 0) --needed;
+      }
       at->told.push_back(std::move(told));
     }
     if (broke_off) std::erase_if(arcs, [last](const Wanted& w) { return w.arc > last; });
@@ -106,14 +113,19 @@ Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order,
   const auto reachable = [this](NodeId node) { return parts_.with.loop.peers().reachable(node); };
   while (!window.complete()) {
     const Window::Wanted& first = window.arcs.front();
-    if (clock.now() >= deadline) co_return too_late(first.told.size(), first.needed, false);
-    Window::Plan plan = window.plan(coverage_, reachable, make_do_);
+    const std::size_t needed = first.told.size() + first.missing();
+    if (clock.now() >= deadline) co_return too_late(first.told.size(), needed, false);
+    Window::Plan plan = window.plan(coverage_, reachable, terms_.make_do);
     if (plan.empty() && !window.complete())
-      co_return quorum_not_met(first.told.size(), first.needed, false);
+      co_return quorum_not_met(first.told.size(), needed, false);
     FanOut<Order> fan_out(parts_.with, parts_.source, deadline);
-    // One of them brings the values: this node, if it is among them.
-    const NodeId here = parts_.with.self;
-    const NodeId bearer = plan.contains(here) || plan.empty() ? here : plan.begin()->first;
+    // One of them brings the values: this node, or else one of its region, if it is among them.
+    NodeId bearer = parts_.with.self;
+    if (!plan.contains(bearer) && !plan.empty()) {
+      const auto is_near = [this](const auto& part) { return coverage_.is_near(part.first); };
+      const auto near = std::ranges::find_if(plan, is_near);
+      bearer = (near != plan.end() ? near : plan.begin())->first;
+    }
     for (const auto& [node, arcs] : plan) fan_out.send(node, part_of(order, arcs, node == bearer));
     auto responses = co_await fan_out.collect(abort_on);
     for (auto& [node, page] : responses.pages)
@@ -131,21 +143,24 @@ Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const clus
                                                       PageOrder order, Instant deadline) {
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
-  const auto r = [&](ring::Arc arc) { return r_ ? *r_ : view->terms(order.bucket, arc).now.r; };
-  Window window(*view, order.arcs, order.n, r);
+  order.global = is_global(*view, order.bucket, terms_.scope);
+  const auto quorums = [&](ring::Arc arc) {
+    const cluster::BucketProperties& bucket = view->terms(order.bucket, arc).now;
+    return scan_quorums(read_lists(*view, view->replicas(arc, order.n).reads,
+                                   terms_.scope.value_or(bucket.scope), parts_.with.self),
+                        terms_.r.value_or(bucket.r));
+  };
+  Window window(order.arcs, quorums);
   std::optional<Failure> failure = co_await fill(window, order, deadline);
   const auto there = [&](NodeId node) {
     const cluster::Node* const known = view->node(node);
     const bool lost = known != nullptr && known->lost;
     return node == parts_.with.self || (!lost && parts_.with.loop.peers().reachable(node));
   };
-  if (!failure && kept_ && window.leaves_out(there)) failure = quorum_not_met(0, 1, false);
+  if (!failure && terms_.kept && window.leaves_out(there)) failure = quorum_not_met(0, 1, false);
   if (failure && failure->code == FailureCode::quorum_not_met) {
-    const auto needed = [&](ring::Arc arc, std::size_t owners) {
-      return std::min(quorum_size(r(arc), owners), owners);
-    };
-    const auto answers = [this](NodeId node) { return coverage_.left({&node, 1}) > 0; };
-    failure->detail = silent_arcs(*view, order.n, needed, answers);
+    const auto answers = [this](NodeId node) { return !coverage_.has_failed(node); };
+    failure->detail = silent_arcs(*view, quorums, answers);
     if (!corruption_.empty())
       failure->detail =
           "too few replicas could be scanned, and a replica's copy is corrupt (see `ouro "
@@ -155,11 +170,11 @@ Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const clus
   if (failure) co_return std::move(*failure);
   const bool backwards = order.backwards;
   made_do_ = made_do_ || std::ranges::any_of(window.arcs, &Window::Wanted::short_of);
-  if (kept_)
+  if (terms_.kept)
     for (Window::Wanted& arc : window.arcs) arc.short_of = true;
   if (std::ranges::any_of(window.arcs, &Window::Wanted::short_of)) {
     const bool all = co_await add_kept(window, *view, std::move(order), deadline);
-    if (kept_ && !all) co_return quorum_not_met(0, 1, false);
+    if (terms_.kept && !all) co_return quorum_not_met(0, 1, false);
   }
   std::vector<MergedArc> merged;
   for (Window::Wanted& arc : window.arcs) {
@@ -177,9 +192,15 @@ Task<bool> ArcReader::add_kept(Window& window, const cluster::View& view, PageOr
   for (const Window::Wanted& arc : window.arcs) {
     if (!arc.short_of) continue;
     const ArcId id{arc.arc, order.n, order.arc_count};
-    for (const NodeId node : fallbacks_of(view, id))
-      if (node == parts_.with.self || parts_.with.loop.peers().reachable(node))
-        plan[node].push_back(arc.arc);
+    const cluster::Scope scope = terms_.scope.value_or(view.terms(order.bucket, arc.arc).now.scope);
+    const cluster::Scope regional = scope == cluster::Scope::local ? scope : cluster::Scope::each;
+    for (const std::span<const NodeId> list :
+         read_lists(view, view.replicas(arc.arc, order.n).reads, regional, parts_.with.self)) {
+      if (list.empty()) continue;
+      for (const NodeId node : fallbacks_of(view, id, view.region_of(list.front())))
+        if (node == parts_.with.self || parts_.with.loop.peers().reachable(node))
+          plan[node].push_back(arc.arc);
+    }
   }
   order.kept = true;
   FanOut<PageOrder> fan_out(parts_.with, parts_.source, deadline);
@@ -196,8 +217,12 @@ Task<Outcome<MergedArc>> ArcReader::look(std::shared_ptr<const cluster::View> vi
                                          Instant deadline) {
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
-  const auto r = [this](ring::Arc) { return r_.value_or(0); };
-  Window window(*view, std::span(&order.arc, 1), order.n, r);
+  const auto quorums = [&](ring::Arc arc) {
+    return scan_quorums(read_lists(*view, view->replicas(arc, order.n).reads,
+                                   terms_.scope.value_or(cluster::Scope::local), parts_.with.self),
+                        terms_.r.value_or(0));
+  };
+  Window window(std::span(&order.arc, 1), quorums);
   std::optional<Failure> failure = co_await fill(window, order, deadline);
   if (failure) co_return std::move(*failure);
   co_return merge_pages(std::move(window.arcs.front().told), false);

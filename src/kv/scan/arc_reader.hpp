@@ -22,10 +22,18 @@ class ArcReader {
     Collaborators with;
     PageSource& source;  ///< This node's own.
   };
-  /// `r`: replicas of each arc; 0: a majority; nothing: as its bucket says. `make_do`: where fewer
-  /// answer go by those, and by what stand-ins keep for the others. `kept`: by that in any case.
-  ArcReader(Parts parts, std::optional<unsigned> r, bool make_do = false, bool kept = false)
-      : parts_(parts), r_(r), make_do_(make_do), kept_(kept), coverage_(parts.with.self) {}
+  struct Terms {
+    std::optional<unsigned> r{};  ///< Replicas of each arc; 0: a majority; default: the bucket's.
+    std::optional<cluster::Scope> scope{};  ///< Where `r` counts; default: the bucket's.
+    /// Where fewer respond, go by those, and by the hints that fallback nodes have for the others.
+    bool make_do = false;
+    bool kept = false;  ///< Go by the hints in any case.
+  };
+  /// What a watch reads: a majority of the serving region.
+  static Terms local_majority() { return {0U, cluster::Scope::local}; }
+
+  ArcReader(Parts parts, Terms terms)
+      : parts_(parts), terms_(terms), coverage_(parts.with.self, parts.with.metadata.view()) {}
 
   /// Has it made do with fewer anywhere?
   bool made_do() const { return made_do_; }
@@ -36,7 +44,7 @@ class ArcReader {
   Task<Outcome<std::vector<MergedArc>>> read(std::shared_ptr<const cluster::View> view,
                                              PageOrder order, Instant deadline);
 
-  /// Those of the keys of one arc that there are.
+  /// Those of the keys of one arc that there are. By default from a majority of the serving region.
   Task<Outcome<MergedArc>> look(std::shared_ptr<const cluster::View> view, LookOrder order,
                                 Instant deadline);
 
@@ -47,9 +55,7 @@ class ArcReader {
   Task<bool> add_kept(Window& window, const cluster::View& view, PageOrder order, Instant deadline);
 
   Parts parts_;
-  std::optional<unsigned> r_;
-  bool make_do_;
-  bool kept_;
+  Terms terms_;
   bool made_do_ = false;
   Coverage coverage_;
   std::string corruption_;  // as the last replica with a corrupt copy reported it

@@ -4,6 +4,14 @@
 
 namespace ouro::kv {
 
+ScanQuorums scan_quorums(const cluster::ListParts& lists, unsigned r) {
+  ScanQuorums quorums;
+  for (const std::span<const NodeId> list : lists)
+    quorums.push_back(
+        {NodeList(list.begin(), list.end()), std::min(quorum_size(r, list.size()), list.size())});
+  return quorums;
+}
+
 std::vector<NodeId> Coverage::choose(std::span<const NodeId> replicas, std::size_t needed,
                                      const Reachable& reachable) {
   std::vector<NodeId> nodes;
@@ -11,11 +19,25 @@ std::vector<NodeId> Coverage::choose(std::span<const NodeId> replicas, std::size
     if (!failed_.contains(node)) nodes.push_back(node);
   if (nodes.size() < needed) return {};
   std::ranges::stable_sort(nodes, {}, [this](NodeId node) { return rank(node); });
+  if (view_ && view_->has_regions())
+    std::ranges::stable_partition(nodes, [this](NodeId node) { return is_near(node); });
   std::ranges::stable_partition(
       nodes, [&](NodeId node) { return node == chosen_.front() || reachable(node); });
   nodes.resize(needed);
   for (const NodeId node : nodes)
     if (rank(node) == chosen_.size()) chosen_.push_back(node);
+  return nodes;
+}
+
+std::vector<NodeId> Coverage::choose(const ScanQuorums& quorums, const Reachable& reachable) {
+  std::vector<NodeId> nodes;
+  for (const auto& [replicas, needed] : quorums) {
+    if (needed == 0) continue;
+    std::vector<NodeId> part = choose({replicas.data(), replicas.size()}, needed, reachable);
+    if (part.empty()) return {};
+    part.insert(part.begin(), nodes.begin(), nodes.end());
+    nodes = std::move(part);
+  }
   return nodes;
 }
 

@@ -2,35 +2,63 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "cluster/state/view.hpp"
+#include "kv/model/node_list.hpp"
 #include "kv/model/targets.hpp"
 
+#include <boost/container/small_vector.hpp>
+
 #include <cstddef>
+#include <memory>
 #include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace ouro::kv {
+
+/// A scan of one arc needs `needed` of `replicas`.
+struct ScanQuorum {
+  NodeList replicas;
+  std::size_t needed = 0;
+};
+using ScanQuorums = boost::container::small_vector<ScanQuorum, 1>;
+
+/// `r` replicas of each list, capped at its size; a majority if `r` is 0.
+ScanQuorums scan_quorums(const cluster::ListParts& lists, unsigned r);
 
 /// Chooses the replicas to ask, arc by arc, so that few nodes are asked in all: who was chosen for
 /// an arc is chosen for the next one too, if it holds that. Pure; for one request.
 class Coverage {
  public:
-  explicit Coverage(NodeId self) : chosen_{self} {}
+  /// With a `view`, replicas in the region of `self` are preferred.
+  explicit Coverage(NodeId self, std::shared_ptr<const cluster::View> view = nullptr)
+      : view_(std::move(view)), chosen_{self} {}
 
   /// `needed` of `replicas`, reachable ones first; empty if there are not so many besides those
   /// that failed().
   std::vector<NodeId> choose(std::span<const NodeId> replicas, std::size_t needed,
                              const Reachable& reachable);
+  /// The same for all quorums, in their order; empty if one of them cannot be met.
+  std::vector<NodeId> choose(const ScanQuorums& quorums, const Reachable& reachable);
 
   /// How many of them have not failed.
   std::size_t left(std::span<const NodeId> replicas) const;
+  std::size_t left(const ScanQuorum& quorum) const {
+    return left({quorum.replicas.data(), quorum.replicas.size()});
+  }
 
   /// Is not chosen any more.
   void failed(NodeId node) { failed_.insert(node); }
+  bool has_failed(NodeId node) const { return failed_.contains(node); }
+
+  /// Whether the node is in the region of `self`.
+  bool is_near(NodeId node) const { return !view_ || view_->same_region(node, chosen_.front()); }
 
  private:
   std::size_t rank(NodeId node) const;
 
+  std::shared_ptr<const cluster::View> view_;
   std::vector<NodeId> chosen_;  // in the order in which they were chosen first
   std::set<NodeId> failed_;
 };

@@ -123,10 +123,13 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
   if (view->strong(request.bucket) != nullptr && !request.kept)
     co_return strong_bucket(request.bucket);
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
+  // A search for any key at all must leave out no region.
+  const ArcReader::Terms terms{request.r, request.kept ? cluster::Scope::each : request.scope,
+                               request.partial, request.kept};
   Run run{request,
           view,
           bucket,
-          ArcReader(parts_, request.r, request.partial, request.kept),
+          ArcReader(parts_, terms),
           {request.prefix, request.start, request.end}};
   if (run.in_set_bucket())
     run.filter = stored_filter(request);
@@ -362,7 +365,7 @@ Task<std::optional<Failure>> ListPath::fetch_all(const List& request,
 
 Task<void> ListPath::fetch(const List& request, Listed& item, Fetched& all) {
   const std::optional<unsigned> r = request.partial ? std::optional(1U) : request.r;
-  Get get{{request.bucket, item.key}, r, request.deadline};
+  Get get{{request.bucket, item.key}, r, request.deadline, std::nullopt, request.scope};
   Outcome<Found> found = co_await coordinator_.get(std::move(get));
   if (!found) {
     all.failure = found.error();

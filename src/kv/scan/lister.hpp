@@ -37,12 +37,13 @@ struct List {
   std::optional<unsigned> r;  ///< Replicas of each key that are asked; default: the bucket's.
   bool partial = false;       ///< Where fewer answer, go by those: see Listing::partial.
   /// Also what stand-ins keep for replicas, whether these answer or not; fails if a node that can
-  /// be reached does not tell, be it stand-in or replica.
+  /// be reached does not tell, be it stand-in or replica. Implies the scope `each`.
   bool kept = false;
   Instant deadline;
   /// In a set bucket: lists the members of this set as if they were keys. Without it, such a bucket
   /// lists the names of its sets.
   std::optional<std::string> set{};
+  std::optional<cluster::Scope> scope{};  ///< Where `r` counts; default: the bucket's.
 };
 
 /// A key that exists.

@@ -51,6 +51,7 @@ struct NameOrder {
   bool backwards = false;      ///< The last keys before `end`.
   bool records = false;        ///< As in PageOrder.
   bool first_members = false;  ///< As in PageOrder. The key is returned even if it is not live.
+  bool global = false;         ///< As in PageOrder.
 };
 
 /// So many at most are read where they are asked for, and told on the foreground lane.

@@ -1,7 +1,7 @@
 #include "kv/scan/name_reader.hpp"
 
 #include "kv/model/failure.hpp"
-#include "kv/model/targets.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -26,40 +26,44 @@ Outcome<NameReader::PlanPointer> NameReader::make_plan(std::shared_ptr<const clu
   const auto plan = std::make_shared<Plan>();
   plan->view = view;
   plan->asked = asked;
-  const auto needed_of = [&](ring::Arc arc, std::size_t owners) {
-    const unsigned r = asked.changing.empty() ? asked.r : view->terms(asked.changing, arc).now.r;
-    return std::min(quorum_size(r, owners), owners);
+  const auto quorums_of = [&](ring::Arc arc) {
+    const cluster::BucketProperties& bucket = view->terms(asked.changing, arc).now;
+    return scan_quorums(read_lists(*view, view->replicas(arc, asked.n).reads,
+                                   asked.scope.value_or(bucket.scope), with_.self),
+                        asked.r.value_or(bucket.r));
   };
   for (ring::Arc arc = 0; arc < arc_count; ++arc) {
-    const std::span<const NodeId> replicas = view->replicas(arc, asked.n).reads;
-    const std::size_t needed = needed_of(arc, replicas.size());
-    const std::vector<NodeId> nodes = coverage.choose(replicas, needed, reachable);
-    if (nodes.size() < needed) {
-      Failure failure = quorum_not_met(coverage.left(replicas), needed, false);
-      const auto answers = [&coverage](NodeId node) { return coverage.left({&node, 1}) > 0; };
-      failure.detail = silent_arcs(*view, asked.n, needed_of, answers);
+    const ScanQuorums quorums = quorums_of(arc);
+    for (const ScanQuorum& quorum : quorums) {
+      if (coverage.left(quorum) >= quorum.needed) continue;
+      Failure failure = quorum_not_met(coverage.left(quorum), quorum.needed, false);
+      const auto answers = [&coverage](NodeId node) { return !coverage.has_failed(node); };
+      failure.detail = silent_arcs(*view, quorums_of, answers);
       return failure;
     }
+    const std::vector<NodeId> nodes = coverage.choose(quorums, reachable);
     for (const NodeId node : nodes) {
       const auto share =
           plan->shares.try_emplace(node, Plan::Share{ArcMask(arc_count), ArcMask(arc_count)}).first;
       share->second.arcs.add(arc);
       if (node == nodes.front()) share->second.full.add(arc);
     }
-    plan->needed.push_back(static_cast<std::uint8_t>(needed));
+    plan->needed.push_back(static_cast<std::uint8_t>(nodes.size()));
   }
   return PlanPointer(plan);
 }
 
 Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const cluster::View> view,
                                                          NameOrder order, std::optional<unsigned> r,
+                                                         std::optional<cluster::Scope> scope,
                                                          Instant deadline) {
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
-  Coverage coverage(with_.self);
+  order.global = is_global(*view, order.bucket, scope);
+  Coverage coverage(with_.self, view);
   const cluster::Terms terms = view->terms(order.bucket, 0);
-  Asked asked{order.n, r.value_or(terms.now.r)};
-  if (!r && &terms.now != &terms.joint) asked = {order.n, 0, order.bucket};
+  Asked asked{order.n, r.value_or(terms.now.r), scope.value_or(terms.now.scope)};
+  if (&terms.now != &terms.joint) asked = {order.n, r, scope, order.bucket};
   PlanPointer plan = last_;
   if (plan == nullptr || !still_good(*plan, *view, asked)) {
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);

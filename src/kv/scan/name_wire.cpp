@@ -20,8 +20,9 @@ void fields(auto& io, ArcMask& v) {
 }
 void fields(auto& io, NameOrder& v) {
   io(v.epoch, at_most(v.arc_count, ring::arc_count_max), at_most(v.n, family_max), v.generation,
-     at_most(v.keys, page_keys_max), bit_flags(v.values, v.backwards, v.records, v.first_members),
-     v.bucket, v.arcs, v.full, v.start, v.end);
+     at_most(v.keys, page_keys_max),
+     bit_flags(v.values, v.backwards, v.records, v.first_members, v.global), v.bucket, v.arcs,
+     v.full, v.start, v.end);
   const std::size_t mask_size = (v.arc_count + 7) / 8;
   io.require(v.keys > 0 && std::has_single_bit(v.arc_count) && v.arcs.bits().size() == mask_size &&
              v.full.bits().size() == mask_size);

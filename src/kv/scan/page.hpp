@@ -49,6 +49,7 @@ struct PageOrder {
   /// `values`.
   bool records = false;
   bool first_members = false;  ///< Only the first key of each set (kv/scan/set_rows.hpp).
+  bool global = false;         ///< The response counts in a quorum over several regions.
 };
 
 /// A live value without, or with, its bytes.

@@ -1,6 +1,7 @@
 #include "kv/scan/page_source.hpp"
 
 #include "kv/flow/epochs.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/scan/name_scan.hpp"
 #include "kv/scan/name_wire.hpp"
 #include "kv/scan/page_wire.hpp"
@@ -59,7 +60,7 @@ Task<Result<Page>> PageSource::read(PageOrder order, Instant deadline) {
   static_cast<void>(co_await std::move(catch_up));  // check_replica() says what is wrong
   const auto shared = std::make_shared<const PageOrder>(std::move(order));
   if (shared->kept) co_return co_await read_kept(shared, deadline);
-  const AskedArcs asked{shared->epoch, shared->arc_count, shared->n, shared->arcs};
+  const AskedArcs asked{shared->epoch, shared->arc_count, shared->n, shared->arcs, shared->global};
   if (const Status ours = check(*parts_.metadata.view(), asked); !ours) co_return ours.error();
   auto work = [&db = parts_.db, shared, limits = parts_.limits] {
     return shared->backwards ? read_last(db, *shared, limits) : read_page(db, *shared, limits);
@@ -112,7 +113,11 @@ Task<Result<Page>> PageSource::look(LookOrder order, Instant deadline) {
 
 Status PageSource::check(const cluster::View& view, const AskedArcs& asked) const {
   Status usable = check_replica(view, asked, parts_.self);
-  if (parts_.rebuilding == nullptr || !parts_.rebuilding->active()) return usable;
+  if (parts_.rebuilding == nullptr) return usable;
+  for (std::size_t i = 0; usable && asked.global && i < asked.arcs.size(); ++i)
+    if (parts_.rebuilding->is_regional({asked.arcs[i], asked.n, asked.arc_count}))
+      usable = refilled_regionally();
+  if (!parts_.rebuilding->active()) return usable;
   for (std::size_t i = 0; usable && i < asked.arcs.size(); ++i)
     usable = parts_.rebuilding->check({asked.arcs[i], asked.n, asked.arc_count});
   return usable;
@@ -121,13 +126,13 @@ Status PageSource::check(const cluster::View& view, const AskedArcs& asked) cons
 Status PageSource::check(const NameOrder& order) {
   const bool rebuilding = parts_.rebuilding != nullptr && parts_.rebuilding->active();
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  if (!rebuilding && view == checked_.view && order.epoch == checked_.epoch &&
+  if (!rebuilding && !order.global && view == checked_.view && order.epoch == checked_.epoch &&
       order.n == checked_.n && order.arcs == checked_.arcs)
     return {};
   std::vector<ring::Arc> arcs;
   for (ring::Arc arc = 0; arc < order.arc_count; ++arc)
     if (order.arcs.contains(arc)) arcs.push_back(arc);
-  const AskedArcs asked{order.epoch, order.arc_count, order.n, arcs};
+  const AskedArcs asked{order.epoch, order.arc_count, order.n, arcs, order.global};
   if (const Status ours = check(*view, asked); !ours) return ours;
   checked_ = {view, order.epoch, order.n, order.arcs};
   return {};

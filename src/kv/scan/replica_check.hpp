@@ -14,6 +14,7 @@ struct AskedArcs {
   std::uint32_t arc_count = 0;  ///< Of the ring that `arcs` belong to.
   std::uint32_t n = 0;
   std::span<const ring::Arc> arcs;
+  bool global = false;  ///< As in PageOrder.
 };
 
 /// Error stale_epoch unless `self` is a replica of all of them at that epoch and since. Asked

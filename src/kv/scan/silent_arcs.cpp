@@ -1,9 +1,11 @@
 #include "kv/scan/silent_arcs.hpp"
 
+#include "kv/model/read_scope.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <set>
-#include <span>
+#include <vector>
 
 namespace ouro::kv {
 namespace {
@@ -27,25 +29,29 @@ std::string listed(const Items& items, const Name& name) {
 
 }  // namespace
 
-std::string silent_arcs(const cluster::View& view, unsigned family,
-                        const std::function<std::size_t(ring::Arc, std::size_t)>& needed,
+std::string silent_arcs(const cluster::View& view,
+                        const std::function<ScanQuorums(ring::Arc)>& quorums,
                         const std::function<bool(NodeId)>& answers) {
   std::set<ring::Arc> arcs;
   std::set<NodeId> silent;
   for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
-    const std::span<const NodeId> owners = view.replicas(arc, family).reads;
-    const auto there = static_cast<std::size_t>(std::ranges::count_if(owners, answers));
-    if (there >= needed(arc, owners.size())) continue;
-    arcs.insert(arc);
-    std::ranges::copy_if(owners, std::inserter(silent, silent.end()),
-                         [&](NodeId node) { return !answers(node); });
+    for (const auto& [owners, needed] : quorums(arc)) {
+      const auto there = static_cast<std::size_t>(std::ranges::count_if(owners, answers));
+      if (there >= needed) continue;
+      arcs.insert(arc);
+      std::ranges::copy_if(owners, std::inserter(silent, silent.end()),
+                           [&](NodeId node) { return !answers(node); });
+    }
   }
+  const std::vector<NodeId> nodes(silent.begin(), silent.end());
+  const std::string where =
+      view.has_regions() && !nodes.empty() ? regions_text(view, nodes) + ": " : "";
   const auto number = [](ring::Arc arc) { return std::to_string(arc); };
   const auto title = [&view](NodeId node) {
     const cluster::Node* const known = view.node(node);
     return known != nullptr ? known->name : "node " + std::to_string(to_integer(node));
   };
-  return "too few replicas responded for " + std::to_string(arcs.size()) + " of " +
+  return where + "too few replicas responded for " + std::to_string(arcs.size()) + " of " +
          std::to_string(view.ring().arc_count()) + " arcs (" + listed(arcs, number) +
          "), so keys may be missing: " + listed(silent, title) + " did not respond";
 }

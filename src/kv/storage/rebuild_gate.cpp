@@ -53,6 +53,20 @@ bool RebuildGate::covers(ArcId arc) const {
 
 bool RebuildGate::seals(ArcId arc) const { return covers(arc) && state_.read()->sealed; }
 
+void RebuildGate::set_regional(TokenRanges ranges) {
+  const bool any = !ranges.empty();
+  regional_.publish(std::make_shared<const TokenRanges>(std::move(ranges)));
+  any_regional_.store(any);
+}
+
+TokenRanges RebuildGate::regional() const {
+  return any_regional_.load() ? *regional_.read() : TokenRanges();
+}
+
+bool RebuildGate::is_regional(ArcId arc) const {
+  return any_regional_.load() && regional_.read()->overlaps(tokens_of(arc));
+}
+
 Status RebuildGate::check(ArcId arc) const {
   if (!covers(arc)) return {};
   return Error{ErrorCode::corruption, "this node is rebuilding arc " + std::to_string(arc.arc) +

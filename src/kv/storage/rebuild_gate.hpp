@@ -49,6 +49,12 @@ class RebuildGate {
   /// Error corruption if the arc is covered. Readers must call this after they have read.
   Status check(ArcId arc) const;
 
+  /// The ranges that were rebuilt within one region, and may still lack writes that only a
+  /// majority of all replicas acknowledged. They must not count for reads with Scope::global.
+  void set_regional(TokenRanges ranges);
+  TokenRanges regional() const;
+  bool is_regional(ArcId arc) const;
+
   /// Keys were durably marked for kv/repair/key_verifier.hpp.
   void note_unverified() { unverified_notes_.fetch_add(1); }
   /// How often that happened in this run.
@@ -61,7 +67,9 @@ class RebuildGate {
   };
 
   Published<State> state_;
+  Published<TokenRanges> regional_;
   std::atomic<bool> active_ = false;
+  std::atomic<bool> any_regional_ = false;
   std::atomic<std::uint64_t> unverified_notes_ = 0;
 };
 

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::kv {
 
@@ -57,10 +58,13 @@ Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const 
   PullOrder order;
   order.arc = arc;
   order.epoch = view->changed_at(arc.arc);
+  std::vector<NodeId> heirs(owners.reads.begin(), owners.reads.end());
+  const NodeId self = home.state().parts.self.node;
+  std::ranges::stable_partition(heirs, [&](NodeId node) { return view->same_region(node, self); });
   // One owner may lag while the next has all: nothing is streamed before all were asked.
   for (const bool may_stream : {false, true}) {
     order.may_stream = may_stream;
-    for (const NodeId owner : owners.reads) {
+    for (const NodeId owner : heirs) {
       // Who loses the arc in the running change may be gone before it has handed it on.
       const bool keeps = view->phase(arc.arc) != cluster::ArcPhase::write_both ||
                          owners.joint.empty() || std::ranges::count(owners.joint, owner) > 0;

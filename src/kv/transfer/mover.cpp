@@ -3,6 +3,7 @@
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "kv/transfer/regional_source.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -86,6 +87,7 @@ void Mover::begin_fetches() {
     const std::vector<NodeId> waited_for = uncovered(*state, lists, arc);
     if (std::ranges::find(waited_for, parts_.self) == waited_for.end()) continue;
     if (!is_my_turn(waited_for, lists, arc, move.session)) continue;
+    if (awaits_regional_source(*state, lists, arc)) continue;
     Transfer& transfer = under_way_[arc];
     transfer.arc = arc;
     transfer.session = move.session;
@@ -100,9 +102,11 @@ bool Mover::is_my_turn(const std::vector<NodeId>& waited_for, const cluster::Arc
   const std::set<NodeId> receivers = lists.receivers(arc);
   if (receivers.contains(parts_.self)) return true;
   const std::shared_ptr<const cluster::LivenessView> liveness = parts_.liveness.view();
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const auto goes_first = [&](NodeId node) {
     const cluster::MemberLiveness* const seen = liveness->find(node);
     return node < parts_.self && !receivers.contains(node) &&
+           view->same_region(node, parts_.self) &&
            (seen == nullptr || seen->state == cluster::swim::State::alive);
   };
   if (std::ranges::none_of(waited_for, goes_first)) return true;
@@ -110,6 +114,18 @@ bool Mover::is_my_turn(const std::vector<NodeId>& waited_for, const cluster::Arc
   auto& [left, since] = left_to_others_[arc];
   if (std::exchange(left, session) != session) since = now;
   return now - since >= witness_time;
+}
+
+// The arc cannot advance without that receiver, so waiting for it needs no timeout.
+bool Mover::awaits_regional_source(const cluster::State& state, const cluster::ArcLists& lists,
+                                   ring::Arc arc) const {
+  if (!has_regions(state)) return false;
+  const std::shared_ptr<const cluster::LivenessView> liveness = parts_.liveness.view();
+  return std::ranges::any_of(lists.examples(), [&](unsigned family) {
+    const ArcId id{arc, family, state.arc_count()};
+    const auto source = regional_source(state, lists, *liveness, parts_.self, id);
+    return source && !source->covered;
+  });
 }
 
 Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
@@ -158,6 +174,12 @@ Task<Status> Mover::fetch_all(ring::Arc arc, Epoch session, Told& told) {
     sources.insert(owners.begin(), owners.end());
     under_way_[arc].sources.assign(sources.begin(), sources.end());
     const ArcId id{arc, family, state->arc_count()};
+    const auto nearby = regional_source(*state, lists, *parts_.liveness.view(), parts_.self, id);
+    if (nearby && nearby->covered) {
+      bool source_failed = false;
+      const Status copied = co_await pull(id, nearby->node, session, source_failed);
+      if (!copied && !source_failed) co_return copied;
+    }
     OldOwners::Arc from{family, std::move(owners), parts_.self};
     const Status fetched = co_await fetch_one(id, session, std::move(from), told[family]);
     if (!fetched) co_return fetched.error();
@@ -171,15 +193,12 @@ Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
   const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
   OldOwners owners(*state, *parts_.liveness.view(), from, told);
   for (const NodeId source : owners.present()) {
-    PullOrder order{arc, source, session, parts_.control.clock().now() + pull_time};
     bool source_failed = false;
-    const Result<Pulled> pulled = co_await parts_.homes.pull(std::move(order), &source_failed);
+    const Status pulled = co_await pull(arc, source, session, source_failed);
     if (pulled) {
-      owners.told();
+      owners.told(source);
       silent_.erase(source);
       told.insert(source);
-      under_way_[arc.arc].keys += pulled->keys;
-      under_way_[arc.arc].bytes += pulled->bytes;
     } else if (source_failed && may_tell_later(source, pulled.error())) {
       owners.silent(source, pulled.error());
     } else if (source_failed) {
@@ -191,6 +210,15 @@ Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
     }
   }
   co_return owners.enough();
+}
+
+Task<Status> Mover::pull(ArcId arc, NodeId source, Epoch session, bool& source_failed) {
+  PullOrder order{arc, source, session, parts_.control.clock().now() + pull_time};
+  const Result<Pulled> pulled = co_await parts_.homes.pull(std::move(order), &source_failed);
+  if (!pulled) co_return pulled.error();
+  under_way_[arc.arc].keys += pulled->keys;
+  under_way_[arc.arc].bytes += pulled->bytes;
+  co_return Status();
 }
 
 // Its disk may be damaged, which time does not mend. Or the road to it is bad, or it is very busy.

@@ -65,9 +65,12 @@ class Mover {
   void begin_fetches();
   bool is_my_turn(const std::vector<NodeId>& waited_for, const cluster::ArcLists& lists,
                   ring::Arc arc, Epoch session);
+  bool awaits_regional_source(const cluster::State& state, const cluster::ArcLists& lists,
+                              ring::Arc arc) const;
   Task<void> fetch(ring::Arc arc, Epoch change, Epoch session);
   Task<Status> fetch_all(ring::Arc arc, Epoch session, Told& told);
   Task<Status> fetch_one(ArcId arc, Epoch session, OldOwners::Arc from, std::set<NodeId>& told);
+  Task<Status> pull(ArcId arc, NodeId source, Epoch session, bool& source_failed);
   Task<Result<std::uint64_t>> content_of(ring::Arc arc);
   Task<void> tell(ring::Arc arc, Epoch change, Epoch session, std::uint64_t hash);
   Task<void> drop_left();

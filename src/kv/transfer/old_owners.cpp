@@ -10,31 +10,32 @@ namespace ouro::kv {
 
 OldOwners::OldOwners(const cluster::State& state, const cluster::LivenessView& liveness,
                      const Arc& arc, const std::set<NodeId>& told)
-    : state_(state),
-      all_(arc.owners.size()),
-      to_meet_(cluster::owners_to_meet(state, arc.family, arc.owners.size())) {
+    : state_(state), quorums_(cluster::source_quorums(state, arc.family, arc.owners)) {
   for (const NodeId node : arc.owners) {
     const bool is_here = node == arc.self || told.contains(node);
     const cluster::Member* const known = member(state, node);
     if (!is_here && (known == nullptr || known->lost)) continue;
-    ++left_;
+    left_.insert(node);
     const cluster::MemberLiveness* const seen = liveness.find(node);
     if (is_here) {
-      ++told_;
+      told_.insert(node);
     } else if (seen != nullptr && seen->state == cluster::swim::State::dead) {
-      missing_.push_back({name_of(node), "it is marked down"});
+      missing_.push_back({node, name_of(node), "it is marked down"});
     } else {
       present_.push_back(node);
     }
   }
+  const cluster::RegionId own = region_of(state, arc.self);
+  std::ranges::stable_partition(present_,
+                                [&](NodeId node) { return region_of(state, node) == own; });
 }
 
 void OldOwners::failed(NodeId node, const Error& why) {
-  missing_.push_back({name_of(node), why.message});
+  missing_.push_back({node, name_of(node), why.message});
 }
 
 void OldOwners::silent(NodeId node, const Error& why) {
-  silent_.push_back({name_of(node), why.message});
+  silent_.push_back({node, name_of(node), why.message});
 }
 
 std::string OldOwners::name_of(NodeId node) const { return state_.members.at(node).name; }
@@ -49,23 +50,44 @@ std::string OldOwners::text_of(const std::vector<Missing>& nodes) {
 }
 
 Status OldOwners::enough() const {
-  const std::size_t needed = std::min(to_meet_, left_);
-  const std::size_t may_tell = told_ + silent_.size();
-  if (may_tell < needed) return waits_for(needed - may_tell);
+  for (const cluster::SourceQuorum& quorum : quorums_)
+    if (Status met = check_quorum(quorum); !met) return met;
   if (silent_.empty()) return {};
   return Error{ErrorCode::unreachable,
                "retrying a node that may hold the only copy of some writes: " + text_of(silent_)};
 }
 
-Error OldOwners::waits_for(std::size_t wanted) const {
-  const std::string some = wanted < missing_.size() ? std::to_string(wanted) + " of " : "";
-  const std::string them = missing_.size() == 1 ? "it" : "them";
+Status OldOwners::check_quorum(const cluster::SourceQuorum& quorum) const {
+  std::size_t left = 0;
+  std::size_t may_tell = 0;
+  for (const NodeId node : quorum.nodes) {
+    if (left_.contains(node)) ++left;
+    if (told_.contains(node) || std::ranges::count(silent_, node, &Missing::node) > 0) ++may_tell;
+  }
+  const std::size_t needed = std::min(quorum.needed, left);
+  if (may_tell < needed) return waits_for(quorum, needed - may_tell);
+  return {};
+}
+
+Error OldOwners::waits_for(const cluster::SourceQuorum& quorum, std::size_t wanted) const {
+  std::vector<Missing> awaited;
   std::vector<std::string> names;
-  for (const Missing& node : missing_) names.push_back(node.name);
+  for (const Missing& node : missing_) {
+    if (std::ranges::count(quorum.nodes, node.node) == 0) continue;
+    awaited.push_back(node);
+    names.push_back(node.name);
+  }
+  const std::string some = wanted < awaited.size() ? std::to_string(wanted) + " of " : "";
+  const std::string them = awaited.size() == 1 ? "it" : "them";
+  const std::size_t all = quorum.nodes.size();
+  const cluster::RegionId region = region_of(state_, quorum.nodes.front());
+  const bool regional = has_regions(state_) && region == region_of(state_, quorum.nodes.back());
+  const std::string where =
+      regional ? " in region " + std::string(region_name(state_, region)) : "";
   return {ErrorCode::unreachable,
-          "waiting for " + some + missing() + ": acknowledged writes may exist on only " +
-              std::to_string(all_ + 1 - to_meet_) + " of " + std::to_string(all_) +
-              " replicas. Bring " + them + " back, or declare " + them +
+          "waiting for " + some + text_of(awaited) + ": acknowledged writes may exist on only " +
+              std::to_string(all + 1 - quorum.needed) + " of " + std::to_string(all) + " replicas" +
+              where + ". Bring " + them + " back, or declare " + them +
               " lost: " + shell_command(with_operands({"ouro", "cluster", "lost"}, names))};
 }
 

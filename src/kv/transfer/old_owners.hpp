@@ -3,6 +3,7 @@
 
 #include "base/result.hpp"
 #include "cluster/liveness.hpp"
+#include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/state.hpp"
 
 #include <cstddef>
@@ -14,7 +15,7 @@ namespace ouro::kv {
 
 /// The owners of an arc before a change, while one node fetches it. No write that they acknowledged
 /// may be missed, so the nodes that tell nothing must be fewer than any such write is on
-/// (cluster::owners_to_meet()); whether they are dead or their disks fail is the same. Who was
+/// (cluster::source_quorums()); whether they are dead or their disks fail is the same. Who was
 /// declared lost is not waited for. Who is there and may tell later is, for a client may have been
 /// content with fewer replicas than its bucket asks for. A value for one attempt; borrows the
 /// state.
@@ -29,10 +30,11 @@ class OldOwners {
   OldOwners(const cluster::State& state, const cluster::LivenessView& liveness, const Arc& arc,
             const std::set<NodeId>& told = {});
 
-  /// Those to ask: the others, but for the dead.
+  /// Those to ask: the others, but for the dead. This node's region comes first, so that only
+  /// differences cross the link.
   const std::vector<NodeId>& present() const { return present_; }
 
-  void told() { ++told_; }
+  void told(NodeId node) { told_.insert(node); }
   /// It is there and does not tell all.
   void failed(NodeId node, const Error& why);
   /// It is there, and shall be asked again.
@@ -45,21 +47,22 @@ class OldOwners {
 
  private:
   struct Missing {
+    NodeId node{};
     std::string name;
     std::string why;
   };
   std::string name_of(NodeId node) const;
   static std::string text_of(const std::vector<Missing>& nodes);
-  Error waits_for(std::size_t wanted) const;
+  Status check_quorum(const cluster::SourceQuorum& quorum) const;
+  Error waits_for(const cluster::SourceQuorum& quorum, std::size_t wanted) const;
 
   const cluster::State& state_;
   std::vector<NodeId> present_;
   std::vector<Missing> missing_;
   std::vector<Missing> silent_;
-  std::size_t all_ = 0;      // lost ones too
-  std::size_t to_meet_ = 0;  // if nobody was lost
-  std::size_t left_ = 0;     // without the lost
-  std::size_t told_ = 0;
+  std::vector<cluster::SourceQuorum> quorums_;
+  std::set<NodeId> left_;  // without the lost
+  std::set<NodeId> told_;
 };
 
 }  // namespace ouro::kv

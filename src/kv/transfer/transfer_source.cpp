@@ -90,7 +90,8 @@ Task<Result<Opened>> TransferSource::open(NodeId from, OpenOrder order) {
   std::erase_if(sessions_, [&](const auto& entry) {
     return entry.second->receiver == from && entry.second->arc == order.arc;
   });
-  if (sessions_.size() >= parts_.limits.sessions)
+  // Sessions across a slow link spend most of their time waiting, so more run at once.
+  if (sessions_.size() >= parts_.limits.sessions * (parts_.metadata.view()->has_regions() ? 4 : 1))
     co_return Error{ErrorCode::busy, "this node has reached its limit of outgoing transfers"};
   const auto session = std::make_shared<Session>();
   session->receiver = from;

@@ -1,7 +1,7 @@
 #include "kv/wire/wire.hpp"
 
 #include "base/coding.hpp"
-#include "kv/wire/proto_fields.hpp"
+#include "kv/wire/proto_messages.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -10,7 +10,13 @@
 namespace ouro::kv {
 namespace {
 
-constexpr auto last_error_code = static_cast<std::uint32_t>(ErrorCode::stale_epoch);
+using proto::bytes_of;
+using proto::dots_of;
+using proto::error_code_of;
+using proto::pack;
+using proto::undecodable;
+using proto::unpack;
+
 constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::overflow);
 
 // The fields of messages.proto.
@@ -26,7 +32,8 @@ constexpr std::uint32_t bucket = proto::bytes(16), key = proto::bytes(17),
                         ttl_seconds = proto::number(26), idempotency_key = proto::bytes(27),
                         meta = proto::bytes(28), last_resort = proto::number(29),
                         restored_expiry = proto::fixed64(30), keep_ttl = proto::number(31),
-                        is_record = proto::number(32), update = proto::number(33);
+                        is_record = proto::number(32), update = proto::number(33),
+                        origin = proto::number(34), scope = proto::number(35);
 }
 namespace write_reply_tag {
 constexpr std::uint32_t failure = proto::number(1), detail = proto::bytes(2),
@@ -43,56 +50,23 @@ constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
                         context = proto::bytes(18), names = proto::bytes(19),
                         durability = proto::number(20), unconditional_node = proto::number(21),
                         unconditional_boot = proto::number(22),
-                        unconditional_counter = proto::number(23);
+                        unconditional_counter = proto::number(23), relay = proto::number(24),
+                        relay_node = proto::number(25), relay_boot = proto::number(26),
+                        relay_counter = proto::number(27);
+}
+namespace relay_flag {
+constexpr std::uint32_t pass_on = 1, votes = 2, sloppy = 4;
 }
 namespace fetch_tag {
 constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
                         digest_only = proto::number(18), as_of = proto::fixed64(19),
-                        kept = proto::number(20);
+                        kept = proto::number(20), global = proto::number(21);
 }
 namespace reply_tag {  // of ApplyReply and FetchReply
 constexpr std::uint32_t error = proto::number(1), detail = proto::bytes(2),
                         epoch = proto::number(3), clock = proto::fixed64(4),
                         digest = proto::fixed64(4), context = proto::bytes(5),
                         unconfirmed = proto::number(10);
-}
-
-/// A message of at most `count` fields, which `put` writes.
-template <class Put>
-Message pack(MessageKind kind, std::size_t count, std::size_t text_size, Put put) {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(kind);
-  {
-    proto::FieldWriter out(message.meta, count, text_size);
-    put(out);
-  }
-  return message;
-}
-
-template <class Take>
-bool unpack(MessageKind kind, const MessageView& message, Take take) {
-  return message.kind == static_cast<std::uint16_t>(kind) &&
-         proto::for_each_field(message.meta, take);
-}
-
-Error undecodable(const MessageView& message) {
-  return {ErrorCode::corruption,
-          "a peer's message of kind " + std::to_string(message.kind) +
-              " cannot be decoded: check that both nodes run compatible versions"};
-}
-
-std::string bytes_of(const DotSet& dots) {
-  std::string bytes;
-  dots.encode(bytes);
-  return bytes;
-}
-
-Result<DotSet> dots_of(std::string_view bytes) {
-  Reader reader(bytes);
-  Result<DotSet> dots = DotSet::decode(reader);
-  if (dots && !reader.finished())
-    return Error{ErrorCode::corruption, "a peer's dot set has bytes left over"};
-  return dots;
 }
 
 // A durability of a later version is taken for the strongest.
@@ -129,11 +103,7 @@ struct ReplicaReply {
     if (field.tag == reply_tag::unconfirmed) unconfirmed = field.value != 0;
   }
 
-  // A code of a later version still means that it failed.
-  Error error() const {
-    return {code <= last_error_code ? static_cast<ErrorCode>(code) : ErrorCode::io,
-            std::string(detail)};
-  }
+  Error error() const { return {error_code_of(code), std::string(detail)}; }
 
   std::uint32_t code = 0;
   std::string_view detail, context;
@@ -161,6 +131,12 @@ void take_term(const proto::Field& field, WriteOrder& order) {
   if (field.tag == write_tag::is_record) order.is_record = field.value != 0;
   // No bucket type has an update of a later version, so the coordinator rejects it.
   if (field.tag == write_tag::update) order.update = static_cast<Update>(std::min(number, 255U));
+  if (field.tag == write_tag::origin && number != 0)
+    order.origin = static_cast<cluster::RegionId>(number - 1);
+  // A scope of a later version is taken for the widest.
+  constexpr auto widest = static_cast<std::uint32_t>(cluster::Scope::each);
+  if (field.tag == write_tag::scope && number != 0)
+    terms.scope = static_cast<cluster::Scope>(std::min(number - 1, widest));
 }
 
 Status read_names(std::string_view bytes, std::vector<Dot>& dots) {
@@ -188,6 +164,16 @@ void add_trace(Message& request, const TraceContext& trace) {
   request.meta.append(trace.state.view());
 }
 
+void add_relay(Message& request, const RelayTerms& terms, std::span<const Dot> names) {
+  proto::FieldWriter out(request.meta, 4, 0);
+  out.put(apply_tag::relay, relay_flag::pass_on | (terms.votes ? relay_flag::votes : 0) |
+                                (terms.sloppy ? relay_flag::sloppy : 0));
+  if (names.size() == 1 && names.front() == terms.dot) return;
+  out.put(apply_tag::relay_node, to_integer(terms.dot.actor.node));
+  out.put(apply_tag::relay_boot, terms.dot.actor.boot);
+  out.put(apply_tag::relay_counter, terms.dot.counter);
+}
+
 Message refusal() {
   Message message;
   message.kind = static_cast<std::uint16_t>(MessageKind::refused);
@@ -200,7 +186,7 @@ Message encode(const WriteOrder& order) {
   const std::size_t text_size = order.name.bucket.size() + order.name.key.size() +
                                 order.content_type.size() + context.size() +
                                 terms.idempotency_key.size() + order.meta.size();
-  Message message = pack(MessageKind::write, 19, text_size, [&](proto::FieldWriter& out) {
+  Message message = pack(MessageKind::write, 21, text_size, [&](proto::FieldWriter& out) {
     out.put(request_tag::epoch, order.epoch);
     out.put(write_tag::bucket, order.name.bucket);
     out.put(write_tag::key, order.name.key);
@@ -221,6 +207,9 @@ Message encode(const WriteOrder& order) {
     out.put(write_tag::keep_ttl, terms.keep_ttl);
     out.put(write_tag::is_record, order.is_record);
     out.put(write_tag::update, static_cast<std::uint32_t>(order.update));
+    if (!order.origin) return;
+    out.put(write_tag::origin, 1 + static_cast<std::uint32_t>(*order.origin));
+    if (terms.scope) out.put(write_tag::scope, 1 + static_cast<std::uint32_t>(*terms.scope));
   });
   if (!order.value.empty()) message.attachment.push_back(order.value);
   return message;
@@ -278,7 +267,8 @@ Message encode(const ApplyOrder& order) {
 Result<ApplyOrder> decode_apply(const MessageView& message) {
   ApplyOrder order;
   std::string_view context_bytes, names;
-  Dot unconditional;
+  Dot unconditional, relayed;
+  std::uint32_t relay = 0;
   const bool read = unpack(MessageKind::apply, message, [&](const proto::Field& field) {
     if (field.tag == request_tag::epoch) order.epoch = field.value;
     if (field.tag == request_tag::trace) order.trace = trace_of(field.text);
@@ -291,6 +281,10 @@ Result<ApplyOrder> decode_apply(const MessageView& message) {
       unconditional.actor.node = NodeId{field.value32()};
     if (field.tag == apply_tag::unconditional_boot) unconditional.actor.boot = field.value32();
     if (field.tag == apply_tag::unconditional_counter) unconditional.counter = field.value;
+    if (field.tag == apply_tag::relay) relay = field.value32();
+    if (field.tag == apply_tag::relay_node) relayed.actor.node = NodeId{field.value32()};
+    if (field.tag == apply_tag::relay_boot) relayed.actor.boot = field.value32();
+    if (field.tag == apply_tag::relay_counter) relayed.counter = field.value;
   });
   if (!read) return undecodable(message);
   Result<DotSet> context = dots_of(context_bytes);
@@ -298,6 +292,11 @@ Result<ApplyOrder> decode_apply(const MessageView& message) {
   order.frame.context = std::move(*context);
   if (unconditional.counter != 0) order.unconditional = unconditional;
   if (const Status named = read_names(names, order.frame.names); !named) return named.error();
+  if (relay != 0) {
+    if (relayed.counter == 0 && order.frame.names.size() == 1) relayed = order.frame.names.front();
+    if (!well_formed(relayed)) return undecodable(message);
+    order.relay = {relayed, (relay & relay_flag::votes) != 0, (relay & relay_flag::sloppy) != 0};
+  }
   const SharedBytes record = message.attachment();
   if (record.empty()) return order;
   Result<Object> object = decode_record(record);
@@ -308,13 +307,14 @@ Result<ApplyOrder> decode_apply(const MessageView& message) {
 }
 
 Message encode(const FetchOrder& order) {
-  return pack(MessageKind::fetch, 6, order.data_key.size(), [&order](proto::FieldWriter& out) {
+  return pack(MessageKind::fetch, 7, order.data_key.size(), [&order](proto::FieldWriter& out) {
     out.put(request_tag::epoch, order.epoch);
     out.put(fetch_tag::data_key, order.data_key);
     out.put(fetch_tag::n, order.n);
     out.put(fetch_tag::digest_only, order.digest_only);
     out.put(fetch_tag::as_of, order.as_of);
     out.put(fetch_tag::kept, order.kept);
+    out.put(fetch_tag::global, order.global);
   });
 }
 
@@ -328,6 +328,7 @@ Result<FetchOrder> decode_fetch(const MessageView& message) {
     if (field.tag == fetch_tag::digest_only) order.digest_only = field.value != 0;
     if (field.tag == fetch_tag::as_of) order.as_of = field.value;
     if (field.tag == fetch_tag::kept) order.kept = field.value != 0;
+    if (field.tag == fetch_tag::global) order.global = field.value != 0;
   });
   if (!read) return undecodable(message);
   return order;

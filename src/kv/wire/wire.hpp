@@ -14,7 +14,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
 namespace ouro::kv {
 
@@ -34,6 +36,27 @@ struct WriteOrder {
   bool is_record = false;    ///< `value` holds several values; see Together::put_record().
   Update update = Update::replace;
   TraceContext trace{};
+  /// The region of the node that received the request. Only in a cluster with regions.
+  std::optional<cluster::RegionId> origin{};
+};
+
+/// Asks the receiver of an ApplyOrder to pass it on to the other replicas of its region.
+struct RelayTerms {
+  Dot dot;             ///< Of the write, for its hints.
+  bool votes = false;  ///< The reply waits for these replicas, and reports their votes.
+  bool sloppy = true;  ///< Fallback nodes may keep their hints.
+
+  bool operator==(const RelayTerms&) const = default;
+};
+
+/// What became of a relayed write at one replica.
+struct RelayedVote {
+  NodeId node{};
+  std::optional<ErrorCode> error{};  ///< Absent: the replica has the write.
+  std::optional<NodeId> holder{};    ///< Of a hint for it.
+  DotSet context{};                  ///< As FrameResult::context.
+
+  bool operator==(const RelayedVote&) const = default;
 };
 
 /// "Merge this frame."
@@ -47,6 +70,7 @@ struct ApplyOrder {
   TraceContext trace{};
   std::optional<Dot> unconditional{};  ///< As AddressedFrame::unconditional.
   SharedBytes record_head{};           ///< As AddressedFrame::record_head; encoded if it is empty.
+  std::optional<RelayTerms> relay{};   ///< Decoded, but encoded by add_relay() only.
 };
 
 /// "What do you hold?"
@@ -58,6 +82,7 @@ struct FetchOrder {
   bool kept = false;   ///< Of a node that is no replica: what it keeps for those that are.
   WallTime as_of = 0;  ///< Values that expired before are absent, by the reader's clock.
   TraceContext trace{};
+  bool global = false;  ///< The response counts in a quorum over several regions.
 };
 
 struct FetchAnswer {
@@ -69,6 +94,13 @@ struct FetchAnswer {
 
 /// `trace` of an order is not encoded: each replica is told of another span, by this.
 void add_trace(Message& request, const TraceContext& trace);
+
+/// Turns an encoded ApplyOrder, whose frame has these `names`, into one for a relay.
+void add_relay(Message& request, const RelayTerms& terms, std::span<const Dot> names);
+/// Appends to an encoded reply to an ApplyOrder.
+void add_votes(Message& reply, std::span<const RelayedVote> votes);
+/// Error corruption for what does not decode.
+Result<std::vector<RelayedVote>> decode_votes(const MessageView& reply);
 
 /// The answer to a request that was not understood.
 Message refusal();

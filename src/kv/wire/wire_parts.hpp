@@ -39,8 +39,8 @@ void fields(auto& io, ArcId& arc) {
 namespace wire_parts {
 
 /// The largest number of a family of buckets.
-constexpr std::uint64_t family_max =
-    cluster::own_family(cluster::births_max, cluster::own_families_from - 1);
+constexpr std::uint64_t family_max = cluster::own_family(
+    cluster::layout_births_max, cluster::internal_family(cluster::region_id_max));
 
 /// The error of a message that does not decode.
 Error malformed(const Message& message);

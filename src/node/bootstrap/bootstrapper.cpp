@@ -112,6 +112,7 @@ NodeDescription Bootstrapper::describe() const {
   self.node = config.self;
   self.name = config.name;
   self.seat = {config.zone, config.weight};
+  self.region = config.region;
   self.registration = registration_of(config, identity, parts_.run);
   self.settings_hash = record_.settings_hash;
   self.requires_all = config.require_all_founders || !config.founding;

@@ -4,6 +4,7 @@
 #include "node/bootstrap/probe.hpp"
 #include "node/storage.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -24,15 +25,29 @@ void fields(auto& io, Founding& v) {
 
 namespace ouro::node {
 
+/// The regions of the founders end a record or message, and are omitted if none has one.
+void founder_region_fields(auto& io, std::optional<cluster::Founding>& founding) {
+  if (!founding) return;
+  const auto has_region = [](const cluster::Founder& founder) { return !founder.region.empty(); };
+  if (!io.trailing(std::ranges::any_of(founding->founders, has_region))) return;
+  for (cluster::Founder& founder : founding->founders)
+    io(at_most(founder.region, cluster::StateLimits::name_bytes));
+}
+
 void fields(auto& io, Ballot& v) { io(v.round, fixed_width(v.proposer)); }
 void fields(auto& io, FoundingRecord& v) {
   io(fixed_width(v.instance), fixed_width(v.settings_hash), v.promised, v.accepted_in, v.accepted,
      v.cluster_seen, v.admission_requested);
+  founder_region_fields(io, v.accepted);
 }
 void fields(auto& io, BallotRequest& v) {
   io(fixed_width(v.acceptor), fixed_width(v.settings_hash), v.ballot, v.value);
+  founder_region_fields(io, v.value);
 }
-void fields(auto& io, Vote& v) { io(v.granted, v.promised, v.accepted_in, v.accepted); }
+void fields(auto& io, Vote& v) {
+  io(v.granted, v.promised, v.accepted_in, v.accepted);
+  founder_region_fields(io, v.accepted);
+}
 
 namespace {
 

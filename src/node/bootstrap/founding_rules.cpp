@@ -125,6 +125,11 @@ void assign_directory(cluster::Member& member, const cluster::Registration& regi
   member.features = registration.features;
 }
 
+std::string listed_region(const cluster::Settings& settings, const cluster::Node& node) {
+  const auto named = settings.region_names.find(node.region);
+  return named == settings.region_names.end() ? std::string() : named->second;
+}
+
 Status add_listed_founders(cluster::Founding& founding, const cluster::Settings& settings,
                            const std::vector<NodeDescription>& present) {
   for (const cluster::Node& node : settings.nodes) {
@@ -133,6 +138,7 @@ Status add_listed_founders(cluster::Founding& founding, const cluster::Settings&
     cluster::Founder& founder = founding.founders.emplace_back();
     founder.id = node.id;
     founder.seat = {node.zone, node.weight};
+    founder.region = listed_region(settings, node);
     founder.member.name = node.name;
     founder.member.host = node.host;
     founder.member.http_port = node.http_port;
@@ -159,6 +165,7 @@ Status add_discovered_founders(cluster::Founding& founding, std::vector<NodeDesc
     cluster::Founder& founder = founding.founders.emplace_back();
     founder.id = NodeId(static_cast<std::uint32_t>(founding.founders.size()));
     founder.seat = node.seat;
+    founder.region = node.region;
     assign_directory(founder.member, node.registration);
     std::string& name = founder.member.name;
     name = node.name;
@@ -187,8 +194,10 @@ std::uint64_t hash_founding_settings(const NodeConfig& config) {
   std::string bytes =
       encode_fields(founder_count(config), fixed_width(settings.cluster),
                     fixed_width(settings.hash_seed), settings.arcs, settings.defaults);
-  for (const cluster::Node& node : settings.nodes)
+  for (const cluster::Node& node : settings.nodes) {
     bytes += encode_fields(node.id, node.name, node.zone, node.weight);
+    if (!settings.region_names.empty()) bytes += encode_fields(listed_region(settings, node));
+  }
   return hash64(bytes);
 }
 

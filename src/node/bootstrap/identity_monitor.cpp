@@ -19,6 +19,7 @@ constexpr Duration start_probe_timeout = 1s;
 /// Also at the start of an only voter, whose registration no other node can refuse.
 constexpr Duration member_probe_timeout = 2s;
 constexpr Duration member_probe_interval = 1s;
+constexpr Duration consent_probe_interval = 250ms;
 constexpr std::size_t addresses_per_round = 4;
 constexpr std::size_t own_addresses_max = 8;
 
@@ -43,7 +44,7 @@ NodeDescription IdentityMonitor::describe() const {
   NodeDescription self;
   self.phase = NodePhase::checking;
   if (active_since_) {
-    self.phase = parts_.fence.may_mint() ? NodePhase::registered : NodePhase::active;
+    self.phase = parts_.fence.is_registered() ? NodePhase::registered : NodePhase::active;
     self.uptime_ms = static_cast<std::uint64_t>((parts_.loop.clock().now() - *active_since_) / 1ms);
   }
   self.cluster = parts_.identity.cluster;
@@ -66,7 +67,7 @@ std::vector<PeerAddress> IdentityMonitor::other_members() const {
 }
 
 bool IdentityMonitor::is_cut_off() const {
-  return !parts_.fence.may_mint() || parts_.metadata.group().status().leader == raft::no_node;
+  return !parts_.fence.is_registered() || parts_.metadata.group().status().leader == raft::no_node;
 }
 
 // A connection to a member proves that it still accepts this node, so it needs no probe.
@@ -131,6 +132,27 @@ void IdentityMonitor::start() {
   nursery_.spawn(watch());
 }
 
+void IdentityMonitor::seek_consent(std::function<void()> vouched) {
+  if (!closing_ && !std::exchange(seeks_consent_, true))
+    nursery_.spawn(probe_region(std::move(vouched)));
+}
+
+// The regular rounds would take too long, because they wait for the members behind the cut.
+Task<void> IdentityMonitor::probe_region(std::function<void()> vouched) {
+  Clock& clock = parts_.loop.clock();
+  while (!closing_ && !stopped_ && !parts_.fence.may_mint()) {
+    if (vouched_) co_return vouched();
+    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+    std::vector<Seed> addresses;
+    for (const PeerAddress& member : other_members())
+      if (view->same_region(member.node, parts_.identity.node))
+        add_address(addresses, {member.host, member.port});
+    std::optional<StopReason> reason = co_await probe(std::move(addresses), start_probe_timeout);
+    if (reason) request_stop(std::move(*reason));
+    if (!vouched_) co_await sleep_until(clock, clock.now() + consent_probe_interval);
+  }
+}
+
 Task<void> IdentityMonitor::close() {
   closing_ = true;
   timer_->wake();
@@ -185,6 +207,7 @@ void IdentityMonitor::learn_from(const PeerReport& report) {
   for (const std::optional<Seed>& own : {registered_address_, report.other_run})
     if (own && own_addresses_.size() < own_addresses_max) add_address(own_addresses_, *own);
   const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  vouched_ = vouched_ || (state && vouches_for_boot(parts_.identity, *state, report));
   const bool behind = !state || (state->founding_id == 0 && state->epoch < report.epoch);
   if (behind && report.peer.founding != 0) parts_.adopt_founding(report.peer.founding);
   if (report.epoch != 0 && (!state || (active_since_ && is_cut_off()))) parts_.member_found(report);
@@ -224,6 +247,8 @@ Message IdentityMonitor::answer_probe(const NodeDescription& sender) {
   const NodeDescription self = describe();
   if (auto reason = find_stop_reason(self, sender)) request_stop(std::move(*reason));
   PeerReport report = make_report(self, state.get(), sender);
+  report.durable_metadata =
+      state && has_regions(*state) && !parts_.metadata.group().status().forgot;
   if (sender.is_member() && report.record && report.record->same_directory) {
     const auto [run, address] = std::exchange(last_probes_[report.record->node],
                                               {sender.registration.run, address_of(sender)});

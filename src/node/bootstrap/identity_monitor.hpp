@@ -46,6 +46,9 @@ class IdentityMonitor {
   Task<std::optional<StopReason>> check_at_start(std::vector<PeerAddress> contacts);
   /// The node is active from now on. Keeps probing the addresses that it is not connected to.
   void start();
+  /// Probes the other members of this node's region until the run may allocate dots, and calls
+  /// `vouched` if one of them allows that first (vouches_for_boot()). Only the first call counts.
+  void seek_consent(std::function<void()> vouched);
   Task<void> close();
 
   Message answer_probe(const NodeDescription& sender);
@@ -60,6 +63,7 @@ class IdentityMonitor {
   std::vector<PeerAddress> other_members() const;
   bool is_cut_off() const;
   Task<void> watch();
+  Task<void> probe_region(std::function<void()> vouched);
   Task<std::vector<Seed>> addresses_to_probe(bool all);
   Task<std::optional<StopReason>> probe(std::vector<Seed> addresses, Duration timeout);
   void learn_from(const PeerReport& report);
@@ -80,6 +84,8 @@ class IdentityMonitor {
   std::size_t next_address_ = 0;
   bool seeds_verified_ = false;  // a seed responded, as a member of any cluster
   bool member_responded_ = false;
+  bool seeks_consent_ = false;
+  bool vouched_ = false;  // by a member that responded to a probe of this run
   bool stopped_ = false;
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above

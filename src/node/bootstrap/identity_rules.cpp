@@ -85,4 +85,13 @@ std::optional<StopReason> find_stop_reason(const NodeDescription& self,
   return StopReason{runs_twice(self.node, address_of(sender))};
 }
 
+bool vouches_for_boot(const cluster::Identity& own, const cluster::State& state,
+                      const PeerReport& report) {
+  const NodeId node = report.peer.node;
+  const cluster::Member* const peer = member(state, node);
+  if (!has_regions(state) || node == own.node || peer == nullptr || peer->lost) return false;
+  return region_of(state, node) == region_of(state, own.node) && report.durable_metadata &&
+         shares_history(own, report) && report.record && report.record->same_directory;
+}
+
 }  // namespace ouro::node

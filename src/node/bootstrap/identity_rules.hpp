@@ -32,4 +32,10 @@ std::optional<StopReason> find_stop_reason(const cluster::Identity& own,
 std::optional<StopReason> find_stop_reason(const NodeDescription& self,
                                            const NodeDescription& sender);
 
+/// Whether the report, which gives no reason to stop, lets this run allocate dots before it is
+/// registered. It must come from another member of the same region whose metadata is durable and
+/// lists this directory: closing needs every member, so that member would know of a closed boot.
+bool vouches_for_boot(const cluster::Identity& own, const cluster::State& state,
+                      const PeerReport& report);
+
 }  // namespace ouro::node

@@ -16,6 +16,15 @@ void fields(auto& io, NodeDescription& v) {
      v.node, at_most(v.name, cluster::StateLimits::name_bytes), v.seat, v.registration, v.uptime_ms,
      fixed_width(v.settings_hash), v.requires_all);
 }
+/// The optional fields that end a probe or report in a cluster with regions. They start with a tag,
+/// because other trailing bytes are ignored.
+void region_fields(auto& io, bool present, auto& region, auto&... rest) {
+  constexpr std::uint8_t region_tag = 'r';
+  if (!io.trailing(present)) return;
+  std::uint8_t tag = region_tag;
+  io(tag);
+  if (tag == region_tag) io(at_most(region, cluster::StateLimits::name_bytes), rest...);
+}
 void fields(auto& io, MemberRecord& v) {
   io(v.node, at_most(v.fate, MemberFate::removed), v.has_directory, v.same_directory,
      fixed_width(v.run), v.boot, v.address);
@@ -26,6 +35,8 @@ void fields(auto& io, PeerReport& v) {
   };
   io(v.peer, fixed_width(v.hash_seed), v.epoch, v.unused, v.record,
      sequence_of(v.members, cluster::StateLimits::members, address), v.other_run);
+  region_fields(io, v.durable_metadata || !v.peer.region.empty(), v.peer.region,
+                v.durable_metadata);
 }
 
 namespace {
@@ -112,7 +123,10 @@ PeerReport report_from_roster(const cluster::Welcome& roster, const NodeDescript
 }
 
 Message encode_probe(const NodeDescription& sender) {
-  return make_message(BootstrapMessage::probe, encode_fields(sender));
+  const auto region = [&sender](auto& io) -> void {
+    region_fields(io, !sender.region.empty(), sender.region);
+  };
+  return make_message(BootstrapMessage::probe, encode_fields(sender, region));
 }
 
 Message encode_report(const PeerReport& report) {
@@ -121,8 +135,10 @@ Message encode_report(const PeerReport& report) {
 
 Result<NodeDescription> decode_probe(const Message& message) {
   NodeDescription sender;
+  const auto region = [&sender](auto& io) -> void { region_fields(io, true, sender.region); };
   if (!has_kind(message, BootstrapMessage::probe) ||
-      !decode_fields<Syntax::extensible>(message.meta, sender) || !has_valid_address(sender))
+      !decode_fields<Syntax::extensible>(message.meta, sender, region) ||
+      !has_valid_address(sender))
     return Error{ErrorCode::corruption, "malformed probe"};
   return sender;
 }

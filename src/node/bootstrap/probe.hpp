@@ -43,6 +43,8 @@ struct NodeDescription {
   std::uint64_t uptime_ms = 0;      ///< Time since it became active.
   std::uint64_t settings_hash = 0;  ///< Of empty directories: equal for founders of one cluster.
   bool requires_all = false;        ///< Of candidates: founds only together with all founders.
+  std::string region =
+      {};  ///< Of empty directories. On the wire it ends the message, if it is set.
 
   bool is_member() const { return phase >= NodePhase::checking; }
 };
@@ -72,6 +74,8 @@ struct PeerReport {
   /// The address of another run of the sender's directory that probed the peer before. It reveals a
   /// copy that started too recently to be registered.
   std::optional<Seed> other_run;
+  /// The peer's cluster has regions, and its metadata includes all that it has ever applied.
+  bool durable_metadata = false;
 
   // Not on the wire.
   Seed place;                ///< The address that responded.

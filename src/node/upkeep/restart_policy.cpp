@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <span>
-#include <utility>
+#include <tuple>
 
 namespace ouro::node {
 namespace {
@@ -16,19 +16,22 @@ bool has_healthy_quorum(std::span<const NodeId> group, const Survivors& survivor
   return group.empty() || healthy >= std::clamp(least, group.size() / 2 + 1, group.size());
 }
 
-/// A family, and how many replicas the reads of a bucket in it need; 0: a majority.
-using ReadNeed = std::pair<unsigned, unsigned>;
+/// A family, how many replicas the reads of a bucket in it need (0: a majority), and where.
+using ReadNeed = std::tuple<unsigned, unsigned, cluster::Scope>;
 
 ReadNeed read_need(const cluster::BucketProperties& bucket) {
-  return {bucket.family(), std::max(bucket.r, bucket.pr)};
+  return {bucket.family(), std::max(bucket.r, bucket.pr), bucket.scope};
 }
 
 // A failed node takes no writes, so a write quorum beyond a majority does not keep it up.
 bool arcs_need(NodeId self, const cluster::View& view, ReadNeed need, const Survivors& survivors) {
+  const auto [family, readers, scope] = need;
   for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
-    const cluster::Replicas replicas = view.replicas(arc, need.first);
+    cluster::Replicas replicas = view.replicas(arc, family);
     if (!replicas.contains(self)) continue;
-    if (!has_healthy_quorum(replicas.reads, survivors, need.second) ||
+    if (view.has_regions() && scope != cluster::Scope::global)
+      replicas = view.serving(replicas, view.region_of(self));
+    if (!has_healthy_quorum(replicas.reads, survivors, readers) ||
         !has_healthy_quorum(replicas.writes, survivors) ||
         !has_healthy_quorum(replicas.joint, survivors))
       return true;

@@ -146,15 +146,18 @@ GroupSigns ShardLeader::group_signs() {
   GroupSigns group{host_.parts.self, log.configuration(), replica_.assignment().placement->wanted};
   group.may_yield = host_.now() - began_ >= yield_after;
   group.members[group.self] = {false, true, host_.declines};
-  const raft::Index needed = std::max(earlier_commit_, log.configuration_index());
   for (const auto& [node, progress] : core_.followers()) {
+    const bool nearby = replica_.assignment().view->same_region(node, group.self);
+    const raft::Index needed = std::max(nearby ? earlier_commits_.front() : earlier_commits_.back(),
+                                        log.configuration_index());
     const bool caught_up = progress.state() == raft::Progress::State::replicate &&
                            progress.match() >= needed && progress.recently_active &&
                            host_.parts.loop.peers().reachable(node);
     group.members[node] = {progress.forgot, caught_up, host_.declining_peers.contains(node)};
     if (caught_up) caught_up_at_[node] = host_.now();
   }
-  earlier_commit_ = core_.commit();
+  std::shift_right(earlier_commits_.begin(), earlier_commits_.end(), 1);
+  earlier_commits_.front() = core_.commit();
   return group;
 }
 

@@ -6,6 +6,7 @@
 #include "strong/host/replica.hpp"
 #include "strong/host/shard_members.hpp"
 
+#include <array>
 #include <map>
 #include <memory>
 #include <optional>
@@ -62,7 +63,8 @@ class ShardLeader {
   };
   std::optional<Draining> draining_;
   Instant next_look_, next_transfer_, next_report_;
-  raft::Index earlier_commit_ = 0;  // at the last look
+  /// At the last looks, the latest first. They span more than a round trip between regions.
+  std::array<raft::Index, 3> earlier_commits_{};
   std::map<NodeId, Instant> caught_up_at_;
   Status room_;
 };

@@ -23,6 +23,8 @@ using CallKind = RetryState::Kind;
 constexpr Duration lock_wait_slice = std::chrono::milliseconds(1500);
 constexpr std::uint64_t lock_wait_spread_ms = 256;
 constexpr Duration lock_wait_timeout = std::chrono::milliseconds(500);
+/// Adds a round trip to the leader and one from it to its majority.
+constexpr Duration lock_wait_timeout_with_regions = std::chrono::milliseconds(1100);
 constexpr Duration lock_wait_retry_pause = std::chrono::milliseconds(50);
 /// Without a leader, each waiter pauses this long for every waiter of the loop. Together they then
 /// retry 10,000 times a second at most, which leaves the loop free for the election.
@@ -165,8 +167,10 @@ class RoutingService final : public LoopService {
       const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(slice).count();
       const AwaitCall wait{grant.lease, grant.token, static_cast<std::uint32_t>(wait_ms)};
       const Duration pause = lock_retry_spacing * static_cast<Duration::rep>(lock_waits_.used());
+      const Duration grace =
+          route->has_regions ? lock_wait_timeout_with_regions : lock_wait_timeout;
       LeaderCall request{route->address(0), encode_shard_request(wait), CallKind::read,
-                         std::min(target.deadline, now + slice + lock_wait_timeout), pause};
+                         std::min(target.deadline, now + slice + grace), pause};
       const Outcome<LockGrant> latest = co_await call<LockGrant>(std::move(request));
       if (latest) {
         grant = *latest;

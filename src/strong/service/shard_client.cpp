@@ -57,7 +57,8 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
   return BucketRoute{{bucket, properties.placement, view->hash_seed(), shards},
                      strong->first_era,
                      properties.watch,
-                     view->feature_level() >= 3};
+                     view->feature_level() >= 3,
+                     view->has_regions()};
 }
 
 Task<ShardResponse> ShardClient::call(LeaderCall call) {

@@ -22,7 +22,8 @@ struct BucketRoute {
   KeyLayout layout{};
   Era first_era = 0;
   bool watched = false;
-  bool extended = false;  ///< The cluster is at feature level 3.
+  bool extended = false;     ///< The cluster is at feature level 3.
+  bool has_regions = false;  ///< A leader or its majority may be in another region.
 
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
   /// Fails if `extension` is not empty and the cluster is below feature level 3.

@@ -20,15 +20,14 @@ cluster::View sixteen_arcs() {
   return cluster::View(std::move(parts));
 }
 
-std::size_t both(ring::Arc, std::size_t owners) { return owners; }
-
 TEST_CASE("a list that cannot be read names the arcs, and who is silent") {
   const cluster::View view = sixteen_arcs();
-  CHECK(silent_arcs(view, 2, both, [](NodeId node) { return node != n3; }) ==
+  const auto both = [&](ring::Arc arc) { return scan_quorums({view.replicas(arc, 2).reads}, 2); };
+  CHECK(silent_arcs(view, both, [](NodeId node) { return node != n3; }) ==
         "too few replicas responded for 8 of 16 arcs (7, 8, 9, 10, 11, 12, 13 and 14), so keys may "
         "be "
         "missing: node 3 did not respond");
-  CHECK(silent_arcs(view, 2, both, [](NodeId) { return false; }) ==
+  CHECK(silent_arcs(view, both, [](NodeId) { return false; }) ==
         "too few replicas responded for 16 of 16 arcs (0, 1, 2, 3, 4, 5, 6, 7 and 8 more), so keys "
         "may "
         "be missing: n1, n2 and node 3 did not respond");

@@ -5,6 +5,7 @@ export interface RingNode {
   name: string;
   http: string;
   peer: string;
+  region?: string;
   zone: string;
   weight: number;
   reachable: boolean;
@@ -14,6 +15,14 @@ export interface RingNode {
 }
 
 export type Phase = 'before' | 'write_both' | 'read_new' | 'after';
+
+/** The owners of every arc in one region; none if it has only nodes of weight 0. */
+export interface RegionOwners {
+  name: string;
+  first: boolean;
+  owners: string[];
+  target?: string[];
+}
 
 export interface RingDocument {
   cluster: string;
@@ -25,6 +34,8 @@ export interface RingDocument {
   owners: string[];
   target?: string[];
   phases?: Phase[];
+  /** Absent in a cluster without regions. `owners` and `target` above are those of the first. */
+  regions?: RegionOwners[];
 }
 
 export interface Located {
@@ -156,6 +167,9 @@ export interface Plan {
   /** Of every arc after the change. */
   owners?: string[];
   moves: { arc: number; to: string[]; from: string[]; bytes: number | null }[];
+  regions?: RegionOwners[];
+  crossings?: { from: string; to: string; bytes: number | null }[];
+  metadata?: { votes: Record<string, number>; majority: string | null };
 }
 
 export interface Transfers {
@@ -202,6 +216,7 @@ export interface Latency {
 export interface OverviewNode {
   name: string;
   http: string;
+  region?: string;
   zone: string;
   weight: number;
   status?: string;
@@ -230,6 +245,25 @@ export interface Advice {
   fix: string;
 }
 
+export interface Region {
+  name: string;
+  nodes: number;
+  up: number;
+  /** Whether it alone holds the majority of the metadata votes. */
+  majority: boolean;
+  reachable: boolean;
+}
+
+/** One direction of a link, as the nodes of `to` report it. */
+export interface RegionLink {
+  from: string;
+  to: string;
+  reachable: boolean;
+  lag_seconds?: number | null;
+  round_trip_ms?: number | null;
+  bytes_per_second?: number | null;
+}
+
 export interface Overview {
   cluster: string;
   self: string;
@@ -240,6 +274,8 @@ export interface Overview {
   nodes: OverviewNode[];
   hints?: { count: number; bytes: number; oldest_seconds: number; targets: Record<string, { count: number; bytes: number }> };
   transfers?: { arcs: number; bytes: number | null; remaining_seconds: number | null };
+  regions?: Region[];
+  region_links?: RegionLink[];
   advice?: Advice[];
   last_backup?: { id: string; destination: string; started: string; finished: string; age_seconds: number; keys: number; bytes: number };
 }
@@ -294,6 +330,7 @@ export interface Bucket {
   name: string;
   type?: BucketType;
   n?: number;
+  regions?: string;
   r?: number;
   w?: number;
   conflict?: string;

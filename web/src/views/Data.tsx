@@ -66,7 +66,7 @@ function Buckets({ chosen, configured: { data, problem } }: { chosen: string; co
               { name: 'Bucket', cell: (bucket) => <a href={href('data', { bucket: bucket.name })} data-bucket={bucket.name}>{bucket.name}</a> },
               { name: 'Keys', number: true, by: ({ name: bucket }) => sizes.get(bucket)?.keys ?? -1, cell: (bucket) => keysText(sizes.get(bucket.name)) },
               { name: 'Size', number: true, by: ({ name: bucket }) => sizes.get(bucket)?.bytes ?? -1, cell: (bucket) => bytesText(sizes.get(bucket.name)) },
-              { name: 'n', number: true, cell: (bucket) => bucket.n ?? unknown },
+              { name: 'n', number: true, cell: (bucket) => bucket.regions || (bucket.n ?? unknown) },
               { name: 'Type', by: typeOf, cell: typeOf },
               { name: 'Conflict', cell: (bucket) => (typeOf(bucket) === 'value' ? bucket.conflict ?? unknown : 'merged') },
             ]}

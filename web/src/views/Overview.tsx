@@ -1,16 +1,18 @@
 // Is it healthy? One sentence first, then what it rests on.
 
 import { useMemo } from 'preact/hooks';
-import type { Advice, Overview as Document, OverviewNode } from '../api/types';
+import type { Advice, Overview as Document, OverviewNode, Region } from '../api/types';
 import { bytes, count, duration, listed, micros, percent, plural, rate, unknown } from '../model/format';
 import { latest } from '../model/live';
 import { classesOf, paintNodes } from '../model/paint';
 import { ringPieces } from '../model/pieces';
+import { inRegion, nodeColours } from '../model/regions';
 import { arcState, lists, ringOf } from '../model/ring';
 import { Bar, Copyable, Panel, Sign, stateMood, Table, type Column, type Mood } from '../parts/basic';
 import { Ring } from '../ring/Ring';
 import { href } from '../router';
 import { live, overview, ring } from '../state';
+import { RegionLinks, RegionSummary } from './Regions';
 import { Traffic } from './Traffic';
 
 const moods: Record<string, Mood> = { healthy: 'good', degraded: 'warning', critical: 'bad', info: 'info', warning: 'warning' };
@@ -46,14 +48,14 @@ function Arcs({ arcs }: { arcs: Document['arcs'] }) {
   );
 }
 
-function SmallRing({ nodes }: { nodes: OverviewNode[] }) {
+function SmallRing({ nodes, region }: { nodes: OverviewNode[]; region?: string }) {
   const document = ring.value;
   const drawn = useMemo(() => {
-    if (!document) return null;
-    const model = ringOf(document);
-    const all = lists(model, document.n);
+    const model = document && ringOf(inRegion(document, region));
+    if (!model?.distinct) return null;
+    const all = lists(model, model.n);
     return { model, all };
-  }, [document?.epoch]);
+  }, [document?.epoch, region]);
   const down = nodes.filter(isDown).map((node) => node.name).join();
   const picture = useMemo(() => {
     if (!drawn) return null;
@@ -63,8 +65,8 @@ function SmallRing({ nodes }: { nodes: OverviewNode[] }) {
   }, [drawn, down]);
   if (!drawn || !picture) return <div class="ring" />;
   return (
-    <a class="to-ring" href={href('ring')}>
-      <span class="unseen">Open the ring</span>
+    <a class="to-ring" href={href('ring', { region })}>
+      <span class="unseen">Open the ring{region && ` of ${region}`}</span>
       <Ring pieces={picture.pieces} states={picture.states} arcs={drawn.model.arcs} n={drawn.model.n} label="The ring, colored by node state">
         <text class="middle" y="-3">{drawn.model.nodes.length}</text>
         <text class="middle-small" y="13">{drawn.model.nodes.length === 1 ? 'node' : 'nodes'}</text>
@@ -72,6 +74,24 @@ function SmallRing({ nodes }: { nodes: OverviewNode[] }) {
     </a>
   );
 }
+
+function Regions({ regions, document }: { regions: Region[]; document: Document }) {
+  return (
+    <Panel title="Regions" wide>
+      <div class="regions">
+        {regions.map((region) => (
+          <figure key={region.name}>
+            <SmallRing nodes={document.nodes} region={region.name} />
+            <RegionSummary region={region} />
+          </figure>
+        ))}
+      </div>
+      <RegionLinks links={document.region_links ?? []} />
+    </Panel>
+  );
+}
+
+const regionColumn: Column<OverviewNode> = { name: 'Region', by: (node) => node.region, cell: (node) => node.region };
 
 const more: Column<OverviewNode>[] = [
   { name: 'Weight', number: true, by: (node) => node.weight, cell: (node) => node.weight },
@@ -81,7 +101,7 @@ const more: Column<OverviewNode>[] = [
 ];
 
 export function NodeTable({ nodes, whole, chosen }: { nodes: OverviewNode[]; whole?: boolean; chosen?: string }) {
-  const colour = new Map(ring.value?.nodes.map((node, i) => [node.name, `p-${i % 12}`]));
+  const colour = nodeColours(ring.value?.nodes ?? []);
   return (
     <Table
       label="Nodes"
@@ -91,6 +111,7 @@ export function NodeTable({ nodes, whole, chosen }: { nodes: OverviewNode[]; who
       columns={[
         { name: 'Node', by: (node) => node.name, cell: (node) => <a href={href('nodes', { node: node.name })}><i class={`swatch ${colour.get(node.name)}`} />{node.name}</a> },
         { name: 'State', by: (node) => node.state, cell: (node) => <Sign mood={moodOf(node)}>{wordOf(node)}</Sign> },
+        ...(nodes.some((node) => node.region) ? [regionColumn] : []),
         { name: 'Zone', by: (node) => node.zone, cell: (node) => node.zone || unknown },
         { name: 'Share', number: true, by: (node) => node.share, cell: (node) => percent(node.share) },
         { name: 'get/s', number: true, by: (node) => node.ops?.get, cell: (node) => rate(node.ops?.get) },
@@ -158,10 +179,10 @@ function Strip({ nodes }: { nodes: OverviewNode[] }) {
 export function Overview() {
   const document = overview.value;
   if (!document) return <p class="quiet">Loading…</p>;
-  const { health, advice = [], nodes } = document;
+  const { health, advice = [], nodes, regions = [] } = document;
   const worst = nodes.find(isDown);
   return (
-    <div class="overview">
+    <div class={regions.length > 1 ? 'overview with-regions' : 'overview'}>
       <div class="lead">
         <h1 class={`sentence ${health.status}`} aria-live="polite">
           {health.sentence} {health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
@@ -170,7 +191,7 @@ export function Overview() {
         <Advisor advice={advice} />
         <Owed hints={document.hints} transfers={document.transfers} last_backup={document.last_backup} />
       </div>
-      <SmallRing nodes={nodes} />
+      {regions.length > 1 ? <Regions regions={regions} document={document} /> : <SmallRing nodes={nodes} />}
       <Traffic moments={latest(live.value.moments, 300)} facts={live.value.facts} />
       <Panel title="Nodes" wide>{nodes.length > strip_from ? <Strip nodes={nodes} /> : <NodeTable nodes={nodes} />}</Panel>
     </div>

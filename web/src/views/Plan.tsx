@@ -6,11 +6,13 @@ import type { Cluster, Plan as Document, RingDocument } from '../api/types';
 import { bytes, count, duration, listed, plural, unknown } from '../model/format';
 import { classesOf, paintNodes } from '../model/paint';
 import { ringPieces } from '../model/pieces';
+import { inRegion } from '../model/regions';
 import { lists, ringOf } from '../model/ring';
 import { Act, Panel, Refusal, Select, Sign, Table } from '../parts/basic';
 import { Ring } from '../ring/Ring';
 import { may } from '../session';
 import { cluster, mayWrite, ring, soon } from '../state';
+import { Crossings } from './Regions';
 import { actionText, Progress } from './Transfers';
 
 const actions = [
@@ -53,11 +55,15 @@ function Stage({ members, staged }: { members: Cluster['members']; staged: Clust
 }
 
 /** The ring as it is and as it will be, with what moves marked inside. */
-function Pictures({ document, plan }: { document: RingDocument; plan: Document }) {
+function Pictures({ whole, plan, region }: { whole: RingDocument; plan: Document; region?: string }) {
+  const document = inRegion(whole, region);
   const drawn = useMemo(() => {
     const marked = new Array<boolean>(document.arcs).fill(false);
-    for (const { arc } of plan.moves) marked[arc] = true;
-    return [document.owners, plan.owners ?? document.owners].map((owners, after) => {
+    const names = new Set(document.nodes.map(({ name }) => name));
+    for (const { arc, to, from } of plan.moves) marked[arc] ||= !region || [...to, ...from].some((name) => names.has(name));
+    const planned = region && plan.regions ? plan.regions.find(({ name }) => name === region)?.owners ?? [] : plan.owners ?? document.owners;
+    return [document.owners, planned].map((owners, after) => {
+      if (!owners.length) return null;
       const model = ringOf(document, owners);
       const n = Math.min(document.n, model.distinct);
       const all = lists(model, n);
@@ -66,11 +72,13 @@ function Pictures({ document, plan }: { document: RingDocument; plan: Document }
   }, [document.epoch, plan.hash]);
   return (
     <div class="pictures">
-      {drawn.map(({ n, ...picture }, i) => (
+      {drawn.map((picture, i) => (
         <figure key={i}>
-          <Ring {...picture} n={n} arcs={document.arcs} label={i ? 'The ring after the change' : 'The ring now'}>
-            <text class="middle-small" y="3">{i ? 'After' : 'Now'}</text>
-          </Ring>
+          {picture && (
+            <Ring {...picture} arcs={document.arcs} label={`The ring${region ? ` of ${region}` : ''} ${i ? 'after the change' : 'now'}`}>
+              <text class="middle-small" y="3">{region && `${region}: `}{i ? 'After' : 'Now'}</text>
+            </Ring>
+          )}
         </figure>
       ))}
     </div>
@@ -94,6 +102,7 @@ function Shown({ plan }: { plan: Document }) {
     <>
       <p class="say"><b>{listed(plan.actions.map(actionText))}</b>: {plan.replicas ? `${plural(plan.replicas, 'replica')} of ${plural(plan.arcs, 'arc')} to copy` : 'nothing to copy'}{plan.replicas > 0 && plan.bytes !== null && `, ${bytes(plan.bytes)}`}{plan.replicas > 0 && plan.seconds !== null && `, in about ${duration(plan.seconds)}`}.</p>
       {worst && <p>During the change, {worst.reads_during < 0 || worst.writes_during < 0 ? 'some requests will fail' : `${plural(Math.min(worst.reads_during, worst.writes_during), 'more node')} can fail without losing a quorum`} (currently {Math.max(0, Math.min(worst.reads_before, worst.writes_before))}).</p>}
+      <Crossings crossings={plan.crossings} metadata={plan.metadata} />
       {plan.warnings.map((warning) => <p key={warning}><Sign mood="warning">{warning}</Sign></p>)}
       <Table
         label="Nodes before and after"
@@ -142,7 +151,7 @@ export function Plan() {
       {wanted && !plan && <Refusal problem={problem} what="plans" />}
       {plan && (
         <Panel title="Plan" wide aside={<code title="hash">{plan.hash}</code>}>
-          <Pictures document={ring.value} plan={plan} />
+          {(ring.value.regions?.map(({ name }) => name) ?? [undefined]).map((region) => <Pictures key={region} whole={ring.value!} plan={plan} region={region} />)}
           <Shown plan={plan} />
           <Commit plan={plan} word={state.cluster.slice(0, 6)} />
         </Panel>

@@ -6,6 +6,7 @@ import { count } from '../model/format';
 import { figureOf, figures, isFigure } from '../model/figures';
 import { classesOf, modes, paintNodes, scaled, type Paint, type PaintMode } from '../model/paint';
 import { matrixPieces, ringPieces } from '../model/pieces';
+import { inRegion, regionsWithOwners } from '../model/regions';
 import { arcState, choose, lists, ringOf, tally, tokens, turn, walk, type Ring as Model } from '../model/ring';
 import { useAsked } from '../parts/asked';
 import { Select, Switch } from '../parts/basic';
@@ -53,9 +54,9 @@ function Legend({ paint, only, onOnly }: LegendProps) {
   );
 }
 
-function Whole({ document }: { document: RingDocument }) {
+function Whole({ document, region, regions }: { document: RingDocument; region?: string; regions: string[] }) {
   const { query } = place.value;
-  const nodes = overview.value?.nodes ?? [];
+  const nodes = (overview.value?.nodes ?? []).filter((node) => !region || node.region === region);
   const encoding = (query.as as Encoding) || 'ring';
   const mode = (query.by as PaintMode) || 'node';
   const [hovered, setHovered] = useState<number | null>(null);
@@ -98,6 +99,7 @@ function Whole({ document }: { document: RingDocument }) {
   return (
     <div class="ring-view">
       <div class="tools">
+        {region && <Switch label="Region" value={region} choices={regions.map((value) => ({ value, label: value }))} onChange={(next) => adjust({ region: next })} />}
         <Switch label="View" value={encoding} choices={[...encodings]} onChange={(as) => adjust({ as })} />
         <Select label="Color" value={mode} onChange={(by) => { adjust({ by }); setOnly(-1); }} choices={Object.entries(modes).map(([value, label]) => ({ value: value as PaintMode, label }))} />
         <Select label="Replicas" value={String(n)} onChange={(value) => adjust({ n: value })} choices={Array.from({ length: Math.min(5, model.distinct) }, (_, i) => ({ value: `${i + 1}`, label: `${i + 1}` }))} />
@@ -159,5 +161,8 @@ function Reading({ n, arcs }: { n: number; arcs: number }) {
 }
 
 export function RingView() {
-  return ring.value ? <Whole document={ring.value} /> : <p class="quiet">Loading…</p>;
+  if (!ring.value) return <p class="quiet">Loading…</p>;
+  const regions = regionsWithOwners(ring.value);
+  const region = regions.length > 1 ? regions.find((name) => name === place.value.query.region) ?? regions[0] : undefined;
+  return <Whole key={region} document={inRegion(ring.value, region)} region={region} regions={regions} />;
 }

@@ -63,6 +63,8 @@ def _shuffled(nodes: Iterable[Node]) -> list[Node]:
 class NodeList:
     """Requests stay with one node until it fails, and then move to the next.
 
+    They leave the preferred nodes only after all of these have failed in a row, and return at the next discovery.
+
     Thread-safe. Of two simultaneous changes one can be lost, and the next failure or discovery repeats it.
     """
 
@@ -70,6 +72,8 @@ class NodeList:
         self._seeds = _shuffled(seeds)
         self._nodes = self._seeds  # the node in use is first; the list is replaced, never changed
         self._next_discovery = 0.0
+        self._preferred: frozenset[Node] = frozenset()
+        self._untried = self._preferred  # those that have not failed since the last success
 
     def all(self) -> list[Node]:
         return list(self._nodes)
@@ -81,7 +85,16 @@ class NodeList:
         return None
 
     def report_failure(self, node: Node) -> None:
-        self._nodes = sorted(self._nodes, key=lambda each: each == node)
+        untried = self._untried = self._untried - {node}
+        self._nodes = sorted(self._nodes, key=lambda each: (each not in untried, each == node))
+
+    def report_success(self) -> None:
+        self._untried = self._preferred
+
+    def prefer(self, nodes: Iterable[Node]) -> None:
+        """Replaces the preferred nodes, and moves them to the front."""
+        preferred = self._untried = self._preferred = frozenset(nodes)
+        self._nodes = sorted(self._nodes, key=lambda each: each not in preferred)
 
     def claim_discovery(self) -> bool:
         """True once when discovery is due: a minute after a success, 5 s after a failure."""

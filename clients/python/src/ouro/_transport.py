@@ -111,6 +111,7 @@ class Settings:
     discover: bool
     timeout: float
     attempt_timeout: float
+    region: str = ""
 
 
 class Transport:
@@ -145,12 +146,14 @@ class Transport:
             # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
             outcome = await self._attempt(node, request, reconnect)
             if isinstance(outcome, Response):
+                self.nodes.report_success()
                 await self._discover(node, request)
                 outcome.after_indeterminate = indeterminate
                 return outcome
             last = outcome
             indeterminate |= request.writes and last.indeterminate
             if last.retry is Retry.NEVER:
+                self.nodes.report_success()
                 await self._discover(node, request)
                 break
             logger.warning("%s %s failed on %s: %s", request.method, request.path, node.url, last.code)
@@ -221,6 +224,14 @@ class Transport:
                      (time.monotonic() - sent) * 1000)
         return outcome
 
+    def _take_members(self, source: Node, members: list[Json]) -> None:
+        self.nodes.set_members(source, [Node.parse(node["http"]) for node in members])
+        if region := self._settings.region:
+            near = [Node.parse(node["http"]) for node in members if node.get("region", "default") == region]
+            self.nodes.prefer(near)
+            if not near:
+                logger.warning("no node is in region %s", region)
+
     async def _discover(self, source: Node, after: Request) -> None:
         if not self._settings.discover or after.urgent or not self.nodes.claim_discovery():
             return
@@ -229,7 +240,7 @@ class Transport:
         outcome, before = await self._attempt(source, request, reconnect=False), set(self.nodes.all())
         if isinstance(outcome, Response):
             with contextlib.suppress(NotApplied), request.decoding():  # the known nodes remain
-                self.nodes.set_members(source, [Node.parse(node["http"]) for node in outcome.json()["nodes"]])
+                self._take_members(source, outcome.json()["nodes"])
         if (known := set(self.nodes.all())) != before:
             logger.info("the nodes are now %s", ", ".join(sorted([node.url for node in known])))
         for node in self._pools.copy().keys() - known:

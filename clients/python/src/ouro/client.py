@@ -23,15 +23,18 @@ class _BaseClient:
 
     def __init__(self, nodes: str | Iterable[str] = "127.0.0.1:7070", *, token: str = "", ca_file: Path | None = None,
                  cert_file: Path | None = None, key_file: Path | None = None, discover: bool = True,
-                 timeout: float = 30, attempt_timeout: float = 5, token_file: Path | None = None) -> None:
+                 timeout: float = 30, attempt_timeout: float = 5, token_file: Path | None = None,
+                 region: str = "") -> None:
         if not 0 < timeout <= TIMEOUT_SECONDS_MAX or not 0 < attempt_timeout <= 60:
             raise ValueError("timeout must be positive and at most one day, and attempt_timeout at most one minute")
         if key_file and not cert_file:
             raise ValueError("key_file needs a cert_file")
+        if region and not discover:
+            raise ValueError("region needs discover")
         tls = ssl.create_default_context(cafile=ca_file) if ca_file or cert_file else None
         if tls and cert_file:
             tls.load_cert_chain(cert_file, key_file, password="")  # an encrypted key fails instead of prompting
-        settings = Settings(TokenSource(token, token_file), tls, discover, timeout, attempt_timeout)
+        settings = Settings(TokenSource(token, token_file), tls, discover, timeout, attempt_timeout, region)
         seeds = [Node.parse(text.strip(), lambda host: bool(tls or ((token or token_file) and not is_loopback(host))))
                  for text in (nodes.split(",") if isinstance(nodes, str) else nodes)]
         if not seeds:
@@ -53,6 +56,7 @@ class Client(_BaseClient):
     balancer. A call starts no attempt after `timeout` seconds, and gives one node `attempt_timeout` seconds.
 
     `token_file` is read again for each request, so its token can be renewed while the program runs.
+    With `region`, the client uses that region's nodes once it has discovered them, unless all of them fail.
     """
 
     _runtime = BlockingRuntime()

@@ -15,6 +15,7 @@ std::string Metrics::text(MetricsFormat format) const {
   write_access(out, instruments_);
   write_traces(out, traffic_.spans);
   write_cluster(out, instruments_);
+  write_regions(out, *vitals);
   write_clocks(out, instruments_);
   write_hints(out, instruments_, *vitals);
   const strong::Report shards = instruments_.shards();

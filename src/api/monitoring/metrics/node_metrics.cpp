@@ -1,3 +1,4 @@
+#include "api/http/region_names.hpp"
 #include "api/monitoring/metrics/metrics_parts.hpp"
 #include "api/monitoring/overview/arc_health.hpp"
 
@@ -22,7 +23,12 @@ void write_identity(Exposition& out, const Instruments& instruments, const Vital
   const auto view = instruments.metadata.view();
   const cluster::Node* const self = view->node(instruments.self);
   out.gauge("ouro_node_info", "Name and zone of this node; always 1.");
-  if (self != nullptr) out.sample(1, {{"node", self->name}, {"zone", self->zone}});
+  if (self != nullptr) {
+    Labels labels{{"node", self->name}, {"zone", self->zone}};
+    if (shows_regions(*view))
+      labels.emplace_back("region", view->region_name(view->region_of(self->id)));
+    out.sample(1, labels);
+  }
   std::set<std::string> codes;
   for (const NodeFault& fault : vitals.faults)
     if (!fault.transient) codes.insert(fault.code);
@@ -65,6 +71,18 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
     if (const cluster::Node* const peer = view->node(member.id))
       out.sample(std::chrono::duration<double>(member.round_trip_median).count(),
                  {{"peer", peer->name}});
+}
+
+void write_regions(Exposition& out, const Vitals& vitals) {
+  out.gauge("ouro_region_lag_seconds", "How far this node is behind another region.");
+  for (const RegionLink& link : vitals.region_links)
+    if (link.lag)
+      out.sample(std::chrono::duration<double>(*link.lag).count(), {{"region", link.region}});
+  out.counter("ouro_region_link_bytes", "Bytes exchanged with another region, after compression.");
+  for (const RegionLink& link : vitals.region_links) {
+    out.sample(number(link.bytes_sent), {{"region", link.region}, {"direction", "sent"}});
+    out.sample(number(link.bytes_received), {{"region", link.region}, {"direction", "received"}});
+  }
 }
 
 void write_clocks(Exposition& out, const Instruments& instruments) {

@@ -19,6 +19,8 @@ using namespace std::chrono_literals;
 constexpr Duration hint_old = 1h;
 /// Allows for weekly backups. The alert OuroBackupOld has the same threshold.
 constexpr Duration backup_old = std::chrono::days(8);
+/// The alert OuroRegionLag has the same threshold.
+constexpr Duration region_lag_high = 1min;
 constexpr Duration clock_off = 500ms;
 constexpr double load_high = 1.25, load_low = 0.75;
 constexpr std::size_t broken_links_listed = 10;
@@ -49,11 +51,14 @@ class Rules {
       : now_(situation), usual_clock_(usual_clock(situation.nodes)) {}
 
   std::vector<Advice> apply() && {
+    unreachable_regions();
     arcs();
     metadata();
     buckets();
     change();
     links();
+    region_lag();
+    region_backlog();
     absences();
     for (Advice& advice : node_advice(now_)) found_.push_back(std::move(advice));
     for (const NodeSituation& node : now_.nodes) {
@@ -73,6 +78,66 @@ class Rules {
     found_.push_back({severity, std::move(code), std::move(text), std::move(fix)});
   }
 
+  bool is_unreachable(const std::string& region) const {
+    return std::ranges::find(now_.regions.unreachable, region) != now_.regions.unreachable.end();
+  }
+
+  /// What the unreachable regions cause for clients of this node.
+  std::string region_effects() const {
+    const RegionSituation& regions = now_.regions;
+    std::vector<std::string> failing = regions.unavailable_buckets;
+    if (regions.defaults_unavailable) failing.insert(failing.begin(), "unconfigured buckets");
+    std::string text = "requests with scope=local continue";
+    if (!failing.empty()) text += ", but requests fail for " + name_list(failing);
+    if (regions.lacks_majority) text += "; members and buckets cannot change";
+    if (now_.changing) text += "; the topology change may have to wait";
+    return text;
+  }
+
+  void unreachable_regions() {
+    const std::vector<std::string>& absent = now_.regions.unreachable;
+    if (absent.empty()) return;
+    Duration shortest = Duration::max();
+    for (const NodeSituation& node : now_.nodes)
+      if (node.cut_off && node.silent_for) shortest = std::min(shortest, *node.silent_for);
+    Duration lag{};
+    for (const RegionLag& link : now_.regions.lags)
+      if (is_unreachable(link.from)) lag = std::max(lag, link.lag);
+    say(now_.regions.unavailable_buckets.empty() ? Severity::warning : Severity::critical,
+        "region_unreachable",
+        fmt::format("{} {} {} been unreachable for {}{}: {}. Restore the link or start the nodes, "
+                    "and the regions converge by themselves",
+                    absent.size() > 1 ? "regions" : "region", name_list(absent),
+                    absent.size() > 1 ? "have" : "has", words(shortest),
+                    lag > 0ns ? " (lag " + words(lag) + ")" : "", region_effects()),
+        "ouro cluster status");
+  }
+
+  void region_lag() {
+    std::vector<std::string> behind;
+    for (const RegionLag& link : now_.regions.lags)
+      if (link.lag > region_lag_high && !is_unreachable(link.from))
+        behind.push_back(fmt::format("{} is {} behind {}", link.to, words(link.lag), link.from));
+    if (behind.empty()) return;
+    say(Severity::warning, "region_lag",
+        fmt::format("region {}: unless the lag is falling after an outage, check the link's "
+                    "bandwidth and region_mib_per_second, and that anti-entropy is not paused",
+                    name_list(behind)),
+        "ouro repair status");
+  }
+
+  void region_backlog() {
+    const kv::RegionBacklog& backlog = now_.regions.backlog;
+    if (backlog.expired_values == 0 && backlog.idempotency_records == 0) return;
+    say(Severity::info, "region_backlog",
+        fmt::format("about {:.1f} MiB cannot be deleted until all regions are reachable (expired "
+                    "values: {}, idempotency records: {}, counting each replica): watch the free "
+                    "disk space",
+                    static_cast<double>(backlog.bytes) / (1 << 20), backlog.expired_values,
+                    backlog.idempotency_records),
+        "ouro top");
+  }
+
   void arcs() {
     if (now_.arcs.unavailable == 0) return;
     say(Severity::critical, "arcs_unavailable",
@@ -88,6 +153,7 @@ class Rules {
         "the metadata group has no leader, so members and buckets cannot change: start a majority "
         "of the voters or, if they are lost for good, run ouro cluster recover",
         "ouro cluster status");
+    if (now_.regions.lacks_majority) found_.back().caused_by = "region_unreachable";
   }
 
   void buckets() {
@@ -141,6 +207,11 @@ class Rules {
                     "or abort the change",
                     each_of(now_.change_waits_for)),
         "ouro cluster status");
+    if (std::ranges::all_of(now_.change_waits_for, [this](const std::string& name) {
+          const auto node = std::ranges::find(now_.nodes, name, &NodeSituation::name);
+          return node != now_.nodes.end() && node->cut_off;
+        }))
+      found_.back().caused_by = "region_unreachable";
   }
 
   // A node that is cut off from several others has one fault, so the node with the most broken
@@ -186,6 +257,8 @@ class Rules {
                         node.name),
             shell_command(with_operands(
                 {"ouro", "cluster", node.status == "staged" ? "unstage" : "leave"}, {node.name})));
+      } else if (node.cut_off) {
+        continue;
       } else if (node.silent_for && *node.silent_for >= silent_long) {
         say(Severity::warning, "node_silent",
             fmt::format("{} has been down for {}: restart it, or replace it with another node. If "
@@ -284,8 +357,10 @@ class Rules {
           fmt::format("{} staged change{} pending: review the plan and commit it", now_.staged,
                       now_.staged == 1 ? " is" : "s are"),
           "ouro cluster plan");
-    const auto members = static_cast<std::size_t>(
-        std::ranges::count(now_.nodes, std::string("active"), &NodeSituation::status));
+    const auto members =
+        static_cast<std::size_t>(std::ranges::count_if(now_.nodes, [](const NodeSituation& node) {
+          return node.status == "active" && node.stores_defaults;
+        }));
     if (members < now_.replicas)
       say(Severity::info, "few_nodes",
           fmt::format(
@@ -318,13 +393,17 @@ std::vector<Advice> advise(const Situation& situation) { return Rules(situation)
 Verdict judge(const Situation& situation, const std::vector<Advice>& advice) {
   const ArcHealth& arcs = situation.arcs;
   const bool urgent = !advice.empty() && advice.front().severity > Severity::info;
-  if (urgent && advice.front().severity == Severity::critical)
-    return {"critical", advice.front().text + "."};
+  const auto headline = [&advice] {
+    const Advice& first = advice.front();
+    const bool is_long = first.code == "region_unreachable";  // the advice has the details
+    return (is_long ? first.text.substr(0, first.text.find(':')) : first.text) + ".";
+  };
+  if (urgent && advice.front().severity == Severity::critical) return {"critical", headline()};
   if (arcs.quorum > 0)
     return {"degraded",
             fmt::format("{} of {} arcs are missing a replica; reads and writes continue.",
                         arcs.quorum, arcs.total)};
-  if (urgent) return {"degraded", advice.front().text + "."};
+  if (urgent) return {"degraded", headline()};
   return {"healthy", fmt::format("All {} arcs are fully replicated.", arcs.total)};
 }
 

@@ -7,6 +7,7 @@
 #include "api/http/node_fault.hpp"
 #include "api/monitoring/overview/arc_health.hpp"
 #include "cluster/planning/bucket_quorums.hpp"
+#include "kv/repair/region_report.hpp"
 #include "runtime/clock.hpp"
 
 #include <chrono>
@@ -58,6 +59,8 @@ struct NodeSituation {
   std::string url{};  ///< Of its client port.
   /// Identifiers of the CAs that can verify its node certificate, and of those that it trusts.
   std::vector<std::string> signers{}, trusted{};
+  bool cut_off = false;         ///< No node of its region is up.
+  bool stores_defaults = true;  ///< It is in the first region, and its weight is not 0.
 };
 
 /// Two live members that cannot connect in at least one direction. All by name.
@@ -70,6 +73,23 @@ struct BrokenLink {
 struct LastBackup {
   std::string destination;
   Duration age{};
+};
+
+/// How far the region `to` is behind `from`.
+struct RegionLag {
+  std::string from;
+  std::string to;
+  Duration lag{};
+};
+
+struct RegionSituation {
+  std::vector<std::string> unreachable{};  ///< Regions of which no node is up.
+  /// Because of these regions, requests to this node fail for:
+  std::vector<std::string> unavailable_buckets{};
+  bool defaults_unavailable = false;  ///< The buckets that were never configured.
+  bool lacks_majority = false;        ///< The other regions have no majority of the metadata votes.
+  std::vector<RegionLag> lags{};
+  kv::RegionBacklog backlog{};  ///< Summed over the nodes.
 };
 
 struct Situation {
@@ -89,6 +109,7 @@ struct Situation {
   cluster::UnmetQuorums unreachable_quorums{};  ///< Larger than the number that are up.
   std::vector<BrokenLink> broken_links{};       ///< Each pair once.
   std::optional<LastBackup> last_backup{};
+  RegionSituation regions{};
 };
 
 /// The most urgent first.

@@ -18,6 +18,12 @@ struct ArcHealth {
 };
 
 /// For buckets with `n` replicas. While an arc moves it is as good as the worse of its lists.
+/// With regions, an arc counts by its worst state in the regions that have a node up, because local
+/// requests do not need the others.
 ArcHealth arc_health(const cluster::View& view, unsigned n, const std::function<bool(NodeId)>& up);
+
+/// For buckets with the default replica count in `region`. All zero if the region owns no arcs.
+ArcHealth region_arc_health(const cluster::View& view, cluster::RegionId region,
+                            const std::function<bool(NodeId)>& up);
 
 }  // namespace ouro::api

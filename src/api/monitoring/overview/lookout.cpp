@@ -12,6 +12,7 @@ Task<OverviewParts> Lookout::look() const {
   parts.vitals = co_await documents_.of_all(std::move(request));
   const raft::GroupStatus group = co_await instruments_.administration.group();
   parts.leader = group.leader;
+  parts.voters = group.configuration.voters;
   parts.https = instruments_.https;
   parts.view = instruments_.metadata.view();
   parts.state = instruments_.administration.state();

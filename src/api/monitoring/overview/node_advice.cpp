@@ -93,11 +93,15 @@ class SharedFaults {
     if (is_among(faults_of_rejected_key, fault.code))
       for (const Group& group : groups_)
         if (is_among(faults_that_reject, group.first.code)) return group.first.code;
+    if (fault.code == "shard_unavailable" && !situation_.regions.unavailable_buckets.empty())
+      return "region_unreachable";
     if (fault.code != "shard_degraded") return {};
     for (const NodeSituation& node : situation_.nodes)
       // Release 0.2.0 does not say which voter is missing.
       if (node.silent_for && !node.lost && (fault.about.empty() || fault.about == node.name))
-        return *node.silent_for >= silent_long ? "node_silent" : "node_down";
+        return node.cut_off                      ? "region_unreachable"
+               : *node.silent_for >= silent_long ? "node_silent"
+                                                 : "node_down";
     return {};
   }
 

@@ -1,9 +1,11 @@
 #include "api/monitoring/overview/overview_json.hpp"
 
 #include "api/http/json_parts.hpp"
+#include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/advice.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
+#include "api/monitoring/overview/region_overview.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/planning/shard_moves.hpp"
@@ -77,8 +79,10 @@ std::string_view word(cluster::swim::State state) {
 /// Builds the document node by node, and what is to be judged along with it.
 class Overview {
  public:
-  explicit Overview(const OverviewParts& parts) : parts_(parts) {
-    for (const cluster::Node& node : parts.view->nodes()) all_weight_ += node.weight;
+  explicit Overview(const OverviewParts& parts)
+      : parts_(parts), regions_(parts, [this](NodeId node) { return is_up(node); }) {
+    for (const cluster::Node& node : parts.view->nodes())
+      weights_[parts.view->region_of(node.id)] += node.weight;
   }
 
   std::string build() && {
@@ -91,8 +95,10 @@ class Overview {
     now_.changing = parts_.state->change.has_value();
     now_.has_leader = parts_.leader != NodeId{};
     const cluster::State& state = *parts_.state;
-    now_.oversized_quorums = cluster::oversized_quorums(state, cluster::owner_count(state.table));
-    now_.unreachable_quorums = cluster::unreachable_quorums(state, up);
+    now_.oversized_quorums = cluster::oversized_quorums(state, state.table);
+    now_.unreachable_quorums = cluster::unreachable_quorums(
+        state, [this](NodeId node) { return is_up(node) || regions_.is_cut_off(node); });
+    now_.regions = regions_.situation();
     if (state.change) look_at_change();
     for (const auto& [ends, via] : relays_)
       now_.broken_links.push_back({ends.first, ends.second, via});
@@ -117,6 +123,7 @@ class Overview {
                   {"hints", hints()},
                   {"transfers", transfers()},
                   {"advice", advice_entries(advice)}};
+    regions_.add_to(document);
     if (state.last_backup)
       document["last_backup"] = last_backup_json(*state.last_backup, parts_.wall);
     return dump_json(document);
@@ -181,9 +188,13 @@ class Overview {
     if (!is_up(node.id))
       situation.silent_for =
           state == cluster::swim::State::alive ? Duration(0) : parts_.now - liveness->since;
-    const std::size_t arcs = parts_.view->ring().arcs_of(node.id).size();
+    const cluster::RegionId region = parts_.view->region_of(node.id);
+    situation.cut_off = regions_.is_cut_off(node.id);
+    situation.stores_defaults = node.weight > 0 && region == parts_.view->first_region();
+    const std::size_t arcs = arcs_owned(*parts_.view, node);
     const double share = static_cast<double>(arcs) / parts_.view->ring().arc_count();
-    situation.load = node.weight > 0 ? share * static_cast<double>(all_weight_) / node.weight : 1;
+    situation.load =
+        node.weight > 0 ? share * static_cast<double>(weights_[region]) / node.weight : 1;
 
     Json entry{{"name", node.name},
                {"id", to_integer(node.id)},
@@ -196,13 +207,14 @@ class Overview {
                {"reachable", self || parts_.reachable(node.id)},
                {"share", share},
                {"arcs", arcs}};
-    add_vitals(entry, situation);
+    if (shows_regions(*parts_.view)) entry["region"] = parts_.view->region_name(region);
+    add_vitals(node.id, entry, situation);
     if (situation.silent_for && !situation.lost) look_for_successor(node, situation);
     now_.nodes.push_back(std::move(situation));
     return entry;
   }
 
-  void add_vitals(Json& entry, NodeSituation& situation) {
+  void add_vitals(NodeId node, Json& entry, NodeSituation& situation) {
     const auto told = std::ranges::find(parts_.vitals, situation.name, &NodeDocument::node);
     Json vitals;
     std::string error = "it was not queried";
@@ -224,6 +236,7 @@ class Overview {
                                   .fix = "ouro node logs --level warn",
                                   .advisory = true});
     if (stale) return;
+    regions_.add_vitals(node, vitals);
     situation.version = text_at(vitals, "version");
     situation.storage_problem = text_at(vitals, "storage_problem");
     situation.faults = faults_in(vitals);
@@ -314,7 +327,8 @@ class Overview {
   };
 
   const OverviewParts& parts_;
-  std::uint64_t all_weight_ = 0;
+  RegionOverview regions_;
+  std::map<cluster::RegionId, std::uint64_t> weights_;
   Situation now_;
   std::uint64_t hint_bytes_ = 0;
   std::uint64_t transferred_ = 0;

@@ -23,7 +23,8 @@ struct OverviewParts {
   WallTime wall = 0;                 ///< The same moment.
   std::vector<NodeDocument> vitals;  ///< Of all members.
   Reachable reachable;
-  bool https = false;  ///< The scheme of members' URLs.
+  bool https = false;            ///< The scheme of members' URLs.
+  std::vector<NodeId> voters{};  ///< Of the metadata group.
 };
 
 std::string overview_json(const OverviewParts& parts);

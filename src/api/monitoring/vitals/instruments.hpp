@@ -5,10 +5,12 @@
 #include "api/monitoring/vitals/storage_report.hpp"
 #include "base/node_id.hpp"
 #include "cluster/administration.hpp"
+#include "cluster/relay/region_traffic.hpp"
 #include "cluster/relay/route.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/flow/statistics.hpp"
+#include "kv/repair/region_report.hpp"
 #include "runtime/resources.hpp"
 #include "strong/report.hpp"
 
@@ -51,6 +53,13 @@ struct Instruments {
   std::function<std::vector<cluster::Route>()> routes = [] {
     return std::vector<cluster::Route>();
   };
+  /// One entry for each other region, sorted by region. Any thread.
+  std::function<std::vector<cluster::RegionTraffic>()> region_traffic = [] {
+    return std::vector<cluster::RegionTraffic>();
+  };
+  std::function<kv::RegionLags()> region_lags = [] { return kv::RegionLags(); };  ///< Any thread.
+  /// Any thread.
+  std::function<kv::RegionBacklog()> region_backlog = [] { return kv::RegionBacklog(); };
   /// How far the clock of each peer that responds is ahead of this node's. Any thread.
   std::function<std::map<NodeId, Duration>()> clock_offsets = [] {
     return std::map<NodeId, Duration>();

@@ -5,6 +5,7 @@
 #include "api/monitoring/vitals/vitals_json.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -63,6 +64,7 @@ Task<void> Recorder::tick() {
     vitals_.faults.push_back(std::move(fault));
   vitals_.relayed = relayed_peers(instruments_);
   look_at_storage();
+  look_at_regions();
   note_dropped_hints();
   add_row();
   ++ticks_;
@@ -93,6 +95,34 @@ void Recorder::look_at_storage() {
     vitals_.faults.push_back(
         {vitals_.storage.rebuilding > 0 ? "storage_rebuilding" : "storage_corrupt",
          "has corrupt data: " + corruption.text, corruption.remedy});
+}
+
+void Recorder::look_at_regions() {
+  const std::vector<RegionLink> before = std::exchange(vitals_.region_links, {});
+  vitals_.region_backlog = instruments_.region_backlog();
+  const std::shared_ptr<const cluster::View> view = instruments_.metadata.view();
+  if (!view->has_regions() || readings_.size() < 2) return;
+  const std::chrono::duration<double> passed =
+      readings_.back().at - readings_[readings_.size() - 2].at;
+  const kv::RegionLags lags = instruments_.region_lags();
+  const auto liveness = instruments_.administration.liveness();
+  for (const cluster::RegionTraffic& traffic : instruments_.region_traffic()) {
+    RegionLink link{.region = std::string(view->region_name(traffic.region)),
+                    .round_trip = traffic.round_trip,
+                    .bytes_sent = traffic.bytes_sent,
+                    .bytes_received = traffic.bytes_received};
+    if (link.region.empty()) continue;
+    if (const auto lag = lags.find(traffic.region); lag != lags.end()) link.lag = lag->second;
+    link.reachable = std::ranges::any_of(liveness->members, [&](const auto& member) {
+      return member.state != cluster::swim::State::dead &&
+             view->region_of(member.id) == traffic.region;
+    });
+    const auto last = std::ranges::find(before, link.region, &RegionLink::region);
+    if (last != before.end() && last->bytes_received <= link.bytes_received && passed.count() > 0)
+      link.received_per_second = static_cast<std::uint64_t>(
+          static_cast<double>(link.bytes_received - last->bytes_received) / passed.count());
+    vitals_.region_links.push_back(std::move(link));
+  }
 }
 
 void Recorder::note_dropped_hints() {

@@ -34,6 +34,7 @@ class Recorder {
   Task<std::string> tell_vitals(DocumentRequest request) const;
   void take_resources();
   void look_at_storage();
+  void look_at_regions();
   void note_dropped_hints();
   void add_row();
 

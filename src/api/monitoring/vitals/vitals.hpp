@@ -5,11 +5,13 @@
 #include "api/monitoring/vitals/history.hpp"
 #include "api/monitoring/vitals/readings.hpp"
 #include "api/monitoring/vitals/storage_report.hpp"
+#include "kv/repair/region_report.hpp"
 #include "runtime/resources.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +34,17 @@ struct RelayedPeer {
   std::string via;
 };
 
+/// This node's link to another region.
+struct RegionLink {
+  std::string region{};
+  std::optional<Duration> lag{};  ///< Nothing if the node shares no arc with that region.
+  Duration round_trip{};          ///< Zero: unknown.
+  bool reachable = false;         ///< A node of that region is not marked down.
+  std::uint64_t bytes_sent = 0;
+  std::uint64_t bytes_received = 0;
+  std::uint64_t received_per_second = 0;
+};
+
 /// Of the last seconds.
 struct Vitals {
   std::string version;
@@ -47,6 +60,8 @@ struct Vitals {
   std::string storage_problem;      ///< Why no writes are taken; empty: they are.
   std::vector<NodeFault> faults;
   std::vector<RelayedPeer> relayed;
+  std::vector<RegionLink> region_links;
+  kv::RegionBacklog region_backlog;
   StorageReport storage;  ///< Causes and remedies.
   Row row;                ///< The same for the history and its charts.
 };

@@ -2,6 +2,7 @@
 
 #include "api/http/json_parts.hpp"
 
+#include <chrono>
 #include <cmath>
 
 namespace ouro::api {
@@ -54,6 +55,25 @@ Json relayed_entry(const Vitals& vitals) {
   for (const RelayedPeer& peer : vitals.relayed)
     peers.push_back({{"node", peer.node}, {"via", peer.via}});
   return peers;
+}
+
+void add_region_vitals(Json& document, const Vitals& vitals) {
+  if (vitals.region_links.empty()) return;
+  for (const RegionLink& link : vitals.region_links) {
+    Json entry{{"region", link.region},
+               {"reachable", link.reachable},
+               {"bytes", link.bytes_received},
+               {"bytes_per_second", link.received_per_second}};
+    if (link.lag)
+      entry["lag_seconds"] = short_number(std::chrono::duration<double>(*link.lag).count());
+    if (link.round_trip > Duration(0))
+      entry["round_trip_ms"] =
+          short_number(std::chrono::duration<double, std::milli>(link.round_trip).count());
+    document["region_links"].push_back(std::move(entry));
+  }
+  document["region_backlog"] = {{"expired_values", vitals.region_backlog.expired_values},
+                                {"idempotency_records", vitals.region_backlog.idempotency_records},
+                                {"bytes", vitals.region_backlog.bytes}};
 }
 
 Json limits_entry(const Resources& has) {
@@ -128,31 +148,33 @@ std::string vitals_json(const Vitals& vitals, const std::string& trust) {
   const Resources& has = vitals.resources;
   Json row = Json::array();
   for (const double value : vitals.row.values()) row.push_back(short_number(value));
-  return dump_json(Json{{"version", vitals.version},
-                        {"uptime", (vitals.now - std::min(vitals.now, has.started)) / 1'000'000},
-                        {"ops",
-                         {{"get", per_second(Operation::get)},
-                          {"put", per_second(Operation::put)},
-                          {"delete", per_second(Operation::remove)},
-                          {"scan", per_second(Operation::scan)}}},
-                        {"latency_us",
-                         {{"get", latency_entry(vitals.speed[Operation::get])},
-                          {"put", latency_entry(vitals.speed[Operation::put])}}},
-                        {"disk",
-                         {{"used", has.disk_total - std::min(has.disk_total, has.disk_free)},
-                          {"free", has.disk_free},
-                          {"total", has.disk_total}}},
-                        {"memory", {{"resident", has.resident}, {"budget", vitals.memory_budget}}},
-                        {"limits", limits_entry(has)},
-                        {"hints", hints_entry(vitals)},
-                        {"transfers", {{"arcs", vitals.transfers}, {"bytes", vitals.transferred}}},
-                        {"storage_problem", vitals.storage_problem},
-                        {"faults", faults_entry(vitals)},
-                        {"relayed", relayed_entry(vitals)},
-                        {"trust", Json::parse(trust, nullptr, false)},
-                        {"storage_remedy", vitals.storage.writes.remedy},
-                        {"loop_lag_us", short_number(vitals.loop_lag_us)},
-                        {"row", std::move(row)}});
+  Json document{{"version", vitals.version},
+                {"uptime", (vitals.now - std::min(vitals.now, has.started)) / 1'000'000},
+                {"ops",
+                 {{"get", per_second(Operation::get)},
+                  {"put", per_second(Operation::put)},
+                  {"delete", per_second(Operation::remove)},
+                  {"scan", per_second(Operation::scan)}}},
+                {"latency_us",
+                 {{"get", latency_entry(vitals.speed[Operation::get])},
+                  {"put", latency_entry(vitals.speed[Operation::put])}}},
+                {"disk",
+                 {{"used", has.disk_total - std::min(has.disk_total, has.disk_free)},
+                  {"free", has.disk_free},
+                  {"total", has.disk_total}}},
+                {"memory", {{"resident", has.resident}, {"budget", vitals.memory_budget}}},
+                {"limits", limits_entry(has)},
+                {"hints", hints_entry(vitals)},
+                {"transfers", {{"arcs", vitals.transfers}, {"bytes", vitals.transferred}}},
+                {"storage_problem", vitals.storage_problem},
+                {"faults", faults_entry(vitals)},
+                {"relayed", relayed_entry(vitals)},
+                {"trust", Json::parse(trust, nullptr, false)},
+                {"storage_remedy", vitals.storage.writes.remedy},
+                {"loop_lag_us", short_number(vitals.loop_lag_us)},
+                {"row", std::move(row)}};
+  add_region_vitals(document, vitals);
+  return dump_json(document);
 }
 
 std::string history_json(const History& history, std::uint64_t step, const std::string& series,

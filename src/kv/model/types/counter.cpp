@@ -214,7 +214,8 @@ Share CounterState::next_share(const CounterWriter& writer) const {
   for (const Part& part : parts_) {
     const std::optional<Share>& share = part.entry.share;
     const Dot& dot = part.sibling->dot;
-    const bool is_own = dot.actor == writer.dot.actor && dot.counter >= since;
+    const bool is_own =
+        dot.actor == writer.dot.actor && dot.counter >= since && dot.counter < writer.dot.counter;
     if (share && is_own && share_of(share->slot) == &part)
       return share_in(share->slot, share->last.epoch);
   }

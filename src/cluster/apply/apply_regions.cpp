@@ -1,0 +1,194 @@
+// The life of a region: its creation by a join, its name, and its loss.
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
+#include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/families.hpp"
+#include "cluster/state/layouts.hpp"
+#include "cluster/state/rules.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::cluster::apply_parts {
+namespace {
+
+Error no_such_region(const std::string& name) {
+  return refuse(ErrorCode::not_found,
+                "there is no region " + name + ": see ouro cluster status for the regions");
+}
+
+// State::regions is empty if it would only name region 0 `default`.
+void set_region_name(State& state, RegionId region, const std::string& name) {
+  if (state.regions.empty()) state.regions.emplace(RegionId{}, default_region);
+  state.regions[region] = name;
+  forget_empty_regions(state);
+}
+
+std::vector<NodeId> members_of_region(const State& state, RegionId region) {
+  std::vector<NodeId> nodes;
+  for (const auto& [node, member] : state.members)
+    if (region_of(state, node) == region) nodes.push_back(node);
+  return nodes;
+}
+
+// Only one change runs at a time. Declaring the nodes lost lets the running one end without them.
+Error change_blocks_loss(const State& state, RegionId region) {
+  std::vector<std::string> words{"ouro", "cluster", "lost", "--accept-data-loss"};
+  std::vector<std::string> names;
+  for (const NodeId node : members_of_region(state, region))
+    if (!state.members.at(node).lost) names.push_back(state.members.at(node).name);
+  std::string message =
+      "a topology change is running: wait for it to finish, or abort it, and then try again";
+  if (!names.empty())
+    message += ". If it waits for this region, first declare the region's nodes lost (" +
+               shell_command(with_operands(std::move(words), names)) + ")";
+  if (const std::optional<BucketChange>& moving = state.change->bucket;
+      moving && is_stored_only_in(state, moving->properties, region))
+    message += ". The change moves " +
+               (moving->name.empty() ? "the unconfigured buckets" : "bucket " + moving->name) +
+               " to this region alone, so the keys that have moved would be lost";
+  return refuse(ErrorCode::busy, std::move(message));
+}
+
+void drop_buckets_stored_only_in(State& state, RegionId region, const Origin& origin) {
+  std::vector<std::string> names;
+  for (const auto& [name, bucket] : state.buckets) {
+    // Other buckets without `regions` keep their properties, and are empty in the next first
+    // region.
+    const bool tied = !bucket.properties.regions.empty() || state.strong.contains(name);
+    if (!bucket.dropped && tied && is_stored_only_in(state, bucket.properties, region))
+      names.push_back(name);
+  }
+  for (const std::string& name : names) {
+    const auto strong = state.strong.find(name);
+    if (strong != state.strong.end() && strong->second.phase != StrongPhase::creating)
+      state.strong.edit().erase(name);
+    BucketProperties left;
+    begin_anew(state, left);
+    state.buckets[name] = Bucket{std::move(left), true};
+    told(state, origin, "bucket " + name + " was dropped with its only region");
+  }
+}
+
+Table table_without(const State& state, RegionId region) {
+  Table table = state.table;
+  std::erase_if(table.seats, [region](const auto& seat) { return seat.second.region == region; });
+  table.other_owners.erase(region);
+  table.first = first_region_with(state, table.seats);
+  if (auto promoted = table.other_owners.extract(table.first); !promoted.empty())
+    table.owners = std::move(promoted.mapped());
+  return table;
+}
+
+}  // namespace
+
+void forget_empty_regions(State& state) {
+  std::erase_if(state.regions,
+                [&](const auto& region) { return members_of_region(state, region.first).empty(); });
+  if (state.regions.size() == 1 && state.regions.begin()->first == RegionId{} &&
+      state.regions.begin()->second == default_region)
+    state.regions.clear();
+}
+
+Status check_joined_region(const State& state, const std::string& name) {
+  if (name.empty() || region_named(state, name)) return {};
+  if (const Status named = check_region_name(name); !named) return named;
+  if (state.regions.size() >= RegionLimits::regions)
+    return refuse(ErrorCode::busy, "the cluster has " + std::to_string(state.regions.size()) +
+                                       " regions, which is the limit: join one of them");
+  if (state.next_region > region_id_max)
+    return refuse(ErrorCode::busy, "the cluster has had " + std::to_string(state.next_region) +
+                                       " regions, which is the limit: join an existing one");
+  return {};
+}
+
+void enter_region(State& state, NodeId node, const std::string& name) {
+  const std::optional<RegionId> known =
+      name.empty() ? state.table.first : region_named(state, name);
+  const RegionId region = known ? *known : RegionId{state.next_region++};
+  state.staged.at(node).seat.region = region;
+  if (!known) set_region_name(state, region, name);
+}
+
+Status check_new_layout(const State& state, const BucketProperties& present,
+                        const BucketProperties& wanted) {
+  return wanted.regions == present.regions ? Status() : check_layout(state, wanted);
+}
+
+// After a loss two families can have equal layouts, and a bucket must stay in its own.
+void take_layout(State& state, const BucketProperties& present, BucketProperties& wanted) {
+  wanted.layout_family = wanted.regions == present.regions
+                             ? present.layout_family
+                             : assign_layout_family(state, wanted.regions);
+}
+
+bool removes_lost_region(const State& state) {
+  if (!state.change || state.change->aborting) return false;
+  return std::ranges::any_of(state.regions, [&](const auto& region) {
+    const std::vector<ring::Member> owners = ring_members(state.table.seats, region.first);
+    const auto is_lost = [&](const ring::Member& owner) { return state.members.at(owner.id).lost; };
+    return !owners.empty() && owners_in(state.change->target, region.first) == nullptr &&
+           std::ranges::all_of(owners, is_lost);
+  });
+}
+
+Result<Applied> carry_out(State& state, const RenameRegion& rename, const Origin& origin) {
+  if (const Status named = check_region_name(rename.from); !named) return named.error();
+  if (const Status named = check_region_name(rename.to); !named) return named.error();
+  const std::optional<RegionId> region = region_named(state, rename.from);
+  if (!region) return no_such_region(rename.from);
+  const std::string what = "region " + rename.from + " is now named " + rename.to;
+  if (rename.from == rename.to) return already(state, what);
+  if (region_named(state, rename.to))
+    return refuse(ErrorCode::exists,
+                  "there is already a region " + rename.to + ": choose another name");
+
+  begin(state);
+  set_region_name(state, *region, rename.to);
+  return told(state, origin, what);
+}
+
+// The region's nodes leave in a change like any other, so that the remaining replicas obtain the
+// `global` writes that only a few of them have. The change prunes the layouts when it ends.
+Result<Applied> carry_out(State& state, const LoseRegion& lose, const Origin& origin) {
+  if (const Status named = check_region_name(lose.region); !named) return named.error();
+  const std::optional<RegionId> region = region_named(state, lose.region);
+  if (!region) return no_such_region(lose.region);
+  const std::string what = "region " + lose.region + " was declared lost, accepting loss of data";
+  if (removes_lost_region(state) && owners_in(state.table, *region) != nullptr &&
+      std::ranges::none_of(state.change->target.seats,
+                           [&](const auto& seat) { return seat.second.region == *region; }))
+    return already(state, what);
+  const auto survives = [&](const auto& seat) {
+    return seat.second.region != *region && seat.second.weight > 0 &&
+           !state.members.at(seat.first).lost;
+  };
+  if (std::ranges::none_of(state.table.seats, survives))
+    return invalid("no node with data would remain: bootstrap a new cluster instead");
+  if (!lose.accept_data_loss)
+    return refuse(ErrorCode::denied,
+                  "acknowledged writes may exist only in region " + lose.region +
+                      ": bring it back, or accept the data loss (--accept-data-loss)");
+  if (state.change) return change_blocks_loss(state, *region);
+
+  state.staged_at = begin(state);
+  Change change;
+  change.origin = origin;
+  change.target = table_without(state, *region);
+  drop_buckets_stored_only_in(state, *region, origin);
+  for (const NodeId node : members_of_region(state, *region)) {
+    state.members.at(node).lost = true;
+    state.staged.erase(node);
+    if (state.table.seats.contains(node))
+      change.actions.emplace(node, Action{ActionKind::leave, NodeId{}, Seat{}, origin});
+    else
+      remove_member(state, node);
+  }
+  complete_drops(state, origin);
+  return begin_change(state, std::move(change), what);
+}
+
+}  // namespace ouro::cluster::apply_parts

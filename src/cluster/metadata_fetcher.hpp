@@ -1,0 +1,50 @@
+// Fetches committed metadata from peers when the leader does not deliver it.
+//
+// If the link between regions fails while an entry spreads, the nodes of one region are left at
+// different epochs, and the fence makes them reject each other's requests (rule `region-metadata`
+// in docs/internals/rules.md).
+#pragma once
+
+#include "cluster/liveness.hpp"
+#include "cluster/replicated_metadata.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/world.hpp"
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+namespace ouro::cluster {
+
+/// The reachable members that may have a newer epoch than `view`: those of this node's region
+/// that report one. If there are none: those of other regions that do, after all of this region if
+/// a request awaits a newer epoch.
+[[nodiscard]] std::vector<NodeId> metadata_sources(const View& view, const LivenessView& liveness,
+                                                   NodeId self, Epoch awaited,
+                                                   const std::function<bool(NodeId)>& reachable);
+
+/// For use on the control loop. Borrows its parts. Does nothing in a cluster without regions.
+class MetadataFetcher {
+ public:
+  struct Parts {
+    ReplicatedMetadata& metadata;
+    const Liveness& liveness;
+    Loop& loop;
+    NodeId self;
+  };
+  explicit MetadataFetcher(Parts parts);
+
+  /// Call it after each change of the state.
+  void wake();
+  Task<void> close();
+
+ private:
+  Task<void> run();
+
+  Parts parts_;
+  std::unique_ptr<Timer> timer_;  // exists while run() does
+  bool closing_ = false;
+  Nursery nursery_;  // last: what runs in it refers to all of the above
+};
+
+}  // namespace ouro::cluster

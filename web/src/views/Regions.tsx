@@ -1,0 +1,48 @@
+// The state of the regions and of the links between them, and what a plan means for both.
+
+import type { JSX } from 'preact';
+import type { Plan, Region, RegionLink } from '../api/types';
+import { bytes, duration, listed, micros, plural, unknown } from '../model/format';
+import { Sign, Table } from '../parts/basic';
+
+export function RegionSummary({ region }: { region: Region }): JSX.Element {
+  const mood = !region.reachable ? 'bad' : region.up < region.nodes ? 'warning' : 'good';
+  return (
+    <figcaption>
+      <Sign mood={mood}><b>{region.name}</b></Sign>
+      <p class="quiet">{region.reachable ? `${region.up} of ${plural(region.nodes, 'node')} up` : 'Unreachable'}{region.majority && '; holds the metadata majority'}</p>
+    </figcaption>
+  );
+}
+
+function lagText(seconds: number | null | undefined): string {
+  return seconds != null && seconds < 1 ? 'under 1 s' : duration(seconds);
+}
+
+export function RegionLinks({ links }: { links: RegionLink[] }): JSX.Element {
+  return (
+    <Table
+      label="Links between regions"
+      rows={links}
+      id={(link) => JSON.stringify([link.from, link.to])}
+      columns={[
+        { name: 'Link', cell: (link) => `${link.from} → ${link.to}` },
+        { name: 'State', cell: (link) => <Sign mood={link.reachable ? 'good' : 'bad'}>{link.reachable ? 'up' : 'down'}</Sign> },
+        { name: 'Lag', number: true, by: (link) => link.lag_seconds ?? undefined, cell: (link) => lagText(link.lag_seconds) },
+        { name: 'Round trip', number: true, cell: ({ round_trip_ms: ms }) => (ms == null ? unknown : micros(ms * 1000)) },
+        { name: 'Traffic', number: true, by: (link) => link.bytes_per_second ?? undefined, cell: ({ bytes_per_second: rate }) => (rate == null ? unknown : `${bytes(rate)}/s`) },
+      ]}
+    />
+  );
+}
+
+export function Crossings({ crossings = [], metadata }: Pick<Plan, 'crossings' | 'metadata'>): JSX.Element | null {
+  if (!metadata) return null;
+  const copies = crossings.map(({ from, to, bytes: size }) => `${size === null ? 'data' : bytes(size)} from ${from} to ${to}`);
+  return (
+    <p>
+      {copies.length ? `Between regions, the change copies ${listed(copies)}.` : 'No data moves between regions.'}{' '}
+      Afterwards {metadata.majority === null ? 'no single region' : <b>{metadata.majority}</b>} holds the metadata majority.
+    </p>
+  );
+}

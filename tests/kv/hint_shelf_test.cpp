@@ -135,5 +135,23 @@ TEST_CASE("a hint that the disk did not take is not counted, whatever a round fo
   CHECK(s.shelf.tallies().at(away).bytes == 0);
 }
 
+TEST_CASE("the hint of a retry still names all dots of the first attempt") {
+  SlowShelf s;
+  s.t.a().machine().lane_timing() = {};
+  Hint hint;
+  hint.target = away;
+  hint.data_key = key_of(0);
+  hint.n = 3;
+  hint.dot = dot(n1, 1);
+  const std::vector<Dot> all{dot(n1, 1), dot(n1, 2), dot(n1, 3)};
+  hint.frame = {{}, {all[0], all[1], all[2]}, all};
+  REQUIRE(s.t.a().run(s.shelf.keep(hint)));
+  SECTION("in memory") {}
+  SECTION("in a table file") { REQUIRE(s.t.a().db().flush_sync()); }
+  hint.frame.names = {hint.dot};
+  REQUIRE(s.t.a().run(s.shelf.keep(hint)));
+  CHECK(s.t.a().run(s.reader.names_in(hint_key(hint))) == all);
+}
+
 }  // namespace
 }  // namespace ouro::kv::hint_shelf_test

@@ -8,6 +8,7 @@
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace ouro::kv {
@@ -98,6 +99,22 @@ Task<Result<KeptObject>> HintReader::of_key(std::vector<NodeId> targets, std::st
   };
   auto finding = on_lane<KeptObject>(reads_, disk_queue_, deadline, std::move(work));
   co_return co_await std::move(finding);
+}
+
+Task<std::vector<Dot>> HintReader::names_in(std::string key) {
+  using Row = std::optional<SharedBytes>;
+  engine::ReadOptions options;
+  options.mode = ReadMode::cached;
+  Result<Row> row = db_.get(hints_table, key, options);
+  if (!row && row.error().code == ErrorCode::would_block) {
+    auto work = [this, key] { return db_.get(hints_table, key); };
+    auto reading = on_lane<Row>(reads_, disk_queue_, Deadline(), std::move(work));
+    row = co_await std::move(reading);
+  }
+  if (!row || !*row) co_return std::vector<Dot>();
+  Result<Hint> hint = decode_hint(key, **row);
+  if (!hint) co_return std::vector<Dot>();
+  co_return std::move(hint->frame.names);
 }
 
 // While all replicas of a hot key are away each of its writes leaves hints, and looks for those

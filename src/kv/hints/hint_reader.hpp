@@ -55,6 +55,10 @@ class HintReader {
   Task<Result<KeptObject>> of_key(std::vector<NodeId> targets, std::string data_key,
                                   Deadline deadline);
 
+  /// The dots that the hint in the row `key` names. None if there is no such row, or if it cannot
+  /// be read.
+  Task<std::vector<Dot>> names_in(std::string key);
+
   /// The next rows of a target from `start` on, up to about `bytes`; none: there are no more. The
   /// view tells the arcs.
   Task<Result<HintPage>> page(NodeId target, std::string start, std::size_t bytes,

@@ -17,6 +17,16 @@ WallTime older(WallTime one, WallTime other) {
   return std::min(one, other);
 }
 
+/// The hint of a retry replaces the row of the first attempt, but names only its first dot. If a
+/// fallback node coordinated the write, nothing else brings the other dots to the owners' clocks.
+void keep_names(Hint& hint, const std::vector<Dot>& replaced) {
+  for (const Dot& dot : replaced) {
+    const bool follows = dot.actor == hint.dot.actor && dot.counter > hint.dot.counter &&
+                         dot.counter - hint.dot.counter < sibling_count_max;
+    if (follows && hint.frame.context.contains(dot)) hint.frame.names.push_back(dot);
+  }
+}
+
 }  // namespace
 
 // Readers look at the table until count() has said what is in it.
@@ -55,6 +65,8 @@ Task<Status> HintShelf::count() {
 Task<Status> HintShelf::keep(Hint hint) {
   if (hint.since == 0) hint.since = parts_.clock.wall();
   const std::string key = hint_key(hint);
+  const std::vector<Dot> replaced = co_await parts_.reader.names_in(key);
+  keep_names(hint, replaced);
   const std::vector<SharedBytes> value = encode_hint(hint);
   std::size_t size = key.size();
   for (const SharedBytes& piece : value) size += piece.size();

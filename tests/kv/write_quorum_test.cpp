@@ -191,6 +191,17 @@ TEST_CASE(
   CHECK((counts.primaries == 5 && !counts.hinted));
 }
 
+TEST_CASE("a write to a growing list reports a majority only if the longer list has one") {
+  JointQuorum quorum(WriteQuorum(nodes({1}), 1), WriteQuorum(nodes({1, 2, 3}), 2));
+  quorum.acknowledge(NodeId(1));
+  quorum.acknowledge_hint(NodeId(2), NodeId(4));
+  REQUIRE(quorum.state() == WriteState::met);
+  CHECK(2 * quorum.counts().primaries <= quorum.counts().replicas);
+  CHECK(quorum.counts().hinted);
+  quorum.acknowledge(NodeId(2));
+  CHECK(2 * quorum.counts().primaries > quorum.counts().replicas);
+}
+
 TEST_CASE("a joint write is lost as soon as one of its quorums is") {
   JointQuorum quorum(WriteQuorum(nodes({1, 2, 3}), 2), WriteQuorum(nodes({1, 2, 4}), 2));
   quorum.acknowledge(NodeId(1));

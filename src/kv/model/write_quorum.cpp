@@ -166,13 +166,12 @@ VoteCounts JointQuorum::counts() const {
   bool majorities = true;
   for_each(*this, [&](const WriteQuorum& quorum, bool joint) {
     if (!joint) counts.replicas += quorum.replicas();
-    majorities = majorities &&
-                 (regional_.empty() || 2 * quorum.primaries_acknowledged() > quorum.replicas());
+    majorities = majorities && 2 * quorum.primaries_acknowledged() > quorum.replicas();
+    counts.hinted = counts.hinted || quorum.primaries_acknowledged() < quorum.acknowledged();
     if (joint != of_joint) return;
     counts.acknowledged += quorum.acknowledged();
     counts.primaries += quorum.primaries_acknowledged();
   });
-  counts.hinted = counts.primaries < counts.acknowledged;
   if (!majorities) counts.primaries = std::min(counts.primaries, counts.replicas / 2);
   return counts;
 }

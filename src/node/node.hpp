@@ -63,6 +63,9 @@ struct Seed {
   bool operator==(const Seed&) const = default;
 };
 
+/// The name of a node that is configured with neither a name nor any other node.
+constexpr const char* lone_node_name = "n1";
+
 struct NodeConfig {
   std::string directory;  ///< Made if it is missing; closed to all other users.
 

@@ -82,7 +82,8 @@ void check_overruled_settings(const SetupSigns& signs, Conditions& found) {
     return shell_command(with_operands({"ouro", "cluster", command}, {own->name, value}));
   };
   const NodeConfig& wish = signs.config;
-  if (!wish.name.empty() && wish.name != own->name)
+  const bool is_named = !wish.name.empty() && (wish.name != lone_node_name || !wish.seeds.empty());
+  if (is_named && wish.name != own->name)
     ignored("name", wish.name, own->name,
             shell_command(with_operands({"ouro", "node", "config"}, {own->name})));
   const cluster::Seat* const seat = cluster::seat(signs.state, signs.self);

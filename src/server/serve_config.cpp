@@ -1,3 +1,4 @@
+#include "node/node.hpp"
 #include "server/address_map.hpp"
 #include "server/identity_config.hpp"
 #include "server/serve.hpp"
@@ -54,7 +55,7 @@ Status check_ports(const Config& config) {
 void found_alone(Config& config) {
   cluster::Node node = config.alone;
   node.id = NodeId(1);
-  if (node.name.empty()) node.name = "n1";
+  if (node.name.empty()) node.name = ouro::node::lone_node_name;
   config.self = node.name;
   set_region(config.cluster, node, config.alone_region);
   config.cluster.nodes.push_back(std::move(node));

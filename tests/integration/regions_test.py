@@ -100,6 +100,8 @@ class TwoRegions(RegionTest):
         self.cut()
         self.expect(self.eu[0], "forwarded", b"to eu", bucket="unconfigured")
         self.assertIn(self.us[0].get("forwarded", "unconfigured", "?r=1&timeout=500").status, (503, 504))
+        eventually(lambda: b"hint: check the regions" in self.run_at(self.us[0], "get", "unconfigured", "k").stderr,
+                   "the command points to the link instead of a smaller quorum")
 
     def test_a_strict_read_returns_the_writes_that_its_scope_promises(self):
         for written, read, reader in (("local", "local", self.eu[1]), ("local", "each", self.us[1]),

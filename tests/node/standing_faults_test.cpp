@@ -51,6 +51,15 @@ TEST_CASE("a weight that differs from the cluster's is a fault only if it did at
   CHECK(node.look(3s).empty());
 }
 
+TEST_CASE("a member that restarts with the default name ignores no setting") {
+  for (const std::string name : {lone_node_name, "other"}) {
+    LoneNode node;
+    node.state.members[node.self].name = "db4";
+    node.config.name = name;
+    CHECK(node.look(0s) == (name == "other" ? "setting_ignored" : ""));
+  }
+}
+
 TEST_CASE("authentication below its feature level is a fault if it lasts") {
   LoneNode node;
   node.state.feature_level = 1;

@@ -42,6 +42,12 @@ Result<client::Answer> perform(const KeyCommand& command, client::Client& client
   return ask(client, command.reach, request);
 }
 
+/// Whether a quorum failed without any replica of its region, so that a smaller one would too.
+bool lacks_whole_region(const client::Answer& answer) {
+  const auto problem = nlohmann::json::parse(answer.body, nullptr, false);
+  return answer.detail.starts_with("region") && problem.contains("acked") && problem["acked"] == 0;
+}
+
 /// Empty where the general hint fits.
 std::string next_step(const Result<client::Answer>& answer, const KeyCommand& command) {
   const bool writes = command.what != KeyCommand::What::get;
@@ -56,7 +62,10 @@ std::string next_step(const Result<client::Answer>& answer, const KeyCommand& co
   if (!answer || answer->code != "quorum_not_met") return "";
   if (adds && bucket_type_of(*answer) != "counter") return "";  // a strong bucket has no -w
   std::string_view smaller = writes ? "-w 1" : "-r 1";
-  if (command.scope == "global" || command.scope == "each") smaller = "--scope local";
+  if (command.scope == "global" || command.scope == "each")
+    smaller = "--scope local";
+  else if (lacks_whole_region(*answer))
+    return "check the regions and their links with ouro cluster status";
   return fmt::format(
       "retry with {}, or see: {}", smaller,
       shell_command(with_operands({"ouro", "ring", "locate"}, {command.bucket, command.key})));

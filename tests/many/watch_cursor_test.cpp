@@ -122,4 +122,22 @@ TEST_CASE("a position too large for a token is stored, and is too old once that 
   CHECK(client.ask(kv::encode_cursor(orphan, "polled", "")).resync);
 }
 
+TEST_CASE("a cursor outlasts a slow rolling restart, and all boots are closed afterwards") {
+  LongPoller client(4);
+  SimCluster& world = client.cluster;
+  client.poll_until_quiet();
+  for (const NodeId machine : world.nodes()) {
+    for (int i = 0; i < 6; ++i) client.put(std::to_string(10 * to_integer(machine) + i));
+    world.kill(machine);
+    world.start(machine);
+    world.scheduler().run_for(70s);
+  }
+  REQUIRE(world.state(NodeId(1))->closing.closed.at != 0);
+  client.poll_until_quiet();
+  CHECK(client.counts.size() == 18);
+  REQUIRE(world.wait(11min, [&] { return !has_unclosed_boots(*world.state(NodeId(1))); }));
+  world.scheduler().run_for(5s);
+  CHECK_FALSE(client.poll());
+}
+
 }  // namespace ouro::node::watch_cursor_test

@@ -170,6 +170,17 @@ TEST_CASE("a replacement receives the writes that only another region has", "[re
     CHECK(s.held(added, key) == Values{s.marker(key)});
 }
 
+TEST_CASE("a removed node serves from its own region until it shuts down", "[regions][r-moves]") {
+  RegionStage s(in_regions("eu:3,us:3"), "eu:3,us:2");
+  s.carry_out(cluster::StageLeave{us2});
+  s.commit();
+  REQUIRE(s.soon([&] { return !s.world.state(us2)->members.contains(us2); }));
+  s.cut_now("us");
+  REQUIRE(s.put(us1, "k", "v"));
+  CHECK(s.read(us2, "k") == Values{"v"});
+  CHECK(s.put(us2, "other", "w"));
+}
+
 TEST_CASE("a lost region leaves every layout, and writes with scope each survive it",
           "[regions][r-moves]") {
   RegionStage s(in_regions("eu:3,us:3"), "us:3,eu:3");

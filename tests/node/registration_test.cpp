@@ -26,6 +26,25 @@ TEST_CASE("a node that dies before it hears that it was let in is that member wh
   CHECK(cluster.state(n1)->members.size() == 4);
 }
 
+TEST_CASE("a new node that is cut off does not serve with metadata from before its join") {
+  bool served = false;
+  for (int step = 0; !served; ++step) {
+    CAPTURE(step);
+    REQUIRE(step < 100);
+    SimCluster cluster(1);
+    REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == 3; }));
+    const NodeId machine = cluster.add();
+    for (const NodeId member : {n1, n2, n3})
+      cluster.network().set_round_trip(machine, member, 100ms);
+    const auto let_in = [&] { return cluster.state(n1)->members.size() == 4; };
+    REQUIRE(cluster.scheduler().run_until(let_in, 30s));
+    cluster.scheduler().run_for(step * 50ms);
+    cluster.network().isolate(machine);
+    served = cluster.wait(10s, [&] { return cluster.ready(machine); });
+    if (served) CHECK(cluster.state(machine)->members.size() == 4);
+  }
+}
+
 TEST_CASE("a node that loses power at any moment of joining is a member when it is back") {
   SimCluster cluster(3, SimClusterOptions{1, 1});
   REQUIRE(cluster.wait(30s, [&] { return cluster.ready(n1); }));

@@ -56,6 +56,7 @@ void use_bootstrap_expect(NodeConfig& config);
 inline void close_boots_early(SimClusterOptions& options) {
   options.repair.closer.interval = std::chrono::milliseconds(400);
   options.repair.closer.calm = std::chrono::milliseconds(400);
+  options.repair.closer.watched_interval = Duration();
 }
 
 /// Nodes n1, n2, ... on machines 1, 2, ..., all running after construction. Machines name nodes

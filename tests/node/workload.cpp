@@ -145,7 +145,9 @@ Task<void> Workload::write_and_remove(std::string id) {
   // Where others stood in for a replica a reader may miss what they have, and is told so.
   if ((*read)->values.empty() && put->scope.had_majority(put->written) &&
       scope.had_majority(**read) && scope.intersects(put->scope))
-    wrong_.push_back(key + " was acknowledged and then not found");
+    wrong_.push_back(key + " was acknowledged " + terms_of(*put) +
+                     ", and then not found through machine " + std::to_string(to_integer(at)) +
+                     scope.text() + " in epoch " + std::to_string((*read)->epoch));
   if ((*read)->values.empty()) co_return;
   at = some_node();
   if (!cluster_.running(at)) co_return;

@@ -3,6 +3,8 @@
 #include "cluster/state/counter_slots.hpp"
 #include "cluster/state/layouts.hpp"
 
+#include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,6 +25,21 @@ void add_buckets(ViewParts& parts, const State& state, const View* previous) {
   parts.buckets = same ? previous->parts().buckets : bucket_properties(state);
   for (const std::string& name : suspended)
     parts.buckets.edit().try_emplace(name, bucket(state, name)).first->second.value_max = 0;
+}
+
+std::map<NodeId, RegionId> former_members(const State& state, const View* previous) {
+  if (previous == nullptr) return {};
+  std::map<NodeId, RegionId> former = previous->parts().former_members;
+  for (const Node& node : previous->nodes())
+    if (!state.members.contains(node.id)) former.emplace(node.id, node.region);
+  return former;
+}
+
+std::shared_ptr<const ClosedBoots> latest_closing(const State& state, const View* previous) {
+  const ClosedBoots& closed = state.closing.closed;
+  if (closed.at == 0) return nullptr;
+  auto known = previous != nullptr ? previous->parts().closed_boots : nullptr;
+  return known && known->at == closed.at ? known : std::make_shared<const ClosedBoots>(closed);
 }
 
 }  // namespace
@@ -51,6 +68,8 @@ View view_of(const State& state, const View* previous) {
   parts.feature_level = state.feature_level;
   parts.strong = state.strong;
   parts.counter_slots = current_counter_slots(state);
+  parts.closed_boots = latest_closing(state, previous);
+  parts.former_members = former_members(state, previous);
   parts.region_names = state.regions;
   parts.regions = region_rings(state.table, state.epoch);
   if (state.change) {

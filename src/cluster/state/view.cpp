@@ -125,8 +125,9 @@ std::vector<RegionId> View::regions() const {
 
 RegionId View::region_of(NodeId id) const {
   if (!has_regions()) return first_region();
-  const Node* const member = node(id);
-  return member != nullptr ? member->region : first_region();
+  if (const Node* const member = node(id)) return member->region;
+  const auto former = parts_.former_members.find(id);
+  return former != parts_.former_members.end() ? former->second : first_region();
 }
 
 std::string_view View::region_name(RegionId region) const {

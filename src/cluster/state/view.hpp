@@ -170,6 +170,8 @@ struct RegionRings {
   std::map<RegionId, ring::Ring> others = {};  ///< Of the other regions that have owners.
 };
 
+struct ClosedBoots;
+
 /// What a View is made of.
 struct ViewParts {
   std::uint64_t cluster = 0;    ///< The cluster's id: nodes of different ones never talk.
@@ -198,6 +200,11 @@ struct ViewParts {
   RegionRings target_regions = {};  ///< With `target`.
   /// Members of weight 0. They own no arcs and store nothing, but may vote on the metadata.
   std::set<NodeId> dataless = {};
+  /// The regions of the members of earlier views that were removed since. A removed node serves
+  /// requests until it has shut down, and they must stay in its region.
+  std::map<NodeId, RegionId> former_members = {};
+  /// The latest closing of boots; null if there was none.
+  std::shared_ptr<const ClosedBoots> closed_boots = {};
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -228,7 +235,7 @@ class View {
   /// The regions that have members: the first region, then the others by id.
   std::vector<RegionId> regions() const;
   RegionId first_region() const { return parts_.regions.first; }
-  /// The first region if there is no such member.
+  /// The first region if there is no such member or former member.
   RegionId region_of(NodeId id) const;
   bool same_region(NodeId a, NodeId b) const {
     return !has_regions() || region_of(a) == region_of(b);

@@ -1,15 +1,29 @@
 #include "kv/feed/change_log.hpp"
 
+#include "kv/model/closed_boots.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 
+#include <algorithm>
 #include <map>
+#include <optional>
 #include <utility>
 
 namespace ouro::kv {
 namespace {
+
+/// An arc that was split since the closing has the digest of the whole.
+std::optional<std::uint64_t> closing_digest(const cluster::ClosedBoots& closed, ArcId arc) {
+  if (closed.arcs == 0 || closed.arcs > arc.arc_count()) return std::nullopt;
+  const auto digests = std::ranges::equal_range(
+      closed.digests, arc.arc / (arc.arc_count() / closed.arcs), {}, &cluster::ArcDigest::arc);
+  for (const ArcId source : {arc, arc.parent()})
+    for (const cluster::ArcDigest& digest : digests)
+      if (digest.n == source.n) return digest.hash;
+  return std::nullopt;
+}
 
 class NewsReader {
  public:
@@ -17,7 +31,7 @@ class NewsReader {
   NewsReader(const ArcSnapshot& at, const ChangesOrder& order, std::size_t& left)
       : at_(at), order_(order), left_(left), log_(*at.db, at.arc, at.snapshot) {}
 
-  Result<ArcNews> read(const DotSet& told) {
+  Result<ArcNews> read(const DotSet& told, const cluster::ClosedBoots* closed) {
     const Result<DotSet> clock = clock_in(at_);
     if (!clock) return clock.error();
     ArcNews news;
@@ -33,6 +47,7 @@ class NewsReader {
       if (const Status status = look_up(interval, news); !status) return status.error();
     }
     for (auto& [key, dots] : keys_) news.keys.push_back({key, std::move(dots)});
+    if (!news.more && !closed_rest_.empty()) add_closed_rest(told, closed, news);
     return news;
   }
 
@@ -55,13 +70,20 @@ class NewsReader {
       return true;
     });
     if (news.more || rest.first > rest.last) return read;
-    news.seen.add(rest);
-    // A boot that was closed counts as seen to its end: most of that never was.
-    if (rest.last == counter_max) {
-      news.others.add(rest);
-      news.ended = true;
-    }
+    (rest.last == counter_max ? closed_rest_ : news.seen).add(rest);
     return read;
+  }
+
+  void add_closed_rest(const DotSet& told, const cluster::ClosedBoots* closed,
+                       ArcNews& news) const {
+    news.seen.add(closed_rest_);
+    if (closed == nullptr) return;
+    DotSet writes = told;
+    writes.add(news.others);
+    for (const ChangedKey& key : news.keys) writes.add(key.dots);
+    const DotSet boots = dots_of(closed->up_to);
+    if (writes.intersection(boots).hash() == closing_digest(*closed, at_.arc))
+      news.others.add(news.seen.intersection(boots));
   }
 
   /// An empty row is of a key in the other half of what was one arc.
@@ -76,6 +98,7 @@ class NewsReader {
   std::size_t& left_;
   DotLogReader log_;
   std::map<std::string, DotSet> keys_;
+  DotSet closed_rest_;  // of closed boots, the dots after their last rows
 };
 
 /// Rows that are still with an arc that was cut in two (kv/storage/halving.hpp) would pass for
@@ -92,7 +115,7 @@ Status check_logs_whole(engine::Db& db, const engine::Snapshot& snapshot) {
 }  // namespace
 
 Result<std::vector<ArcNews>> read_news(engine::Db& db, const ChangesOrder& order,
-                                       std::size_t rows_max) {
+                                       std::size_t rows_max, const cluster::ClosedBoots* closed) {
   std::vector<ArcNews> all;
   std::size_t left = rows_max;
   const auto snapshot = db.snapshot();
@@ -100,7 +123,7 @@ Result<std::vector<ArcNews>> read_news(engine::Db& db, const ChangesOrder& order
   if (!whole) return whole.error();
   for (const ArcTold& arc : order.arcs) {
     const ArcSnapshot at{&db, snapshot, nullptr, {arc.arc, order.n, order.arc_count}};
-    Result<ArcNews> news = NewsReader(at, order, left).read(arc.told);
+    Result<ArcNews> news = NewsReader(at, order, left).read(arc.told, closed);
     if (!news) return news.error();
     all.push_back(std::move(*news));
   }

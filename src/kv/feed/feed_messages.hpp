@@ -54,10 +54,11 @@ struct ChangedKey {
 };
 struct ArcNews {
   ring::Arc arc = 0;
-  DotSet seen;         ///< Beyond what was told.
-  bool more = false;   ///< There are so many that not all are here.
-  DotSet others;       ///< Of these, writes to other keys.
-  bool ended = false;  ///< Among the others is what is left of boots that were closed.
+  DotSet seen;        ///< Beyond what was told.
+  bool more = false;  ///< There are so many that not all are here.
+  DotSet others;      ///< Of these, writes to other keys.
+  /// `others` has dots of closed boots that may have been writes. Only earlier releases set it.
+  bool ended = false;
   std::vector<ChangedKey> keys;
 };
 

@@ -93,7 +93,10 @@ Task<Result<std::vector<ArcNews>>> FeedSource::changes(ChangesOrder order, Insta
   const LoopSemaphore::Permit permit = disk_reads_.try_acquire(1);
   if (!permit.granted())
     co_return Error{ErrorCode::busy, "too many watches are waiting for this node's disk"};
-  auto work = [&db = parts_.db, order = std::move(order)] { return read_news(db, order); };
+  auto work = [&db = parts_.db, order = std::move(order),
+               closed = parts_.metadata.view()->parts().closed_boots] {
+    return read_news(db, order, changes_at_once, closed.get());
+  };
   auto reading = on_lane<std::vector<ArcNews>>(parts_.lane, std::move(work));
   Result<std::vector<ArcNews>> news = co_await std::move(reading);
   // What was removed from this node meanwhile must not look as if nothing had happened.

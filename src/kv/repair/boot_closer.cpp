@@ -22,6 +22,11 @@ bool sealed_anew(const cluster::State& state) {
          });
 }
 
+bool has_watched_bucket(const cluster::View& view) {
+  return std::ranges::any_of(view.families(),
+                             [&](unsigned family) { return view.watches(family); });
+}
+
 }  // namespace
 
 std::vector<cluster::CloseBoots> closing_commands(Epoch sealed,
@@ -34,12 +39,6 @@ std::vector<cluster::CloseBoots> closing_commands(Epoch sealed,
     commands.back().digests.push_back(digest);
   }
   return commands;
-}
-
-DotSet dots_of(const std::map<NodeId, Boot>& up_to) {
-  DotSet dots;
-  for (const auto& [node, boot] : up_to) dots.add_closed({node, boot});
-  return dots;
 }
 
 BootCloser::BootCloser(Parts parts)
@@ -87,7 +86,10 @@ Task<void> BootCloser::look() {
 bool BootCloser::is_time(const cluster::State& state) {
   const Instant now = parts_.loop.clock().now();
   if (std::exchange(epoch_, state.epoch) != state.epoch) since_ = now;
+  if (std::exchange(closed_at_, state.closing.closed.at) != state.closing.closed.at)
+    watches_until_ = now + parts_.limits.watched_interval;
   if (state.change || !has_unclosed_boots(state)) return false;
+  if (now < watches_until_ && has_watched_bucket(*parts_.metadata.view())) return false;
   if (!sealed_anew(state) && now - since_ < parts_.limits.calm) return false;
   return std::ranges::all_of(state.members, [&](const auto& entry) {
     const auto& [node, member] = entry;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "cluster/administration.hpp"
+#include "kv/model/closed_boots.hpp"
 #include "kv/repair/agreement.hpp"
 #include "kv/repair/repair_limits.hpp"
 #include "runtime/nursery.hpp"
@@ -49,6 +50,8 @@ class BootCloser {
   std::unique_ptr<Timer> timer_;
   Epoch epoch_ = 0;  // of the cluster when it changed last
   Instant since_{};
+  Epoch closed_at_ = 0;      // of the latest closing
+  Instant watches_until_{};  // cursors from before that closing are valid until then
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };
@@ -56,8 +59,5 @@ class BootCloser {
 /// The commands that tell the log of the proof, each of a size that it takes.
 std::vector<cluster::CloseBoots> closing_commands(Epoch sealed,
                                                   std::vector<cluster::ArcDigest> digests);
-
-/// All dots of the boots up to the ones named.
-DotSet dots_of(const std::map<NodeId, Boot>& up_to);
 
 }  // namespace ouro::kv

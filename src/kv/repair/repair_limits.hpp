@@ -1,6 +1,7 @@
 // How often do owners compare, and how much is kept for one that is away?
 #pragma once
 
+#include "kv/replica/log_retention.hpp"
 #include "runtime/clock.hpp"
 
 #include <chrono>
@@ -13,6 +14,9 @@ struct CloserLimits {
   Duration interval = std::chrono::seconds(5);
   /// So long the cluster must not have changed: restarts seldom come alone.
   Duration calm = std::chrono::seconds(30);
+  /// The least time between two closings while a bucket is watched. A watch can resume across one
+  /// closing only (kv/feed/change_log.hpp).
+  Duration watched_interval = log_kept;
 };
 
 /// Of one event loop.

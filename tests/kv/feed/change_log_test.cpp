@@ -1,5 +1,6 @@
 #include "kv/feed/change_log.hpp"
 
+#include "kv/model/closed_boots.hpp"
 #include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/kv/transfer_steps.hpp"
@@ -22,8 +23,9 @@ ChangesOrder order_of(DotSet told = {}) {
   return order;
 }
 
-ArcNews news_of(TransferHost& host, const ChangesOrder& order, std::size_t rows = 1000) {
-  const Result<std::vector<ArcNews>> news = read_news(host.db(), order, rows);
+ArcNews news_of(TransferHost& host, const ChangesOrder& order, std::size_t rows = 1000,
+                const cluster::ClosedBoots* closed = nullptr) {
+  const Result<std::vector<ArcNews>> news = read_news(host.db(), order, rows, closed);
   REQUIRE(news.has_value());
   REQUIRE(news->size() == 1);
   return news->front();
@@ -33,6 +35,17 @@ DotSet dots_of(const ArcNews& news) {
   DotSet dots = news.others;
   for (const ChangedKey& key : news.keys) dots.add(key.dots);
   return dots;
+}
+
+/// Closes the only boot of the host's stored clock.
+cluster::ClosedBoots close_boot(TransferHost& host) {
+  const DotSet seen = host.clock();
+  const Actor boot = seen.intervals().front().actor;
+  cluster::ClosedBoots closed{1, {{boot.node, boot.boot}}, 4, {{arc1.arc, arc1.n, seen.hash()}}};
+  engine::Batch batch;
+  batch.put(clocks_table, clock_key(arc1), encode_clock(kv::dots_of(closed.up_to)));
+  REQUIRE(host.db().commit_sync(std::move(batch), engine::Durability::disk).has_value());
+  return closed;
 }
 
 }  // namespace
@@ -85,18 +98,38 @@ TEST_CASE("what is left of a closed boot is no change") {
   Transfer t;
   fill(t.a(), 3);
   const DotSet told = t.a().clock();
-  DotSet closed = told;
-  closed.add_closed(told.intervals().front().actor);
-  engine::Batch batch;
-  batch.put(clocks_table, clock_key(arc1), encode_clock(closed));
-  REQUIRE(t.a().db().commit_sync(std::move(batch), engine::Durability::disk).has_value());
-  const ArcNews late = news_of(t.a(), order_of(told));
+  cluster::ClosedBoots closed = close_boot(t.a());
+  SECTION("in the same ring") {}
+  SECTION("after the arcs were doubled") {
+    closed.arcs /= 2;
+    closed.digests.front().arc /= 2;
+  }
+  const ArcNews late = news_of(t.a(), order_of(told), 1000, &closed);
   CHECK(late.keys.empty());
-  CHECK(late.ended);
+  CHECK_FALSE(late.seen.empty());
   CHECK(late.seen == late.others);
-  const ArcNews all = news_of(t.a(), order_of());
-  CHECK(all.keys.size() == 3);
-  CHECK(dots_of(all) == closed);
+  const ArcNews first = news_of(t.a(), order_of(), 2, &closed);
+  REQUIRE(first.more);
+  const ArcNews second = news_of(t.a(), order_of(dots_of(first)), 2, &closed);
+  CHECK(first.keys.size() + second.keys.size() == 3);
+  CHECK(dots_of(second) == kv::dots_of(closed.up_to).difference(dots_of(first)));
+}
+
+TEST_CASE("a write of a closed boot whose row was trimmed is seen and not named") {
+  Transfer t;
+  fill(t.a(), 3);
+  const Interval writes = t.a().clock().intervals().front();
+  const Dot last{writes.actor, writes.last};
+  const DotSet earlier = t.a().clock().difference({last});
+  const cluster::ClosedBoots closed = close_boot(t.a());
+  engine::Batch batch;
+  batch.remove(changes_table, change_key(arc1, last));
+  REQUIRE(t.a().db().commit_sync(std::move(batch), engine::Durability::disk).has_value());
+  for (const DotSet& told : {DotSet(), earlier}) {
+    const ArcNews news = news_of(t.a(), order_of(told), 1000, &closed);
+    CHECK(news.seen.contains(last));
+    CHECK_FALSE(dots_of(news).contains(last));
+  }
 }
 
 TEST_CASE("changes whose row was trimmed are seen and not named") {

@@ -25,6 +25,7 @@ constexpr Duration voter_grace = 30s;
 constexpr Duration farewell = 10s;
 /// Arcs on their way to one node at a time.
 constexpr std::size_t arcs_per_node = 8;
+constexpr std::size_t arcs_per_node_with_regions = 32;
 /// Whoever holds a bucket for longer has ended half way.
 constexpr Duration hold_time = 10s;
 /// A learner that lacks fewer entries may vote.
@@ -156,7 +157,8 @@ Task<void> Steward::carry_on_change() {
     co_await propose(std::move(body));
     co_return;
   }
-  std::vector<ring::Arc> start = arcs_to_start(*state, lists, arcs_per_node);
+  std::vector<ring::Arc> start = arcs_to_start(
+      *state, lists, has_regions(*state) ? arcs_per_node_with_regions : arcs_per_node);
   if (!start.empty()) {
     CommandBody body = StartArcs{state->change->id, std::move(start)};
     co_await propose(std::move(body));

@@ -181,6 +181,27 @@ TEST_CASE("a removed node serves from its own region until it shuts down", "[reg
   CHECK(s.put(us2, "other", "w"));
 }
 
+TEST_CASE("consistency=all and scans work while a rate-limited change adds a region",
+          "[regions][r-moves]") {
+  SimClusterOptions options = in_regions("eu:3,us:3");
+  options.arcs = 16;
+  options.configure = [](NodeId, NodeConfig& config) { config.region_bytes_per_second = 10'000; };
+  RegionStage s(options, "eu:3");
+  SeededRandom random(1);
+  for (int key = 0; key < 16; ++key) {
+    std::string value(30'000, ' ');
+    for (char& byte : value) byte = static_cast<char>(random.next());
+    REQUIRE(s.put(eu1, "k" + std::to_string(key), value));
+  }
+  s.change_layout("b", "eu:3,us:3");
+  for (int key = 0; s.state()->change; ++key) {
+    REQUIRE(key < 1000);
+    const std::string target = "/v1/kv/b/new" + std::to_string(key % 16);
+    REQUIRE(s.rest(eu1, "PUT", target + "?scope=global&consistency=all", "v").status / 100 == 2);
+    REQUIRE(s.rest(us1, "GET", "/v1/kv/b?order=token&scope=each&limit=1").status == 200);
+  }
+}
+
 TEST_CASE("a lost region leaves every layout, and writes with scope each survive it",
           "[regions][r-moves]") {
   RegionStage s(in_regions("eu:3,us:3"), "us:3,eu:3");

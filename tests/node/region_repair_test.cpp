@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace ouro::node::region_repair_test {
 namespace {
@@ -315,6 +316,19 @@ TEST_CASE("a refilled replica does not count for global reads before it has hear
   CHECK_FALSE(s.get(eu2, "k3", {.scope = global, .quorum = 3}));
   s.heal();
   CHECK(s.soon([&] { return s.get(eu1, "k3", {.scope = global, .quorum = 6}).has_value(); }));
+}
+
+TEST_CASE("a region fetches missed writes although its first replica's disk has stalled",
+          "[regions][r-repair]") {
+  RegionStage s(in_regions("eu:3,us:3"), "eu:3,us:3");
+  const std::vector<NodeId> us = s.replicas("k0", "us");
+  s.cut("us");
+  s.write_keys(eu1, "k", 1);
+  s.pass(10s);
+  s.world.machine(us[0]).lane_timing() = {1h, 1h};
+  s.heal();
+  s.pass(1min);
+  CHECK(s.held(us[1], "k0") == Values{s.marker("k0")});
 }
 
 }  // namespace

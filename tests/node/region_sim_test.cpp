@@ -1,7 +1,7 @@
 // Random runs of two or three regions. Besides the faults of other runs, links are cut for long or
-// in one direction, bandwidth is limited, dot logs are truncated and whole regions lose power.
-// Meanwhile layouts change, regions are added and removed, and nodes are replaced. Some runs end
-// with the loss of a region.
+// in one direction, bandwidth is limited, dot logs are truncated, disks stall and whole regions
+// lose power. Meanwhile layouts change, regions are added and removed, and nodes are replaced. Some
+// runs end with the loss of a region.
 //
 // OURO_SIM_SEED=N runs that seed alone; OURO_REGION_COUNT=M runs M seeds from there (default 12).
 #include "cluster/state/state_check.hpp"
@@ -51,6 +51,7 @@ struct Scenario {
   bool truncates_log = false;
   bool loses_power = false;
   bool loses_region = false;
+  bool stalls_disk = false;
 };
 
 Scenario draw_scenario(Random& random) {
@@ -76,6 +77,7 @@ Scenario draw_scenario(Random& random) {
   scenario.strong = random.one_in(5);
   scenario.loses_power = random.one_in(3);
   scenario.loses_region = !scenario.strong && random.one_in(4);
+  scenario.stalls_disk = random.one_in(4);
   return scenario;
 }
 
@@ -178,6 +180,17 @@ class Simulation {
     }
   }
 
+  Task<void> stall_disk(NodeId node) {
+    Clock& clock = cluster_.clock();
+    const Duration stall = 1ms * (1000 + random_.below(7000));
+    co_await sleep_until(clock, clock.now() + 1ms * random_.below(12'000));
+    note("the disk of machine " + std::to_string(to_integer(node)) + " stalls");
+    sim::Machine& machine = cluster_.machine(node);
+    machine.lane_timing() = {stall, stall};
+    co_await sleep_until(clock, clock.now() + 500ms);
+    machine.lane_timing() = machine.options().lane_timing;
+  }
+
   void start_faults(std::vector<std::string> buckets, bool clock_faults) {
     operator_.start(scenario_.goal, std::move(buckets), kept_region_, fault_time);
     sim::NemesisOptions options;
@@ -187,6 +200,10 @@ class Simulation {
                      random_.next(), options);
     if (scenario_.loses_power)
       sim::spawn(cluster_.scheduler(), sim::outside, lose_power(any_region()));
+    const std::vector<NodeId>& nodes = cluster_.nodes();
+    if (scenario_.stalls_disk)
+      sim::spawn(cluster_.scheduler(), sim::outside,
+                 stall_disk(nodes[random_.below(nodes.size())]));
   }
 
   void end_faults() {

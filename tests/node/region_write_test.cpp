@@ -257,5 +257,25 @@ TEST_CASE("typed buckets merge what both regions wrote during a cut", "[regions]
   }
 }
 
+TEST_CASE("a timeout below the round trip does not hold back later writes", "[regions][r-writes]") {
+  RegionStage s(in_regions("eu:3,us:3"), "eu:3,us:3");
+  REQUIRE(s.rest(eu1, "PUT", "/v1/kv/b/k?scope=each&timeout=40", "first").status >= 500);
+  s.pass(50ms);
+  REQUIRE(s.put(eu1, "k", "second"));
+  s.pass(300ms);
+  CHECK(s.held(us1, "k") == Values{"second"});
+}
+
+TEST_CASE("a relay waits for a slow replica if another one is down", "[regions][r-writes]") {
+  RegionStage s(in_regions("eu:3,us:3"), "eu:3,us:3");
+  const std::vector<NodeId> us = s.replicas("k", "us");
+  s.world.kill(us[1]);
+  s.pass(8s);
+  s.world.network().set_round_trip(us[0], us[2], 200ms);
+  s.count_crossings(s.marker("k"));
+  REQUIRE(s.put(eu1, "k", s.marker("k"), {each}));
+  CHECK(s.crossings == Counts{{"eu to us", 1}});
+}
+
 }  // namespace
 }  // namespace ouro::node::region_write_test

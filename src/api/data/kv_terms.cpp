@@ -1,6 +1,7 @@
 #include "api/data/kv_terms.hpp"
 
 #include "api/http/text.hpp"
+#include "kv/model/targets.hpp"
 #include "kv/request.hpp"
 
 #include <algorithm>
@@ -106,10 +107,10 @@ Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string
                             NodeId self) {
   if (!view.has_regions()) return read_terms(query, replicas_in_scope(view, bucket, {}, self));
   KvTerms scoped;
-  bool wants_majority = false;
+  std::string_view level;
   bool has_numbers = false;
   for (const auto& [name, value] : query) {
-    if (name == "consistency") wants_majority = value == "quorum" || value == "strict";
+    if (name == "consistency") level = value;
     has_numbers = has_numbers || quorum_named(scoped, name) != nullptr;
     if (auto problem = read_other(scoped, name, value)) return *std::move(problem);
   }
@@ -119,9 +120,9 @@ Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string
     const std::string scope(cluster::name(scoped.scope.value_or(bucket.scope)));
     return is_bound ? bad_parameter(terms.error().detail + " with scope=" + scope) : terms.error();
   }
-  if (wants_majority && !has_numbers)
+  if (level != "one" && !has_numbers)
     for (std::optional<unsigned>* const quorum : {&terms->r, &terms->w, &terms->pr, &terms->pw})
-      if (quorum->has_value()) *quorum = kv::majority_of_each;
+      if (quorum->has_value()) *quorum = level == "all" ? kv::all_of_each : kv::majority_of_each;
   return terms;
 }
 

@@ -2,6 +2,7 @@
 
 #include "runtime/coroutine.hpp"
 #include "runtime/frame.hpp"
+#include "runtime/message_kinds.hpp"
 #include "runtime/not_served.hpp"
 #include "runtime/reply.hpp"
 
@@ -15,6 +16,14 @@ namespace {
 constexpr Duration link_check_interval = std::chrono::milliseconds(200);
 /// Covers four hops between continents, with a retransmission.
 constexpr Duration route_probe_timeout = std::chrono::seconds(3);
+
+/// Scans and backups use the bulk lane too, but a client waits for them. They are charged to the
+/// link's rate without being delayed.
+bool is_scan(const Message& request) {
+  const std::optional<RelayTrailer> trailer = trailer_of(request);
+  const auto kind = static_cast<kv::ScanKind>(trailer ? trailer->kind : request.kind);
+  return kind >= kv::ScanKind::page && kind <= kv::ScanKind::buckets;
+}
 
 Message echo_message() { return {kind_of(RelayKind::echo), {}, {}}; }
 
@@ -99,7 +108,7 @@ void RelayPeers::send(NodeId peer, PeerLane lane, Message request, Instant deadl
 
 void RelayPeers::send_directly(NodeId peer, PeerLane lane, Message&& request, Instant deadline,
                                Done&& done) {
-  if (lane == PeerLane::bulk)
+  if (lane == PeerLane::bulk && !is_scan(request))
     if (const auto link = remote_.find(peer); link != remote_.end())
       return bulk_gate_.send(peer, link->second, std::move(request), deadline, std::move(done));
   direct_.send(peer, lane, std::move(request), deadline, std::move(done));

@@ -42,7 +42,9 @@ void record_vote(const WritePtr& pending, const Answer& answer) {
 bool has_all_votes(const RelayedWrite& write) { return write.late.empty(); }
 
 bool has_enough_votes(const RelayedWrite& write) {
-  const auto counts = [](const RelayedVote& vote) { return !vote.error || vote.holder; };
+  const auto counts = [&write](const RelayedVote& vote) {
+    return !vote.error || (vote.holder && !write.placed.replicas.contains(*vote.holder));
+  };
   const auto others = static_cast<std::size_t>(std::ranges::count_if(write.votes, counts));
   return has_all_votes(write) || 2 * (1 + others) > write.replicas;
 }

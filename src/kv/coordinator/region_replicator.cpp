@@ -17,6 +17,8 @@ using RegionList = boost::container::small_vector<RegionId, 3>;
 
 /// For a write that no client waits for. It does not depend on the client's timeout.
 constexpr Duration relay_timeout = std::chrono::seconds(5);
+/// A client's timeout below this may expire on an idle link, so it is no sign of congestion.
+constexpr Duration congestion_time = std::chrono::seconds(1);
 /// Anti-entropy compares clocks about as often.
 constexpr Duration coverage_interval = std::chrono::seconds(1);
 
@@ -191,7 +193,8 @@ void RegionReplicator::on_result(const WritePtr& write, const Answer& answer, bo
   if (awaited && needs_votes(*write, region)) return queue(write, region, true);
   if (is_final || open_attempt(*write, region) != nullptr) return;
   // Another copy would add to the congestion.
-  const bool congested = failed_with(ErrorCode::timeout) || failed_with(ErrorCode::busy);
+  const bool congested = (failed_with(ErrorCode::timeout) && answer.time >= congestion_time) ||
+                         failed_with(ErrorCode::busy);
   if (!congested) return queue(write, region, false);
   with_.statistics.frames_not_relayed.add();
   pause(*write, region);

@@ -44,7 +44,8 @@ class NewsReader {
     for (const Interval& interval : missing.intervals()) {
       news.more = left_ == 0;
       if (news.more) break;
-      if (const Status status = look_up(interval, news); !status) return status.error();
+      const bool is_closed = clock->contains({interval.actor, counter_max});
+      if (const Status status = look_up(interval, is_closed, news); !status) return status.error();
     }
     for (auto& [key, dots] : keys_) news.keys.push_back({key, std::move(dots)});
     if (!news.more && !closed_rest_.empty()) add_closed_rest(told, closed, news);
@@ -53,7 +54,7 @@ class NewsReader {
 
  private:
   /// Dots without a row are in `seen` and nowhere else: the log was trimmed, or never had them.
-  Status look_up(const Interval& interval, ArcNews& news) {
+  Status look_up(const Interval& interval, bool is_closed, ArcNews& news) {
     Interval rest = interval;  // behind the last row
     const Status read = log_.read(interval, [&](const Dot& dot, std::string_view data_key) {
       news.more = left_ == 0;
@@ -61,7 +62,7 @@ class NewsReader {
       --left_;
       (is_ours(data_key) ? keys_[std::string(data_key)] : news.others).add(dot);
       // What lies between two rows has none.
-      if (interval.closed()) {
+      if (is_closed) {
         news.seen.add(dot);
       } else {
         news.seen.add(Interval{interval.actor, rest.first, dot.counter});
@@ -70,7 +71,7 @@ class NewsReader {
       return true;
     });
     if (news.more || rest.first > rest.last) return read;
-    (rest.last == counter_max ? closed_rest_ : news.seen).add(rest);
+    (is_closed ? closed_rest_ : news.seen).add(rest);
     return read;
   }
 
@@ -98,7 +99,7 @@ class NewsReader {
   std::size_t& left_;
   DotLogReader log_;
   std::map<std::string, DotSet> keys_;
-  DotSet closed_rest_;  // of closed boots, the dots after their last rows
+  DotSet closed_rest_;  // the unreported dots of closed boots
 };
 
 /// Rows that are still with an arc that was cut in two (kv/storage/halving.hpp) would pass for

@@ -43,6 +43,7 @@ void sort_by_time(std::span<NodeId> nodes, NodeId self, const Expected& expected
 }  // namespace
 
 std::size_t quorum_size(unsigned requested, std::size_t replicas) {
+  if (requested == all_of_each) return replicas;
   return requested != 0 && requested != majority_of_each ? requested : replicas / 2 + 1;
 }
 

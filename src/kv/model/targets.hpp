@@ -16,7 +16,10 @@ namespace ouro::kv {
 
 using Reachable = std::function<bool(NodeId)>;
 
-/// `requested`, or the majority of `replicas` if it is 0 or majority_of_each.
+/// Like majority_of_each, for all replicas of each list.
+constexpr unsigned all_of_each = majority_of_each + 1;
+
+/// `requested`; the majority of `replicas` for 0 and majority_of_each, and all for all_of_each.
 std::size_t quorum_size(unsigned requested, std::size_t replicas);
 
 /// The same, but at most `replicas`.

@@ -30,6 +30,8 @@ constexpr int region_ticks = 4;
 constexpr int backlog_intervals = 10;
 /// After so many failed remote fetches of an arc, the next replica of the region takes over.
 constexpr unsigned remote_failures_max = 3;
+/// It takes over all arcs once this node has stored nothing for so long, as with a stalled disk.
+constexpr Duration remote_stall_max = 25s;
 /// For so many intervals after a start, a node that has not caught up compares more often.
 constexpr int catch_up_intervals = 10;
 constexpr int catch_up_speed = 4;
@@ -293,8 +295,10 @@ void AntiEntropy::begin_pulls() {
   if (closing_ || paused_) return;
   const std::vector<DuePull> due = due_pulls();
   if (pulling_remotely_.empty() &&
-      std::ranges::none_of(due, [](const DuePull& each) { return each.source.remote; }))
+      std::ranges::none_of(due, [](const DuePull& each) { return each.source.remote; })) {
     remote_window_ = parts_.limits.remote_pulls;
+    remote_idle_ = parts_.loop.clock().now();
+  }
   for (const auto& [failed, arc, source] : due)
     if (has_room(source.remote)) begin_pull(arc, source, false);
   for (auto& [arc, sources] : boots_.rests_wanted()) {
@@ -379,6 +383,8 @@ void AntiEntropy::forget_fetched(ArcId arc, ArcLedger& ledger) {
 }
 
 bool AntiEntropy::fetches_remotely(ArcId arc) const {
+  const Instant worked = std::max({started_, remote_idle_, parts_.receiver.progressed()});
+  if (parts_.loop.clock().now() - worked > remote_stall_max) return false;
   const auto owned = arcs_.all().find(arc);
   return owned != arcs_.all().end() && !paused_ && owned->second.ledger.fetches_remotely &&
          owned->second.ledger.remote_failures < remote_failures_max;

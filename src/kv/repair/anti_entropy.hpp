@@ -127,6 +127,7 @@ class AntiEntropy final : public RemoteOwners {
   std::set<ArcId> pulling_;
   std::set<ArcId> pulling_remotely_;  // a subset
   std::size_t remote_window_;         // how many of those may run; failures halve it
+  Instant remote_idle_{};             // when none was last running or due
   Instant late_arrival_{};            // when a remote write last arrived late without being fetched
   std::uint64_t rounds_ = 0, keys_repaired_ = 0, arcs_streamed_ = 0;
   Instant started_{};

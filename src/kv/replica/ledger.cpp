@@ -1,5 +1,7 @@
 #include "kv/replica/ledger.hpp"
 
+#include "kv/model/run_counters.hpp"
+
 #include <algorithm>
 #include <tuple>
 #include <utility>
@@ -8,11 +10,15 @@ namespace ouro::kv {
 
 namespace {
 
-/// Takes whole boots out of `dots`: no run has so many writes, they are closed ones.
+/// Takes whole boots out of `dots`: no run has so many writes, they are closed ones. That
+/// includes the unused counters below the base of an unregistered run.
 DotSet take_closed(DotSet& dots) {
   DotSet closed;
-  for (const Interval& interval : dots.intervals())
-    if (interval.last == counter_max) closed.add(interval);
+  for (const Interval& interval : dots.intervals()) {
+    const bool below_base = interval.last - interval.first >= counter_lead_max &&
+                            dots.contains({interval.actor, counter_max});
+    if (interval.last == counter_max || below_base) closed.add(interval);
+  }
   dots.subtract(closed);
   return closed;
 }

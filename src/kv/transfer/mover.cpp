@@ -24,6 +24,10 @@ constexpr Duration telling_time = 5s;
 /// (kv/model/passed.hpp), of which there may not be many. A change of plan ends it sooner.
 constexpr Duration pull_time = 1h;
 constexpr std::size_t fetches_max = 4;
+/// With regions, a small arc takes only round trips. Each fetch that ends within `quick_fetch` lets
+/// one more run at once. Large arcs do not, because their chunks would time out on a slow link.
+constexpr std::size_t extra_fetches_max = 12;
+constexpr Duration quick_fetch = 3s;
 constexpr Duration witness_time = 3s;
 /// A source that is there and does not answer is done without only after this, as a dead one is.
 constexpr Duration silence_max = 60s;
@@ -76,13 +80,14 @@ void Mover::begin_fetches() {
   const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
   if (!state->change) {
     left_to_others_.clear();
+    extra_fetches_ = 0;
     return silent_.clear();
   }
   const cluster::ArcLists lists(*state);
   for (ring::Arc arc = 0; arc < state->arc_count(); ++arc) {
     const cluster::ArcMove& move = state->change->arcs[arc];
     if (move.phase != cluster::ArcPhase::write_both) continue;
-    if (under_way_.size() >= fetches_max) return;
+    if (under_way_.size() >= fetches_max + extra_fetches_) return;
     if (under_way_.contains(arc)) continue;
     const std::vector<NodeId> waited_for = uncovered(*state, lists, arc);
     if (std::ranges::find(waited_for, parts_.self) == waited_for.end()) continue;
@@ -154,6 +159,9 @@ Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
     for (; goes_on() && rest > Duration(); rest -= try_again)
       co_await sleep_until(parts_.control.clock(), parts_.control.clock().now() + try_again);
   }
+  const bool widens = parts_.metadata.view()->has_regions() &&
+                      parts_.control.clock().now() - under_way_[arc].since < quick_fetch;
+  extra_fetches_ = widens ? std::min(extra_fetches_ + 1, extra_fetches_max) : extra_fetches_ / 2;
   under_way_.erase(arc);
   timer_->wake();
 }

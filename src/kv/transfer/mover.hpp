@@ -84,6 +84,7 @@ class Mover {
   std::map<ring::Arc, std::pair<Epoch, Instant>> left_to_others_;
   std::map<NodeId, Instant> silent_;    ///< Sources that look alive and do not answer: since when.
   std::map<ArcId, Instant> not_taken_;  ///< Left arcs that no owner took: when to ask again.
+  std::size_t extra_fetches_ = 0;       ///< How many more than usual may run at once.
   bool dropping_ = false;
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above

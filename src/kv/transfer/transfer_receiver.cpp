@@ -153,6 +153,7 @@ Task<Result<Pulled>> TransferReceiver::pull(PullOrder order, bool* source_failed
                       "the arc transfer timed out; last error: " + ended.error().message};
     co_await sleep_until(parts_.clock, again);
   }
+  progressed_ = parts_.clock.now();
   // Not waited for long: a session that is not closed ends by itself.
   const CloseOrder close{pull.order.arc, pull.session};
   pull.order.deadline = std::min(pull.order.deadline, parts_.clock.now() + 1s);
@@ -225,6 +226,7 @@ Task<Status> TransferReceiver::stream(Pull& pull, DotSet clock) {
     std::string end = chunk->end;
     const Status taken = co_await take_chunk(pull, std::move(start), std::move(*chunk), proven);
     if (!taken) co_return taken;
+    progressed_ = parts_.clock.now();
     start = std::move(end);
   } while (!start.empty());
   co_return pull.unread;
@@ -320,6 +322,7 @@ Task<Status> TransferReceiver::take_differences(Pull& pull, DotSet clock, DotSet
     const Status merged = co_await parts_.home.streams().merge_part(std::move(part), nullptr);
     if (!merged && merged.error().code != ErrorCode::corruption) co_return merged;
     if (!merged) unread = merged;
+    progressed_ = parts_.clock.now();
     start = chunk->end;
   } while (!start.empty());
   co_return unread;

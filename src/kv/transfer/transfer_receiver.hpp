@@ -86,6 +86,9 @@ class TransferReceiver {
   /// after a restart).
   Task<Status> drop(ArcId arc);
 
+  /// When a pull last merged a chunk or succeeded.
+  Instant progressed() const { return progressed_; }
+
  private:
   struct Pull;
   /// Nothing else moves or removes the arc while it lives.
@@ -123,6 +126,7 @@ class TransferReceiver {
 
   Parts parts_;
   std::set<ArcId> under_way_;
+  Instant progressed_{};
   bool ending_ = false;
 };
 

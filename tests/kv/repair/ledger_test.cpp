@@ -1,5 +1,6 @@
 // What a node concludes from comparing clocks.
 #include "kv/replica/ledger.hpp"
+#include "kv/model/run_counters.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
@@ -115,6 +116,20 @@ TEST_CASE("only what all owners are known to have may leave the dot log") {
   ledger.compared(n2, up_to(5), up_to(9), start, 1);
   CHECK(ledger.common(up_to(9), others) == up_to(5));
   CHECK(ledger.common(up_to(9), {}) == up_to(9));
+}
+
+TEST_CASE("the closing of an unregistered boot leaves no write missing") {
+  const Actor boot{NodeId(1), 5};
+  DotSet open, closed;
+  open.add(Interval{boot, counter_base_min + 1, counter_base_min + 3});
+  closed.add_closed(boot);
+  OwnerRecord record;
+  record.seen = closed;
+  record.update(open, Instant());
+  CHECK(record.here.empty());
+  CHECK_FALSE(record.closed.empty());
+  record.seen = open;
+  CHECK(record.lacks(closed) == 0);
 }
 
 }  // namespace

@@ -156,5 +156,18 @@ TEST_CASE("a page of records has version 2 only if it names regions") {
   CHECK(decoded->records == "records");
 }
 
+TEST_CASE("a strong bucket with an even n is restored with one more replica") {
+  RegionWorld world;
+  world.source.buckets["bank"] = {{}, R"({"conflict":"strong","n":4,"regions":"eu:2,us:2"})", 1, 7};
+  world.source.buckets["homed"] = {
+      {}, R"({"conflict":"strong","home":"us","n":2,"regions":"eu:1,us:1"})", 1, 8};
+  REQUIRE(world.create().has_value());
+  REQUIRE(world.restore().has_value());
+  CHECK(world.target.buckets["bank"].properties ==
+        R"({"conflict":"strong","regions":"eu:3,us:2"})");
+  CHECK(mentions(world.target.buckets["homed"].properties, "eu:1,us:2"));
+  CHECK(mentions(world.environment.notices, "bank gets regions=eu:3,us:2"));
+}
+
 }  // namespace
 }  // namespace ouro::backup::regions_test

@@ -39,6 +39,12 @@ void create_strong(State& state, const std::string& name, const BucketProperties
   done(state, CreateStrong{name, CreateStep::activate, since, properties});
 }
 
+void settle_shards(State& state) {
+  const std::vector<ShardPlacement> shards = state.strong.at("s").shards;
+  for (unsigned number = 0; number < shards.size(); ++number)
+    done(state, ReportShard{"s", number, shards[number].group, shards[number].wanted_at, false});
+}
+
 void check_shards(const State& state, const std::map<RegionId, unsigned>& wanted, RegionId leader) {
   for (const ShardPlacement& shard : state.strong.at("s").shards) {
     std::map<RegionId, unsigned> counts;
@@ -210,6 +216,18 @@ TEST_CASE("a strong bucket has an odd number of replicas, no scope, and a home i
   for (const BucketProperties& properties :
        {strong_in({{eu, 2}, {us, 2}}), strong_in({{eu, 3}}, us), scoped})
     refused(state, CreateStrong{"s", CreateStep::suspend, 0, properties});
+}
+
+TEST_CASE("a strong bucket keeps the even n that a lost region left it with") {
+  State state = founded_in({"eu", "eu", "us", "us", "ap"});
+  create_strong(state, "s", strong_in({{eu, 2}, {us, 2}, {ap, 1}}));
+  done(state, LoseRegion{"ap", true});
+  settle_shards(state);
+  carry_through(state);
+  BucketProperties properties = strong_in({{eu, 2}, {us, 2}});
+  properties.ttl_seconds = 60;
+  done(state, SetBucket{"s", properties});
+  refused(state, SetBucket{"s", strong_in({{eu, 1}, {us, 1}})});
 }
 
 }  // namespace

@@ -79,6 +79,20 @@ Status check_regions(const BucketInfo& bucket, const ClusterInfo& cluster) {
                            bucket.name, absent)};
 }
 
+std::string odd_regions(const BucketInfo& bucket) {
+  const std::vector<BucketRegion> parts = regions_of(bucket, {});
+  unsigned all = 0;
+  for (const BucketRegion& part : parts) all += part.replicas;
+  if (!bucket.strong || parts.empty() || all % 2 == 1) return "";
+  std::string enlarged = text_property(bucket, "home");
+  if (enlarged.empty()) enlarged = parts.front().region.name;
+  std::string layout;
+  for (const auto& [region, replicas] : parts)
+    layout += fmt::format("{}{}:{}", layout.empty() ? "" : ",", region.name,
+                          replicas + (region.name == enlarged ? 1 : 0));
+  return layout;
+}
+
 BucketInfo in_first_region(BucketInfo bucket, const ClusterInfo& cluster) {
   if (absent_region(bucket, cluster).empty()) return bucket;
   nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);

@@ -29,6 +29,11 @@ struct BucketRegion {
 /// Error invalid_argument if the cluster has no nodes with data in one of the bucket's regions.
 [[nodiscard]] Status check_regions(const BucketInfo& bucket, const ClusterInfo& cluster);
 
+/// The loss of a region can leave a strong bucket with an even n, with which none can be created.
+/// Returns its `regions` with one more replica in its home, or else in the first of them. Empty for
+/// any other bucket.
+[[nodiscard]] std::string odd_regions(const BucketInfo& bucket);
+
 /// The bucket without what check_regions() rejects, so that it is stored in the first region. It
 /// gets as many replicas as its largest region had. A strong bucket gets an odd number, and
 /// three if it had that many in all.

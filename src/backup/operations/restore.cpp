@@ -329,10 +329,7 @@ class RestoreRun {
     const unsigned nodes = nodes_for(bucket, info_);
     const Result<FittedProperties> properties = fit_properties(bucket, nodes);
     if (!properties) return properties.error();
-    if (properties->lowered)
-      environment_.notify(
-          fmt::format("warning: the quorums of bucket {} are lowered to {}, the number of nodes",
-                      bucket.name, nodes));
+    for (const std::string& warning : properties->warnings) environment_.notify(warning);
     // After a restore by prefix, finish() cannot tell which buckets this run created.
     const std::string& wanted = options_.prefix.empty() ? properties->loading : properties->final;
     const Preparation steps = prepare_bucket(bucket, wanted, target);

@@ -1,5 +1,6 @@
 #include "backup/operations/restore_plan.hpp"
 
+#include "backup/operations/bucket_regions.hpp"
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "runtime/record_parts.hpp"
@@ -42,6 +43,16 @@ Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes
     if (quorum == properties.end() || !quorum->is_number_unsigned() || *quorum <= nodes) continue;
     *quorum = nodes;
     fitted.lowered = true;
+  }
+  if (fitted.lowered)
+    fitted.warnings.push_back(
+        fmt::format("warning: the quorums of bucket {} are lowered to {}, the number of nodes",
+                    bucket.name, nodes));
+  if (const std::string regions = odd_regions(bucket); !regions.empty()) {
+    properties["regions"] = regions;
+    properties.erase("n");  // the cluster derives it
+    fitted.warnings.push_back(fmt::format(
+        "warning: strong bucket {} gets regions={}, because n must be odd", bucket.name, regions));
   }
   fitted.final = properties.dump();
   // The limit may have been lowered after larger values were written. Ordinary buckets waive it.

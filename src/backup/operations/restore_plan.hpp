@@ -29,6 +29,7 @@ struct FittedProperties {
   std::string final{};    ///< With quorums that a cluster of this size can meet.
   std::string loading{};  ///< The same, but accepting every value that the bucket may hold.
   bool lowered = false;   ///< A quorum was lowered.
+  std::vector<std::string> warnings{};  ///< One for each kind of change.
 };
 /// Error corruption if the properties are not a JSON object.
 Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes);

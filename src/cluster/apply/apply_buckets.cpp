@@ -85,6 +85,14 @@ Status check_room(const State& state, const BucketProperties& present) {
                                      "one of them, or copy this bucket's keys into a new one");
 }
 
+/// A strong bucket may keep the even n that the loss of a region left it with.
+Status check_wanted_properties(const State& state, const SetBucket& set) {
+  const Layout& layout = set.properties.regions;
+  const bool keeps = state.strong.contains(set.name) && !layout.empty() &&
+                     layout == bucket(state, set.name).regions;
+  return keeps ? check_stored_properties(set.properties) : check_properties(set.properties);
+}
+
 Error being_configured() {
   return refuse(ErrorCode::busy, "another bucket configuration is in progress: try again");
 }
@@ -197,7 +205,7 @@ std::string bucket_title(const std::string& bucket) {
 
 Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& origin) {
   if (const Status checked = check_bucket_name(set.name); !checked) return checked.error();
-  if (const Status checked = check_properties(set.properties); !checked) return checked.error();
+  if (const Status checked = check_wanted_properties(state, set); !checked) return checked.error();
   if (state.strong.contains(set.name) || set.properties.conflicts == Conflicts::strong)
     return set_strong_bucket(state, set, origin);
   const auto at = state.buckets.find(set.name);

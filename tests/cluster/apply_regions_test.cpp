@@ -181,6 +181,10 @@ TEST_CASE("the loss of a region during a change names the bucket that is moving 
   set_regions(state, "moved", {{us, 3}}, BucketContent::some);
   CHECK(mentions(refused(state, LoseRegion{"us", true}).message, "moves bucket moved"));
   CHECK_FALSE(mentions(refused(state, LoseRegion{"eu", true}).message, "moves bucket"));
+  done(state, StartArcs{state.change->id, {0}});
+  cover(state, 0);
+  done(state, Abort{state.change->id});
+  CHECK(mentions(refused(state, LoseRegion{"us", true}).message, "still only there would be lost"));
 }
 
 TEST_CASE("a change that cannot advance is rolled back, even if it removes a lost region") {
@@ -228,6 +232,33 @@ TEST_CASE("a strong bucket keeps the even n that a lost region left it with") {
   properties.ttl_seconds = 60;
   done(state, SetBucket{"s", properties});
   refused(state, SetBucket{"s", strong_in({{eu, 1}, {us, 1}})});
+}
+
+TEST_CASE("a region is not lost with a strong bucket whose shards have not arrived there") {
+  State state = two_regions();
+  create_strong(state, "s", strong_in({{eu, 3}}));
+  done(state, SetBucket{"s", strong_in({{us, 3}}, us)});
+  CHECK(mentions(refused(state, LoseRegion{"us", true}).message, "regions=eu:3 home="));
+  bool kept = false;
+  SECTION("it is moved back") {
+    done(state, SetBucket{"s", strong_in({{eu, 3}})});
+    settle_shards(state);
+    kept = true;
+  }
+  SECTION("it is dropped") { done(state, DropBucket{"s"}); }
+  SECTION("its shards arrive") { settle_shards(state); }
+  done(state, LoseRegion{"us", true});
+  carry_through(state);
+  CHECK(state.strong.contains("s") == kept);
+}
+
+TEST_CASE("the plan of a loss names a strong bucket whose shards have not left the region") {
+  State state = two_regions();
+  create_strong(state, "s", strong_in({{us, 3}}));
+  done(state, SetBucket{"s", strong_in({{eu, 3}})});
+  const TopologyPlan loss = required(plan_region_loss(state, "us", {}));
+  REQUIRE(!loss.warnings.empty());
+  CHECK(mentions(loss.warnings.back(), "s loses the majority in 4"));
 }
 
 }  // namespace

@@ -34,6 +34,25 @@ std::vector<NodeId> members_of_region(const State& state, RegionId region) {
   return nodes;
 }
 
+// What declaring the region's nodes lost would do to the keys that the running change moves.
+std::string moving_keys_warning(const State& state, RegionId region) {
+  if (!state.change) return "";
+  bool from = state.table.first == region, to = state.change->target.first == region;
+  std::string what = "the buckets without regions";
+  if (const std::optional<BucketChange>& moving = state.change->bucket; moving) {
+    from = is_stored_only_in(state, bucket(state, moving->name), region);
+    to = is_stored_only_in(state, moving->properties, region);
+    what = bucket_title(moving->name);
+  }
+  if (from == to) return "";
+  if (from)
+    return ". The change copies " + what +
+           " from this region, so the keys that are still only there would be lost";
+  return ". The change moves " + what +
+         " to this region alone, so the keys that have moved would be lost; to keep the others, "
+         "abort it first (ouro cluster abort)";
+}
+
 // Only one change runs at a time. Declaring the nodes lost lets the running one end without them.
 Error change_blocks_loss(const State& state, RegionId region) {
   std::vector<std::string> words{"ouro", "cluster", "lost", "--accept-data-loss"};
@@ -45,12 +64,47 @@ Error change_blocks_loss(const State& state, RegionId region) {
   if (!names.empty())
     message += ". If it waits for this region, first declare the region's nodes lost (" +
                shell_command(with_operands(std::move(words), names)) + ")";
-  if (const std::optional<BucketChange>& moving = state.change->bucket;
-      moving && is_stored_only_in(state, moving->properties, region))
-    message += ". The change moves " +
-               (moving->name.empty() ? "the unconfigured buckets" : "bucket " + moving->name) +
-               " to this region alone, so the keys that have moved would be lost";
-  return refuse(ErrorCode::busy, std::move(message));
+  return refuse(ErrorCode::busy, message + moving_keys_warning(state, region));
+}
+
+// The regions of a shard's voters that outlive `lost`, with an odd sum. Empty if there is none.
+Layout surviving_layout(const State& state, const ShardPlacement& shard, RegionId lost) {
+  Layout layout;
+  for (const NodeId node : shard.voters) {
+    const Member* const voter = member(state, node);
+    if (voter == nullptr || voter->lost || region_of(state, node) == lost) continue;
+    const RegionId region = region_of(state, node);
+    const auto part = std::ranges::find(layout, region, &RegionReplicas::region);
+    if (part == layout.end())
+      layout.push_back({region, 1});
+    else
+      ++part->n;
+  }
+  if (!layout.empty() && replica_count(layout) % 2 == 0) ++layout.front().n;
+  return layout;
+}
+
+// The property `regions` of a strong bucket changes before its shards move.
+Status check_shards_arrived(const State& state, RegionId region) {
+  for (const auto& [name, strong] : state.strong) {
+    const BucketProperties properties = bucket(state, name);
+    if (strong.phase != StrongPhase::active || !is_stored_only_in(state, properties, region))
+      continue;
+    for (const ShardPlacement& shard : strong.shards) {
+      const Layout back = surviving_layout(state, shard, region);
+      if (back.empty()) continue;
+      std::vector<std::string> operands{name, "regions=" + layout_text(state, back)};
+      if (properties.home) operands.emplace_back("home=");
+      return refuse(
+          ErrorCode::denied,
+          "strong bucket " + name +
+              " is moving to this region and would be dropped with it, but still has replicas "
+              "elsewhere: first move it back (" +
+              shell_command(with_operands({"ouro", "bucket", "set"}, operands)) +
+              "), or drop it. Shards that already depend on this region need a forced recovery");
+    }
+  }
+  return {};
 }
 
 void drop_buckets_stored_only_in(State& state, RegionId region, const Origin& origin) {
@@ -95,7 +149,7 @@ void forget_empty_regions(State& state) {
 
 Status check_joined_region(const State& state, const std::string& name) {
   if (name.empty() || region_named(state, name)) return {};
-  if (const Status named = check_region_name(name); !named) return named;
+  if (Status named = check_region_name(name); !named) return named;
   if (state.regions.size() >= RegionLimits::regions)
     return refuse(ErrorCode::busy, "the cluster has " + std::to_string(state.regions.size()) +
                                        " regions, which is the limit: join one of them");
@@ -173,6 +227,7 @@ Result<Applied> carry_out(State& state, const LoseRegion& lose, const Origin& or
                   "acknowledged writes may exist only in region " + lose.region +
                       ": bring it back, or accept the data loss (--accept-data-loss)");
   if (state.change) return change_blocks_loss(state, *region);
+  if (const Status arrived = check_shards_arrived(state, *region); !arrived) return arrived.error();
 
   state.staged_at = begin(state);
   Change change;

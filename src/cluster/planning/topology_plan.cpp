@@ -8,6 +8,7 @@
 #include "cluster/state/families.hpp"
 #include "cluster/state/next_owners.hpp"
 #include "cluster/state/plan_hash.hpp"
+#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -282,6 +283,14 @@ Result<TopologyPlan> plan_region_loss(const State& state, const std::string& reg
     if (!bucket.dropped && is_stored_only_in(state, bucket.properties, lost) &&
         ++regions.lost_bucket_count <= PlannedRegions::listed_max)
       regions.lost_buckets.push_back(name);
+  for (const auto& [name, strong] : next.strong) {
+    const auto stopped = std::ranges::count_if(
+        strong.shards, [&](const ShardPlacement& shard) { return has_lost_majority(next, shard); });
+    if (stopped > 0 && plan.warnings.size() < PlannedRegions::listed_max)
+      plan.warnings.push_back(
+          "strong bucket " + name + " loses the majority in " + std::to_string(stopped) +
+          " of its shards: a forced recovery keeps only what their other replicas have");
+  }
   return plan;
 }
 

@@ -310,6 +310,7 @@ class RestoreRun {
       // A region may be unreachable for days, so retries would not get such a restore finished.
       Status fits =
           journal_.into_empty && now->regions.empty() ? Status() : check_quorums(bucket, *now);
+      if (fits && !is_kept(states[i])) fits = check_placement(bucket, states[i], *now);
       if (fits && survey_ && !options_.prefix.empty())
         fits = check_value_size(bucket, survey_->largest_values[i]);
       if (!fits) return fits;

@@ -129,6 +129,37 @@ Status check_quorums(const BucketInfo& bucket, const ClusterInfo& cluster) {
                                 numeric_property(properties, "n", default_replicas));
 }
 
+Status check_placement(const BucketInfo& bucket, const BucketState& target,
+                       const ClusterInfo& cluster) {
+  if (cluster.regions.size() < 2 || bucket.strong) return {};
+  const Result<FittedProperties> fitted = fit_properties(bucket, nodes_for(bucket, cluster));
+  if (!fitted) return fitted.error();
+  const bool drops = prepare_bucket(bucket, fitted->final, target).drop;
+  // A dropped bucket follows the defaults, and so is in the first region.
+  const BucketInfo before = drops ? BucketInfo{} : target.info;
+  std::vector<BucketRegion> searched = regions_of(before, cluster);
+  const auto same = [](const BucketRegion& a, const BucketRegion& b) {
+    return a.region.name == b.region.name && a.replicas == b.replicas;
+  };
+  if (std::ranges::equal(searched, regions_of(bucket, cluster), same)) return {};
+  if (searched.empty()) searched.push_back({cluster.regions.front()});
+  // An unconfigured bucket tolerates fewer than w absent nodes. Only such a bucket reveals that w.
+  std::uint64_t too_many = 1;
+  if (!target.info.configured) {
+    const nlohmann::json defaults = nlohmann::json::parse(target.info.properties, nullptr, false);
+    too_many = numeric_property(defaults, "w", numeric_property(defaults, "n", 1) / 2 + 1);
+  }
+  for (const auto& [region, replicas] : searched)
+    if (region.nodes_down >= too_many)
+      return Error{
+          ErrorCode::busy,
+          fmt::format(
+              "bucket {} must be reconfigured, which needs region {}, where {} of {} nodes are "
+              "down; nothing was changed. Start them, or select other buckets with --bucket",
+              bucket.name, region.name, region.nodes_down, region.nodes)};
+  return {};
+}
+
 Status check_value_size(const BucketInfo& bucket, std::size_t size) {
   const std::uint64_t limit =
       numeric_property(nlohmann::json::parse(bucket.properties, nullptr, false), "value_max", size);

@@ -39,6 +39,11 @@ Status check_merge(const BucketInfo& source, const BucketState& target, const Cl
 /// of its regions.
 Status check_quorums(const BucketInfo& bucket, const ClusterInfo& cluster);
 
+/// Before a bucket gets other `regions`, the cluster searches its present ones for keys. Error busy
+/// if that could fail for `target` because nodes are down.
+Status check_placement(const BucketInfo& bucket, const BucketState& target,
+                       const ClusterInfo& cluster);
+
 /// Error invalid_argument if a strong bucket rejects a value of this size.
 Status check_value_size(const BucketInfo& bucket, std::size_t size);
 

@@ -117,6 +117,16 @@ TEST_CASE("the property regions sets n, and a bucket's document can be sent back
   CHECK(set.properties.regions[1].region == bench.administration.now->table.first);
 }
 
+TEST_CASE("a new strong bucket ignores the scope that GET returned") {
+  for (const cluster::Scope scope : {cluster::Scope::local, cluster::Scope::each}) {
+    RegionBench bench;
+    bench.administration.now->defaults.scope = scope;
+    json bank = bench.json("/v1/buckets/bank");
+    bank["conflict"] = "strong";
+    CHECK(bench.ask(HttpMethod::put, "/v1/buckets/bank?dry_run=1", bank.dump()).status == 200);
+  }
+}
+
 TEST_CASE("invalid region properties are rejected before the cluster sees them") {
   RegionBench bench;
   for (const auto& [body, expected] : {
@@ -128,7 +138,7 @@ TEST_CASE("invalid region properties are rejected before the cluster sees them")
            {R"({"regions":"eu:3,us:3","n":3})", "422 refused"},
            {R"({"scope":"near"})", "400 bad_body"},
            {R"({"home":"eu"})", "422 refused"},
-           {R"({"conflict":"strong","scope":"local"})", "422 refused"},
+           {R"({"conflict":"strong","scope":"each"})", "422 refused"},
        }) {
     CAPTURE(body);
     CHECK(bench.rejection(HttpMethod::put, "/v1/buckets/carts", body) == expected);

@@ -146,14 +146,16 @@ void read_layout(JsonReader& reader, const cluster::State& state, BucketProperti
 }
 
 void read_scope_and_home(JsonReader& reader, const cluster::State& state,
-                         BucketProperties& properties) {
+                         const BucketProperties& present, BucketProperties& properties) {
   const bool is_strong = properties.conflicts == cluster::Conflicts::strong;
   if (reader.has("scope")) {
     const std::optional<cluster::Scope> scope = cluster::scope_named(reader.text("scope"));
     if (!scope) reader.fail("\"scope\" must be local, global or each");
-    if (is_strong)
+    // Clients that predate regions send back the scope of the bucket that they make strong.
+    if (!is_strong)
+      properties.scope = scope.value_or(cluster::Scope::local);
+    else if (scope != present.scope)
       reader.fail(Problem(422, "refused", "scope does not apply to a strong bucket: leave it out"));
-    properties.scope = scope.value_or(cluster::Scope::local);
   }
   const std::string home = read_optional_text(reader, "home");
   if (home.empty()) return;
@@ -165,7 +167,8 @@ void read_scope_and_home(JsonReader& reader, const cluster::State& state,
   properties.home = *region;
 }
 
-Checked<BucketProperties> read_properties(JsonReader& reader, const cluster::State& state) {
+Checked<BucketProperties> read_properties(JsonReader& reader, const cluster::State& state,
+                                          const BucketProperties& present) {
   BucketProperties properties = state.defaults;
   if (reader.is_text("conflict", "strong")) properties = strong_defaults(properties);
   read_type(reader, properties);
@@ -183,7 +186,7 @@ Checked<BucketProperties> read_properties(JsonReader& reader, const cluster::Sta
   if (reader.has("value_max")) properties.value_max = reader.number("value_max");
   read_words(reader, properties);
   read_layout(reader, state, properties);
-  read_scope_and_home(reader, state, properties);
+  read_scope_and_home(reader, state, present, properties);
   if (auto problem = reader.problem()) return *std::move(problem);
   // Only a strong bucket's command carries the field, so the metadata could not reject it.
   if (properties.shards != 0 && properties.conflicts != cluster::Conflicts::strong)
@@ -287,10 +290,11 @@ std::string bucket_json(const cluster::State& state, std::string_view name) {
   return dump_json(document);
 }
 
-Checked<BucketProperties> parse_properties(std::string_view body, const cluster::State& state) {
+Checked<BucketProperties> parse_properties(std::string_view body, const cluster::State& state,
+                                           std::string_view name) {
   JsonReader reader(body.empty() ? "{}" : body);
   skip_told(reader);
-  return read_properties(reader, state);
+  return read_properties(reader, state, cluster::bucket(state, name));
 }
 
 Checked<BucketProperties> parse_defaults(std::string_view body, const cluster::State& state) {
@@ -302,7 +306,7 @@ Checked<BucketProperties> parse_defaults(std::string_view body, const cluster::S
     return Problem(422, "refused",
                    "the defaults have no regions: buckets without that property are stored in the "
                    "first region, so set it on each bucket");
-  return read_properties(defaults, state);
+  return read_properties(defaults, state, state.defaults);
 }
 
 }  // namespace ouro::api

@@ -20,7 +20,8 @@ std::string bucket_json(const cluster::State& state, std::string_view name);
 /// The properties that a PUT wants: what it leaves out is as in the defaults. Problems: bad_body,
 /// unknown_region; whether the combination is possible the cluster decides.
 Checked<cluster::BucketProperties> parse_properties(std::string_view body,
-                                                    const cluster::State& state);
+                                                    const cluster::State& state,
+                                                    std::string_view name);
 
 /// Of {"defaults":{…}}.
 Checked<cluster::BucketProperties> parse_defaults(std::string_view body,

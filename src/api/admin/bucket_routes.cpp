@@ -295,7 +295,7 @@ Task<HttpResponse> put_defaults(Call call) {
 Task<HttpResponse> put_bucket(Call call) {
   const Services& with = call.services;
   Checked<cluster::BucketProperties> wanted =
-      parse_properties(call.request.body.view(), *with.administration.state());
+      parse_properties(call.request.body.view(), *with.administration.state(), call.name.bucket);
   if (!wanted) co_return problem_response(wanted.error(), call.asked);
   cluster::SetBucket set{call.name.bucket, *std::move(wanted)};
   if (const Status possible = check_typed_bucket(with, set); !possible)

@@ -261,5 +261,20 @@ TEST_CASE("the plan of a loss names a strong bucket whose shards have not left t
   CHECK(mentions(loss.warnings.back(), "s loses the majority in 4"));
 }
 
+TEST_CASE("the plan of a strong bucket counts the shard replicas that cross the link") {
+  State state = two_regions();
+  create_strong(state, "s", strong_in({{eu, 3}}));
+  PlanKnowledge knowledge;
+  knowledge.sizes[3].assign(8, 1000);
+  const TopologyPlan moved =
+      required(plan_bucket_change(state, "s", strong_in({{us, 3}}), knowledge));
+  REQUIRE(moved.regions.crossings.size() == 1);
+  CHECK(moved.regions.crossings[0].to == us);
+  CHECK(moved.regions.crossings[0].replicas == 12);
+  CHECK_FALSE(moved.measured);
+  CHECK(
+      required(plan_bucket_change(state, "s", strong_in({{eu, 1}}), {})).regions.crossings.empty());
+}
+
 }  // namespace
 }  // namespace ouro::cluster::apply_regions_test

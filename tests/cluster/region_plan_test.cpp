@@ -60,6 +60,7 @@ TEST_CASE("an arc crosses the link once, at the rate of the node that requests i
   knowledge.region_bytes_per_second = 10;
   const TopologyPlan plan =
       required(plan_bucket_change(state, "b", stored_in({{eu, 3}, {us, 3}}), knowledge));
+  CHECK(warns(plan, "upper bounds"));
   CHECK(plan.bytes == 24'000);
   REQUIRE(plan.regions.crossings.size() == 1);
   CHECK(plan.regions.crossings[0].from == eu);

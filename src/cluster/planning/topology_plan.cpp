@@ -208,6 +208,24 @@ TopologyPlan explain_running(const State& state, const PlanKnowledge& knowledge)
   return Explainer(state, after, ArcLists(state), knowledge).run();
 }
 
+/// A shard's leader sends it to each new replica. The sizes of shards are not known here.
+std::vector<RegionCrossing> shard_crossings(const State& state, const StrongBucket& before,
+                                            const StrongBucket& after) {
+  std::map<std::pair<RegionId, RegionId>, std::uint32_t> copies;
+  for (std::size_t number = 0; number < before.shards.size(); ++number) {
+    const ShardPlacement& shard = before.shards[number];
+    const NodeId leader = shard.settled ? shard.wanted.front() : shard.voters.front();
+    if (member(state, leader) == nullptr) continue;
+    for (const NodeId node : after.shards[number].wanted)
+      if (!std::ranges::binary_search(shard.voters, node))
+        ++copies[{region_of(state, leader), region_of(state, node)}];
+  }
+  std::vector<RegionCrossing> crossings;
+  for (const auto& [ends, count] : copies)
+    if (ends.first != ends.second) crossings.push_back({ends.first, ends.second, count});
+  return crossings;
+}
+
 }  // namespace
 
 Result<TopologyPlan> plan_change(const State& state, const PlanKnowledge& knowledge) {
@@ -264,6 +282,13 @@ Result<TopologyPlan> plan_bucket_change(const State& state, const std::string& n
       (*figures)[after] = known->second;
   TopologyPlan plan = explain_running(next, own);
   plan.epoch = state.epoch;
+  if (state.strong.contains(name)) {
+    plan.regions.crossings = shard_crossings(state, state.strong.at(name), next.strong.at(name));
+    plan.measured = false;
+  } else if (plan.measured && !plan.regions.crossings.empty() && birth_of(before) == 0) {
+    plan.warnings.push_back(
+        "the sizes are upper bounds: they include all buckets that share the replicas of " + name);
+  }
   return plan;
 }
 

@@ -185,5 +185,18 @@ TEST_CASE("without the first region, a restore replaces only buckets that keep t
   CHECK(world.restore(options).has_value());
 }
 
+TEST_CASE("a backup that lacks a region does not displace one that has it") {
+  RegionWorld world;
+  world.source.regions[0].nodes_down = 3;
+  world.source.without_quorum = {"eu"};
+  REQUIRE(world.create_local().has_value());
+  world.source.regions[0].nodes_down = 0;
+  world.cut_off_us();
+  REQUIRE(world.create_local().has_value());
+  const Result<PruneReport> pruned = world.prune(1);
+  REQUIRE(pruned.has_value());
+  CHECK(pruned->deleted.empty());
+}
+
 }  // namespace
 }  // namespace ouro::backup::regions_test

@@ -142,7 +142,7 @@ std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalo
   struct Newer {  // complete backups
     std::size_t count = 0;
     WallTime newest = 0;
-    std::size_t partial = 0;  // that lack a region, and are not in `count`
+    std::map<std::set<std::string>, std::size_t> partial;  // by missed regions; not in `count`
   };
   // By cluster id and founding id. Founding id 0 counts all with the cluster id.
   std::map<std::pair<std::uint64_t, std::uint64_t>, Newer> histories;
@@ -151,7 +151,7 @@ std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalo
   for (auto entry = catalog.rbegin(); entry != catalog.rend(); ++entry) {
     if (!entry->damage.empty()) continue;  // its cluster is unknown
     const Summary& backup = entry->summary;
-    const Newer newer = histories[{backup.cluster, backup.founding}];
+    const Newer& newer = histories[{backup.cluster, backup.founding}];
     const bool recent = retention.within != 0 && backup.started + retention.within >= newer.newest;
     bool last = false;
     if (backup.founding == 0 && entry->complete()) {
@@ -160,13 +160,16 @@ std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalo
       found->second = found->second || backup.keys > 0;
     }
     const bool partial = !backup.missed_regions.empty();
-    if (newer.count + (partial ? newer.partial : 0) >= std::max<std::size_t>(retention.count, 1) &&
-        !recent && !last)
+    const std::set<std::string> missed(backup.missed_regions.begin(), backup.missed_regions.end());
+    std::size_t replacements = newer.count;
+    for (const auto& [regions, count] : newer.partial)
+      if (std::ranges::includes(missed, regions)) replacements += count;
+    if (replacements >= std::max<std::size_t>(retention.count, 1) && !recent && !last)
       expired.push_back(backup.id);
     if (!entry->complete()) continue;
     for (const std::uint64_t founding : std::set<std::uint64_t>{0, backup.founding}) {
       Newer& counted = histories[{backup.cluster, founding}];
-      ++(partial ? counted.partial : counted.count);
+      ++(partial ? counted.partial[missed] : counted.count);
       if (!partial && counted.newest == 0 && backup.started <= retention.latest_date)
         counted.newest = backup.started;
     }

@@ -2,6 +2,7 @@
 
 #include "cluster/cluster_wire.hpp"
 #include "cluster/state/quorum_needs.hpp"
+#include "cluster/state/shard_placement.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -48,7 +49,9 @@ std::vector<NodeId> leaving_now(const State& state) {
 std::size_t fewest_holders(const State& state, const ArcLists& lists,
                            std::optional<RegionId> region) {
   std::size_t fewest = std::numeric_limits<std::size_t>::max();
+  const std::set<unsigned> keyless = keyless_families(state);
   for (const unsigned family : lists.families()) {
+    if (keyless.contains(family)) continue;
     const std::vector<NodeId> owners = lists.lists(0, family).old_list;  // as many in every arc
     for (const CountedList& list : counted_lists(state, owners)) {
       if (list.nodes.empty() || (list.span == Span::region) != region.has_value()) continue;

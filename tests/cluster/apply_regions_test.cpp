@@ -276,5 +276,40 @@ TEST_CASE("the plan of a strong bucket counts the shard replicas that cross the 
       required(plan_bucket_change(state, "s", strong_in({{eu, 1}}), {})).regions.crossings.empty());
 }
 
+TEST_CASE("a strong bucket loses data only with the majority of a shard") {
+  State state = founded_in({"eu", "eu", "eu", "us", "us", "ap"});
+  create_strong(state, "s", strong_in({{eu, 2}, {us, 2}, {ap, 1}}));
+  CHECK(may_leave_silently(state, ArcLists(state), nodes({4})));
+  CHECK(mentions(refused(state, ForgetLost{nodes({4, 5, 6}), false}).message, "strong bucket s"));
+  done(state, ForgetLost{nodes({6}), false});
+}
+
+TEST_CASE("a change waits for the owners of a layout only once an ordinary bucket has it") {
+  State state = founded_in({"eu", "eu", "eu", "us", "us", "ap"});
+  const Layout layout{{eu, 2}, {us, 2}, {ap, 1}};
+  create_strong(state, "s", strong_in(layout));
+  const unsigned family = bucket(state, "s").family();
+  done(state, join_in("us", 9));
+  commit_staged(state);
+  std::vector<ring::Arc> arcs = in_phase(state, ArcPhase::before);
+  std::erase_if(arcs, [&](ring::Arc arc) { return !ArcLists(state).changes(arc, family); });
+  REQUIRE(arcs.size() >= 2);
+  const Epoch session = done(state, StartArcs{state.change->id, arcs}).epoch;
+  cover(state, arcs[0]);
+  std::map<NodeId, Epoch> without_ap;
+  for (const NodeId node : nodes({1, 2, 3, 4, 5})) without_ap[node] = state.epoch + 10;
+  const std::vector<NodeId> owners = ArcLists(state).lists(arcs[1], family).old_list;
+  CHECK(source_quorums(state, family, owners).empty());
+  CHECK(ArcLists(state).witnesses(arcs[1], family).empty());
+  CHECK(arcs_to_finish(state, ArcLists(state), without_ap).size() == 1);
+
+  REQUIRE(set_regions(state, "plain", layout) == family);
+  CHECK(state.change->arcs[arcs[1]].session > session);
+  CHECK(source_quorums(state, family, owners).size() == 4);
+  CHECK_FALSE(ArcLists(state).witnesses(arcs[1], family).empty());
+  CHECK(arcs_to_finish(state, ArcLists(state), without_ap).empty());
+  refused(state, ForgetLost{nodes({6}), false});
+}
+
 }  // namespace
 }  // namespace ouro::cluster::apply_regions_test

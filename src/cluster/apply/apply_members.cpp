@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -163,9 +164,30 @@ std::optional<std::string> sole_holders(const State& state, unsigned family,
   return std::to_string(lost) + " of the " + std::to_string(list.nodes.size());
 }
 
+// Error denied if a strong bucket with `regions` would lose a majority of some shard's voters.
+Status check_shard_survivors(const State& state, const std::vector<NodeId>& giving_up) {
+  const auto is_named = [&](NodeId node) { return std::ranges::binary_search(giving_up, node); };
+  const auto gone = [&](NodeId node) {
+    return is_named(node) || !state.members.contains(node) || state.members.at(node).lost;
+  };
+  for (const auto& [name, strong] : state.strong) {
+    if (bucket(state, name).regions.empty()) continue;
+    for (const ShardPlacement& shard : strong.shards)
+      if (std::ranges::any_of(shard.voters, is_named) &&
+          2 * std::ranges::count_if(shard.voters, gone) > std::ssize(shard.voters))
+        return refuse(ErrorCode::denied,
+                      "acknowledged writes may exist only on the lost nodes: they are the majority "
+                      "of a shard of strong bucket " +
+                          name +
+                          ". Bring one of them back, or accept the data loss (--accept-data-loss)");
+  }
+  return {};
+}
+
 // Error denied if acknowledged writes may be on lost nodes alone, or soon would be.
 Status check_survivors(const State& state, const std::vector<NodeId>& giving_up) {
   const ArcLists lists(state);
+  const std::set<unsigned> keyless = keyless_families(state);
   const auto gone = [&](NodeId node) {
     return std::ranges::binary_search(giving_up, node) || state.members.at(node).lost;
   };
@@ -178,7 +200,7 @@ Status check_survivors(const State& state, const std::vector<NodeId>& giving_up)
                       "no node would remain to take over arc " + std::to_string(arc) +
                           " (n=" + std::to_string(lists.n(family)) +
                           ") in the running topology change: abort it first (ouro cluster abort)");
-      if (is_internal_family(family)) continue;
+      if (is_internal_family(family) || keyless.contains(family)) continue;
       for (const CountedList& list : counted_lists(state, pair.reads())) {
         const std::optional<std::string> holders = sole_holders(state, family, list, giving_up);
         if (!holders) continue;
@@ -194,7 +216,7 @@ Status check_survivors(const State& state, const std::vector<NodeId>& giving_up)
       }
     }
   }
-  return {};
+  return check_shard_survivors(state, giving_up);
 }
 
 Status check_lost(const State& state, const ForgetLost& lost) {

@@ -5,6 +5,7 @@
 #include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/quorum_needs.hpp"
+#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -80,7 +81,9 @@ void warn_of_zones(std::vector<std::string>& warnings, const State& state, const
 std::set<NodeId> missed(const State& state, const ArcLists& lists, ring::Arc arc,
                         const std::set<NodeId>& silent) {
   std::set<NodeId> all;
+  const std::set<unsigned> keyless = keyless_families(state);
   for (const unsigned family : lists.families()) {
+    if (keyless.contains(family)) continue;
     if (has_regions(state) && !lists.changes(arc, family)) continue;
     const bool receives = !lists.receivers(arc, family).empty();
     for (const auto& [nodes, span] : counted_lists(state, lists.lists(arc, family).old_list)) {

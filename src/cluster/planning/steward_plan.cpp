@@ -1,6 +1,7 @@
 #include "cluster/planning/steward_plan.hpp"
 
 #include "cluster/apply/apply.hpp"
+#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -68,6 +69,7 @@ std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
     if (is_new) at->second = least_reads(state, family, list.nodes.size(), list.span);
     return at->second;
   };
+  const std::set<unsigned> keyless = keyless_families(state);
   std::vector<ring::Arc> finish;
   for_each_arc(state, ArcPhase::read_new, [&](ring::Arc arc) {
     const auto knows = [&](NodeId node) {
@@ -75,7 +77,7 @@ std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
       return is_lost(state, node) || (at != applied.end() && at->second >= state.changed_at[arc]);
     };
     const auto enough_know = [&](unsigned family) {
-      if (!needs_confirmations(state, lists, arc, family)) return true;
+      if (keyless.contains(family) || !needs_confirmations(state, lists, arc, family)) return true;
       const std::vector<NodeId> old_list = lists.lists(arc, family).old_list;
       return std::ranges::all_of(counted_lists(state, old_list), [&](const CountedList& list) {
         const auto know = static_cast<std::size_t>(std::ranges::count_if(list.nodes, knows));

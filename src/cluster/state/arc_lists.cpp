@@ -76,6 +76,7 @@ void ArcLists::count_holders(const State& state) {
   for (const auto& [region, ring] : new_)
     nodes[region] = ring.preference_list(0, StateLimits::n).size();
   const auto raise = [&](const BucketProperties& bucket) {
+    if (bucket.conflicts == Conflicts::strong && !bucket.regions.empty()) return;  // not in arcs
     Family& family = families_.at(bucket.family());
     for (const RegionReplicas& part : family.after) {
       const std::size_t list = std::min<std::size_t>(part.n, nodes[part.region]);

@@ -2,6 +2,7 @@
 
 #include "cluster/state/families.hpp"
 #include "cluster/state/layouts.hpp"
+#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -101,6 +102,7 @@ std::vector<CountedList> counted_lists(const State& state, std::span<const NodeI
 std::vector<SourceQuorum> source_quorums(const State& state, unsigned family,
                                          std::span<const NodeId> old_list) {
   std::vector<SourceQuorum> quorums;
+  if (keyless_families(state).contains(family)) return quorums;
   for (CountedList& list : counted_lists(state, old_list)) {
     const std::size_t needed = owners_to_meet(state, family, list.nodes.size(), list.span);
     quorums.push_back({std::move(list.nodes), needed});
@@ -112,7 +114,8 @@ QuorumNeeds::QuorumNeeds(const State& state, Layout layout, Scope scope,
                          std::optional<RegionId> region)
     : state_(&state), layout_(std::move(layout)), scope_(scope), region_(region) {
   for_each_with_layout(state, layout_, [this](const BucketProperties& bucket) {
-    if (layout_.size() > 1 && bucket.scope != scope_) return;
+    if (layout_.size() > 1 && (bucket.scope != scope_ || bucket.conflicts == Conflicts::strong))
+      return;
     reads_.insert(bucket.r);
     writes_.insert(bucket.w);
   });

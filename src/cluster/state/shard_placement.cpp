@@ -225,6 +225,18 @@ bool has_lost_majority(const State& state, const ShardPlacement& shard) {
   return 2 * static_cast<std::size_t>(left) <= shard.voters.size();
 }
 
+std::set<unsigned> keyless_families(const State& state) {
+  std::set<unsigned> keyless;
+  if (state.layouts.empty()) return keyless;
+  for (const auto& [name, strong] : state.strong)
+    if (const BucketProperties properties = bucket(state, name); !properties.regions.empty())
+      keyless.insert(properties.family());
+  for (const auto& [name, other] : state.buckets)
+    if (!other.dropped && other.properties.conflicts != Conflicts::strong)
+      keyless.erase(other.properties.family());
+  return keyless;
+}
+
 bool shards_are_moving(const State& state) {
   const auto moves = [&](const ShardPlacement& shard) {
     return !shard.settled && !has_lost_majority(state, shard);

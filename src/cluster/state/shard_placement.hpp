@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <map>
+#include <set>
 
 namespace ouro::cluster {
 
@@ -27,5 +28,10 @@ bool has_lost_majority(const State& state, const ShardPlacement& shard);
 
 /// Whether a topology change must wait for a shard that moves or a bucket that is being dropped.
 bool shards_are_moving(const State& state);
+
+/// The families of the layouts that only strong buckets have. Their arcs hold no keys, so no quorum
+/// of their owners is needed. An ordinary bucket enters such a family empty and with a fence, which
+/// restarts the running transfers. Visits every bucket.
+[[nodiscard]] std::set<unsigned> keyless_families(const State& state);
 
 }  // namespace ouro::cluster

@@ -273,6 +273,13 @@ TEST_CASE("buckets whose quorums cannot be met are named") {
   CHECK(judge(situation, advise(situation)).status == "critical");
 }
 
+TEST_CASE("a quorum that requests cap is only a warning") {
+  Situation situation = healthy();
+  situation.oversized_quorums = {{{"ledger", "w", 3, 2}}, 4, true};
+  CHECK(said(situation, "bucket_quorum_too_large").text.find("rejected") == std::string::npos);
+  CHECK(judge(situation, advise(situation)).status != "critical");
+}
+
 TEST_CASE("a node's own faults are critical only if they keep it from serving") {
   Situation situation = healthy();
   situation.nodes[1].faults = {{"stopped", "has stopped", "restart", true, false},

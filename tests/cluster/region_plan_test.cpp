@@ -1,4 +1,5 @@
 // What plans say about regions, and how the metadata voters are spread over them.
+#include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/planning/voters.hpp"
 #include "cluster/planning/what_if.hpp"
 #include "tests/cluster/region_fixture.hpp"
@@ -103,6 +104,18 @@ TEST_CASE("an outage of one region stops local requests only there") {
   for (const Outage& outage : outages(state, {NodeId(4), NodeId(5)}))
     if (outage.region) unreadable[*outage.region] = outage.no_reads.size();
   CHECK(unreadable == std::map<RegionId, std::size_t>{{eu, 0}, {us, 8}});
+}
+
+TEST_CASE("an oversized quorum is capped for as long as there are regions") {
+  State state = founded_in({"eu", "eu", "us"});
+  SetBucket set{"b", stored_in({{eu, 3}})};
+  set.properties.r = 3;
+  done(state, set);
+  const TopologyPlan plan = required(plan_bucket_change(state, "b", set.properties, {}));
+  CHECK(warns(plan, "use that count instead"));
+  for (const PlannedQuorum& quorum : plan.quorums) CHECK(quorum.reads_before == 0);
+  CHECK(oversized_quorums(state, state.table).capped);
+  CHECK(warns(required(plan_region_loss(state, "us", {})), "are rejected"));
 }
 
 }  // namespace

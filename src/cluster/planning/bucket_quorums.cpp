@@ -74,12 +74,12 @@ std::map<unsigned, WeakestLists> weakest_lists(const State& state, const std::se
   return weakest;
 }
 
-std::optional<UnmetQuorum> unmet_in(const BucketProperties& bucket, const WeakestList& list) {
+std::optional<UnmetQuorum> unmet_in(const BucketProperties& bucket, const WeakestList& list,
+                                    bool capped) {
   for (const auto& [property, value] : quorum_properties) {
     const bool majority = bucket.*value == 0 && !property.starts_with('p');
     std::size_t required = majority ? votes(0, list.replicas) : bucket.*value;
-    if (bucket.regions.size() > 1 && bucket.scope != Scope::global)
-      required = std::min(required, list.replicas);
+    if (capped) required = std::min(required, list.replicas);
     // Fallback nodes take writes, but cannot answer for keys that they do not have.
     const std::size_t available =
         property == "w" && bucket.sloppy ? std::max(list.seats_up, list.up) : list.up;
@@ -118,10 +118,20 @@ class QuorumCeiling {
   std::map<RegionId, unsigned> owners_;
 };
 
+/// has_regions() once `table` is in force.
+bool keeps_regions(const State& state, const Table& table) {
+  std::set<RegionId> regions;
+  for (const auto& [node, member] : state.members)
+    if (table.seats.contains(node) || !state.table.seats.contains(node))
+      regions.insert(region_of(state, node));
+  return regions.size() > 1;
+}
+
 }  // namespace
 
 UnmetQuorums oversized_quorums(const State& state, const Table& table, const Table* before) {
   UnmetQuorums all;
+  all.capped = keeps_regions(state, table);
   const QuorumCeiling ceiling(table), former(before != nullptr ? *before : table);
   for_each_bucket(state, [&](const std::string& name, const BucketProperties& bucket) {
     for (const auto& [property, value] : quorum_properties)
@@ -147,7 +157,7 @@ UnmetQuorums unreachable_quorums(const State& state, const std::function<bool(No
     for (const auto& [region, list] : weakest.at(bucket.family())) {
       if (whole == region.has_value()) continue;
       if (needs_majority && list.up < votes(0, list.replicas)) continue;
-      std::optional<UnmetQuorum> unmet = unmet_in(bucket, list);
+      std::optional<UnmetQuorum> unmet = unmet_in(bucket, list, has_regions(state));
       if (!unmet) continue;
       unmet->bucket = name;
       return add_unmet(all, *std::move(unmet));

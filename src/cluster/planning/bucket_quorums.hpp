@@ -25,15 +25,17 @@ struct UnmetQuorums {
 
   std::vector<UnmetQuorum> listed;
   std::size_t count = 0;
+  bool capped = false;  ///< With regions, requests lower an oversized quorum to the replica count.
 };
 
 /// The numeric quorums that exceed the replica count with the owners of `table`. Every request that
-/// uses one of them is rejected. Quorums that `before` cannot meet either are left out.
+/// uses one of them is rejected, unless `capped`. Quorums that `before` cannot meet either are left
+/// out.
 UnmetQuorums oversized_quorums(const State& state, const Table& table,
                                const Table* before = nullptr);
 
 /// The quorums that some arc cannot meet because nodes are down, one for each bucket. Left out are
-/// oversized quorums, and buckets with the default n while an arc has lost its majority. So is a
+/// rejected quorums, and buckets with the default n while an arc has lost its majority. So is a
 /// region in which a `local` bucket with several regions has lost it.
 UnmetQuorums unreachable_quorums(const State& state, const std::function<bool(NodeId)>& is_up);
 

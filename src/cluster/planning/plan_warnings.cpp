@@ -135,10 +135,11 @@ void warn_of_oversized_quorums(std::vector<std::string>& warnings, const State& 
                                const Table& after) {
   const UnmetQuorums unmet = oversized_quorums(state, after);
   for (const UnmetQuorum& quorum : unmet.listed)
-    warnings.push_back(describe(quorum) + ", but the replica count will be " +
-                       std::to_string(quorum.available) +
-                       ": requests that use it are rejected until it is lowered (" +
-                       lowering_command(quorum) + ")");
+    warnings.push_back(
+        describe(quorum) + ", but the replica count will be " + std::to_string(quorum.available) +
+        (unmet.capped ? ": requests use that count instead; add nodes or lower it ("
+                      : ": requests that use it are rejected until it is lowered (") +
+        lowering_command(quorum) + ")");
   if (unmet.count > unmet.listed.size())
     warnings.push_back("further quorums that are too large: " +
                        std::to_string(unmet.count - unmet.listed.size()));

@@ -156,15 +156,14 @@ int QuorumNeeds::spare_for_writes(std::span<const NodeId> list, const IsUp& is_u
 
 int QuorumNeeds::spare(std::span<const NodeId> list, const IsUp& is_up,
                        const std::set<unsigned>& quorums) const {
-  std::size_t largest = scope_ == Scope::global ? list.size() : 0;
-  for (const std::span<const NodeId> part : by_region(*state_, list))
-    largest = std::max(largest, part.size());
   int least = std::numeric_limits<int>::max();
   for (const std::span<const NodeId> part : lists(list)) {
     std::size_t most = 0;
-    // A number that exceeds the largest list is not lowered to fit it.
+    // Without regions, a number that exceeds the list is not lowered to fit it.
     for (const unsigned wanted : quorums)
-      most = std::max<std::size_t>(most, wanted > largest ? wanted : votes(wanted, part.size()));
+      most = std::max<std::size_t>(most, wanted > part.size() && !has_regions(*state_)
+                                             ? wanted
+                                             : votes(wanted, part.size()));
     least = std::min(least,
                      static_cast<int>(std::ranges::count_if(part, is_up)) - static_cast<int>(most));
   }

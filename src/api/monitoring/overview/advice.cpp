@@ -157,18 +157,20 @@ class Rules {
   }
 
   void buckets() {
+    const bool capped = now_.oversized_quorums.capped;
     for (const cluster::UnmetQuorum& quorum : now_.oversized_quorums.listed)
-      say(Severity::critical, "bucket_quorum_too_large",
-          fmt::format(
-              "{}, but the replica count is {}, so its {} are rejected: lower it or add nodes",
-              describe(quorum), quorum.available, requests_of(quorum)),
+      say(capped ? Severity::warning : Severity::critical, "bucket_quorum_too_large",
+          fmt::format("{}, but the replica count is {}, so its {} {}: lower it or add nodes",
+                      describe(quorum), quorum.available, requests_of(quorum),
+                      capped ? "use that count instead" : "are rejected"),
           lowering_command(quorum));
     unreachable_quorums();
     const std::size_t unlisted =
         now_.oversized_quorums.count - now_.oversized_quorums.listed.size() +
         now_.unreachable_quorums.count - now_.unreachable_quorums.listed.size();
     if (unlisted > 0)
-      say(Severity::critical, "bucket_quorums_unlisted",
+      say(capped && now_.unreachable_quorums.count == 0 ? Severity::warning : Severity::critical,
+          "bucket_quorums_unlisted",
           fmt::format("further bucket quorums that cannot be met: {}", unlisted),
           "ouro bucket list");
     if (unlisted > 0 && now_.oversized_quorums.count == now_.oversized_quorums.listed.size())

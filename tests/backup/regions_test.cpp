@@ -156,5 +156,47 @@ TEST_CASE("a page of records has version 2 only if it names regions") {
   CHECK(decoded->records == "records");
 }
 
+TEST_CASE("a strong bucket with an even n is restored with one more replica") {
+  RegionWorld world;
+  world.source.buckets["bank"] = {{}, R"({"conflict":"strong","n":4,"regions":"eu:2,us:2"})", 1, 7};
+  world.source.buckets["homed"] = {
+      {}, R"({"conflict":"strong","home":"us","n":2,"regions":"eu:1,us:1"})", 1, 8};
+  REQUIRE(world.create().has_value());
+  REQUIRE(world.restore().has_value());
+  CHECK(world.target.buckets["bank"].properties ==
+        R"({"conflict":"strong","regions":"eu:3,us:2"})");
+  CHECK(mentions(world.target.buckets["homed"].properties, "eu:1,us:2"));
+  CHECK(mentions(world.environment.notices, "bank gets regions=eu:3,us:2"));
+}
+
+TEST_CASE("without the first region, a restore replaces only buckets that keep their properties") {
+  RegionWorld world;
+  REQUIRE(world.create().has_value());
+  world.target.regions[0].nodes_down = 3;
+  world.target.buckets["west"].properties = R"({"n":3,"regions":"us:3","ttl":5})";
+  world.target.fill("west", 1, "kept");
+  RestoreOptions options = replacing();
+  options.buckets = {"west"};
+  const Result<RestoreReport> report = world.restore(options);
+  REQUIRE(!report);
+  CHECK(mentions(report.error().message, "needs region eu"));
+  CHECK(world.target.buckets["west"].records.size() == 1);
+  world.target.buckets["west"].properties = world.source.buckets["west"].properties;
+  CHECK(world.restore(options).has_value());
+}
+
+TEST_CASE("a backup that lacks a region does not displace one that has it") {
+  RegionWorld world;
+  world.source.regions[0].nodes_down = 3;
+  world.source.without_quorum = {"eu"};
+  REQUIRE(world.create_local().has_value());
+  world.source.regions[0].nodes_down = 0;
+  world.cut_off_us();
+  REQUIRE(world.create_local().has_value());
+  const Result<PruneReport> pruned = world.prune(1);
+  REQUIRE(pruned.has_value());
+  CHECK(pruned->deleted.empty());
+}
+
 }  // namespace
 }  // namespace ouro::backup::regions_test

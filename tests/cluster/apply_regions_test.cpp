@@ -39,6 +39,12 @@ void create_strong(State& state, const std::string& name, const BucketProperties
   done(state, CreateStrong{name, CreateStep::activate, since, properties});
 }
 
+void settle_shards(State& state) {
+  const std::vector<ShardPlacement> shards = state.strong.at("s").shards;
+  for (unsigned number = 0; number < shards.size(); ++number)
+    done(state, ReportShard{"s", number, shards[number].group, shards[number].wanted_at, false});
+}
+
 void check_shards(const State& state, const std::map<RegionId, unsigned>& wanted, RegionId leader) {
   for (const ShardPlacement& shard : state.strong.at("s").shards) {
     std::map<RegionId, unsigned> counts;
@@ -175,6 +181,10 @@ TEST_CASE("the loss of a region during a change names the bucket that is moving 
   set_regions(state, "moved", {{us, 3}}, BucketContent::some);
   CHECK(mentions(refused(state, LoseRegion{"us", true}).message, "moves bucket moved"));
   CHECK_FALSE(mentions(refused(state, LoseRegion{"eu", true}).message, "moves bucket"));
+  done(state, StartArcs{state.change->id, {0}});
+  cover(state, 0);
+  done(state, Abort{state.change->id});
+  CHECK(mentions(refused(state, LoseRegion{"us", true}).message, "still only there would be lost"));
 }
 
 TEST_CASE("a change that cannot advance is rolled back, even if it removes a lost region") {
@@ -210,6 +220,95 @@ TEST_CASE("a strong bucket has an odd number of replicas, no scope, and a home i
   for (const BucketProperties& properties :
        {strong_in({{eu, 2}, {us, 2}}), strong_in({{eu, 3}}, us), scoped})
     refused(state, CreateStrong{"s", CreateStep::suspend, 0, properties});
+}
+
+TEST_CASE("a strong bucket keeps the even n that a lost region left it with") {
+  State state = founded_in({"eu", "eu", "us", "us", "ap"});
+  create_strong(state, "s", strong_in({{eu, 2}, {us, 2}, {ap, 1}}));
+  done(state, LoseRegion{"ap", true});
+  settle_shards(state);
+  carry_through(state);
+  BucketProperties properties = strong_in({{eu, 2}, {us, 2}});
+  properties.ttl_seconds = 60;
+  done(state, SetBucket{"s", properties});
+  refused(state, SetBucket{"s", strong_in({{eu, 1}, {us, 1}})});
+}
+
+TEST_CASE("a region is not lost with a strong bucket whose shards have not arrived there") {
+  State state = two_regions();
+  create_strong(state, "s", strong_in({{eu, 3}}));
+  done(state, SetBucket{"s", strong_in({{us, 3}}, us)});
+  CHECK(mentions(refused(state, LoseRegion{"us", true}).message, "regions=eu:3 home="));
+  bool kept = false;
+  SECTION("it is moved back") {
+    done(state, SetBucket{"s", strong_in({{eu, 3}})});
+    settle_shards(state);
+    kept = true;
+  }
+  SECTION("it is dropped") { done(state, DropBucket{"s"}); }
+  SECTION("its shards arrive") { settle_shards(state); }
+  done(state, LoseRegion{"us", true});
+  carry_through(state);
+  CHECK(state.strong.contains("s") == kept);
+}
+
+TEST_CASE("the plan of a loss names a strong bucket whose shards have not left the region") {
+  State state = two_regions();
+  create_strong(state, "s", strong_in({{us, 3}}));
+  done(state, SetBucket{"s", strong_in({{eu, 3}})});
+  const TopologyPlan loss = required(plan_region_loss(state, "us", {}));
+  REQUIRE(!loss.warnings.empty());
+  CHECK(mentions(loss.warnings.back(), "s loses the majority in 4"));
+}
+
+TEST_CASE("the plan of a strong bucket counts the shard replicas that cross the link") {
+  State state = two_regions();
+  create_strong(state, "s", strong_in({{eu, 3}}));
+  PlanKnowledge knowledge;
+  knowledge.sizes[3].assign(8, 1000);
+  const TopologyPlan moved =
+      required(plan_bucket_change(state, "s", strong_in({{us, 3}}), knowledge));
+  REQUIRE(moved.regions.crossings.size() == 1);
+  CHECK(moved.regions.crossings[0].to == us);
+  CHECK(moved.regions.crossings[0].replicas == 12);
+  CHECK_FALSE(moved.measured);
+  CHECK(
+      required(plan_bucket_change(state, "s", strong_in({{eu, 1}}), {})).regions.crossings.empty());
+}
+
+TEST_CASE("a strong bucket loses data only with the majority of a shard") {
+  State state = founded_in({"eu", "eu", "eu", "us", "us", "ap"});
+  create_strong(state, "s", strong_in({{eu, 2}, {us, 2}, {ap, 1}}));
+  CHECK(may_leave_silently(state, ArcLists(state), nodes({4})));
+  CHECK(mentions(refused(state, ForgetLost{nodes({4, 5, 6}), false}).message, "strong bucket s"));
+  done(state, ForgetLost{nodes({6}), false});
+}
+
+TEST_CASE("a change waits for the owners of a layout only once an ordinary bucket has it") {
+  State state = founded_in({"eu", "eu", "eu", "us", "us", "ap"});
+  const Layout layout{{eu, 2}, {us, 2}, {ap, 1}};
+  create_strong(state, "s", strong_in(layout));
+  const unsigned family = bucket(state, "s").family();
+  done(state, join_in("us", 9));
+  commit_staged(state);
+  std::vector<ring::Arc> arcs = in_phase(state, ArcPhase::before);
+  std::erase_if(arcs, [&](ring::Arc arc) { return !ArcLists(state).changes(arc, family); });
+  REQUIRE(arcs.size() >= 2);
+  const Epoch session = done(state, StartArcs{state.change->id, arcs}).epoch;
+  cover(state, arcs[0]);
+  std::map<NodeId, Epoch> without_ap;
+  for (const NodeId node : nodes({1, 2, 3, 4, 5})) without_ap[node] = state.epoch + 10;
+  const std::vector<NodeId> owners = ArcLists(state).lists(arcs[1], family).old_list;
+  CHECK(source_quorums(state, family, owners).empty());
+  CHECK(ArcLists(state).witnesses(arcs[1], family).empty());
+  CHECK(arcs_to_finish(state, ArcLists(state), without_ap).size() == 1);
+
+  REQUIRE(set_regions(state, "plain", layout) == family);
+  CHECK(state.change->arcs[arcs[1]].session > session);
+  CHECK(source_quorums(state, family, owners).size() == 4);
+  CHECK_FALSE(ArcLists(state).witnesses(arcs[1], family).empty());
+  CHECK(arcs_to_finish(state, ArcLists(state), without_ap).empty());
+  refused(state, ForgetLost{nodes({6}), false});
 }
 
 }  // namespace

@@ -310,6 +310,7 @@ class RestoreRun {
       // A region may be unreachable for days, so retries would not get such a restore finished.
       Status fits =
           journal_.into_empty && now->regions.empty() ? Status() : check_quorums(bucket, *now);
+      if (fits && !is_kept(states[i])) fits = check_placement(bucket, states[i], *now);
       if (fits && survey_ && !options_.prefix.empty())
         fits = check_value_size(bucket, survey_->largest_values[i]);
       if (!fits) return fits;
@@ -329,10 +330,7 @@ class RestoreRun {
     const unsigned nodes = nodes_for(bucket, info_);
     const Result<FittedProperties> properties = fit_properties(bucket, nodes);
     if (!properties) return properties.error();
-    if (properties->lowered)
-      environment_.notify(
-          fmt::format("warning: the quorums of bucket {} are lowered to {}, the number of nodes",
-                      bucket.name, nodes));
+    for (const std::string& warning : properties->warnings) environment_.notify(warning);
     // After a restore by prefix, finish() cannot tell which buckets this run created.
     const std::string& wanted = options_.prefix.empty() ? properties->loading : properties->final;
     const Preparation steps = prepare_bucket(bucket, wanted, target);

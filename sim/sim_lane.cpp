@@ -19,7 +19,8 @@ void SimLane::post(Job job) {
   const auto range = static_cast<std::uint64_t>((timing_->most - timing_->least).count());
   const Duration taken = timing_->least + Duration(random_.below(range + 1));
   // Strictly later than the job before, because equals would be shuffled.
-  busy_until_ = std::max(busy_until_, scheduler_.now()) + std::max(taken, Duration(1));
+  busy_until_ = std::max({busy_until_, scheduler_.now(), timing_->stalled_until}) +
+                std::max(taken, Duration(1));
   auto slot = std::make_shared<Slot>(Slot{std::move(job)});
   slots_.emplace_back(slot);
   scheduler_.add(life_, busy_until_, Scheduler::Handler([slot = std::move(slot)] {

@@ -16,6 +16,7 @@ namespace ouro::sim {
 struct LaneTiming {
   Duration least = std::chrono::microseconds(20);
   Duration most = std::chrono::microseconds(500);
+  Instant stalled_until{};  ///< No newly posted job begins earlier, by the scheduler's time.
 };
 
 /// Runs jobs in the order posted, each some virtual time after it could have begun. A job belongs

@@ -185,10 +185,7 @@ class Simulation {
     const Duration stall = 1ms * (1000 + random_.below(7000));
     co_await sleep_until(clock, clock.now() + 1ms * random_.below(12'000));
     note("the disk of machine " + std::to_string(to_integer(node)) + " stalls");
-    sim::Machine& machine = cluster_.machine(node);
-    machine.lane_timing() = {stall, stall};
-    co_await sleep_until(clock, clock.now() + 500ms);
-    machine.lane_timing() = machine.options().lane_timing;
+    cluster_.machine(node).lane_timing().stalled_until = cluster_.scheduler().now() + stall;
   }
 
   void start_faults(std::vector<std::string> buckets, bool clock_faults) {

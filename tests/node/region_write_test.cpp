@@ -259,11 +259,16 @@ TEST_CASE("typed buckets merge what both regions wrote during a cut", "[regions]
 
 TEST_CASE("a timeout below the round trip does not hold back later writes", "[regions][r-writes]") {
   RegionStage s(in_regions("eu:3,us:3"), "eu:3,us:3");
-  REQUIRE(s.rest(eu1, "PUT", "/v1/kv/b/k?scope=each&timeout=40", "first").status >= 500);
-  s.pass(50ms);
-  REQUIRE(s.put(eu1, "k", "second"));
-  s.pass(300ms);
-  CHECK(s.held(us1, "k") == Values{"second"});
+  const NodeId coordinator = s.replicas("k", "eu").front();
+  for (int timeout = 30; timeout < 80; timeout += 5) {
+    CAPTURE(timeout);
+    const std::string text = std::to_string(timeout);
+    REQUIRE(s.rest(coordinator, "PUT", "/v1/kv/b/k?scope=each&timeout=" + text, "v").status == 504);
+    s.pass(10ms);
+    REQUIRE(s.put(coordinator, "k", text));
+    s.pass(300ms);
+    CHECK(s.held(us1, "k") == Values{text});
+  }
 }
 
 TEST_CASE("a relay waits for a slow replica if another one is down", "[regions][r-writes]") {

@@ -443,7 +443,7 @@ raft::Members first_members(const State& founding) {
                           region_of(founding, id)});
   }
   raft::Members members;
-  members.voters = choose_voters(std::move(candidates));
+  members.voters = choose_voters(std::move(candidates), founding.table.first);
   for (const auto& [id, member] : founding.members)
     if (!std::ranges::binary_search(members.voters, id)) members.learners.push_back(id);
   return members;

@@ -107,7 +107,7 @@ Task<void> Steward::keep_members() {
   }
 
   raft::Members members;
-  members.voters = choose_voters(std::move(candidates));
+  members.voters = choose_voters(std::move(candidates), state->table.first);
   std::set<NodeId> all;
   for (const auto& [id, member] : state->members) all.insert(id);
   for (const NodeId node : status.configuration.members()) {

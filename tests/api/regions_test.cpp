@@ -1,4 +1,5 @@
 #include "api/monitoring/overview/overview_json.hpp"
+#include "api/monitoring/overview/region_overview.hpp"
 #include "api/monitoring/vitals/vitals_json.hpp"
 #include "cluster/apply/apply.hpp"
 #include "tests/api/bench.hpp"
@@ -234,6 +235,26 @@ TEST_CASE("the overview reports a region that is cut off once, with its lag") {
   CHECK(overview["advice"][0]["code"] == "region_unreachable");
   CHECK(overview["advice"][0]["severity"] == "warning");
   CHECK(overview["health"]["sentence"].get<std::string>().ends_with("(lag 5 min)."));
+}
+
+TEST_CASE("the overview judges a moving strong bucket by its voters, and omits removed regions") {
+  cluster::State state = two_regions();
+  cluster::BucketProperties& moving = state.buckets["users"].properties;
+  moving.conflicts = cluster::Conflicts::strong;
+  moving.regions.erase(moving.regions.begin());
+  state.strong["users"].shards.resize(1);
+  for (const std::uint32_t voter : {1U, 4U}) {
+    state.strong["users"].shards.front().voters = {NodeId(voter)};
+    OverviewParts parts;
+    parts.state = std::make_shared<const cluster::State>(state);
+    parts.view = std::make_shared<const cluster::View>(cluster::view_of(state));
+    parts.self = NodeId(1);
+    RegionOverview overview(parts, [](NodeId node) { return to_integer(node) <= 3; });
+    overview.add_vitals(parts.self,
+                        Json::parse(R"({"region_links":[{"region":"ap","lag_seconds":77}]})"));
+    CHECK(overview.situation().unavailable_buckets.empty() == (voter == 1));
+    CHECK(overview.situation().lags.empty());
+  }
 }
 
 }  // namespace regions_test

@@ -225,6 +225,9 @@ TEST_CASE("a strong bucket has an odd number of replicas, no scope, and a home i
 TEST_CASE("a strong bucket keeps the even n that a lost region left it with") {
   State state = founded_in({"eu", "eu", "us", "us", "ap"});
   create_strong(state, "s", strong_in({{eu, 2}, {us, 2}, {ap, 1}}));
+  const TopologyPlan loss = required(plan_region_loss(state, "ap", {}));
+  REQUIRE(!loss.warnings.empty());
+  CHECK(mentions(loss.warnings.back(), "ouro bucket set s regions=eu:3,us:2"));
   done(state, LoseRegion{"ap", true});
   settle_shards(state);
   carry_through(state);

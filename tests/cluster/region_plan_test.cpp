@@ -53,6 +53,14 @@ TEST_CASE("voters are spread over regions before zones") {
         std::vector{NodeId(1), NodeId(2), NodeId(3), NodeId(6), NodeId(7)});
 }
 
+TEST_CASE("the first region keeps the majority when one of its voters is replaced") {
+  State state = two_regions();
+  done(state, StageReplace{NodeId(3), done(state, join_in("eu", 9)).node});
+  PlanKnowledge knowledge;
+  knowledge.voters = {NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)};
+  CHECK(required(plan_change(state, knowledge)).regions.majority == eu);
+}
+
 TEST_CASE("an arc crosses the link once, at the rate of the node that requests it") {
   const State state = two_regions();
   PlanKnowledge knowledge;
@@ -61,7 +69,7 @@ TEST_CASE("an arc crosses the link once, at the rate of the node that requests i
   knowledge.region_bytes_per_second = 10;
   const TopologyPlan plan =
       required(plan_bucket_change(state, "b", stored_in({{eu, 3}, {us, 3}}), knowledge));
-  CHECK(warns(plan, "upper bounds"));
+  CHECK(warns(plan, "include all buckets"));
   CHECK(plan.bytes == 24'000);
   REQUIRE(plan.regions.crossings.size() == 1);
   CHECK(plan.regions.crossings[0].from == eu);

@@ -200,12 +200,14 @@ std::vector<std::string> plan_warnings(const State& state, const Table& after,
   if (std::ranges::none_of(state.members,
                            [&](const auto& member) { return away(state, silent, member.first); }))
     return warnings;
-  for (const PlannedQuorum& quorum : quorums)
-    if (quorum.reads_during < 0 || quorum.writes_during < 0)
-      warnings.push_back(
-          "some reads or writes with " + requests_text(state, quorum) +
-          (quorum.reads_before < 0 || quorum.writes_before < 0 ? " already fail" : " would fail") +
-          ": too many of their replicas are unreachable");
+  for (const PlannedQuorum& quorum : quorums) {
+    if (quorum.reads_during >= 0 && quorum.writes_during >= 0) continue;
+    std::string text =
+        "some reads or writes with " + requests_text(state, quorum) +
+        (quorum.reads_before < 0 || quorum.writes_before < 0 ? " already fail" : " would fail") +
+        ": too many of their replicas are unreachable";
+    if (std::ranges::count(warnings, text) == 0) warnings.push_back(std::move(text));
+  }
   return warnings;
 }
 

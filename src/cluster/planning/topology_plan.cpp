@@ -1,5 +1,7 @@
 #include "cluster/planning/topology_plan.hpp"
 
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/planning/plan_warnings.hpp"
@@ -77,7 +79,7 @@ void plan_votes(PlannedRegions& regions, const State& state, const Table& after,
       candidates.push_back(
           {node, seat.zone, VoterHealth::healthy, voters.contains(node), seat.region});
   for (const VoterCandidate& candidate : candidates) regions.voters[candidate.region] = 0;
-  const std::vector<NodeId> chosen = choose_voters(std::move(candidates));
+  const std::vector<NodeId> chosen = choose_voters(std::move(candidates), after.first);
   for (const NodeId node : chosen) ++regions.voters[after.seats.at(node).region];
   for (const auto& [region, count] : regions.voters)
     if (2 * count > chosen.size()) regions.majority = region;
@@ -226,6 +228,15 @@ std::vector<RegionCrossing> shard_crossings(const State& state, const StrongBuck
   return crossings;
 }
 
+std::string even_layout_warning(const State& state, const std::string& name, Layout layout) {
+  const std::string left = layout_text(state, layout);
+  ++layout.front().n;
+  const std::vector<std::string> operands{name, "regions=" + layout_text(state, layout)};
+  return "strong bucket " + name + " is left with regions=" + left +
+         ", and stops if half of these replicas are unreachable: add one afterwards (" +
+         shell_command(with_operands({"ouro", "bucket", "set"}, operands)) + ")";
+}
+
 }  // namespace
 
 Result<TopologyPlan> plan_change(const State& state, const PlanKnowledge& knowledge) {
@@ -286,8 +297,8 @@ Result<TopologyPlan> plan_bucket_change(const State& state, const std::string& n
     plan.regions.crossings = shard_crossings(state, state.strong.at(name), next.strong.at(name));
     plan.measured = false;
   } else if (plan.measured && !plan.regions.crossings.empty() && birth_of(before) == 0) {
-    plan.warnings.push_back(
-        "the sizes are upper bounds: they include all buckets that share the replicas of " + name);
+    plan.warnings.push_back("the estimated sizes include all buckets that share the replicas of " +
+                            name);
   }
   return plan;
 }
@@ -315,6 +326,11 @@ Result<TopologyPlan> plan_region_loss(const State& state, const std::string& reg
       plan.warnings.push_back(
           "strong bucket " + name + " loses the majority in " + std::to_string(stopped) +
           " of its shards: a forced recovery keeps only what their other replicas have");
+    Layout left = bucket(next, name).regions;
+    const bool shrinks = std::erase_if(left, [lost](auto part) { return part.region == lost; }) > 0;
+    if (shrinks && stopped == 0 && !left.empty() && replica_count(left) % 2 == 0 &&
+        plan.warnings.size() < PlannedRegions::listed_max)
+      plan.warnings.push_back(even_layout_warning(state, name, std::move(left)));
   }
   return plan;
 }

@@ -28,7 +28,7 @@ int rank(int tier) { return tier <= 1 ? 0 : tier <= 3 ? 1 : 2; }
 
 }  // namespace
 
-std::vector<NodeId> choose_voters(std::vector<VoterCandidate> candidates) {
+std::vector<NodeId> choose_voters(std::vector<VoterCandidate> candidates, RegionId first) {
   std::size_t wanted = std::min(voters_max, candidates.size());
   if (wanted % 2 == 0 && wanted > 0) --wanted;
   std::vector<NodeId> voters;
@@ -37,7 +37,7 @@ std::vector<NodeId> choose_voters(std::vector<VoterCandidate> candidates) {
   while (voters.size() < wanted) {
     const auto order = [&](const VoterCandidate& candidate) {
       const int t = tier(candidate);
-      return std::tuple(rank(t), in_region[candidate.region],
+      return std::tuple(rank(t), in_region[candidate.region], candidate.region != first,
                         in_zone[{candidate.region, candidate.zone}], t, candidate.node);
     };
     const auto best = std::ranges::min_element(candidates, {}, order);

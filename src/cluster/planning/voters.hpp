@@ -35,6 +35,8 @@ constexpr std::size_t voters_max = 5;
 /// healthy members come before degraded ones, and who is gone only votes if there is nobody else.
 /// Its own result, given back as who votes, it repeats. Candidates: all members but removed and
 /// lost ones, each once.
-std::vector<NodeId> choose_voters(std::vector<VoterCandidate> candidates);
+///
+/// Region `first` wins ties, so that the majority stays there when voters are replaced.
+std::vector<NodeId> choose_voters(std::vector<VoterCandidate> candidates, RegionId first = {});
 
 }  // namespace ouro::cluster

@@ -62,12 +62,20 @@ bool RegionOverview::is_unavailable(const cluster::BucketProperties& bucket) con
   if (layout.empty()) return false;
   unsigned absent = 0;
   for (const cluster::RegionReplicas& part : layout) absent += is_absent(part.region) ? part.n : 0;
-  if (bucket.conflicts == cluster::Conflicts::strong || bucket.scope == cluster::Scope::global)
-    return 2 * absent >= cluster::replica_count(layout);
+  if (bucket.scope == cluster::Scope::global) return 2 * absent >= cluster::replica_count(layout);
   if (bucket.scope == cluster::Scope::each) return absent > 0;
   const cluster::RegionId own = cluster::region_of(*parts_.state, parts_.self);
   return std::ranges::count(layout, own, &cluster::RegionReplicas::region) == 0 &&
          is_absent(layout.front().region);
+}
+
+// By its voters, because its `regions` changes before they move.
+bool RegionOverview::is_unavailable(const cluster::StrongBucket& bucket) const {
+  return std::ranges::any_of(bucket.shards, [this](const cluster::ShardPlacement& shard) {
+    const auto absent =
+        std::ranges::count_if(shard.voters, [this](NodeId node) { return is_cut_off(node); });
+    return absent > 0 && 2 * absent >= std::ssize(shard.voters);
+  });
 }
 
 RegionSituation RegionOverview::situation() const {
@@ -80,16 +88,19 @@ RegionSituation RegionOverview::situation() const {
     absent_votes += region.votes;
   }
   for (const auto& [ends, link] : links_)
-    if (link.lag_seconds)
+    if (link.lag_seconds && parts_.view->region_named(ends.first))  // vitals may predate a removal
       situation.lags.push_back(
           {ends.first, ends.second,
            std::chrono::duration_cast<Duration>(std::chrono::duration<double>(*link.lag_seconds))});
   if (situation.unreachable.empty()) return situation;
   situation.lacks_majority = absent_votes > 0 && 2 * absent_votes >= parts_.voters.size();
   situation.defaults_unavailable = is_unavailable(parts_.state->defaults);
-  for (const auto& [name, bucket] : parts_.state->buckets)
-    if (!bucket.dropped && is_unavailable(bucket.properties))
+  for (const auto& [name, bucket] : parts_.state->buckets) {
+    if (bucket.dropped) continue;
+    const cluster::StrongBucket* const strong = parts_.view->strong(name);
+    if (strong != nullptr ? is_unavailable(*strong) : is_unavailable(bucket.properties))
       situation.unavailable_buckets.push_back(name);
+  }
   return situation;
 }
 

@@ -42,6 +42,7 @@ class RegionOverview {
 
   [[nodiscard]] bool is_absent(cluster::RegionId region) const;
   [[nodiscard]] bool is_unavailable(const cluster::BucketProperties& bucket) const;
+  [[nodiscard]] bool is_unavailable(const cluster::StrongBucket& bucket) const;
   [[nodiscard]] Json link_entry(const RegionStatus& from, const RegionStatus& to) const;
 
   const OverviewParts& parts_;

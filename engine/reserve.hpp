@@ -21,6 +21,10 @@ Reserve reserve_of(const Db& db);
 /// puts. The last quarter of the reserve stays closed.
 Status commit_from_reserve(Db& db, Batch batch, Durability durability, CommitDone done);
 
+/// Durably commits the few records that must precede discard_range(). They may use the last quarter
+/// of the reserve too, because they are what frees space. Blocks.
+Status commit_discard_records(Db& db, Batch batch);
+
 /// Like Db::drop_range(), for a range that is no longer read. If the disk has no room for the
 /// flush, the range is first removed from the table files. So after an error or a crash, only its
 /// latest changes may remain. The files are deleted in the background, so retry after no_space.

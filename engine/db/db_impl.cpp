@@ -87,6 +87,15 @@ Status discard_range(Db& db, TableId table, const Range& range) {
   return db.drop_range(table, range);
 }
 
+Status commit_discard_records(Db& db, Batch batch) {
+  auto* const impl = dynamic_cast<DbImpl*>(&db);
+  const Result<Sequence> written =
+      impl != nullptr
+          ? impl->commit_sync(std::move(batch), Durability::disk, ReserveAccess::last_quarter)
+          : db.commit_sync(std::move(batch), Durability::disk);
+  return written ? Status() : Status(written.error());
+}
+
 Status commit_from_reserve(Db& db, Batch batch, Durability durability, CommitDone done) {
   auto* const impl = dynamic_cast<DbImpl*>(&db);
   if (impl == nullptr) return db.commit(std::move(batch), durability, std::move(done));
@@ -266,11 +275,15 @@ Status DbImpl::enqueue(Batch batch, Durability durability, CommitDone done, Rese
 }
 
 Result<Sequence> DbImpl::commit_sync(Batch batch, Durability durability) {
+  return commit_sync(std::move(batch), durability, ReserveAccess::by_policy);
+}
+
+Result<Sequence> DbImpl::commit_sync(Batch batch, Durability durability, ReserveAccess access) {
   if (Status valid = batch.check(config_.disk_ids.size()); !valid) return valid.error();
   Commit own;
   own.batch = std::move(batch);
   own.durability = durability;
-  if (Status room = space_.admit(own.batch, ReserveAccess::by_policy); !room) return room.error();
+  if (Status room = space_.admit(own.batch, access); !room) return room.error();
   return committer_.commit_sync(own);
 }
 

@@ -71,6 +71,7 @@ class DbImpl final : public Db, public Maintenance {
   Pressure pressure() const override;
   Stats stats() const override;
 
+  Result<Sequence> commit_sync(Batch batch, Durability durability, ReserveAccess access);
   /// Drops `range` from the table files, and leaves the memtables as they are.
   Status drop_from_files(TableId table, const Range& range);
 

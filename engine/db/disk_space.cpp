@@ -11,6 +11,8 @@ namespace {
 
 /// Deletes leave this fraction of the reserve to the metadata database and to flushes.
 constexpr std::uint64_t reserve_floor_divisor = 4;
+/// What even the records of a discard leave free, for the manifest.
+constexpr std::uint64_t manifest_room = 64 << 10;
 /// The log is extended by at most this fraction of a memtable at a time.
 constexpr std::uint64_t preallocation_divisor = 8;
 
@@ -60,6 +62,9 @@ Status DiskSpace::admit(const Batch& batch, ReserveAccess access) {
 
 bool DiskSpace::may_use_reserve(const Batch& batch, ReserveAccess access) const {
   if (!config_.managed.load()) return false;
+  if (access == ReserveAccess::last_quarter)
+    return usable_bytes_.load() >=
+           std::min(manifest_room, reserve_bytes() / reserve_floor_divisor) + batch.size();
   if (usable_bytes_.load() < reserve_bytes() / reserve_floor_divisor + batch.size()) return false;
   if (access == ReserveAccess::all) return true;
   std::string encoded;

@@ -12,8 +12,8 @@
 
 namespace ouro::engine {
 
-/// Which puts may be written to the disk reserve.
-enum class ReserveAccess : std::uint8_t { by_policy, all };
+/// Which puts may be written to the disk reserve. `last_quarter` is `all`, and opens that part too.
+enum class ReserveAccess : std::uint8_t { by_policy, all, last_quarter };
 
 /// Tracks the free space of the database's disk. Thread-safe; has no lock of its own.
 class DiskSpace {

@@ -6,6 +6,7 @@ import random
 import shutil
 import subprocess
 import tempfile
+import time
 import unittest
 
 import cluster
@@ -23,6 +24,12 @@ def findings(node):
 def metric(node, series):
     lines = node.ask("GET", "/metrics").body.decode().splitlines()
     return sum(float(line.split()[-1]) for line in lines if line.startswith(series))
+
+
+def is_idle(disk):
+    before = shutil.disk_usage(disk).free
+    time.sleep(3)
+    return shutil.disk_usage(disk).free == before
 
 
 def corrupt(path):
@@ -137,6 +144,12 @@ class StrongDiskTest(unittest.TestCase):
         self.assertEqual(node.ask("DELETE", "/v1/buckets/s").status, 204)
 
     def test_a_full_replica_with_a_small_memtable_is_discarded_and_fetched_again(self):
+        self.discard_full_replica(left=7 << 18)  # a flush often needs more
+
+    def test_a_replica_is_discarded_with_less_than_a_quarter_of_the_reserve(self):
+        self.discard_full_replica(left=3 << 18)
+
+    def discard_full_replica(self, left):
         others = [cluster.Process(name, self.root / name) for name in ("n2", "n3")]
         for other in others:
             self.addCleanup(other.stop)
@@ -151,8 +164,8 @@ class StrongDiskTest(unittest.TestCase):
         for key in range(250):
             wait_until(lambda: node.put(key, os.urandom(100_000), bucket="s").status < 300, 60, "a write")
         wait_until(lambda: not server.is_ready(), 60, "the disk is full")
-        # Deletes need a quarter of the reserve. A flush often needs more than is left here.
-        size = (disk / "filler").stat().st_size + shutil.disk_usage(disk).free - (7 << 18)
+        wait_until(lambda: is_idle(disk), 60, "the node has stopped writing")
+        size = (disk / "filler").stat().st_size + shutil.disk_usage(disk).free - left
         with open(disk / "filler", "r+b") as filler:
             filler.truncate(size)
             os.posix_fallocate(filler.fileno(), 0, size)

@@ -157,14 +157,14 @@ Status commit_durably(engine::Db& db, engine::Batch batch) {
   return written ? Status() : Status(written.error());
 }
 
-Status save_records(engine::Db& db, engine::Batch batch, ShardId id, const StoredReplica& replica) {
+engine::Batch with_records(engine::Batch batch, ShardId id, const StoredReplica& replica) {
   batch.put(shard_log_table, log_key(id, replica_header_key),
             encode_replica_header(replica.header));
   batch.put(shard_log_table, log_key(id, raft::hard_state_key),
             raft::encode_hard_state(replica.raft.hard));
   batch.put(shard_log_table, log_key(id, applied_state_key),
             encode_applied_state(replica.position.applied));
-  return commit_durably(db, std::move(batch));
+  return batch;
 }
 
 /// Loads the replica. If it is absent or damaged, the result is one that waits for a snapshot.
@@ -192,7 +192,9 @@ Result<StoredReplica> load_or_reset(const ShardDisk& disk, const ReplicaOrder& o
     if (Status done = clear_range(*disk.db, shard_rows_table, later); !done) return done.error();
     replica.header.salvage_term = replica.header.salvage_index = 0;
   }
-  if (Status saved = save_records(*disk.db, {}, order.id, replica); !saved) return saved.error();
+  const auto commit = order.evicted ? engine::commit_discard_records : commit_durably;
+  if (Status saved = commit(*disk.db, with_records({}, order.id, replica)); !saved)
+    return saved.error();
   return replica;
 }
 
@@ -230,7 +232,7 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
   if (new_group || replica->header.disk != disk.identity) {
     replica->header.disk = disk.identity;
     replica->header.epoch = std::max(replica->header.epoch, order.epoch);
-    Status saved = save_records(*disk.db, std::move(batch), order.id, *replica);
+    Status saved = commit_durably(*disk.db, with_records(std::move(batch), order.id, *replica));
     if (saved) saved = clear_leftovers(*disk.db, order.id, replica->position.applied);
     if (!saved) return saved.error();
   }
@@ -271,7 +273,7 @@ Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch) {
     engine::Batch batch;
     batch.remove(shard_log_table, log_key(id, replica_header_key));
     batch.remove(shard_log_table, log_key(id, applied_state_key));
-    done = commit_durably(db, std::move(batch));
+    done = engine::commit_discard_records(db, std::move(batch));
   }
   for (const engine::TableId table : {shard_rows_table, shard_log_table})
     if (done) done = clear_range(db, table, replica_range(id));

@@ -3,6 +3,7 @@
 #include "kv/model/merge.hpp"
 #include "kv/model/read_quorum.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/expiry.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
@@ -169,6 +170,21 @@ TEST_CASE("of two values that each came after another attempt at the other the l
   two.receipts = receipts_for({named(b, "order-1")}, DotSet{b}, 0);
   two.stamp = {1};
   CHECK(replaced_attempts({one, two}) == DotSet{a});
+  CHECK(hidden_attempts({one, two}).empty());
+}
+
+TEST_CASE("an attempt that was applied after its retry had been replaced is not shown") {
+  Sibling late = named(a, "order-1"), next = sibling(c);
+  late.receipts = receipts_for({named(dot(n1, 9), "order-0")}, DotSet{dot(n1, 9)}, 0);
+  late.stamp = {next.stamp.packed + 1};
+  late.expires = 100;
+  next.receipts = receipts_for({named(b, "order-1")}, DotSet{b}, 0);
+  for (const auto conflicts : {cluster::Conflicts::siblings, cluster::Conflicts::lww}) {
+    Object object{{late, next}, {}};
+    CHECK(shown(object.live, conflicts, 0) == std::vector<const Sibling*>{&object.live.back()});
+    CHECK(page_key("key", object, false, false).live.size() == 1);
+    CHECK(drop_expired(object, conflicts, 100) == 1);
+  }
 }
 
 /// A value that expires at 100, and came after another.

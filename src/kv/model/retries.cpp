@@ -122,6 +122,31 @@ bool follows_other_delete(const Sibling& value, const std::vector<Sibling>& repl
   });
 }
 
+/// Calls `visit(value, by, receipt)` wherever `by` has a receipt for another attempt at `value`.
+template <class Visit>
+void for_each_other_attempt(const std::vector<Sibling>& live, Visit visit) {
+  struct Known {
+    std::uint64_t key = 0;
+    const Receipt* receipt = nullptr;
+    const Sibling* by = nullptr;
+  };
+  if (live.size() < 2) return;
+  std::vector<Known> known;
+  for (const Sibling& by : live)
+    for (const Receipt& receipt : by.receipts) known.push_back({receipt.key, &receipt, &by});
+  if (known.empty()) return;
+  std::ranges::sort(known, {}, &Known::key);
+  for (const Sibling& value : live) {
+    if (value.removed || value.idempotency_key.empty()) continue;
+    const std::uint64_t key = hash64(value.idempotency_key);
+    const auto same_key = std::ranges::equal_range(known, key, {}, &Known::key);
+    if (same_key.empty()) continue;
+    const std::uint64_t content = content_hash(value);
+    for (const Known& each : same_key)
+      if (each.receipt->content == content) visit(value, *each.by, *each.receipt);
+  }
+}
+
 }  // namespace
 
 std::uint64_t content_hash(const Sibling& value) {
@@ -240,34 +265,32 @@ std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
 }
 
 DotSet replaced_attempts(const std::vector<Sibling>& live, std::uint64_t now) {
-  struct Known {
-    std::uint64_t key = 0;
-    const Receipt* receipt = nullptr;
-    const Sibling* by = nullptr;
-  };
-  DotSet dots;
-  if (live.size() < 2) return dots;
-  std::vector<Known> known;
-  for (const Sibling& by : live)
-    for (const Receipt& receipt : by.receipts) known.push_back({receipt.key, &receipt, &by});
-  if (known.empty()) return dots;
-  std::ranges::sort(known, {}, &Known::key);
-  DotSet unless_last;
-  for (const Sibling& value : live) {
-    if (value.removed || value.idempotency_key.empty()) continue;
-    const std::uint64_t key = hash64(value.idempotency_key);
-    const auto same_key = std::ranges::equal_range(known, key, {}, &Known::key);
-    if (same_key.empty()) continue;
-    const std::uint64_t content = content_hash(value);
-    for (const Known& each : same_key)
-      if (each.receipt->content == content && replaces(*each.by, *each.receipt, value, now))
-        (stands_beside_value(*each.by) ? unless_last : dots).add(value.dot);
-  }
+  DotSet dots, unless_last;
+  for_each_other_attempt(live,
+                         [&](const Sibling& value, const Sibling& by, const Receipt& receipt) {
+                           if (replaces(by, receipt, value, now))
+                             (stands_beside_value(by) ? unless_last : dots).add(value.dot);
+                         });
   const auto stays = [&](const Sibling& value) {
     return !value.removed && !dots.contains(value.dot) && !unless_last.contains(value.dot);
   };
   if (!unless_last.empty() && std::ranges::any_of(live, stays)) dots.add(unless_last);
   return dots;
+}
+
+// Only an earlier value hides a later one, so the earliest is always shown.
+DotSet hidden_attempts(const std::vector<Sibling>& live, std::uint64_t now) {
+  DotSet hidden;
+  std::optional<DotSet> replaced;
+  for_each_other_attempt(live,
+                         [&](const Sibling& value, const Sibling& by, const Receipt& receipt) {
+                           if (by.removed || !later(value, by) || receipt.time == Receipt::lapsed)
+                             return;
+                           if (!replaced) replaced = replaced_attempts(live, now);
+                           if (!replaced->contains(by.dot) && !is_written_anew(value, by, now))
+                             hidden.add(value.dot);
+                         });
+  return hidden;
 }
 
 }  // namespace ouro::kv

@@ -88,4 +88,10 @@ std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
 DotSet replaced_attempts(const std::vector<Sibling>& live,
                          std::uint64_t now = std::numeric_limits<std::uint64_t>::max());
 
+/// The attempts that were applied after the value that replaced another attempt at the same write.
+/// Readers do not see them. They stay until the next write, because on another replica they may
+/// have removed that value's successor.
+DotSet hidden_attempts(const std::vector<Sibling>& live,
+                       std::uint64_t now = std::numeric_limits<std::uint64_t>::max());
+
 }  // namespace ouro::kv

@@ -16,9 +16,12 @@ bool same_write(const Sibling& a, const Sibling& b) {
 }
 
 bool winner_has_expired(const Object& object, std::uint64_t now) {
+  const DotSet hidden = hidden_attempts(object.live, now);
   const Sibling* winner = nullptr;
   for (const Sibling& value : object.live)
-    if (!value.removed && (winner == nullptr || later(value, *winner))) winner = &value;
+    if (!value.removed && !hidden.contains(value.dot) &&
+        (winner == nullptr || later(value, *winner)))
+      winner = &value;
   return winner != nullptr && expired(*winner, now);
 }
 
@@ -38,7 +41,8 @@ std::vector<const Sibling*> shown(const std::vector<Sibling>& live, cluster::Con
     if (live.front().removed || expired(live.front(), now)) return {};
     return {&live.front()};
   }
-  const DotSet replaced = replaced_attempts(live, now);
+  DotSet replaced = replaced_attempts(live, now);
+  replaced.add(hidden_attempts(live, now));
   std::vector<const Sibling*> values;
   for (const Sibling& sibling : live)
     if (!sibling.removed && !replaced.contains(sibling.dot)) values.push_back(&sibling);

@@ -1,6 +1,7 @@
 #include "kv/scan/name_scan.hpp"
 
 #include "kv/model/object.hpp"
+#include "kv/model/retries.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/page_scan.hpp"
 #include "kv/scan/set_rows.hpp"
@@ -76,8 +77,9 @@ NamedKey key_of(const NameOrder& order, Place place, Object object) {
     return key;
   }
   key.live.reserve(object.live.size());
+  const DotSet hidden = hidden_attempts(object.live);
   for (Sibling& sibling : object.live) {
-    if (sibling.removed) continue;
+    if (sibling.removed || hidden.contains(sibling.dot)) continue;
     PageValue value{sibling.dot,
                     sibling.stamp,
                     sibling.expires,

@@ -1,5 +1,6 @@
 #include "kv/scan/wanted_keys.hpp"
 
+#include "kv/model/retries.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/transfer_scan.hpp"
 
@@ -57,10 +58,11 @@ PageKey page_key(std::string_view data_key, Object object, bool values, bool who
   PageKey key;
   key.data_key = data_key;
   key.rest = std::move(object.rest);
+  const DotSet hidden = hidden_attempts(object.live);
   for (Sibling& sibling : object.live) {
     if (whole)
       key.live.push_back(whole_value(std::move(sibling), values));
-    else if (!sibling.removed)
+    else if (!sibling.removed && !hidden.contains(sibling.dot))
       key.live.push_back(listed_value(std::move(sibling), values));
   }
   return key;

@@ -49,6 +49,14 @@ describe('the dashboard', () => {
     await page.close();
   });
 
+  it('shows latencies in milliseconds', async () => {
+    const page = await open();
+    await healthy(page);
+    await page.locator('.chart', { hasText: 'PUT latency' }).locator('.scale', { hasText: /^\d+\.\d+ ms$/ }).waitFor();
+    assert.doesNotMatch(await page.locator('body').innerText(), /µs/);
+    await page.close();
+  });
+
   it('shows the age of the last backup while one is recorded', async () => {
     const page = await open();
     await healthy(page);

@@ -12,7 +12,8 @@ describe('numbers', () => {
   });
   it('have a unit that keeps them short', () => {
     expect([0, 1, 1023, 1024, 41_234, 1 << 20, 5e11, 2 ** 50].map(bytes)).toEqual(['0 bytes', '1 byte', '1023 bytes', '1.0 KiB', '40.3 KiB', '1.0 MiB', '465.7 GiB', '1024.0 TiB']);
-    expect([240, 1400, 5_200, 120_000, 2_500_000].map(micros)).toEqual(['240 µs', '1.4 ms', '5.2 ms', '120 ms', '2.5 s']);
+    expect([905, 1400, 5_200, 120_000, 2_500_000].map(micros)).toEqual(['0.9 ms', '1.4 ms', '5.2 ms', '120.0 ms', '2500.0 ms']);
+    expect([0, 1, 20, 43, 99].map(micros)).toEqual(['0.0 ms', '0.001 ms', '0.02 ms', '0.04 ms', '0.1 ms']);
     expect([0.2, 41.4, 90, 3700, 90_000].map(duration)).toEqual(['< 1 s', '41 s', '1 min 30 s', '1 h 1 min', '1 d 1 h']);
   });
 });

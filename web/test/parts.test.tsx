@@ -117,7 +117,7 @@ it.each(['more', 'partial'])('an incomplete list of buckets says so (%s)', async
   answerWith(async (path) => Response.json({ buckets: [], [field]: path === '/v1/used-buckets' }));
   place.value = { ...place.value, query: {} };
   show(<Data />);
-  await vi.waitFor(() => expect(root.textContent).toContain('This list is incomplete'));
+  await vi.waitFor(() => expect(root.textContent).toContain('This list may be incomplete'));
 });
 
 it('the list of buckets shows their sizes, and marks estimates', async () => {

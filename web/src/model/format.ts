@@ -22,11 +22,11 @@ export function rate(value: number | null | undefined): string {
   return value > 0 && value < 9.95 ? value.toFixed(1) : count(value);
 }
 
+/** In milliseconds with one decimal, like the command line. Below 0.1 ms, one significant digit. */
 export function micros(value: number | null | undefined): string {
   if (value == null) return unknown;
-  if (value < 1000) return `${Math.round(value)} µs`;
-  if (value < 1e6) return `${(value / 1000).toPrecision(value < 1e5 ? 2 : 3)} ms`;
-  return `${(value / 1e6).toPrecision(2)} s`;
+  const ms = Math.round(value) / 1000;
+  return `${ms > 0 && ms < 0.1 ? ms.toPrecision(1) : ms.toFixed(1)} ms`;
 }
 
 export function duration(seconds: number | null | undefined): string {

@@ -53,7 +53,7 @@ function Buckets({ chosen, configured: { data, problem } }: { chosen: string; co
         <input aria-label="Open a bucket or key" placeholder="bucket or bucket/key" value={name} onInput={(event) => setName(event.currentTarget.value)} />
         <button>Open</button>
       </form>
-      {(more || partial) && <p><Sign mood="warning">This list is incomplete. Open a bucket by name, or run <code>ouro bucket list</code>.</Sign></p>}
+      {(more || partial) && <p><Sign mood="warning">This list may be incomplete. Open a bucket by name, or run <code>ouro bucket list</code>.</Sign></p>}
       <div ref={list}>
         {!data ? <Refusal problem={problem} what="bucket listing" /> : (
           <Table

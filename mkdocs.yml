@@ -11,7 +11,7 @@ extra_css: [site/extra.css]
 hooks: [docs/site/hooks.py]
 plugins:
   # Dots and slashes separate words too, so that a part of a route or file name is found.
-  - search: {separator: '[\s\-/.,()]+'}
+  - search: {separator: '[\s\-/.,()]+', min_search_length: 2}
 
 nav:
   - Home: README.md

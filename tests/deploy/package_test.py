@@ -160,6 +160,33 @@ class Package(unittest.TestCase):
         sandbox.walk_through_readme(root, "/usr/local/bin/ouro")
 
 
+class Manual(unittest.TestCase):
+    def check_site(self, prefix):
+        site = prefix / "share/doc/ouro/html"
+        self.assertIn("Debian package", (site / "operating/installation.html").read_text())
+        index = json.loads((site / "search/search_index.json").read_text())
+        self.assertEqual(index["config"]["min_search_length"], 2)
+        self.assertIn("operating/s3.html", [entry["location"] for entry in index["docs"]])
+        for name in ("mkdocs", "libjs-bootstrap4", "libjs-jquery", "libjs-lunr", "fonts-font-awesome"):
+            self.assertIn("Copyright", (site / f"credits/{name}.txt").read_text())
+        self.assertEqual([path for path in site.rglob("*") if path.is_symlink()], [])
+        for page in site.rglob("*.html"):
+            text = page.read_text()
+            self.assertNotIn(f"{sandbox.CHECKOUT}/docs", text, page)
+            for link in re.findall(r'<\w+ [^>]*?(?:href|src)="(?![a-z]+:)([^"#]+)', text):
+                self.assertTrue((page.parent / link).exists(), f"{page}: {link}")
+
+    def test_the_debian_package_has_the_site(self):
+        directory = sandbox.new_directory("deb")
+        run("dpkg-deb", "-x", deb(), directory)
+        self.check_site(directory / "usr")
+
+    def test_the_tarball_has_the_site(self):
+        directory = sandbox.new_directory("tarball")
+        run("tar", "-xf", next(sandbox.build_packages().glob("*.tar.gz")), "-C", directory, "--strip-components=1")
+        self.check_site(directory)
+
+
 class Guide(unittest.TestCase):
     """Runs the guide's commands as printed, except that scp copies locally and Service stands in for systemd."""
 

@@ -15,7 +15,7 @@ def key_of(session_id: str) -> str:
 
 class SessionStore:
     def __init__(self, client: ouro.Client, lifetime: int = 3600) -> None:
-        self._bucket = client.create_bucket("sessions", conflict="strong")
+        self._bucket = client.create_bucket("logins", conflict="strong")
         self._lifetime = lifetime
 
     def create(self, session: Session) -> str:

@@ -7,6 +7,7 @@ import gc
 import inspect
 import os
 import random
+import socket
 import unittest
 import warnings
 
@@ -69,6 +70,27 @@ class Interface(unittest.TestCase):
         for call, *arguments in [(ouro.Lock, other, "l"), (ouro.Lease, other), (AsyncLock, blocking, "l"),
                                  (AsyncLease, blocking)]:
             self.assertRaisesRegex(TypeError, "AsyncClient", call, *arguments)
+
+
+class Failover(unittest.TestCase):
+    def test_calls_that_are_cancelled_before_their_timeout_leave_a_hung_node(self):
+        async def nodes_used(addresses):
+            client, used = ouro.AsyncClient(addresses, attempt_timeout=2, discover=False), set()
+            for _ in range(12):
+                used.add(client._transport.nodes.pick(()))
+                await cancelled_after(client.bucket("b").get("k"), 0.25)
+            await client.close()
+            return used
+        with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as other:
+            addresses = [f"127.0.0.1:{silent.getsockname()[1]}" for silent in (one, other)]
+            self.assertEqual(len(asyncio.run(nodes_used(addresses))), 2)
+
+    def test_discovery_returns_to_the_region_only_once_it_is_reachable(self):
+        transport = ouro.AsyncClient("http://far", region="eu")._transport
+        far = transport.nodes.pick(())
+        for reachable, expected in (False, "far"), (True, "near"):
+            transport._take_members(far, [{"http": "http://near", "region": "eu", "reachable": reachable}])
+            self.assertEqual(transport.nodes.pick(()).host, expected)
 
 
 class Asyncio(ClientCluster):
@@ -193,6 +215,14 @@ class Asyncio(ClientCluster):
         holder.cancel()
         await asyncio.wait([holder], timeout=9)
         self.assertEqual((holder.cancelled(), lock.held), (True, False))
+
+    @asynchronous
+    async def test_only_one_of_two_tasks_acquires_the_same_lock_object(self):
+        lock = AsyncLock(self.client().bucket("strong"), "shared", ttl=300, wait=1)
+        first, second = await asyncio.gather(lock.acquire(), lock.acquire(), return_exceptions=True)
+        self.assertIs(first, lock)
+        self.assertIsInstance(second, RuntimeError)
+        await lock.release()
 
     @asynchronous
     async def test_a_task_renews_a_lock_until_it_is_revoked(self):

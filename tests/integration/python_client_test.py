@@ -371,6 +371,12 @@ class PythonClient(ClientCluster):
         event = bucket.watch("valued", since="0", values=True).next(30)
         self.assertCountEqual([value.data for value in event.values], [b"a", b"b"])
 
+    def test_a_released_lock_or_lease_cannot_be_entered_again(self):
+        for held in Lock(self.direct("strong"), "once", ttl=300), ouro.Lease(self.direct("strong"), ttl=300):
+            with held:
+                self.assertTrue(held.held)
+            self.assertRaisesRegex(RuntimeError, "only once", held.__enter__)
+
     def test_a_lock_name_may_have_slashes_dots_and_colons(self):
         for name in ("db:main/backup", "..", "/a//../b/", "a:0000100000000001"):
             with Lock(self.direct("strong"), name, ttl=300) as lock:

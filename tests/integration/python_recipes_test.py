@@ -36,11 +36,11 @@ class Recipes(ClusterTest):
     def test_a_session_keeps_concurrent_changes_and_its_expiry_and_stays_ended(self):
         store = recipe("sessions", "SessionStore")(self.client)
         session = store.create({"user": "ann"})
-        created, = self.client.bucket("sessions").scan()
+        created, = self.client.bucket("logins").scan()
         self.assertNotIn(session.encode(), created.key)
 
         def minutes_added():
-            now, = self.client.bucket("sessions").scan()
+            now, = self.client.bucket("logins").scan()
             return round((now.value.expires - created.value.expires).total_seconds() / 600) * 10
         longer = recipe("sessions", "SessionStore")(self.client, lifetime=7200)
         self.assertTrue(all(self.pool.map(lambda name: longer.change(session, {name: 1}), "abcd")))

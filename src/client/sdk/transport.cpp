@@ -269,7 +269,7 @@ void Transport::discover(const client::Endpoint& source) {
   if (const std::string& region = options().region; !region.empty()) {
     const Outcome<std::vector<client::Endpoint>> near = decode_members(response->body, region);
     if (near) shared_->pool.prefer(*near);
-    if (near && near->empty()) log(LogLevel::warning, "no node is in region " + region);
+    if (near && near->empty()) log(LogLevel::warning, "no reachable node is in region " + region);
   }
   if (const std::string after = sorted_urls(nodes()); after != before)
     log(LogLevel::info, "the nodes are now " + after);

@@ -10,6 +10,7 @@ from ._wire import bucket_path
 from .errors import Error, NotApplied
 
 CANCELLED_WAIT_SECONDS = 1  # how long a revocation can delay the cancellation of a task
+SINGLE_USE = "a lease or lock can be obtained only once: create a new one"
 
 
 class LeaseKeeper:
@@ -21,7 +22,7 @@ class LeaseKeeper:
     def __init__(self, transport: Transport, bucket: str, ttl: int, timeout: float | None) -> None:
         self._transport, self._bucket, self._ttl, self._timeout = transport, bucket, ttl, timeout
         self._process, self._ended, self._revoked = os.getpid(), Stop(), False
-        self._id, self._valid_until = "", 0.0
+        self._id, self._valid_until, self._granting = "", 0.0, False
 
     @property
     def id(self) -> str:
@@ -37,12 +38,20 @@ class LeaseKeeper:
             self.abandon("no renewal has succeeded for one TTL")
         return not self._ended.is_set
 
+    def check_not_revoked(self) -> None:
+        if self._revoked:
+            raise RuntimeError(SINGLE_USE)
+
     async def grant(self) -> None:
-        if self._id:
-            raise RuntimeError("a lease or lock can be obtained only once: create a new one")
+        if self._id or self._granting:
+            raise RuntimeError(SINGLE_USE)
         # Not marked as a write: a lease whose response was lost holds nothing, and expires.
         request = Request("POST", bucket_path("leases", self._bucket), body={"ttl": self._ttl}, timeout=self._timeout)
-        response = await self._transport.send(request)
+        try:
+            self._granting = True
+            response = await self._transport.send(request)
+        finally:
+            self._granting = False
         with request.decoding():
             granted = bytes.fromhex(response.json()["lease"]).hex()
         self._valid_until, self._id = response.sent + self._ttl, granted

@@ -124,6 +124,7 @@ class Transport:
         self.runtime, self.nodes, self._settings = runtime, nodes, settings
         self.closing = Stop()  # set, and replaced, by close()
         self._pools: dict[Node, Connections] = {}
+        self._unanswered: dict[Node, float] = {}  # seconds of abandoned attempts since the node last responded
 
     def timeout(self, own: float | None) -> float:
         """The timeout of a call that may have its own."""
@@ -214,8 +215,12 @@ class Transport:
             outcome = _outcome_of(http, request, node, sent)
             reusable = http.reusable and (
                 isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll))
+            self._unanswered.pop(node, None)
         except StreamError as error:
             outcome = _stream_failure(node, error, connection is not None)
+        except BaseException:
+            self._note_abandoned(node, time.monotonic() - sent - request.hold)
+            raise
         finally:  # after an interrupt or a cancellation, the response may still come, so the connection is closed
             if connection:
                 pool.release(connection, reusable)
@@ -224,13 +229,22 @@ class Transport:
                      (time.monotonic() - sent) * 1000)
         return outcome
 
+    def _note_abandoned(self, node: Node, overdue: float) -> None:
+        """Callers that always give up before the attempt's timeout must leave a hung node too."""
+        total = self._unanswered.pop(node, 0) + max(overdue, 0)
+        if total >= self._settings.attempt_timeout:
+            self.nodes.report_failure(node)
+        elif total:
+            self._unanswered[node] = total
+
     def _take_members(self, source: Node, members: list[Json]) -> None:
         self.nodes.set_members(source, [Node.parse(node["http"]) for node in members])
         if region := self._settings.region:
-            near = [Node.parse(node["http"]) for node in members if node.get("region", "default") == region]
+            near = [Node.parse(node["http"]) for node in members
+                    if node.get("region", "default") == region and node.get("reachable", True)]
             self.nodes.prefer(near)
             if not near:
-                logger.warning("no node is in region %s", region)
+                logger.warning("no reachable node is in region %s", region)
 
     async def _discover(self, source: Node, after: Request) -> None:
         if not self._settings.discover or after.urgent or not self.nodes.claim_discovery():
@@ -244,5 +258,6 @@ class Transport:
         if (known := set(self.nodes.all())) != before:
             logger.info("the nodes are now %s", ", ".join(sorted([node.url for node in known])))
         for node in self._pools.copy().keys() - known:
+            self._unanswered.pop(node, None)
             if pool := self._pools.pop(node, None):
                 pool.close()

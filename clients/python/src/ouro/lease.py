@@ -79,6 +79,7 @@ class Lease:
         run(self._core.revoke())
 
     def __enter__(self) -> "Lease":
+        self._core._keeper.check_not_revoked()
         return self
 
     def __exit__(self, *exception: object) -> None:

@@ -117,6 +117,7 @@ class Lock:
         run(self._core.release())
 
     def __enter__(self) -> "Lock":
+        self._core._keeper.check_not_revoked()
         return self
 
     def __exit__(self, *exception: object) -> None:

@@ -403,7 +403,8 @@ TEST_CASE("each region scrubs its replicas and plants its canary during a cut",
   object.live[0].value = SharedBytes(std::string("corrupt"));
   engine::Batch batch;
   batch.put(data_table, key_of(1), encode_record(object));
-  REQUIRE(t.at(us3).db().commit_sync(std::move(batch), engine::Durability::disk));
+  const auto committed = t.at(us3).db().commit_sync(std::move(batch), engine::Durability::disk);
+  REQUIRE(committed);
   t.scheduler.run_for(1min);
   REQUIRE_FALSE(t.at(us1).findings.empty());
   CHECK(t.at(us1).findings[0].starts_with("bucket/k0000001 is different"));
@@ -423,7 +424,8 @@ TEST_CASE("the backlog counts expired values that cannot be dropped yet", "[repa
     value.expires = std::vector<WallTime>{0, 10, 20, 30}[key % 4];
     batch.put(data_table, key_of(key), encode_record(object));
   }
-  REQUIRE(host.db().commit_sync(std::move(batch), engine::Durability::disk));
+  const auto committed = host.db().commit_sync(std::move(batch), engine::Durability::disk);
+  REQUIRE(committed);
   const auto expired = [&](const BacklogQuery& query) {
     return sample_backlog(host.db(), query, [](ring::Token) { return 0.25; })->expired_values;
   };

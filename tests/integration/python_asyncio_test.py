@@ -7,7 +7,6 @@ import gc
 import inspect
 import os
 import random
-import socket
 import unittest
 import warnings
 
@@ -70,27 +69,6 @@ class Interface(unittest.TestCase):
         for call, *arguments in [(ouro.Lock, other, "l"), (ouro.Lease, other), (AsyncLock, blocking, "l"),
                                  (AsyncLease, blocking)]:
             self.assertRaisesRegex(TypeError, "AsyncClient", call, *arguments)
-
-
-class Failover(unittest.TestCase):
-    def test_calls_that_are_cancelled_before_their_timeout_leave_a_hung_node(self):
-        async def nodes_used(addresses):
-            client, used = ouro.AsyncClient(addresses, attempt_timeout=2, discover=False), set()
-            for _ in range(12):
-                used.add(client._transport.nodes.pick(()))
-                await cancelled_after(client.bucket("b").get("k"), 0.25)
-            await client.close()
-            return used
-        with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as other:
-            addresses = [f"127.0.0.1:{silent.getsockname()[1]}" for silent in (one, other)]
-            self.assertEqual(len(asyncio.run(nodes_used(addresses))), 2)
-
-    def test_discovery_returns_to_the_region_only_once_it_is_reachable(self):
-        transport = ouro.AsyncClient("http://far", region="eu")._transport
-        far = transport.nodes.pick(())
-        for reachable, expected in (False, "far"), (True, "near"):
-            transport._take_members(far, [{"http": "http://near", "region": "eu", "reachable": reachable}])
-            self.assertEqual(transport.nodes.pick(()).host, expected)
 
 
 class Asyncio(ClientCluster):

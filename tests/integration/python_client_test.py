@@ -69,6 +69,20 @@ class Addresses(unittest.TestCase):
         self.assertIn(nodes.pick(()), near)
         self.assertRaises(ValueError, ouro.Client, region="eu", discover=False)
 
+    def test_a_client_returns_to_its_failed_region_only_once_that_is_reachable(self):
+        transport, near = ouro.Client("x,y", region="eu")._transport, Node.parse("a")
+        nodes = transport.nodes
+
+        def after_discovery(reachable):
+            transport._take_members(Node.parse("x"), [{"http": "a", "region": "eu", "reachable": reachable}])
+            return nodes.pick(())
+        nodes.report_failure(after_discovery(True))
+        nodes.report_success()
+        nodes.report_failure(nodes.pick(()))
+        self.assertNotEqual(nodes.pick(()), near)
+        self.assertNotEqual(after_discovery(False), near)
+        self.assertEqual(after_discovery(True), near)
+
     def test_discovery_skips_downgrades_and_foreign_loopback_addresses_and_forgets_removed_members(self):
         seed = Node.parse("https://db1")
         nodes = NodeList([seed])

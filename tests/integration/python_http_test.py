@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""How both Python clients read what proxies and broken servers send."""
+"""How both Python clients read what proxies and broken servers send, and leave servers that send nothing."""
 import asyncio
 import contextlib
 import gzip
 import itertools
+import signal
 import socket
 import ssl
 import subprocess
@@ -130,6 +131,37 @@ class Responses(unittest.TestCase):
         for client in (blocking, with_asyncio):
             with server(response, 1000) as address, self.assertRaisesRegex(ouro.NotApplied, "too_large"):
                 client(address, lambda bucket: bucket.put("k", bytes(16 << 20)))
+
+
+class HungNodes(unittest.TestCase):
+    def setUp(self):
+        self.addresses = []
+        for _ in range(2):
+            listener = socket.create_server(("127.0.0.1", 0))
+            self.addCleanup(listener.close)
+            self.addresses.append(f"127.0.0.1:{listener.getsockname()[1]}")
+
+    def test_short_cancelled_calls_add_up_and_leave_the_node(self):
+        client = ouro.AsyncClient(self.addresses, attempt_timeout=60)
+        first = client.nodes[0]
+        for _ in range(20):
+            if client.nodes[0] == first:
+                with self.assertRaises(asyncio.TimeoutError):
+                    asyncio.run(asyncio.wait_for(client.bucket("b").get("k"), 0.05))
+        self.assertNotEqual(client.nodes[0], first)
+
+    def test_interrupted_calls_leave_the_node(self):
+        def interrupt(*_):
+            raise TimeoutError
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, interrupt))
+        client = ouro.Client(self.addresses, attempt_timeout=60)
+        first = client.nodes[0]
+        for _ in range(5):
+            if client.nodes[0] == first:
+                with self.assertRaises(TimeoutError):
+                    signal.setitimer(signal.ITIMER_REAL, 0.3)
+                    client.bucket("b").get("k")
+        self.assertNotEqual(client.nodes[0], first)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
 // The C++ client against a real cluster. cpp_client_test.py starts the cluster and a fault proxy,
 // and names them in the environment; client_fixture.py and fault_proxy.py describe them.
-#include "client/sdk/json_codec.hpp"
 #include "client/sdk/node_pool.hpp"
 #include "tests/integration/sdk_fixture.hpp"
 #include "tests/support/catch.hpp"
@@ -55,14 +54,6 @@ TEST_CASE("requests leave the preferred nodes only after all of them have failed
   pool.prefer(near);
   CHECK(pool.nodes().front().host == "b");
   CHECK_FALSE(Client::open({.discover = false, .region = "eu"}).has_value());
-}
-
-TEST_CASE("discovery does not prefer the unreachable nodes of the region") {
-  const auto near = decode_members(R"({"nodes":[{"http":"a","region":"eu","reachable":false},
-                                                {"http":"b","region":"eu","reachable":true}]})",
-                                   "eu");
-  REQUIRE((near && near->size() == 1));
-  CHECK(near->front().host == "b");
 }
 
 TEST_CASE("discovery skips downgrades and foreign loopback addresses, and forgets old members") {

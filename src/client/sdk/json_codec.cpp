@@ -203,9 +203,8 @@ Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body,
   return decode<std::vector<client::Endpoint>>(body, [region](const Json& object) {
     std::vector<client::Endpoint> members;
     for (const Json& node : array_of(object, "nodes")) {
-      if (!region.empty() &&
-          (node.value("region", "default") != region || node.value("reachable", Json()) == false))
-        continue;
+      if (!region.empty() && node.value("region", "default") != region) continue;
+      if (!region.empty() && !node.value("reachable", true)) continue;
       if (const auto parsed = client::parse_endpoints(text_of(node, "http")))
         members.push_back(parsed->front());
     }

@@ -58,7 +58,7 @@ Outcome<std::string> encode_transaction(const Transaction& transaction, const st
                                         const std::string& token);
 
 ErrorDocument decode_error(unsigned status, std::string_view body);
-/// All members, or if `region` is not empty, its reachable ones.
+/// The reachable members of `region`, or all members if that is empty.
 Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body,
                                                       std::string_view region = {});
 Outcome<BucketState> decode_bucket(std::string_view body);

@@ -31,7 +31,8 @@ void NodePool::report_failure(const client::Endpoint& node) {
 
 void NodePool::report_success() {
   const std::lock_guard guard(mutex_);
-  failed_.clear();
+  // A success elsewhere does not show that the preferred nodes are back.
+  if (preferred_.contains(nodes_.front().url())) failed_.clear();
 }
 
 void NodePool::prefer(const std::vector<client::Endpoint>& nodes) {

@@ -22,8 +22,8 @@ namespace ouro::sdk {
 bool is_loopback_host(std::string_view host);
 
 /// Requests stay with one node until it fails, and then move to the next. They leave the preferred
-/// nodes only after all of these have failed in a row, and return at the next discovery.
-/// Thread-safe.
+/// nodes only after all of these have failed in a row, and return once a discovery finds one
+/// reachable. Thread-safe.
 class NodePool {
  public:
   struct Connection {

@@ -63,7 +63,8 @@ def _shuffled(nodes: Iterable[Node]) -> list[Node]:
 class NodeList:
     """Requests stay with one node until it fails, and then move to the next.
 
-    They leave the preferred nodes only after all of these have failed in a row, and return at the next discovery.
+    They leave the preferred nodes only after all of these have failed in a row, and return once a discovery finds
+    one reachable.
 
     Thread-safe. Of two simultaneous changes one can be lost, and the next failure or discovery repeats it.
     """
@@ -89,7 +90,8 @@ class NodeList:
         self._nodes = sorted(self._nodes, key=lambda each: (each not in untried, each == node))
 
     def report_success(self) -> None:
-        self._untried = self._preferred
+        if self._nodes[0] in self._preferred:  # a success elsewhere does not show that they are back
+            self._untried = self._preferred
 
     def prefer(self, nodes: Iterable[Node]) -> None:
         """Replaces the preferred nodes, and moves them to the front."""

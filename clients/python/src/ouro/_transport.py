@@ -11,13 +11,14 @@ from ._connections import Connections
 from ._http import HttpResponse, encode_request, exchange
 from ._nodes import Node, NodeList
 from ._retry import FailedAttempt, Retry, backoff_seconds, classify, new_idempotency_key
-from ._runtime import NEVER, Limit, Runtime, Stop, StreamError, logger
+from ._runtime import NEVER, Limit, Runtime, Stop, Stopped, StreamError, logger
 from ._token import TokenSource
 from ._wire import Json
 from .errors import NotApplied, OutcomeUnknown
 from .values import Data
 
 TIMEOUT_SECONDS_MAX = 86400
+SILENCE_SECONDS_MIN = 0.25  # an earlier cancellation says nothing about the node
 
 
 @dataclass
@@ -124,7 +125,7 @@ class Transport:
         self.runtime, self.nodes, self._settings = runtime, nodes, settings
         self.closing = Stop()  # set, and replaced, by close()
         self._pools: dict[Node, Connections] = {}
-        self._unanswered: dict[Node, float] = {}  # seconds of abandoned attempts since the node last responded
+        self._silent_since: dict[Node, float] = {}  # the start of the first cancelled attempt since the last response
 
     def timeout(self, own: float | None) -> float:
         """The timeout of a call that may have its own."""
@@ -212,14 +213,15 @@ class Transport:
         try:
             connection = await pool.take(reconnect, limit)
             http = await exchange(connection.stream, message, limit, Limit(limit.seconds + request.hold, limit.stop))
+            self._silent_since.pop(node, None)
             outcome = _outcome_of(http, request, node, sent)
             reusable = http.reusable and (
                 isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll))
-            self._unanswered.pop(node, None)
         except StreamError as error:
             outcome = _stream_failure(node, error, connection is not None)
-        except BaseException:
-            self._note_abandoned(node, time.monotonic() - sent - request.hold)
+        except BaseException as error:  # a signal handler can raise anything
+            if not request.long_poll and not isinstance(error, Stopped):
+                self._report_cancellation(node, request, sent)
             raise
         finally:  # after an interrupt or a cancellation, the response may still come, so the connection is closed
             if connection:
@@ -229,13 +231,12 @@ class Transport:
                      (time.monotonic() - sent) * 1000)
         return outcome
 
-    def _note_abandoned(self, node: Node, overdue: float) -> None:
-        """Callers that always give up before the attempt's timeout must leave a hung node too."""
-        total = self._unanswered.pop(node, 0) + max(overdue, 0)
-        if total >= self._settings.attempt_timeout:
-            self.nodes.report_failure(node)
-        elif total:
-            self._unanswered[node] = total
+    def _report_cancellation(self, node: Node, request: Request, sent: float) -> None:
+        """A caller that always gives up before the attempt's timeout must still leave a node that hangs."""
+        if time.monotonic() - self._silent_since.setdefault(node, sent) >= SILENCE_SECONDS_MIN:
+            self._silent_since.pop(node, None)
+            self.report_failure(node, FailedAttempt("timeout", "cancelled", Retry.LATER, True))
+            logger.warning("%s %s was cancelled without a response from %s", request.method, request.path, node.url)
 
     def _take_members(self, source: Node, members: list[Json]) -> None:
         self.nodes.set_members(source, [Node.parse(node["http"]) for node in members])
@@ -258,6 +259,5 @@ class Transport:
         if (known := set(self.nodes.all())) != before:
             logger.info("the nodes are now %s", ", ".join(sorted([node.url for node in known])))
         for node in self._pools.copy().keys() - known:
-            self._unanswered.pop(node, None)
             if pool := self._pools.pop(node, None):
                 pool.close()

@@ -174,6 +174,14 @@ TEST_CASE("a relay that reaches none of its peers does not block their votes",
   }
 }
 
+TEST_CASE("the next relay is asked if the first returns too few votes", "[regions][r-writes]") {
+  RegionStage s(in_regions("eu:3,us:3"), "eu:3,us:3");
+  const std::vector<NodeId> us = s.replicas("k", "us");
+  // The first relay responds with a majority before it is overdue, so there is no hedge.
+  s.world.network().partition({us[0]}, {us[2]});
+  CHECK(s.put(eu1, "k", "v", {.scope = each, .quorum = 3}));
+}
+
 TEST_CASE("a write that needs another region fails if the link has just been cut",
           "[regions][r-writes]") {
   RegionStage s(in_regions("eu:3,us:3"), "eu:3,us:3");

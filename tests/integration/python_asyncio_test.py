@@ -7,6 +7,7 @@ import gc
 import inspect
 import os
 import random
+import socket
 import unittest
 import warnings
 
@@ -15,6 +16,7 @@ from cluster import main
 from python_client import ouro
 
 from ouro import AsyncLease, AsyncLock, Compare, Op, WriteOptions
+from ouro._asyncio_runtime import TransportStream
 
 
 def asynchronous(test):
@@ -50,6 +52,26 @@ async def cancelled_after(work, seconds):
     await asyncio.wait([task])
     assert task.cancelled() == running, "the cancellation was lost"
     return None if running else task.result()
+
+
+class Connection(unittest.TestCase):
+    def test_closing_is_quiet_after_the_server_ended_its_side_during_a_request(self):
+        async def run():
+            loop = asyncio.get_running_loop()
+            near, far = socket.socketpair()
+            with far:
+                far.setblocking(False)
+                transport, stream = await loop.create_connection(TransportStream, sock=near)
+                transport.write(bytes(4 << 20))
+                far.shutdown(socket.SHUT_WR)
+                while not transport.is_closing():
+                    await asyncio.sleep(0)
+                while await loop.sock_recv(far, 1 << 20):
+                    pass
+                stream.close()
+                await asyncio.sleep(0.01)
+        with self.assertNoLogs("asyncio", "WARNING"):
+            asyncio.run(asyncio.wait_for(run(), 30))
 
 
 class Interface(unittest.TestCase):

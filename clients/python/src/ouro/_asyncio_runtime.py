@@ -69,7 +69,7 @@ class TransportStream(Stream, asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._changed: asyncio.Future[None] = self._loop.create_future()
         self._unread = bytearray()
-        self._full = self._closed = False
+        self._full = self._closed = self._lost = False
         self._failure: Exception | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -84,10 +84,12 @@ class TransportStream(Stream, asyncio.Protocol):
         self._notify()
 
     def eof_received(self) -> None:
-        self.connection_lost(None)
+        self._closed = True
+        self._notify()
 
     def connection_lost(self, error: Exception | None) -> None:
-        self._closed, self._failure = True, error
+        self._closed = self._lost = True
+        self._failure = error
         self._notify()
 
     def pause_writing(self) -> None:
@@ -121,7 +123,12 @@ class TransportStream(Stream, asyncio.Protocol):
     def close(self) -> None:
         self._closed = True
         if self._transport:
-            _post(self._loop, self._transport.abort)
+            _post(self._loop, self._abort)
+
+    def _abort(self) -> None:
+        # Some versions of asyncio raise AttributeError if the transport has closed after sending its buffer.
+        if self._transport and not self._lost:
+            self._transport.abort()
 
     def _notify(self) -> None:
         if not self._changed.done():

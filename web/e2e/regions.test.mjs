@@ -38,6 +38,7 @@ it('a cut link is shown as down, with its lag, until it is restored', async () =
   demo.control('cut');
   await linkShows('eu → us', /down\s+[\d.]+ s/);
   await page.locator('.regions figure', { hasText: 'eu' }).getByText('Unreachable').waitFor({ timeout: 60_000 });
+  assert.match(await page.locator('.arcs').innerText(), /leave out the replicas in eu\./);
   demo.control('restore');
   await linkShows('eu → us', /up\s+under 1 s/);
   await page.locator('h1.healthy').waitFor({ timeout: 60_000 });

@@ -26,7 +26,9 @@ export function isDown(node: OverviewNode): boolean {
 const wordOf = (node: OverviewNode) => (isDown(node) ? 'down' : node.degraded ? 'slow' : node.state);
 const moodOf = (node: OverviewNode) => (isDown(node) ? 'bad' : node.degraded ? 'warning' : stateMood[node.state]);
 
-function Arcs({ arcs }: { arcs: Document['arcs'] }) {
+function Arcs({ arcs, regions, nodes }: { arcs: Document['arcs']; regions: Region[]; nodes: OverviewNode[] }) {
+  const hasData = (region: Region) => nodes.some((node) => node.region === region.name && node.weight > 0);
+  const away = regions.filter((region) => !region.reachable && hasData(region)).map((region) => region.name);
   const parts = [
     { name: 'fully replicated', value: arcs.full, paint: 'p-full' },
     { name: 'at quorum', value: arcs.quorum, paint: 'p-quorum' },
@@ -43,7 +45,7 @@ function Arcs({ arcs }: { arcs: Document['arcs'] }) {
           </div>
         ))}
       </dl>
-      <p class="quiet">The keys are divided into {count(arcs.total)} partitions, called arcs.</p>
+      <p class="quiet">The keys are divided into {count(arcs.total)} partitions, called arcs.{away.length > 0 && ` These counts leave out the replicas in ${listed(away)}.`}</p>
     </div>
   );
 }
@@ -187,7 +189,7 @@ export function Overview() {
         <h1 class={`sentence ${health.status}`} aria-live="polite">
           {health.sentence} {health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
         </h1>
-        <Arcs arcs={document.arcs} />
+        <Arcs arcs={document.arcs} regions={regions} nodes={document.nodes} />
         <Advisor advice={advice} />
         <Owed hints={document.hints} transfers={document.transfers} last_backup={document.last_backup} />
       </div>

@@ -1,4 +1,4 @@
-# The storage engine next to its peers, see docs/benchmarks.md. A peer that is not there is left out.
+# The storage engine next to its peers, see bench/README.md. A peer that is not there is left out.
 # RocksDB comes last: it may hold copies of libraries that the others are to have from the system.
 peers = []
 peer_flags = []
@@ -46,7 +46,7 @@ executable('engine', engine_bench, link_with: adapters, implicit_include_directo
   dependencies: [net, engine, lz4, json, peers, compiler.find_library('dl', required: false)],
   cpp_args: ['-DOURO_VERSION="@0@"'.format(meson.project_version()), peer_flags])
 
-# The server next to those that the machine has, see docs/benchmarks.md.
+# The server next to those that the machine has, see bench/README.md.
 slow_clock = shared_module('slow_clock', 'serve/slow_clock.cpp', implicit_include_directories: false,
   include_directories: here, gnu_symbol_visibility: 'default', dependencies: threads)
 executable('serve', 'serve/beast_server.cpp', 'serve/etcd_session.cpp', 'serve/main.cpp',

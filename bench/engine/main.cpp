@@ -1,4 +1,4 @@
-// How fast is the engine next to RocksDB and LevelDB on this machine? docs/benchmarks.md tells what
+// How fast is the engine next to RocksDB and LevelDB on this machine? bench/README.md tells what
 // is measured and how.
 #include "bench/engine/child.hpp"
 #include "bench/engine/report.hpp"

@@ -11,7 +11,7 @@ namespace ouro::bench {
 namespace {
 
 constexpr std::string_view help =
-    R"(Ouro's storage engine next to RocksDB and LevelDB, see docs/benchmarks.md.
+    R"(Ouro's storage engine next to RocksDB and LevelDB, see bench/README.md.
 
 usage: engine [options]
   --quick              fewer keys and rounds, within 50 seconds; later options override it

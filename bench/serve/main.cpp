@@ -1,4 +1,4 @@
-// How fast does Ouro serve, next to the servers that this machine has? docs/benchmarks.md tells
+// How fast does Ouro serve, next to the servers that this machine has? bench/README.md tells
 // what is measured and how.
 #include "bench/serve/profile.hpp"
 #include "bench/serve/report.hpp"
@@ -61,7 +61,7 @@ int run(int count, char** words) {
   Settings settings;
   bool guard = false, profile = false, security = false, types = false;
   std::uint16_t beast_port = 0;
-  CLI::App app("Ouro's server next to those that this machine has, see docs/benchmarks.md.");
+  CLI::App app("Ouro's server next to those that this machine has, see bench/README.md.");
   app.add_flag("--quick", settings.quick, "A reduced form, within 50 seconds");
   app.add_flag("--json", settings.json, "One JSON object to stdout, all else to stderr");
   app.add_flag("--profile", profile, "Where the time of a GET and of a PUT goes; needs valgrind");

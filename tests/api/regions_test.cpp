@@ -2,6 +2,7 @@
 #include "api/monitoring/overview/region_overview.hpp"
 #include "api/monitoring/vitals/vitals_json.hpp"
 #include "cluster/apply/apply.hpp"
+#include "kv/model/targets.hpp"
 #include "tests/api/bench.hpp"
 
 #include <nlohmann/json.hpp>
@@ -99,6 +100,16 @@ TEST_CASE("a strict request needs the majority of each list, whatever its size")
   bench.ask(HttpMethod::put, "/v1/kv/users/ann?consistency=strict&scope=each", "x");
   CHECK(bench.coordinator.had_put.value().w == kv::majority_of_each);
   CHECK(bench.coordinator.had_put.value().terms.pw == kv::majority_of_each);
+}
+
+TEST_CASE("a number replaces only the quorum that it names") {
+  RegionBench bench;
+  bench.ask(HttpMethod::put, "/v1/kv/users/ann?consistency=all&pw=1", "x");
+  CHECK(bench.coordinator.had_put.value().w == kv::all_of_each);
+  CHECK(bench.coordinator.had_put.value().terms.pw == 1U);
+  bench.ask(HttpMethod::get, "/v1/kv/users/ann?consistency=strict&scope=each&r=3");
+  CHECK(bench.coordinator.got.value().r == 3U);
+  CHECK(bench.coordinator.got.value().pr == kv::majority_of_each);
 }
 
 TEST_CASE("the property regions sets n, and a bucket's document can be sent back") {

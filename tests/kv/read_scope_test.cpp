@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <utility>
 #include <vector>
 
 namespace ouro::kv::read_scope_test {
@@ -112,6 +113,15 @@ TEST_CASE("a majority is counted in each list") {
   t.get.r = t.get.pr = majority_of_each;
   CHECK(t.needs(Scope::global, e1) == Numbers{3, 3, 3});
   CHECK(t.needs(Scope::each, e1) == Numbers{2, 2, 2, 2, 2, 2});
+}
+
+TEST_CASE("a majority of primaries goes with any r, and a number only up to a majority") {
+  Regions t;
+  t.get.r = 3;
+  t.get.pr = majority_of_each;
+  CHECK(t.needs(Scope::local, e1) == Numbers{3, 2, 2});
+  std::swap(t.get.r, t.get.pr);
+  CHECK(t.needs(Scope::local, e1).empty());
 }
 
 TEST_CASE("a request's r is capped at a smaller list, and invalid beyond the largest") {

@@ -108,10 +108,8 @@ Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string
   if (!view.has_regions()) return read_terms(query, replicas_in_scope(view, bucket, {}, self));
   KvTerms scoped;
   std::string_view level;
-  bool has_numbers = false;
   for (const auto& [name, value] : query) {
     if (name == "consistency") level = value;
-    has_numbers = has_numbers || quorum_named(scoped, name) != nullptr;
     if (auto problem = read_other(scoped, name, value)) return *std::move(problem);
   }
   Checked<KvTerms> terms = read_terms(query, replicas_in_scope(view, bucket, scoped.scope, self));
@@ -120,9 +118,13 @@ Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string
     const std::string scope(cluster::name(scoped.scope.value_or(bucket.scope)));
     return is_bound ? bad_parameter(terms.error().detail + " with scope=" + scope) : terms.error();
   }
-  if (level != "one" && !has_numbers)
-    for (std::optional<unsigned>* const quorum : {&terms->r, &terms->w, &terms->pr, &terms->pw})
-      if (quorum->has_value()) *quorum = level == "all" ? kv::all_of_each : kv::majority_of_each;
+  if (level.empty() || level == "one") return terms;
+  for (const std::string_view name : {"r", "w", "pr", "pw"}) {
+    std::optional<unsigned>& quorum = *quorum_named(*terms, name);
+    const auto names_it = [name](const auto& parameter) { return parameter.first == name; };
+    if (quorum && std::ranges::none_of(query, names_it))
+      quorum = level == "all" ? kv::all_of_each : kv::majority_of_each;
+  }
   return terms;
 }
 

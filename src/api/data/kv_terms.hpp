@@ -29,7 +29,7 @@ Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string
 
 /// The same for a request that node `self` has received. With regions, the bound is
 /// replicas_in_scope(), and a consistency level above `one` gives kv::majority_of_each or
-/// kv::all_of_each, unless the query also has a number.
+/// kv::all_of_each to the quorums that the query does not name.
 Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string>>& query,
                             const cluster::View& view, const cluster::BucketProperties& bucket,
                             NodeId self);

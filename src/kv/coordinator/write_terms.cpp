@@ -65,9 +65,10 @@ Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& 
     if (!own) return own.error();
     demands.pw = *own;
   }
-  if (w && terms.pw && *terms.pw > *w)
-    return invalid_request("pw is " + std::to_string(*terms.pw) + " and w is " +
-                           std::to_string(*w) + ", but pw must not exceed w: raise w or lower pw");
+  if (w && terms.pw && terms.pw != majority_of_each && demands.pw > demands.w)
+    return invalid_request("pw is " + std::to_string(demands.pw) + " and w is " +
+                           std::to_string(demands.w) +
+                           ", but pw must not exceed w: raise w or lower pw");
   demands.w = std::max(demands.w, demands.pw);
   return demands;
 }

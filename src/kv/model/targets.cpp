@@ -75,10 +75,10 @@ Outcome<ReadDemands> read_demands(const Get& request, const cluster::BucketPrope
     if (!pr) return pr.error();
     demands.pr = *pr;
   }
-  if (request.r && request.pr && *request.pr > *request.r) {
+  if (request.r && request.pr && request.pr != majority_of_each && demands.pr > *r) {
     Failure failure;
-    failure.detail = "pr is " + std::to_string(*request.pr) + " and r is " +
-                     std::to_string(*request.r) + ", but pr must not exceed r: raise r or lower pr";
+    failure.detail = "pr is " + std::to_string(demands.pr) + " and r is " + std::to_string(*r) +
+                     ", but pr must not exceed r: raise r or lower pr";
     return failure;
   }
   demands.r = std::max(demands.r, demands.pr);

@@ -91,6 +91,7 @@ api_units = {
     'admin/liveness_json.cpp',
     'admin/node_routes.cpp',
     'admin/region_plan_json.cpp',
+    'admin/shard_sizes.cpp',
     'admin/region_status.cpp',
     'admin/repair_json.cpp',
     'admin/repair_routes.cpp',

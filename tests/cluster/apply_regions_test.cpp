@@ -33,12 +33,6 @@ BucketProperties strong_in(Layout layout, std::optional<RegionId> home = {}) {
   return properties;
 }
 
-void create_strong(State& state, const std::string& name, const BucketProperties& properties) {
-  const Epoch since = done(state, CreateStrong{name, CreateStep::suspend, 0, properties}).epoch;
-  done(state, CreateStrong{name, CreateStep::confirm, since, properties});
-  done(state, CreateStrong{name, CreateStep::activate, since, properties});
-}
-
 void settle_shards(State& state) {
   const std::vector<ShardPlacement> shards = state.strong.at("s").shards;
   for (unsigned number = 0; number < shards.size(); ++number)
@@ -267,16 +261,35 @@ TEST_CASE("the plan of a loss names a strong bucket whose shards have not left t
 TEST_CASE("the plan of a strong bucket counts the shard replicas that cross the link") {
   State state = two_regions();
   create_strong(state, "s", strong_in({{eu, 3}}));
+  const PlannedRegions moved =
+      required(plan_bucket_change(state, "s", strong_in({{us, 3}}), {})).regions;
+  CHECK(moved.crossings.empty());
+  CHECK(moved.shards.size() == 12);
+  CHECK(std::ranges::count(moved.shards, us, &ShardCrossing::to) == 12);
+  CHECK(required(plan_bucket_change(state, "s", strong_in({{eu, 1}}), {})).regions.shards.empty());
+}
+
+TEST_CASE("replacing a node sends its shards across the link if their leaders are elsewhere") {
+  State state = founded_in({"eu", "eu", "us"});
+  BucketProperties properties = strong_in({{eu, 2}, {us, 1}});
+  properties.home = eu;
+  create_strong(state, "s", properties);
+  done(state, StageReplace{NodeId(3), done(state, join_in("us", 9)).node});
+  const PlannedRegions plan = required(plan_change(state, {})).regions;
+  REQUIRE(plan.shards.size() == 4);
+  for (const ShardCrossing& copy : plan.shards) {
+    CHECK(copy.from == eu);
+    CHECK(copy.to == us);
+  }
+}
+
+TEST_CASE("the arcs of a layout that only strong buckets use do not cross the link") {
+  State state = founded_in({"eu", "eu", "us"});
+  create_strong(state, "s", strong_in({{eu, 2}, {us, 1}}));
+  done(state, StageReplace{NodeId(3), done(state, join_in("us", 9)).node});
   PlanKnowledge knowledge;
-  knowledge.sizes[3].assign(8, 1000);
-  const TopologyPlan moved =
-      required(plan_bucket_change(state, "s", strong_in({{us, 3}}), knowledge));
-  REQUIRE(moved.regions.crossings.size() == 1);
-  CHECK(moved.regions.crossings[0].to == us);
-  CHECK(moved.regions.crossings[0].replicas == 12);
-  CHECK_FALSE(moved.measured);
-  CHECK(
-      required(plan_bucket_change(state, "s", strong_in({{eu, 1}}), {})).regions.crossings.empty());
+  knowledge.silent = {NodeId(3)};
+  CHECK(required(plan_change(state, knowledge)).regions.crossings.empty());
 }
 
 TEST_CASE("a strong bucket loses data only with the majority of a shard") {

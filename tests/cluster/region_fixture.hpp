@@ -53,6 +53,13 @@ inline unsigned set_regions(State& state, const std::string& name, Layout layout
   return bucket(state, name).family();
 }
 
+inline void create_strong(State& state, const std::string& name,
+                          const BucketProperties& properties) {
+  const Epoch since = done(state, CreateStrong{name, CreateStep::suspend, 0, properties}).epoch;
+  done(state, CreateStrong{name, CreateStep::confirm, since, properties});
+  done(state, CreateStrong{name, CreateStep::activate, since, properties});
+}
+
 inline Join join_in(std::string region, std::uint64_t instance, std::uint32_t weight = 1) {
   return {level_3_registration(instance),
           "j" + std::to_string(instance),

@@ -2,6 +2,7 @@
 #include "api/admin/bucket_json.hpp"
 #include "api/admin/cluster_problem.hpp"
 #include "api/admin/region_plan_json.hpp"
+#include "api/admin/shard_sizes.hpp"
 #include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
@@ -261,7 +262,9 @@ Task<HttpResponse> plan_bucket(const Call& call, cluster::SetBucket set) {
       co_await with.administration.plan_with(std::move(planner), with.clock.now() + planning_time);
   if (!plan) co_return problem_response(problem_of(plan.error(), false), call.asked);
   call.caller.describe_change("dry run: nothing was changed");
-  co_return json_response(call.asked, bucket_plan_json(*state, set.name, set.properties, *plan));
+  const ShardSizes sizes = co_await measure_shards(with, buckets_of(plan->regions.shards));
+  co_return json_response(call.asked,
+                          bucket_plan_json(*state, set.name, set.properties, *plan, sizes));
 }
 
 }  // namespace

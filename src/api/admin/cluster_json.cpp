@@ -420,7 +420,7 @@ std::string plan_json(const State& state, const cluster::TopologyPlan& plan,
                 {"moves", moves_entry(state, plan)},
                 {"shard_moves", shard_moves_entry(state, shards, sizes)},
                 {"owners", node_names(state, plan.target)}};
-  add_planned_regions(document, state, plan);
+  add_planned_regions(document, state, plan, sizes);
   return dump_json(document);
 }
 

@@ -3,6 +3,7 @@
 // Pure: what a node knows in, JSON out. Nodes are named as people name them.
 #pragma once
 
+#include "api/admin/shard_sizes.hpp"
 #include "api/http/json.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/planning/shard_moves.hpp"
@@ -28,9 +29,6 @@ struct ClusterLook {
   WallTime wall = 0;   ///< The same moment.
   bool https = false;  ///< The scheme of members' URLs.
 };
-
-/// The bytes in shards, as far as their leaders have reported them.
-using ShardSizes = std::map<cluster::ShardName, std::uint64_t>;
 
 /// Members, the metadata group, what is staged, the running change and the newest of the audit.
 std::string cluster_json(const ClusterLook& look, const Reachable& reachable);

@@ -3,12 +3,12 @@
 #include "api/admin/cluster_problem.hpp"
 #include "api/admin/cluster_request_json.hpp"
 #include "api/admin/region_plan_json.hpp"
+#include "api/admin/shard_sizes.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/what_if.hpp"
 #include "runtime/coroutine.hpp"
-#include "strong/admin.hpp"
 
 #include <chrono>
 #include <memory>
@@ -46,26 +46,10 @@ ClusterLook look_at(const Services& with) {
   return look;
 }
 
-Task<ShardSizes> sizes_of_moves(const Services& with, std::vector<cluster::ShardMove> moves) {
-  std::set<std::string> buckets;
-  for (const cluster::ShardMove& move : moves) buckets.insert(move.name.bucket);
-  const Instant deadline = with.clock.now() + measuring_time;
-  ShardSizes sizes;
-  for (const std::string& bucket : buckets) {
-    if (with.clock.now() >= deadline) break;
-    strong::AdminRequest request{bucket, {}, deadline};
-    const auto shards = co_await with.strong_admin->status(std::move(request));
-    if (!shards) continue;
-    for (const strong::ShardStatus& shard : *shards)
-      if (shard.bytes) sizes[{bucket, shard.shard}] = *shard.bytes;
-  }
-  co_return sizes;
-}
-
 Task<HttpResponse> plan_response(const Call& call, std::shared_ptr<const cluster::State> state,
                                  const cluster::TopologyPlan& plan) {
-  const ShardSizes sizes =
-      co_await sizes_of_moves(call.services, cluster::planned_shard_moves(*state, plan.target));
+  std::set<std::string> buckets = buckets_of(cluster::planned_shard_moves(*state, plan.target));
+  const ShardSizes sizes = co_await measure_shards(call.services, std::move(buckets));
   co_return json_response(call.asked, plan_json(*state, plan, sizes));
 }
 
@@ -118,7 +102,8 @@ Task<HttpResponse> try_losing(const Call& call, std::shared_ptr<const cluster::S
   const Result<cluster::TopologyPlan> plan =
       co_await with.administration.plan_with(std::move(planner), with.clock.now() + plan_time);
   if (!plan) co_return problem_response(problem_of(plan.error(), false), call.asked);
-  co_return json_response(call.asked, region_loss_json(*state, region, *plan));
+  const ShardSizes sizes = co_await measure_shards(with, buckets_of(plan->regions.shards));
+  co_return json_response(call.asked, region_loss_json(*state, region, *plan, sizes));
 }
 
 }  // namespace
@@ -139,7 +124,8 @@ Task<HttpResponse> get_transfers(Call call) {
   const cluster::Outstanding left =
       co_await with.administration.outstanding(with.clock.now() + measuring_time);
   const ClusterLook look = look_at(with);
-  const ShardSizes sizes = co_await sizes_of_moves(with, cluster::shard_moves(*look.state));
+  const ShardSizes sizes =
+      co_await measure_shards(with, buckets_of(cluster::shard_moves(*look.state)));
   co_return json_response(call.asked, transfers_json(look, incoming, left, sizes));
 }
 

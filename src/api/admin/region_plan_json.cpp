@@ -4,32 +4,55 @@
 #include "cluster/state/layouts.hpp"
 
 #include <algorithm>
+#include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
 namespace ouro::api {
 namespace {
 
-void add_crossings_and_votes(Json& document, const cluster::State& state,
-                             const cluster::TopologyPlan& plan) {
+/// The arcs and shards on each link together. A sum is null if one of its parts is unknown.
+Json crossings_entry(const cluster::State& state, const cluster::TopologyPlan& plan,
+                     const ShardSizes& sizes) {
+  struct Sum {
+    std::uint64_t bytes = 0;
+    bool known = true;
+  };
+  std::map<std::pair<cluster::RegionId, cluster::RegionId>, Sum> links;
+  for (const cluster::RegionCrossing& arcs : plan.regions.crossings)
+    links[{arcs.from, arcs.to}] = {arcs.bytes, plan.measured};
+  for (const cluster::ShardCrossing& shard : plan.regions.shards) {
+    Sum& sum = links[{shard.from, shard.to}];
+    const auto size = sizes.find(shard.name);
+    if (size == sizes.end())
+      sum.known = false;
+    else
+      sum.bytes += size->second;
+  }
   Json crossings = Json::array();
-  for (const cluster::RegionCrossing& crossing : plan.regions.crossings)
-    crossings.push_back({{"from", cluster::region_name(state, crossing.from)},
-                         {"to", cluster::region_name(state, crossing.to)},
-                         {"bytes", plan.measured ? Json(crossing.bytes) : Json()}});
+  for (const auto& [ends, sum] : links)
+    crossings.push_back({{"from", cluster::region_name(state, ends.first)},
+                         {"to", cluster::region_name(state, ends.second)},
+                         {"bytes", sum.known ? Json(sum.bytes) : Json()}});
+  return crossings;
+}
+
+void add_crossings_and_votes(Json& document, const cluster::State& state,
+                             const cluster::TopologyPlan& plan, const ShardSizes& sizes) {
   Json votes = Json::object();
   for (const auto& [region, count] : plan.regions.voters)
     votes[std::string(cluster::region_name(state, region))] = count;
   Json majority;
   if (plan.regions.majority) majority = cluster::region_name(state, *plan.regions.majority);
-  document["crossings"] = std::move(crossings);
+  document["crossings"] = crossings_entry(state, plan, sizes);
   document["metadata"] = {{"votes", std::move(votes)}, {"majority", std::move(majority)}};
 }
 
 }  // namespace
 
 void add_planned_regions(Json& document, const cluster::State& state,
-                         const cluster::TopologyPlan& plan) {
+                         const cluster::TopologyPlan& plan, const ShardSizes& sizes) {
   if (!cluster::has_regions(state)) return;
   const cluster::RegionId first = plan.regions.new_first.value_or(state.table.first);
   for (const cluster::RegionId region : regions_from(state, first)) {
@@ -44,7 +67,7 @@ void add_planned_regions(Json& document, const cluster::State& state,
                                    {"first", region == first},
                                    {"owners", std::move(owners)}});
   }
-  add_crossings_and_votes(document, state, plan);
+  add_crossings_and_votes(document, state, plan, sizes);
 }
 
 void add_quorum_place(Json& entry, const cluster::State& state, const cluster::Layout& layout,
@@ -79,20 +102,20 @@ std::size_t outage_bucket_count(const cluster::State& state, const cluster::Outa
 
 std::string bucket_plan_json(const cluster::State& state, const std::string& bucket,
                              const cluster::BucketProperties& wanted,
-                             const cluster::TopologyPlan& plan) {
+                             const cluster::TopologyPlan& plan, const ShardSizes& sizes) {
   const auto text_of = [&state](const cluster::BucketProperties& properties) {
     return cluster::layout_text(state, cluster::effective_layout(properties, state.table.first));
   };
   Json document{{"bucket", bucket},
                 {"from", text_of(cluster::bucket(state, bucket))},
                 {"to", text_of(wanted)}};
-  add_crossings_and_votes(document, state, plan);
+  add_crossings_and_votes(document, state, plan, sizes);
   document["warnings"] = plan.warnings;
   return dump_json(document);
 }
 
 std::string region_loss_json(const cluster::State& state, cluster::RegionId region,
-                             const cluster::TopologyPlan& plan) {
+                             const cluster::TopologyPlan& plan, const ShardSizes& sizes) {
   std::vector<std::string> nodes;
   for (const auto& [id, member] : state.members)
     if (cluster::region_of(state, id) == region) nodes.push_back(member.name);
@@ -112,7 +135,7 @@ std::string region_loss_json(const cluster::State& state, cluster::RegionId regi
                 {"loses_unconfigured", plan.regions.loses_unconfigured},
                 {"buckets_reduced", reduced},
                 {"buckets_reduced_count", reduced_count}};
-  add_crossings_and_votes(document, state, plan);
+  add_crossings_and_votes(document, state, plan, sizes);
   document["warnings"] = plan.warnings;
   return dump_json(document);
 }

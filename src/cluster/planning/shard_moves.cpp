@@ -4,6 +4,7 @@
 #include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace ouro::cluster {
 namespace {
@@ -31,10 +32,34 @@ std::vector<ShardMove> shard_moves(const State& state) {
 
 std::vector<ShardMove> planned_shard_moves(const State& state, const std::vector<NodeId>& target) {
   if (state.strong.empty()) return {};
-  State trial = state;
-  trial.table = table_after(state, target, {});
-  place_shards(trial, Rebalance::yes);
-  return shard_moves(trial);
+  return shard_moves(with_shards_placed(state, table_after(state, target, {})));
+}
+
+State with_shards_placed(State state, Table table) {
+  state.table = std::move(table);
+  place_shards(state, Rebalance::yes);
+  return state;
+}
+
+std::vector<ShardCrossing> shard_crossings(const State& before, const State& after) {
+  const auto survives = [&after](NodeId node) {
+    const Member* const known = member(after, node);
+    return known != nullptr && !known->lost;
+  };
+  std::vector<ShardCrossing> crossings;
+  for (const ShardMove& move : shard_moves(after)) {
+    const auto bucket = before.strong.find(move.name.bucket);
+    if (bucket == before.strong.end()) continue;
+    const ShardPlacement& shard = bucket->second.shards.at(move.name.shard);
+    const std::vector<NodeId>& preferred = shard.settled ? shard.wanted : shard.voters;
+    const auto leader = std::ranges::find_if(preferred, survives);
+    if (leader == preferred.end()) continue;
+    for (const NodeId node : move.to) {
+      const RegionId from = region_of(before, *leader), to = region_of(before, node);
+      if (from != to) crossings.push_back({move.name, from, to});
+    }
+  }
+  return crossings;
 }
 
 std::size_t shards_awaited_by_change(const State& state) {

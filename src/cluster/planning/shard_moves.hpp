@@ -25,11 +25,23 @@ struct ShardMove {
   std::vector<NodeId> from;  ///< Voters that are removed afterwards.
 };
 
+/// The copy of a shard to a new replica in another region.
+struct ShardCrossing {
+  ShardName name;
+  RegionId from{};
+  RegionId to{};
+};
+
 /// By bucket and shard.
 std::vector<ShardMove> shard_moves(const State& state);
 /// The moves after committing what is staged, with `target` as the owners of the arcs in the first
 /// region. They depend only on the seats.
 std::vector<ShardMove> planned_shard_moves(const State& state, const std::vector<NodeId>& target);
+/// `state` with its shards placed on the seats of `table`.
+State with_shards_placed(State state, Table table);
+/// The copies between regions that the unsettled shards of `after` need. A shard's leader sends it
+/// to each new replica; the leader is taken from `before`.
+std::vector<ShardCrossing> shard_crossings(const State& before, const State& after);
 /// How many shards must finish moving, or be sealed, before the running change can end.
 std::size_t shards_awaited_by_change(const State& state);
 

@@ -167,7 +167,7 @@ class Explainer {
       planned.bytes += bytes;
       ++plan_.replicas;
       plan_.bytes += bytes;
-      if (copy.remote) add_crossing(copy, bytes);
+      if (copy.remote && !keyless_.contains(n)) add_crossing(copy, bytes);
     }
   }
 
@@ -195,6 +195,7 @@ class Explainer {
   const PlanKnowledge& knowledge_;
   Table after_;
   ArcLists lists_;
+  std::set<unsigned> keyless_ = keyless_families(state_);
   TopologyPlan plan_;
   std::map<ring::Arc, PlannedArc> arcs_;
   Links links_;
@@ -208,24 +209,6 @@ class Explainer {
 TopologyPlan explain_running(const State& state, const PlanKnowledge& knowledge) {
   const Table& after = state.change ? state.change->target : state.table;
   return Explainer(state, after, ArcLists(state), knowledge).run();
-}
-
-/// A shard's leader sends it to each new replica. The sizes of shards are not known here.
-std::vector<RegionCrossing> shard_crossings(const State& state, const StrongBucket& before,
-                                            const StrongBucket& after) {
-  std::map<std::pair<RegionId, RegionId>, std::uint32_t> copies;
-  for (std::size_t number = 0; number < before.shards.size(); ++number) {
-    const ShardPlacement& shard = before.shards[number];
-    const NodeId leader = shard.settled ? shard.wanted.front() : shard.voters.front();
-    if (member(state, leader) == nullptr) continue;
-    for (const NodeId node : after.shards[number].wanted)
-      if (!std::ranges::binary_search(shard.voters, node))
-        ++copies[{region_of(state, leader), region_of(state, node)}];
-  }
-  std::vector<RegionCrossing> crossings;
-  for (const auto& [ends, count] : copies)
-    if (ends.first != ends.second) crossings.push_back({ends.first, ends.second, count});
-  return crossings;
 }
 
 std::string even_layout_warning(const State& state, const std::string& name, Layout layout) {
@@ -272,6 +255,8 @@ TopologyPlan explain_plan(const State& state, std::vector<NodeId> target,
   TopologyPlan plan = Explainer(state, after, ArcLists(state, after), knowledge).run();
   plan.hash = plan_hash(state, plan.target, plan.other_targets);
   plan.actions = state.staged;
+  if (has_regions(state) && !state.strong.empty())
+    plan.regions.shards = shard_crossings(state, with_shards_placed(state, after));
   return plan;
 }
 
@@ -294,8 +279,8 @@ Result<TopologyPlan> plan_bucket_change(const State& state, const std::string& n
   TopologyPlan plan = explain_running(next, own);
   plan.epoch = state.epoch;
   if (state.strong.contains(name)) {
-    plan.regions.crossings = shard_crossings(state, state.strong.at(name), next.strong.at(name));
-    plan.measured = false;
+    plan.regions.shards = shard_crossings(state, next);
+    std::erase_if(plan.regions.shards, [&](const auto& copy) { return copy.name.bucket != name; });
   } else if (plan.measured && !plan.regions.crossings.empty() && birth_of(before) == 0) {
     plan.warnings.push_back("the estimated sizes include all buckets that share the replicas of " +
                             name);
@@ -314,6 +299,7 @@ Result<TopologyPlan> plan_region_loss(const State& state, const std::string& reg
   if (next.change) plan.actions = next.change->actions;
   PlannedRegions& regions = plan.regions;
   if (regions.voters.empty()) plan_votes(regions, next, next.table, knowledge.voters);
+  regions.shards = shard_crossings(state, next);
   regions.loses_unconfigured = lost == state.table.first;
   for (const auto& [name, bucket] : state.buckets)
     if (!bucket.dropped && is_stored_only_in(state, bucket.properties, lost) &&

@@ -3,6 +3,7 @@
 // Pure. Takes as long as the planner does; call it where that holds nothing up.
 #pragma once
 
+#include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/commands.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/state.hpp"
@@ -112,7 +113,8 @@ struct RegionCrossing {
 struct PlannedRegions {
   static constexpr std::size_t listed_max = 100;
 
-  std::vector<RegionCrossing> crossings;   ///< By (from, to).
+  std::vector<RegionCrossing> crossings;   ///< Of arcs, by (from, to).
+  std::vector<ShardCrossing> shards;       ///< Their sizes are known only to their leaders.
   std::map<RegionId, std::size_t> voters;  ///< Of the metadata group afterwards.
   std::optional<RegionId> majority;        ///< The region that has most of them by itself.
   std::optional<RegionId> new_first;       ///< Set if the first region changes.

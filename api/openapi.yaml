@@ -635,6 +635,46 @@ paths:
                       bytes: { type: integer }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/check:
+    post:
+      operationId: check_restore
+      tags: [backup]
+      summary: Check that empty buckets could be configured
+      description: Changes nothing. Tries the buckets in order, against the cluster's limits and the nodes that are reachable. The body has at most 16 MiB.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                buckets:
+                  type: array
+                  maxItems: 10000
+                  items:
+                    type: object
+                    additionalProperties: false
+                    required: [name, properties]
+                    properties:
+                      name: { type: string }
+                      drop: { type: boolean, description: The bucket is dropped first. }
+                      properties: { $ref: "#/components/schemas/PropertiesWanted" }
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [possible]
+                properties:
+                  possible: { type: boolean }
+                  bucket: { type: string, description: The first that would fail. }
+                  reason: { type: string }
+                  temporary: { type: boolean, description: The reason lies in the cluster's state and not in the properties. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/era:
     post:
       operationId: post_backup_era

@@ -16,6 +16,9 @@ namespace ouro {
 /// The most records in one restore request, and its size. One record of any size fits.
 constexpr std::size_t restore_records_max = 1000;
 constexpr std::size_t restore_body_max = std::size_t{50} << 20;
+/// The most buckets in one POST /v1/backup/check, and its size.
+constexpr std::size_t restore_check_buckets_max = 10'000;
+constexpr std::size_t restore_check_body_max = std::size_t{16} << 20;
 
 /// The views point into bytes that the caller owns.
 struct RecordValue {

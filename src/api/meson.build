@@ -99,6 +99,7 @@ api_units = {
     'backup/backup_json.cpp',
     'backup/backup_routes.cpp',
     'backup/ordinary_records.cpp',
+    'backup/restore_check_route.cpp',
     'backup/strong_records.cpp',
     'backup/typed_records.cpp',
   ) + [openapi, webui_source],

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -77,6 +78,13 @@ struct RecordBatch {
   std::uint64_t restore_id = 0;  ///< RestoreJournal::restore_id in a bucket of counters, or 0.
 };
 
+/// Cluster::configure() of an empty bucket.
+struct ConfigureStep {
+  std::string bucket{};
+  std::string properties{};
+  bool drop_first = false;
+};
+
 /// Each call is one attempt, and may be repeated after a transient error (is_transient()).
 /// Error stale_epoch means that the bucket has another generation, or that its cut was lost.
 /// Thread-safe.
@@ -94,6 +102,9 @@ class Cluster {
   /// Users and roles, as JSON.
   virtual Result<std::string> export_access() = 0;
   virtual Result<Caller> caller() = 0;
+  /// The first error that these steps would meet, with the bucket's name. Changes nothing. Succeeds
+  /// if the node's release cannot check that.
+  virtual Status check_configure(std::span<const ConfigureStep> steps) = 0;
 
   virtual Status import_access(const std::string& access) = 0;
   /// Strong buckets that are created afterwards get an era above this one.

@@ -140,6 +140,31 @@ class HttpCluster final : public Cluster {
     return status_of(send("POST", "/v1/backup/era", fmt::format(R"({{"above":{}}})", above)));
   }
 
+  Status check_configure(std::span<const ConfigureStep> steps) override {
+    struct Verdict {
+      bool possible = true;
+      bool temporary = false;
+      std::string reason{};
+    };
+    nlohmann::json buckets = nlohmann::json::array();
+    for (const ConfigureStep& step : steps)
+      buckets.push_back({{"name", step.bucket},
+                         {"drop", step.drop_first},
+                         {"properties", nlohmann::json::parse(step.properties, nullptr, false)}});
+    const std::string body = nlohmann::json{{"buckets", std::move(buckets)}}.dump(
+        -1, ' ', false, nlohmann::json::error_handler_t::replace);
+    const Result<Verdict> verdict = parse_response<Verdict>(
+        send("POST", "/v1/backup/check", body), [](const nlohmann::json& json) -> Verdict {
+          if (json.at("possible") == true) return {};
+          return {false, json.at("temporary") == true,
+                  fmt::format("bucket {}: {}", json.at("bucket").get<std::string>(),
+                              json.at("reason").get<std::string>())};
+        });
+    if (!verdict && verdict.error().code != ErrorCode::unsupported) return verdict.error();
+    if (!verdict || verdict->possible) return {};
+    return Error{verdict->temporary ? ErrorCode::busy : ErrorCode::io, verdict->reason};
+  }
+
   Status configure(const std::string& bucket, const std::string& properties) override {
     return status_of(send("PUT", bucket_path("buckets", bucket), properties));
   }

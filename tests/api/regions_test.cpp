@@ -175,6 +175,36 @@ TEST_CASE("a dry run names what crosses the link, and changes nothing") {
   CHECK(!bench.administration.asked.has_value());
 }
 
+TEST_CASE("a restore learns beforehand which nodes it needs to recreate a bucket") {
+  RegionBench bench;
+  const auto check_with = [&bench](const std::string& properties) {
+    return bench.post(
+        "/v1/backup/check",
+        R"({"buckets":[{"name":"users","drop":true,"properties":)" + properties + "}]}");
+  };
+  const json checked = check_with(R"({"regions":"us:3"})");
+  CHECK(checked["possible"] == false);
+  CHECK(checked["bucket"] == "users");
+  CHECK(checked["temporary"] == true);
+  // A dropped bucket is in the first region.
+  CHECK(checked.value("reason", "").find("(n2, n3)") != std::string::npos);
+  CHECK(check_with(R"({"ttl":5})")["possible"] == true);
+  bench.peers.all_there = true;
+  CHECK(check_with(R"({"regions":"us:3"})")["possible"] == true);
+  CHECK(check_with(R"({"conflict":"strong","regions":"eu:2,us:2"})")["temporary"] == false);
+  CHECK(check_with(R"({"regions":"mars:3"})")["temporary"] == false);
+  CHECK(!bench.administration.asked.has_value());
+}
+
+TEST_CASE("the check of a restore rejects a malformed or oversized list") {
+  RegionBench bench;
+  std::string many = R"({"buckets":[{"name":"b","properties":{}})";
+  for (int i = 0; i < 10'000; ++i) many += R"(,{"name":"b","properties":{}})";
+  for (const std::string& body : {many + "]}", std::string(R"({"buckets":[{"name":"b"}]})"),
+                                  std::string(R"({"bucket":[]})"), std::string("[]")})
+    CHECK(bench.ask(HttpMethod::post, "/v1/backup/check", body).status == 400);
+}
+
 TEST_CASE("the ring and a key's replicas are listed by region, whose name stays text") {
   const std::string name = R"(<b>"{}\)";
   RegionBench bench(name);

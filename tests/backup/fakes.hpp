@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <limits>
 #include <map>
 #include <set>
 #include <string>
@@ -193,8 +194,23 @@ struct MemoryCluster final : Cluster {
       return Status();
     });
   }
+  Status check_configure(std::span<const ConfigureStep> steps) override {
+    return environment.step("check", [&] {
+      for (const ConfigureStep& step : steps)
+        if (Status room = check_room(step.bucket); !room) return room;
+      return Status();
+    });
+  }
+  /// At most `configured_max` buckets can have properties.
+  Status check_room(const std::string& name) const {
+    const auto others = std::ranges::count_if(buckets, [&name](const auto& bucket) {
+      return bucket.first != name && !bucket.second.properties.empty();
+    });
+    return others < configured_max ? Status() : Error{ErrorCode::invalid_argument, "the limit"};
+  }
   Status configure(const std::string& name, const std::string& properties) override {
     return environment.step("configure " + name, [&] {
+      if (Status room = check_room(name); !room) return room;
       Bucket& changed = buckets[name];
       changed.properties = properties;
       if (changed.era == 0 && properties.find("strong") != std::string::npos)
@@ -245,6 +261,7 @@ struct MemoryCluster final : Cluster {
   TimeState time_state = TimeState::steady;
   WallTime clock_ahead = 0;
   std::size_t page_keys = 5;
+  std::ptrdiff_t configured_max = std::numeric_limits<std::ptrdiff_t>::max();
   Caller user{"", true};
   std::map<std::string, Bucket> buckets;
   std::map<std::string, Bucket> cuts;  ///< The latest of each strong bucket.

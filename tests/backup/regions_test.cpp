@@ -169,18 +169,19 @@ TEST_CASE("a strong bucket with an even n is restored with one more replica") {
   CHECK(mentions(world.environment.notices, "bank gets regions=eu:3,us:2"));
 }
 
-TEST_CASE("without the first region, a restore replaces only buckets that keep their properties") {
+TEST_CASE("a restore drops no bucket that the cluster would not configure") {
   RegionWorld world;
   REQUIRE(world.create().has_value());
-  world.target.regions[0].nodes_down = 3;
-  world.target.buckets["west"].properties = R"({"n":3,"regions":"us:3","ttl":5})";
   world.target.fill("west", 1, "kept");
+  world.target.configured_max = 0;
   RestoreOptions options = replacing();
   options.buckets = {"west"};
   const Result<RestoreReport> report = world.restore(options);
   REQUIRE(!report);
-  CHECK(mentions(report.error().message, "needs region eu"));
+  CHECK(mentions(report.error().message, "the limit; nothing was changed"));
   CHECK(world.target.buckets["west"].records.size() == 1);
+  // One that keeps its properties needs neither room nor the first region.
+  world.target.regions[0].nodes_down = 3;
   world.target.buckets["west"].properties = world.source.buckets["west"].properties;
   CHECK(world.restore(options).has_value());
 }

@@ -39,6 +39,7 @@ suites += {'cluster': [
     'swim_regions_test.cpp',
     'bulk_gate_test.cpp',
     'apply_regions_test.cpp',
+    'bucket_trial_test.cpp',
     'region_plan_test.cpp',
     'region_view_test.cpp',
   ), [cluster, sim]]}

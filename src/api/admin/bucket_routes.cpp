@@ -6,8 +6,8 @@
 #include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
+#include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/access_rules.hpp"
-#include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/rules.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
@@ -17,7 +17,6 @@
 #include <chrono>
 #include <optional>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -67,12 +66,6 @@ HttpResponse problem_with_bucket(const Error& error, const Asked& asked) {
   return problem_response(problem, asked);
 }
 
-bool is_configured(const Services& with, const std::string& name) {
-  const auto state = with.administration.state();
-  const auto at = state->buckets.find(name);
-  return at != state->buckets.end() && !at->second.dropped;
-}
-
 /// Does a DELETE want the keys only? Nothing if it says something else.
 std::optional<bool> keeps_properties(const Query& query) {
   const auto keep =
@@ -89,28 +82,9 @@ Task<HttpResponse> truncate_bucket(Call call) {
   co_return new_response(204, call.asked);
 }
 
-/// Whether the node's region and weight allow it to store keys of the bucket.
-bool may_store(const cluster::State& state, const cluster::BucketProperties& bucket, NodeId node) {
-  if (!cluster::has_regions(state) || state.change) return true;
-  const cluster::Seat& seat = *cluster::seat(state, node);
-  if (seat.weight == 0) return false;
-  if (seat.region == state.table.first && (bucket.regions.empty() || bucket.former != 0))
-    return true;
-  return std::ranges::count(bucket.regions, seat.region, &cluster::RegionReplicas::region) > 0;
-}
-
-/// The names of the nodes that may have keys and do not answer. Who only asked to join has none.
 std::vector<std::string> silent_nodes(const Services& with, const std::string& bucket) {
-  const auto state = with.administration.state();
-  const cluster::BucketProperties properties = cluster::bucket(*state, bucket);
-  std::vector<std::string> names;
-  for (const auto& [id, member] : state->members) {
-    const Result<cluster::MemberStatus> status = cluster::status(*state, id);
-    const bool holds = status && *status != cluster::MemberStatus::staged && !member.lost;
-    if (holds && !with.reachable(id) && may_store(*state, properties, id))
-      names.push_back(member.name);
-  }
-  return names;
+  return cluster::unreachable_holders(*with.administration.state(), bucket,
+                                      [&with](NodeId node) { return with.reachable(node); });
 }
 
 Error may_have_keys(const std::string& bucket, const std::vector<std::string>& silent) {
@@ -156,26 +130,6 @@ Task<Result<cluster::BucketContent>> content_of(const Services& with, std::strin
   co_return cluster::BucketContent::nothing;
 }
 
-/// Does it matter for the new properties whether there are keys?
-bool asks_for_keys(const cluster::BucketProperties& a, const cluster::BucketProperties& b) {
-  const auto quorums = [](const cluster::BucketProperties& of) {
-    return std::tuple(of.n, of.r, of.w, of.pr, of.pw);
-  };
-  return !same_place(a, b) || quorums(a) != quorums(b);
-}
-
-/// How many silent nodes may have keys of a bucket that matter, and that nobody else knows of? As
-/// many as acknowledge a write usually; but one can acknowledge a write that asks for one replica
-/// only, and would lose it with the bucket's place. A bucket that nobody has configured must not
-/// wait for that one, for nodes are down at all times: its keys follow (kv/repair/former_keys.hpp).
-std::size_t unseen_from(const Services& with, const cluster::SetBucket& set,
-                        const cluster::BucketProperties& present) {
-  const bool may_lose = !same_place(present, set.properties) && is_configured(with, set.name);
-  unsigned smallest = present.n;
-  for (const cluster::RegionReplicas& part : present.regions) smallest = std::min(smallest, part.n);
-  return may_lose ? 1 : cluster::votes(present.w, smallest);
-}
-
 /// Lets the writes go on that wait since `hold`.
 Task<void> release(const Call& call, Epoch hold) {
   cluster::CommandBody command = cluster::HoldBucket{call.name.bucket, hold};
@@ -189,8 +143,9 @@ Task<void> release(const Call& call, Epoch hold) {
 Task<Status> look_into(const Call& call, cluster::SetBucket& set) {
   const Services& with = call.services;
   const cluster::BucketProperties present = cluster::bucket(*with.administration.state(), set.name);
-  if (!asks_for_keys(present, set.properties)) co_return Status();
-  const std::size_t unseen = unseen_from(with, set, present);
+  if (!cluster::depends_on_keys(present, set.properties)) co_return Status();
+  const std::size_t unseen =
+      cluster::unseen_from(*with.administration.state(), set.name, set.properties);
   Result<cluster::BucketContent> content = co_await content_of(with, set.name, unseen);
   const bool stays = same_place(present, set.properties);
   // Nothing can be lost then: other quorums only come later where there are keys.
@@ -311,7 +266,8 @@ Task<HttpResponse> put_bucket(Call call) {
   const bool is_strong = is_strong_bucket(with, call.name.bucket);
   if (!is_strong && set.properties.conflicts == cluster::Conflicts::strong)
     co_return co_await create_strong_bucket(std::move(call), std::move(set.properties));
-  const unsigned status = is_configured(with, call.name.bucket) ? 200 : 201;
+  const unsigned status =
+      cluster::is_configured(*with.administration.state(), call.name.bucket) ? 200 : 201;
   const bool typed = set.properties.type != cluster::BucketType::value || has_type(with, set.name);
   Status looked;
   if (!is_strong) looked = co_await look_into(call, set);
@@ -338,7 +294,7 @@ Task<HttpResponse> delete_bucket(Call call) {
   if (*keeps) co_return co_await truncate_bucket(std::move(call));
   if (is_strong_bucket(call.services, call.name.bucket))
     co_return co_await drop_strong_bucket(std::move(call));
-  if (!is_configured(call.services, call.name.bucket)) {
+  if (!cluster::is_configured(*call.services.administration.state(), call.name.bucket)) {
     // It goes by the defaults, and is there for as long as it has keys.
     const Result<cluster::BucketContent> content =
         co_await content_of(call.services, call.name.bucket, 1);

@@ -6,6 +6,7 @@
 #include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
+#include "runtime/backup_records.hpp"
 
 #include <algorithm>
 #include <array>
@@ -87,6 +88,29 @@ Checked<std::uint64_t> parse_era_request(std::string_view body) {
   const std::uint64_t above = reader.number("above");
   if (auto problem = reader.problem()) return *std::move(problem);
   return above;
+}
+
+Checked<std::vector<RestoreStep>> parse_restore_steps(std::string_view body) {
+  std::vector<RestoreStep> steps;
+  const auto take = [&steps](const std::string&, nlohmann::json item) {
+    JsonReader bucket(std::move(item));
+    if (steps.size() == restore_check_buckets_max)
+      bucket.fail("at most " + std::to_string(steps.size()) + " buckets can be checked at once");
+    steps.push_back({bucket.text("name"), bucket.flag("drop"), bucket.object("properties").dump()});
+    return bucket.problem();
+  };
+  JsonReader reader(body, take);
+  reader.objects("buckets");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return steps;
+}
+
+std::string restore_check_json(const Status& possible, const std::string& bucket) {
+  if (possible) return dump_json(Json{{"possible", true}});
+  return dump_json(Json{{"possible", false},
+                        {"bucket", bucket},
+                        {"reason", possible.error().message},
+                        {"temporary", possible.error().code == ErrorCode::busy}});
 }
 
 Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime now) {

@@ -31,6 +31,17 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
 /// {"above":N}. Problem: bad_body.
 Checked<std::uint64_t> parse_era_request(std::string_view body);
 
+/// One bucket in the body of POST /v1/backup/check.
+struct RestoreStep {
+  std::string bucket;
+  bool drop = false;
+  std::string properties;  ///< JSON.
+};
+/// Problem: bad_body.
+Checked<std::vector<RestoreStep>> parse_restore_steps(std::string_view body);
+/// The response to that request. `bucket`: the one that failed, if any.
+std::string restore_check_json(const Status& possible, const std::string& bucket);
+
 /// The body of PUT /v1/backup/last. Times after `now` become `now`. Problem: bad_body.
 Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime now);
 

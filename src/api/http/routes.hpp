@@ -52,6 +52,9 @@ Task<HttpResponse> post_backup_era(Call call);
 Task<HttpResponse> put_last_backup(Call call);
 Task<HttpResponse> delete_last_backup(Call call);
 
+// backup/restore_check_route.cpp
+Task<HttpResponse> post_backup_check(Call call);
+
 // strong/strong_call.cpp: whether the routes above pass a call on to those below.
 bool is_strong_bucket(const Services& services, std::string_view bucket);
 

@@ -22,11 +22,6 @@
 namespace ouro::backup {
 namespace {
 
-Error cannot_restore(const std::string& bucket, const Error& error) {
-  if (error.code == ErrorCode::closed) return error;
-  return {error.code, "cannot restore bucket " + bucket + ": " + error.message};
-}
-
 class RestoreRun {
  public:
   RestoreRun(Cluster& cluster, Repository& repository, const RestoreOptions& options)
@@ -273,17 +268,28 @@ class RestoreRun {
     // A new id, because deleted counters keep the idempotency records of earlier restores.
     if (std::ranges::any_of(manifest_.buckets, holds_counters))
       journal_.restore_id = environment_.next() | 1;
+    std::vector<BucketSetup> setups(states->size());
+    for (std::size_t i = 0; i < states->size(); ++i) {
+      if (is_kept((*states)[i])) continue;
+      auto setup =
+          plan_setup(manifest_.buckets[i].info, (*states)[i], info_, !options_.prefix.empty());
+      if (!setup) return setup.error();
+      setups[i] = *std::move(setup);
+    }
     Status status = check_replacement(*occupied);
     // These can be refused, so they come before anything is deleted.
     if (status) status = check_writes(*states);
-    if (status) status = raise_era();
+    if (status) status = check_setups(cluster_, environment_, setups);
+    if (status)
+      status = raise_era(cluster_, environment_,
+                         era_to_exceed(manifest_, options_.buckets.empty(), info_));
     // From here on, prune keeps the backup, and a repeated restore knows which one it was.
     if (status) status = save_journal();
     if (!status) return status;
     for (std::size_t i = 0; i < states->size(); ++i) {
       const BucketState& state = (*states)[i];
       if (!is_kept(state)) {
-        status = prepare(with_default_replication(manifest_.buckets[i].info, state.info), state);
+        status = prepare(setups[i], state);
       } else if (std::ranges::binary_search(*occupied, state.info.name)) {
         changed_ = true;
         emptied_.push_back(state.info.name);
@@ -310,7 +316,6 @@ class RestoreRun {
       // A region may be unreachable for days, so retries would not get such a restore finished.
       Status fits =
           journal_.into_empty && now->regions.empty() ? Status() : check_quorums(bucket, *now);
-      if (fits && !is_kept(states[i])) fits = check_placement(bucket, states[i], *now);
       if (fits && survey_ && !options_.prefix.empty())
         fits = check_value_size(bucket, survey_->largest_values[i]);
       if (!fits) return fits;
@@ -318,29 +323,16 @@ class RestoreRun {
     return check_strong_creation(created, *now);
   }
 
-  Status raise_era() {
-    const std::uint64_t era = era_to_exceed(manifest_, options_.buckets.empty(), info_);
-    Status raised = era == 0 ? Status() : retried([&] { return cluster_.raise_era(era); });
-    if (raised || raised.error().code == ErrorCode::closed) return raised;
-    return Error{raised.error().code,
-                 "cannot raise the era of strong buckets: " + raised.error().message};
-  }
-
-  Status prepare(const BucketInfo& bucket, const BucketState& target) {
-    const unsigned nodes = nodes_for(bucket, info_);
-    const Result<FittedProperties> properties = fit_properties(bucket, nodes);
-    if (!properties) return properties.error();
-    for (const std::string& warning : properties->warnings) environment_.notify(warning);
-    // After a restore by prefix, finish() cannot tell which buckets this run created.
-    const std::string& wanted = options_.prefix.empty() ? properties->loading : properties->final;
-    const Preparation steps = prepare_bucket(bucket, wanted, target);
+  Status prepare(const BucketSetup& bucket, const BucketState& target) {
+    for (const std::string& warning : bucket.warnings) environment_.notify(warning);
+    const Preparation& steps = bucket.steps;
     Status status;
     if (steps != Preparation()) changed_ = true;
     if (steps.drop || steps.truncate)
       status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
     if (status && !target.empty) emptied_.push_back(bucket.name);
     if (status && steps.configure)
-      status = retried([&] { return cluster_.configure(bucket.name, wanted); });
+      status = retried([&] { return cluster_.configure(bucket.name, bucket.properties); });
     return status;
   }
 

@@ -3,7 +3,7 @@
 #include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/parallel.hpp"
-#include "backup/operations/restore_plan.hpp"
+#include "runtime/backup_records.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -104,6 +104,25 @@ Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& enviro
   return planned;
 }
 
+Status check_setups(Cluster& cluster, Environment& environment,
+                    const std::vector<BucketSetup>& buckets) {
+  std::vector<ConfigureStep> steps;
+  for (const BucketSetup& bucket : buckets)
+    if (bucket.steps.configure)
+      steps.push_back({bucket.name, bucket.properties, bucket.steps.drop});
+  for (std::span<const ConfigureStep> rest = steps; !rest.empty();) {
+    if (environment.interrupted()) return interruption();
+    const auto part = rest.first(std::min(rest.size(), restore_check_buckets_max));
+    Status possible = with_retries(environment, [&] { return cluster.check_configure(part); });
+    if (!possible && possible.error().code == ErrorCode::closed) return possible;
+    if (!possible)
+      return Error{possible.error().code,
+                   "cannot restore: " + possible.error().message + "; nothing was changed"};
+    rest = rest.subspan(part.size());
+  }
+  return {};
+}
+
 Status check_merge(const BucketInfo& source, const BucketState& target,
                    const ClusterInfo& cluster) {
   Status same = check_same_type(source, target.info);
@@ -127,37 +146,6 @@ Status check_quorums(const BucketInfo& bucket, const ClusterInfo& cluster) {
                          cluster.nodes_down};
   return check_regional_quorums(bucket.name, properties, first,
                                 numeric_property(properties, "n", default_replicas));
-}
-
-Status check_placement(const BucketInfo& bucket, const BucketState& target,
-                       const ClusterInfo& cluster) {
-  if (cluster.regions.size() < 2 || bucket.strong) return {};
-  const Result<FittedProperties> fitted = fit_properties(bucket, nodes_for(bucket, cluster));
-  if (!fitted) return fitted.error();
-  const bool drops = prepare_bucket(bucket, fitted->final, target).drop;
-  // A dropped bucket follows the defaults, and so is in the first region.
-  const BucketInfo before = drops ? BucketInfo{} : target.info;
-  std::vector<BucketRegion> searched = regions_of(before, cluster);
-  const auto same = [](const BucketRegion& a, const BucketRegion& b) {
-    return a.region.name == b.region.name && a.replicas == b.replicas;
-  };
-  if (std::ranges::equal(searched, regions_of(bucket, cluster), same)) return {};
-  if (searched.empty()) searched.push_back({cluster.regions.front()});
-  // An unconfigured bucket tolerates fewer than w absent nodes. Only such a bucket reveals that w.
-  std::uint64_t too_many = 1;
-  if (!target.info.configured) {
-    const nlohmann::json defaults = nlohmann::json::parse(target.info.properties, nullptr, false);
-    too_many = numeric_property(defaults, "w", numeric_property(defaults, "n", 1) / 2 + 1);
-  }
-  for (const auto& [region, replicas] : searched)
-    if (region.nodes_down >= too_many)
-      return Error{
-          ErrorCode::busy,
-          fmt::format(
-              "bucket {} must be reconfigured, which needs region {}, where {} of {} nodes are "
-              "down; nothing was changed. Start them, or select other buckets with --bucket",
-              bucket.name, region.name, region.nodes_down, region.nodes)};
-  return {};
 }
 
 Status check_value_size(const BucketInfo& bucket, std::size_t size) {

@@ -4,6 +4,7 @@
 #include "backup/cluster.hpp"
 #include "backup/operations/restore.hpp"
 #include "backup/operations/restore_access.hpp"
+#include "backup/operations/restore_plan.hpp"
 #include "backup/repository.hpp"
 
 #include <cstddef>
@@ -30,6 +31,10 @@ Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest&
 Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& environment,
                                            const ClusterInfo& info, const Manifest& manifest);
 
+/// The error with which the cluster would reject the new properties of one of the buckets.
+Status check_setups(Cluster& cluster, Environment& environment,
+                    const std::vector<BucketSetup>& buckets);
+
 // The rest is pure code. `bucket` has the properties with which its keys will be written.
 
 /// check_same_type(), and error unsupported if the target may have keys that cannot be seen.
@@ -38,11 +43,6 @@ Status check_merge(const BucketInfo& source, const BucketState& target, const Cl
 /// Error busy if some keys of an ordinary bucket may lack a quorum on the nodes that are up, in any
 /// of its regions.
 Status check_quorums(const BucketInfo& bucket, const ClusterInfo& cluster);
-
-/// Before a bucket gets other `regions`, the cluster searches its present ones for keys. Error busy
-/// if that could fail for `target` because nodes are down.
-Status check_placement(const BucketInfo& bucket, const BucketState& target,
-                       const ClusterInfo& cluster);
 
 /// Error invalid_argument if a strong bucket rejects a value of this size.
 Status check_value_size(const BucketInfo& bucket, std::size_t size);

@@ -108,6 +108,15 @@ Preparation prepare_bucket(const BucketInfo& source, const std::string& properti
   return steps;
 }
 
+Result<BucketSetup> plan_setup(const BucketInfo& source, const BucketState& target,
+                               const ClusterInfo& cluster, bool by_prefix) {
+  const BucketInfo bucket = with_default_replication(source, target.info);
+  const Result<FittedProperties> fitted = fit_properties(bucket, nodes_for(bucket, cluster));
+  if (!fitted) return fitted.error();
+  const std::string& wanted = by_prefix ? fitted->final : fitted->loading;
+  return BucketSetup{bucket.name, wanted, prepare_bucket(bucket, wanted, target), fitted->warnings};
+}
+
 Status check_strong_creation(const std::vector<BucketBackup>& buckets, const ClusterInfo& target) {
   const auto strong =
       std::ranges::find_if(buckets, [](const BucketBackup& bucket) { return bucket.info.strong; });

@@ -57,6 +57,18 @@ struct Preparation {
 Preparation prepare_bucket(const BucketInfo& source, const std::string& properties,
                            const BucketState& target);
 
+/// The default value leaves a bucket as it is.
+struct BucketSetup {
+  std::string name{};
+  std::string properties{};  ///< While its keys are written.
+  Preparation steps{};
+  std::vector<std::string> warnings{};
+};
+/// A restore by prefix sets the final properties at once, because it cannot tell at its end which
+/// buckets it created. Errors: those of fit_properties().
+Result<BucketSetup> plan_setup(const BucketInfo& source, const BucketState& target,
+                               const ClusterInfo& cluster, bool by_prefix);
+
 /// Whether the target can create the strong buckets among `buckets` now. Errors: unsupported for
 /// its feature level; busy if a member is unreachable.
 Status check_strong_creation(const std::vector<BucketBackup>& buckets, const ClusterInfo& target);

@@ -66,6 +66,20 @@ Error cluster_replaced() {
       "the cluster was replaced during the restore; repeat the command with --yes to start over"};
 }
 
+Error cannot_restore(const std::string& bucket, const Error& error) {
+  if (error.code == ErrorCode::closed) return error;
+  return {error.code, "cannot restore bucket " + bucket + ": " + error.message};
+}
+
+Status raise_era(Cluster& cluster, Environment& environment, std::uint64_t era) {
+  if (era == 0) return {};
+  if (environment.interrupted()) return interruption();
+  Status raised = with_retries(environment, [&] { return cluster.raise_era(era); });
+  if (raised || raised.error().code == ErrorCode::closed) return raised;
+  return Error{raised.error().code,
+               "cannot raise the era of strong buckets: " + raised.error().message};
+}
+
 Result<std::uint64_t> write_with_retries(Cluster& cluster, Environment& environment,
                                          const ClusterInfo& target, RecordBatch batch) {
   if (environment.interrupted()) return interruption();

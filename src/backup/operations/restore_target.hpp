@@ -21,6 +21,12 @@ struct BucketProgress {
 /// The error of a restore whose cluster was rebuilt while it ran.
 Error cluster_replaced();
 
+/// `error` with the name of the bucket, unless it is an interruption.
+Error cannot_restore(const std::string& bucket, const Error& error);
+
+/// Makes the cluster's later strong buckets exceed `era`. Does nothing for 0.
+Status raise_era(Cluster& cluster, Environment& environment, std::uint64_t era);
+
 /// Writes a batch into the cluster that `target` describes, and returns how many of its keys have
 /// expired. A retry fails with cluster_replaced() if it would reach another cluster.
 Result<std::uint64_t> write_with_retries(Cluster& cluster, Environment& environment,

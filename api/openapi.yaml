@@ -670,7 +670,7 @@ paths:
                 required: [possible]
                 properties:
                   possible: { type: boolean }
-                  bucket: { type: string, description: The first that would fail. }
+                  bucket: { type: string, description: The first that would fail. Absent if the metadata has no leader. }
                   reason: { type: string }
                   temporary: { type: boolean, description: The reason lies in the cluster's state and not in the properties. }
         4XX: { $ref: "#/components/responses/Problem" }

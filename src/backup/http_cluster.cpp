@@ -156,9 +156,10 @@ class HttpCluster final : public Cluster {
     const Result<Verdict> verdict = parse_response<Verdict>(
         send("POST", "/v1/backup/check", body), [](const nlohmann::json& json) -> Verdict {
           if (json.at("possible") == true) return {};
-          return {false, json.at("temporary") == true,
-                  fmt::format("bucket {}: {}", json.at("bucket").get<std::string>(),
-                              json.at("reason").get<std::string>())};
+          std::string reason = json.at("reason");
+          if (json.contains("bucket"))
+            reason = fmt::format("bucket {}: {}", json.at("bucket").get<std::string>(), reason);
+          return {false, json.at("temporary") == true, reason};
         });
     if (!verdict && verdict.error().code != ErrorCode::unsupported) return verdict.error();
     if (!verdict || verdict->possible) return {};

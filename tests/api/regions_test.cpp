@@ -193,6 +193,8 @@ TEST_CASE("a restore learns beforehand which nodes it needs to recreate a bucket
   CHECK(check_with(R"({"regions":"us:3"})")["possible"] == true);
   CHECK(check_with(R"({"conflict":"strong","regions":"eu:2,us:2"})")["temporary"] == false);
   CHECK(check_with(R"({"regions":"mars:3"})")["temporary"] == false);
+  bench.administration.status.leader = NodeId{};
+  CHECK(bench.post("/v1/backup/check", R"({"buckets":[]})")["temporary"] == true);
   CHECK(!bench.administration.asked.has_value());
 }
 

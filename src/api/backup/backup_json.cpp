@@ -107,10 +107,11 @@ Checked<std::vector<RestoreStep>> parse_restore_steps(std::string_view body) {
 
 std::string restore_check_json(const Status& possible, const std::string& bucket) {
   if (possible) return dump_json(Json{{"possible", true}});
-  return dump_json(Json{{"possible", false},
-                        {"bucket", bucket},
-                        {"reason", possible.error().message},
-                        {"temporary", possible.error().code == ErrorCode::busy}});
+  Json document{{"possible", false},
+                {"reason", possible.error().message},
+                {"temporary", possible.error().code == ErrorCode::busy}};
+  if (!bucket.empty()) document["bucket"] = bucket;
+  return dump_json(document);
 }
 
 Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime now) {

@@ -36,6 +36,13 @@ Task<HttpResponse> post_backup_check(Call call) {
   const Checked<std::vector<RestoreStep>> steps = parse_restore_steps(call.request.body.view());
   if (!steps) co_return problem_response(steps.error(), call.asked);
   call.caller.describe_change("dry run: nothing was changed");
+  const raft::GroupStatus group = co_await call.services.administration.group();
+  if (group.leader == NodeId{}) {
+    const Error no_leader{ErrorCode::busy,
+                          "the metadata group has no leader, so buckets cannot change: use a node "
+                          "that reaches a majority of its voters"};
+    co_return json_response(call.asked, restore_check_json(no_leader, {}));
+  }
   const asio::any_io_executor executor = co_await asio::this_coro::executor;
   cluster::BucketTrial trial = begin_trial(call.services);
   for (const RestoreStep& step : *steps) {

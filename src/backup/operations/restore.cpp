@@ -331,8 +331,12 @@ class RestoreRun {
     if (steps.drop || steps.truncate)
       status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
     if (status && !target.empty) emptied_.push_back(bucket.name);
-    if (status && steps.configure)
-      status = retried([&] { return cluster_.configure(bucket.name, bucket.properties); });
+    if (!status || !steps.configure) return status;
+    status = retried([&] { return cluster_.configure(bucket.name, bucket.properties); });
+    if (!status && steps.drop && target.info.configured)
+      environment_.notify("warning: bucket " + bucket.name +
+                          " was dropped and may now be an ordinary bucket with the default "
+                          "properties; keep its clients stopped until the restore has finished");
     return status;
   }
 

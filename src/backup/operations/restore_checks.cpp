@@ -106,11 +106,15 @@ Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& enviro
 
 Status check_setups(Cluster& cluster, Environment& environment,
                     const std::vector<BucketSetup>& buckets) {
+  const auto stays = [](const BucketSetup& bucket) { return bucket.steps == Preparation(); };
+  if (std::ranges::all_of(buckets, stays)) return {};
   std::vector<ConfigureStep> steps;
   for (const BucketSetup& bucket : buckets)
     if (bucket.steps.configure)
       steps.push_back({bucket.name, bucket.properties, bucket.steps.drop});
-  for (std::span<const ConfigureStep> rest = steps; !rest.empty();) {
+  // Even without steps, because truncating needs the leader of the metadata.
+  std::span<const ConfigureStep> rest = steps;
+  do {
     if (environment.interrupted()) return interruption();
     const auto part = rest.first(std::min(rest.size(), restore_check_buckets_max));
     Status possible = with_retries(environment, [&] { return cluster.check_configure(part); });
@@ -119,7 +123,7 @@ Status check_setups(Cluster& cluster, Environment& environment,
       return Error{possible.error().code,
                    "cannot restore: " + possible.error().message + "; nothing was changed"};
     rest = rest.subspan(part.size());
-  }
+  } while (!rest.empty());
   return {};
 }
 

@@ -103,12 +103,17 @@ class Rules {
     Duration lag{};
     for (const RegionLag& link : now_.regions.lags)
       if (is_unreachable(link.from)) lag = std::max(lag, link.lag);
+    const bool several = absent.size() > 1;
+    // In a one-way cut the nodes still hear of each other, so they are never silent.
+    const std::string since =
+        shortest < 1s
+            ? fmt::format("{} unreachable", several ? "are" : "is")
+            : fmt::format("{} been unreachable for {}", several ? "have" : "has", words(shortest));
     say(now_.regions.unavailable_buckets.empty() ? Severity::warning : Severity::critical,
         "region_unreachable",
-        fmt::format("{} {} {} been unreachable for {}{}: {}. Restore the link or start the nodes, "
-                    "and the regions converge by themselves",
-                    absent.size() > 1 ? "regions" : "region", name_list(absent),
-                    absent.size() > 1 ? "have" : "has", words(shortest),
+        fmt::format("{} {} {}{}: {}. Restore the link or start the nodes, and the regions converge "
+                    "by themselves",
+                    several ? "regions" : "region", name_list(absent), since,
                     lag > 0ns ? " (lag " + words(lag) + ")" : "", region_effects()),
         "ouro cluster status");
   }
@@ -151,7 +156,8 @@ class Rules {
     if (now_.has_leader) return;
     say(Severity::warning, "no_leader",
         "the metadata group has no leader, so members and buckets cannot change: start a majority "
-        "of the voters or, if they are lost for good, run ouro cluster recover",
+        "of the voters, and check that they can connect to this node and it to them. If they are "
+        "lost for good, run ouro cluster recover",
         "ouro cluster status");
     if (now_.regions.lacks_majority) found_.back().caused_by = "region_unreachable";
   }

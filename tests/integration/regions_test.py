@@ -244,12 +244,20 @@ class ChangingRegions(RegionTest, SecureNodesTest):
         self.write(us.node, "reply", b"from us", "?scope=each")
         self.ouro("bucket", "set", "only-us", "regions=us:1", "r=1", "w=1", *self.flags(eu[0]))
         eventually(lambda: eu[0].node.ask("GET", "/v1/cluster").json()["change"] is None, "the change ends")
+        self.ouro("bucket", "set", "strong-us", "conflict=strong", "regions=us:1", "shards=1", *self.flags(eu[0]))
+        for wrong in ("shards=2", "home=eu"):
+            self.finished(run_ouro("bucket", "set", "strong-us", wrong, "--dry-run", *self.flags(eu[0])), 1)
+        self.assertRegex(self.ouro("bucket", "set", "strong-us", "ttl=9", "--dry-run", *self.flags(eu[0])), "ttl +9")
+        typed = ["type=counter", "regions=eu:3,us:1", "--dry-run", *self.flags(eu[0])]
+        self.assertIn("no data crosses", self.ouro("bucket", "set", "new", *typed))
+        self.assertIn("has keys", self.finished(run_ouro("bucket", "set", CITIES, *typed), 1))
 
         lose = ["cluster", "lost", "--region", "us", *self.flags(eu[0])]
         self.finished(run_ouro(*lose, "--accept-data-loss"), 4)  # a conflict: it is still running
         us.stop(signal.SIGKILL)
         warning = self.finished(run_ouro(*lose), 1)
-        self.assertIn("buckets stored only there, whose keys are all lost: only-us", warning)
+        self.assertIn("buckets stored only there, whose keys are all lost: only-us, strong-us", warning)
+        self.assertNotIn("bucket recover", warning)
         self.assertIn("pass --accept-data-loss", warning)
         eventually(lambda: run_ouro(*lose, "--accept-data-loss").returncode == 0, "the region is declared lost")
         self.await_layout(eu[0], "eu:3")

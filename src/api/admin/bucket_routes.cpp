@@ -6,6 +6,7 @@
 #include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
+#include "cluster/planning/bucket_trial.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "cluster/state/rules.hpp"
@@ -15,6 +16,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -206,12 +208,34 @@ Task<HttpResponse> drop_strong_bucket(Call call) {
   co_return new_response(204, call.asked);
 }
 
+/// A plan assumes that the bucket has keys. Only an empty one can change its type or placement, so
+/// such a change is planned from the state in which it is already made.
+Task<Result<std::shared_ptr<const cluster::State>>> state_to_plan_from(
+    const Services& with, const cluster::SetBucket& set) {
+  const auto state = with.administration.state();
+  const cluster::BucketProperties present = cluster::bucket(*state, set.name);
+  const cluster::BucketProperties& wanted = set.properties;
+  if ((present.type == wanted.type && present.placement == wanted.placement) ||
+      state->strong.contains(set.name) || wanted.conflicts == cluster::Conflicts::strong)
+    co_return state;
+  const std::size_t unseen = cluster::unseen_from(*state, set.name, wanted);
+  const Result<cluster::BucketContent> content = co_await content_of(with, set.name, unseen);
+  if (!content) co_return content.error();
+  if (*content == cluster::BucketContent::some) co_return state;
+  cluster::BucketTrial trial(*state, {});
+  if (const Status tried = trial.configure(set.name, wanted); !tried) co_return tried.error();
+  co_return std::make_shared<const cluster::State>(trial.state());
+}
+
 Task<HttpResponse> plan_bucket(const Call& call, cluster::SetBucket set) {
   constexpr Duration planning_time = 60s;
   const Services& with = call.services;
   const auto state = with.administration.state();
-  cluster::Administration::Planner planner = [state, set](const cluster::PlanKnowledge& known) {
-    return cluster::plan_bucket_change(*state, set.name, set.properties, known);
+  const auto start = co_await state_to_plan_from(with, set);
+  if (!start) co_return problem_response(problem_of(start.error(), false), call.asked);
+  cluster::Administration::Planner planner = [from = *start,
+                                              set](const cluster::PlanKnowledge& known) {
+    return cluster::plan_bucket_change(*from, set.name, set.properties, known);
   };
   const Result<cluster::TopologyPlan> plan =
       co_await with.administration.plan_with(std::move(planner), with.clock.now() + planning_time);

@@ -181,6 +181,7 @@ int set_bucket(const BucketArguments& arguments) {
   Json properties = Json::parse(present->body, nullptr, false);
   if (!properties.is_object())
     return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
+  const bool is_strong = properties.value("conflict", "") == "strong";
   // A new typed bucket does not inherit the defaults that its type excludes.
   if (changes.contains("type") && changes.at("type") != "value" &&
       !properties.value("configured", false))
@@ -197,6 +198,13 @@ int set_bucket(const BucketArguments& arguments) {
   properties.update(changes);
   if (arguments.dry_run && changes.contains("regions"))
     return show_layout_plan(arguments, properties);
+  if (arguments.dry_run && is_strong) {
+    // Few of its properties can change. Release 0.2.0 has no dry runs, and rejects the parameter.
+    const Request trial = put_request(target_of(arguments.name) + "?dry_run=1", properties);
+    const Result<client::Answer> answer = ask(*client, arguments.reach, trial);
+    if (!answer || (!answer->ok() && answer->code != "bad_parameter"))
+      return tell_failure(answer, false);
+  }
   if (arguments.dry_run) {
     print_text(arguments.reach.json ? properties.dump() + "\n" : properties_text(properties));
     return done;

@@ -72,7 +72,9 @@ Status warn_of_bucket(client::Client& client, const std::string& bucket, const L
   return {};
 }
 
-Status warn_of_shards(const ClusterCommand& command, client::Client& client) {
+/// `removed`: the buckets that the command deletes.
+Status warn_of_shards(const ClusterCommand& command, const std::set<std::string>& removed,
+                      client::Client& client) {
   const auto deadline = std::chrono::steady_clock::now() + shard_check_time;
   const auto members = fetch_list(client, "/v1/cluster", "members");
   if (!members) return members.error();
@@ -84,7 +86,9 @@ Status warn_of_shards(const ClusterCommand& command, client::Client& client) {
   Status checked;
   for (const nlohmann::json& bucket : *buckets) {
     const nlohmann::json name = member_or_null(bucket, "name");
-    if (member_or_null(bucket, "conflict") != "strong" || !name.is_string()) continue;
+    if (member_or_null(bucket, "conflict") != "strong" || !name.is_string() ||
+        removed.contains(name.get<std::string>()))
+      continue;
     if (std::chrono::steady_clock::now() > deadline)
       return Error{ErrorCode::timeout, "the check timed out"};
     if (Status warned = warn_of_bucket(client, name.get<std::string>(), lost); !warned)
@@ -93,8 +97,10 @@ Status warn_of_shards(const ClusterCommand& command, client::Client& client) {
   return checked;
 }
 
-/// Prints what would be lost, and adds the region's nodes to `command`. Returns an exit code.
-int report_region_loss(ClusterCommand& command, client::Client& client) try {
+/// Prints what would be lost, and adds the region's nodes to `command` and the buckets that it
+/// alone stores to `removed`. Returns an exit code.
+int report_region_loss(ClusterCommand& command, std::set<std::string>& removed,
+                       client::Client& client) try {
   const Request question = Request::post("/v1/ring/what-if", {{"lost_region", command.region}});
   Reach reach = command.reach;
   reach.timeout_ms = region_plan_timeout_ms;
@@ -105,6 +111,7 @@ int report_region_loss(ClusterCommand& command, client::Client& client) try {
   say_lines(
       region_loss_text(loss, overview && overview->ok() ? Json::parse(overview->body) : Json()));
   command.names = loss.at("nodes").get<std::vector<std::string>>();
+  removed = loss.at("buckets_lost").get<std::set<std::string>>();
   return done;
 } catch (const Json::exception&) {
   return tell_failure(Error{ErrorCode::corruption, "cannot parse the node's response"}, false);
@@ -114,9 +121,10 @@ int report_region_loss(ClusterCommand& command, client::Client& client) try {
 
 std::optional<int> refused_to_lose(const ClusterCommand& command, client::Client& client) {
   ClusterCommand nodes = command;
+  std::set<std::string> removed;
   if (!command.region.empty())
-    if (const int code = report_region_loss(nodes, client); code != done) return code;
-  if (const Status checked = warn_of_shards(nodes, client); !checked)
+    if (const int code = report_region_loss(nodes, removed, client); code != done) return code;
+  if (const Status checked = warn_of_shards(nodes, removed, client); !checked)
     say("warning: cannot check whether shards lose their majority: " + checked.error().message);
   if (!command.region.empty() && !command.accept_data_loss) {
     say_error("nothing was changed", "pass --accept-data-loss to declare the region lost");

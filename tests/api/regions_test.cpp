@@ -182,12 +182,14 @@ TEST_CASE("a restore learns beforehand which nodes it needs to recreate a bucket
         "/v1/backup/check",
         R"({"buckets":[{"name":"users","drop":true,"properties":)" + properties + "}]}");
   };
-  const json checked = check_with(R"({"regions":"us:3"})");
+  // A dropped bucket is in the first region, where only n3 is down: fewer than a write quorum.
+  CHECK(check_with(R"({"regions":"us:3"})")["possible"] == true);
+  bench.administration.now->defaults.w = 1;
+  json checked = check_with(R"({"regions":"us:3"})");
   CHECK(checked["possible"] == false);
   CHECK(checked["bucket"] == "users");
   CHECK(checked["temporary"] == true);
-  // A dropped bucket is in the first region.
-  CHECK(checked.value("reason", "").find("(n2, n3)") != std::string::npos);
+  CHECK(checked.value("reason", "").find("(n3)") != std::string::npos);
   CHECK(check_with(R"({"ttl":5})")["possible"] == true);
   bench.peers.all_there = true;
   CHECK(check_with(R"({"regions":"us:3"})")["possible"] == true);

@@ -189,6 +189,9 @@ class OnlineBackupTest(BackupTest):
             self.assertEqual(node.ask("GET", f"/v1/backup/records/b?{query}").status, 400, query)
         for body in ("", '{"above":-1}', '{"above":1048575}', '{"above":99999999999}'):
             self.assertIn(node.ask("POST", "/v1/backup/era", body).status, (400, 422), body)
+        for properties, possible in (({"ttl": 5}, True), ({"n": 1, "w": 2}, False)):
+            steps = {"buckets": [{"name": "b", "drop": True, "properties": properties}]}
+            self.assertEqual(node.ask("POST", "/v1/backup/check", json.dumps(steps)).json()["possible"], possible)
         for above in (40, 30):
             self.assertEqual(node.ask("POST", "/v1/backup/era", json.dumps({"above": above})).status, 204)
             self.assertEqual(node.ask("GET", "/v1/backup").json()["era"], 40)

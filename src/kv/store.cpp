@@ -1,6 +1,7 @@
 #include "kv/store.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "kv/model/failure.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -177,7 +178,7 @@ Task<Outcome<Written>> Store::write(writing::WritePtr pending, Journey* asked) {
 
 Task<Outcome<Written>> Store::put_record(Put request) {
   // An older coordinator would store the record itself as the value.
-  check(with_.metadata.view()->feature_level() >= 3);
+  check(with_.metadata.view()->supports(Feature::record_writes));
   const Instant deadline = request.deadline;
   WriteOrder order = order_of(std::move(request));
   order.is_record = true;

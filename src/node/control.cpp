@@ -1,5 +1,6 @@
 #include "node/control.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/cluster_wire.hpp"
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/state_view.hpp"
@@ -381,7 +382,7 @@ void Control::set_addresses() {
   const std::size_t loops = parts_.world.loop_count();
   for (std::size_t i = 0; i < loops; ++i) {
     Loop& loop = parts_.world.loop(i);
-    const bool named = loops > 1 && state->feature_level >= 3;
+    const bool named = loops > 1 && supports(state->feature_level, Feature::loop_positions);
     post_to(loop.executor(), [&loop, peers, position = loop_position(i, loops), named] {
       if (named) loop.peers().set_loop_position(position);
       loop.peers().set_addresses(peers);

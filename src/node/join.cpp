@@ -1,6 +1,6 @@
 #include "node/join.hpp"
 
-#include "cluster/state/feature_level.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/storage/tables.hpp"
@@ -70,7 +70,7 @@ bool is_refusal(ErrorCode code) {
 cluster::Registration registration_of(const NodeConfig& config, const cluster::Identity& identity,
                                       std::uint64_t run) {
   cluster::Registration registration;
-  registration.features = {cluster::feature_level_min, cluster::feature_level_max};
+  registration.features = {feature_level_min, feature_level_max};
   registration.instance = identity.instance;
   registration.run = run;
   registration.boot = identity.boot;

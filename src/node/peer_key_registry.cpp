@@ -1,5 +1,6 @@
 #include "node/peer_key_registry.hpp"
 
+#include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/post.hpp"
 
@@ -12,7 +13,6 @@
 namespace ouro::node {
 namespace {
 
-constexpr std::uint32_t node_keys_level = 2;
 constexpr Duration key_recording_timeout = std::chrono::seconds(5);
 
 }  // namespace
@@ -43,7 +43,7 @@ bool PeerKeyRegistry::is_stale() const {
   const std::string key = world_.control().peers().own_key();
   if (recording_ || key.empty()) return false;
   const std::shared_ptr<const cluster::State> state = metadata_.state();
-  if (!state || state->feature_level < node_keys_level) return false;
+  if (!state || !supports(state->feature_level, Feature::node_keys)) return false;
   // Another node's key cannot be recorded; the node reports that as a fault.
   return std::ranges::none_of(state->node_keys,
                               [&key](const auto& entry) { return entry.second == key; });
@@ -68,7 +68,8 @@ Message PeerKeyRegistry::with_key(Message request, const std::string& key) const
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   Result<cluster::Command> command = cluster::decode_request(request);
   auto* const join = command ? std::get_if<cluster::Join>(&command->body) : nullptr;
-  if (join == nullptr || !state || state->feature_level < node_keys_level) return request;
+  if (join == nullptr || !state || !supports(state->feature_level, Feature::node_keys))
+    return request;
   join->key = key;
   return cluster::encode_request(cluster::MessageKind::join, *command);
 }

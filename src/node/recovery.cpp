@@ -1,5 +1,6 @@
 #include "node/recovery.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/state/command_codec.hpp"
 #include "cluster/state/counter_slots.hpp"
@@ -60,7 +61,7 @@ std::vector<cluster::Contact> contacts_of(const Standing& standing) {
 }
 
 std::string slot_retirement(const Standing& standing, std::uint64_t random) {
-  if (!standing.state || standing.state->feature_level < cluster::types_level) return {};
+  if (!standing.state || !supports(standing.state->feature_level, Feature::bucket_types)) return {};
   return cluster::encode_command({cluster::RetireSlots{cluster::random_first_slot(random)}, {}});
 }
 

@@ -1,6 +1,7 @@
 #include "node/standing_faults.hpp"
 
 #include "api/monitoring/overview/reported_fault.hpp"
+#include "base/feature.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "node/control.hpp"
@@ -35,7 +36,7 @@ void check_peer_key(const SetupSigns& signs, Conditions& found) {
 
 void check_admin_tokens(const SetupSigns& signs, Conditions& found) {
   if (signs.access.mode == security::AuthMode::off) return;
-  if (signs.state.feature_level < 2) {
+  if (!supports(signs.state.feature_level, Feature::access_control)) {
     found.push_back({{.code = "auth_needs_feature_level",
                       .text = "checks credentials, but users and tokens need feature level 2: "
                               "raise it through a node that does not require authentication",

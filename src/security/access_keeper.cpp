@@ -1,6 +1,7 @@
 #include "security/access_keeper.hpp"
 
 #include "base/coding.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/post.hpp"
@@ -146,7 +147,7 @@ Task<void> AccessKeeper::enroll() {
   const std::optional<TokenDigest> token =
       parse_admin_token(parts_.control.settings()->admin_token);
   const std::shared_ptr<const cluster::State> state = parts_.control.state();
-  if (state->feature_level < 2) {
+  if (!supports(state->feature_level, Feature::access_control)) {
     warn_once(
         "users and tokens need feature level 2: once all nodes run this version, run ouro cluster "
         "feature-level 2 against a node on which auth is not required");

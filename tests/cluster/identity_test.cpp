@@ -1,5 +1,6 @@
 #include "cluster/state/identity.hpp"
 
+#include "cluster/state/level_guard.hpp"
 #include "sim/file_system.hpp"
 #include "sim/lane.hpp"
 #include "tests/support/catch.hpp"
@@ -70,6 +71,25 @@ TEST_CASE("a founding id moves the identity to a format that release 0.1.0 rejec
   CHECK(next->founding == 9);
   CHECK(next->boot == 2);
   CHECK(format() == 3);
+}
+
+TEST_CASE("feature level 4 moves the identity for good to a format that release 0.3.0 rejects") {
+  sim::FileSystem disk(1);
+  settle(disk);
+  Database meta(disk);
+  const auto format = [&] { return (*meta.db->get(system, "identity"))->view().front(); };
+  REQUIRE(meta.db->commit_sync(identity_update(system, us, 3), engine::Durability::disk));
+  CHECK(format() == 4);
+  CHECK(becomes_guarded(3, 4));
+  REQUIRE(meta.db->commit_sync(identity_update(system, us, 4), engine::Durability::disk));
+  CHECK(format() == 5);
+  REQUIRE(skip_runs(*meta.db, system, 1).has_value());
+  const Result<Identity> next = begin_run(*meta.db, system, us.cluster, us.node);
+  REQUIRE(next.has_value());
+  CHECK(format() == 5);
+  // A start replays the metadata log, which passes through earlier levels.
+  REQUIRE(meta.db->commit_sync(identity_update(system, *next, 3), engine::Durability::disk));
+  CHECK(format() == 5);
 }
 
 TEST_CASE("a directory belongs to one node for ever") {

@@ -1,6 +1,7 @@
 // States with regions for tests of the metadata.
 #pragma once
 
+#include "base/feature.hpp"
 #include "cluster/planning/topology_plan.hpp"
 #include "cluster/state/layouts.hpp"
 #include "tests/cluster/state_fixture.hpp"
@@ -24,9 +25,9 @@ T required(Result<T> result) {
 /// Node i + 1 is in `regions[i]`.
 inline Founding founding_in(const std::vector<std::string>& regions, std::uint32_t arcs = 8) {
   Founding made = founding(static_cast<std::uint32_t>(regions.size()), arcs);
-  made.feature_level = regions_level;
+  made.feature_level = level_of(Feature::regions);
   for (Founder& founder : made.founders) {
-    founder.member.features.max = regions_level;
+    founder.member.features.max = level_of(Feature::regions);
     founder.region = regions.at(to_integer(founder.id) - 1);
   }
   return made;

@@ -1,6 +1,7 @@
 #include "tests/node/outage.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "sim/link_faults.hpp"
 #include "tests/node/quorum_probes.hpp"
 #include "tests/node/sim_transport.hpp"
@@ -40,7 +41,7 @@ class Outage::Phase {
     cluster_.scheduler().run_for(3s + Duration(random_.below(2'000'000'000)));
 
     // Below feature level 3 nothing is relayed, so a broken link leaves only the checks of `work`.
-    const bool relays = cluster_.node(nodes.front()).metadata().view()->feature_level() >= 3;
+    const bool relays = cluster_.node(nodes.front()).metadata().view()->supports(Feature::relay);
     const std::optional<NodeId> down = inject(nodes);
     const Duration time = 20s + Duration(random_.below(5'000'000'000));
     if (link_broken_ && !relays) {

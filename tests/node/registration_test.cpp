@@ -1,4 +1,5 @@
 // How the run of a node becomes known to the cluster, or is refused.
+#include "base/feature.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 
@@ -91,7 +92,7 @@ TEST_CASE("a lone founder that lost its disk does not go on as another cluster")
 }
 
 TEST_CASE("a build that the cluster has left behind ends and says why") {
-  constexpr std::uint32_t next_level = cluster::feature_level_max + 1;
+  constexpr std::uint32_t next_level = feature_level_max + 1;
   SimCluster cluster(2);
   REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == 3; }));
   for (const NodeId id : {n1, n2, n3}) {  // as if they ran a newer build

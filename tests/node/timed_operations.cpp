@@ -62,7 +62,7 @@ Task<bool> TimedOperations::write_lease(std::string id) {
   const Instant began = cluster_.clock().now();
   const std::vector<NodeId> serving = cluster_.serving();
   lease.dated = !serving.empty() && std::ranges::all_of(serving, [this](NodeId node) {
-    return cluster_.node(node).metadata().view()->feature_level() >= 2;
+    return cluster_.node(node).metadata().view()->supports(Feature::stamp_lead);
   });
   const std::optional<kv::Written> written = co_await put(std::move(request), &lease.scope);
   if (!written) co_return false;

@@ -1,4 +1,5 @@
 // Later writes replace earlier ones, also through a coordinator that has missed those.
+#include "base/feature.hpp"
 #include "cluster/state/commands.hpp"
 #include "kv/coordinator/pending_write.hpp"
 #include "kv/model/failure.hpp"
@@ -404,7 +405,7 @@ TEST_CASE("keeping the TTL is rejected below feature level 3", "[keep]") {
   SimClusterOptions options;
   options.founded_at_level_1 = true;
   Replicas t(1, options);
-  REQUIRE(t.cluster.node(n1).metadata().view()->feature_level() < 3);
+  REQUIRE(!t.cluster.node(n1).metadata().view()->supports(Feature::keep_ttl));
   const kv::Outcome<kv::Written> outcome = t.put_keeping(n1);
   REQUIRE(outcome.has_error());
   CHECK(outcome.error().code == kv::FailureCode::invalid_argument);

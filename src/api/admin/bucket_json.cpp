@@ -5,6 +5,7 @@
 #include "api/http/json_reader.hpp"
 #include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/counter_slots.hpp"
 #include "cluster/state/layouts.hpp"
@@ -256,7 +257,8 @@ void add_bucket(Json& object, const cluster::State& state, std::string_view name
                 const BucketProperties& properties) {
   add_properties(object, properties);
   // Clients send the properties back, and a node of release 0.2.0 rejects this one.
-  if (state.feature_level >= cluster::types_level) object["type"] = cluster::name(properties.type);
+  if (supports(state.feature_level, Feature::bucket_types))
+    object["type"] = cluster::name(properties.type);
   add_regions(object, state, name, properties);
   add_warnings(object, state, properties);
   add_change(object, state, name);

@@ -1,5 +1,6 @@
 // Restores keys into an eventually consistent bucket through the ordinary write path.
 #include "api/backup/record_transfer.hpp"
+#include "base/feature.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
@@ -19,7 +20,8 @@ kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::stri
   put.deadline = batch.deadline;
   put.terms.scope = batch.scope;
   put.ttl_seconds = batch.ttl_of(value);
-  if (with.metadata.view()->feature_level() >= 2) put.terms.restored_expiry = value.expires;
+  if (with.metadata.view()->supports(Feature::restored_expiry))
+    put.terms.restored_expiry = value.expires;
   return put;
 }
 
@@ -51,7 +53,7 @@ Task<void> write_values(const Services& with, const RestoreBatch& batch, const B
     if (!found) problem = problem_of(found.error());
   }
   if (!problem && record.values.size() > 1 && with.together != nullptr &&
-      with.metadata.view()->feature_level() >= 3) {
+      with.metadata.view()->supports(Feature::record_writes)) {
     kv::Put put = record_put(batch, record, std::move(context));
     const kv::Outcome<kv::Written> written = co_await with.together->put_record(std::move(put));
     if (!written) problem = problem_of(written.error());

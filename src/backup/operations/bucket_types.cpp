@@ -1,6 +1,7 @@
 #include "backup/operations/bucket_types.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -31,7 +32,7 @@ bool has_typed_bucket(const std::vector<BucketBackup>& buckets) {
 Status check_bucket_type(const BucketInfo& source, const BucketState& target,
                          const ClusterInfo& cluster) {
   const std::string saved = bucket_type(source), present = bucket_type(target.info);
-  if (saved != "value" && cluster.feature_level < 3)
+  if (saved != "value" && !supports(cluster.feature_level, Feature::bucket_types))
     return Error{ErrorCode::unsupported,
                  fmt::format("cannot restore bucket {} with type={} at feature level {}; nothing "
                              "was changed. Finish the upgrade, or select other buckets with "

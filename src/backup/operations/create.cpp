@@ -8,6 +8,7 @@
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/segment_plan.hpp"
 #include "backup/operations/segment_writer.hpp"
+#include "base/feature.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -94,7 +95,8 @@ class BackupRun {
     info_ = *info;
     summary_.started = info->time;
     summary_.cluster = info->id;
-    if (info->feature_level >= 3) summary_.founding = info->founding;
+    if (supports(info->feature_level, Feature::backup_manifest_v2))
+      summary_.founding = info->founding;
     if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();

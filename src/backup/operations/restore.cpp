@@ -10,6 +10,7 @@
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/verify.hpp"
+#include "base/feature.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -76,7 +77,7 @@ class RestoreRun {
 
   RestoreTarget keys_of(const BucketState& state) {
     return {cluster_, repository_, state.info, stored_prefix(state.info, options_),
-            info_.feature_level >= 3};
+            supports(info_.feature_level, Feature::prefix_restore)};
   }
 
   /// Whether a restore by prefix leaves the bucket itself as it is.
@@ -236,7 +237,7 @@ class RestoreRun {
   /// Nothing is deleted unless the user agrees and every chunk that replaces it is intact.
   Status check_replacement(const std::vector<std::string>& occupied) {
     if (occupied.empty()) return {};
-    if (!options_.prefix.empty() && info_.feature_level < 3)
+    if (!options_.prefix.empty() && !supports(info_.feature_level, Feature::prefix_restore))
       return Error{ErrorCode::unsupported,
                    "replacing keys by prefix needs feature level 3; nothing was changed. Finish "
                    "the upgrade, or restore under another name with --as"};

@@ -3,6 +3,7 @@
 #include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/parallel.hpp"
+#include "base/feature.hpp"
 #include "runtime/backup_records.hpp"
 
 #include <fmt/format.h>
@@ -88,7 +89,7 @@ Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest&
 
 Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& environment,
                                            const ClusterInfo& info, const Manifest& manifest) {
-  if (info.feature_level < 2)
+  if (!supports(info.feature_level, Feature::access_control))
     return Error{ErrorCode::unsupported, "--users needs feature level 2; nothing was changed"};
   const Result<Caller> caller = with_retries(environment, [&] { return cluster.caller(); });
   if (!caller) return caller.error();
@@ -130,7 +131,9 @@ Status check_setups(Cluster& cluster, Environment& environment,
 Status check_merge(const BucketInfo& source, const BucketState& target,
                    const ClusterInfo& cluster) {
   Status same = check_same_type(source, target.info);
-  if (!same || !target.info.strong || target.empty || cluster.feature_level >= 3) return same;
+  if (!same || !target.info.strong || target.empty ||
+      supports(cluster.feature_level, Feature::prefix_restore))
+    return same;
   return Error{ErrorCode::unsupported,
                "restoring by prefix into strong bucket " + target.info.name +
                    ", which is not empty, needs feature level 3; nothing was changed. Finish the "

@@ -2,6 +2,7 @@
 
 #include "backup/operations/bucket_regions.hpp"
 #include "base/coding.hpp"
+#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "runtime/record_parts.hpp"
 
@@ -121,7 +122,7 @@ Status check_strong_creation(const std::vector<BucketBackup>& buckets, const Clu
   const auto strong =
       std::ranges::find_if(buckets, [](const BucketBackup& bucket) { return bucket.info.strong; });
   if (strong == buckets.end()) return {};
-  if (target.feature_level < 2)
+  if (!supports(target.feature_level, Feature::strong_buckets))
     return Error{ErrorCode::unsupported,
                  fmt::format("cannot restore strong bucket {} at feature level {}; nothing was "
                              "changed. Finish the upgrade, or select other buckets with --bucket",

@@ -1,5 +1,6 @@
 #include "cli/interchange/importer.hpp"
 
+#include "base/feature.hpp"
 #include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/plural.hpp"
@@ -276,8 +277,8 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
     }
     context = found->value("context", "");
   }
-  if (exceeds_write_limits(record, limits) ||
-      (record.values.size() > separate_writes_max && restore_level() >= 3))
+  if (exceeds_write_limits(record, limits) || (record.values.size() > separate_writes_max &&
+                                               supports(restore_level(), Feature::record_writes)))
     return restore(record, limits);
   for (auto value = record.values.rbegin(); !dry_run_ && value != record.values.rend(); ++value) {
     const std::string once = sdk::new_idempotency_key();

@@ -1,4 +1,5 @@
 // The closing of boots that ended (rule R14 of the replication model): metadata of arcs only.
+#include "base/feature.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/counter_slots.hpp"
 
@@ -63,7 +64,7 @@ Result<Applied> carry_out(State& state, const SealBoots&, const Origin& origin) 
     return refuse(ErrorCode::busy,
                   "a topology change is running: boots are closed after it finishes");
   const bool unclosed = has_unclosed_boots(state);
-  if (!unclosed && state.feature_level < 3)
+  if (!unclosed && !supports(state.feature_level, Feature::lost_dot_closing))
     return already(state, "all ended boots are already closed");
 
   const Epoch epoch = begin(state);

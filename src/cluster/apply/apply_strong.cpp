@@ -1,4 +1,5 @@
 // The life of a strong bucket: creation, placement reports, eras, forced recovery and the drop.
+#include "base/feature.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/rules.hpp"
@@ -133,10 +134,11 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
                    " ttl and value_max of strong bucket " + set.name +
                    " can change, and watch can be turned on: export its keys and import them into "
                    "a new bucket");
-  if (wanted.watch != present.watch && state.feature_level < 3)
-    return invalid("turning watch on for strong bucket " + set.name +
-                   " needs feature level 3: once all nodes run this release, raise it (ouro "
-                   "cluster feature-level 3)");
+  if (wanted.watch != present.watch) {
+    const Status able = require(state.feature_level, Feature::strong_v2,
+                                "turning watch on for strong bucket " + set.name);
+    if (!able) return invalid(able.error().message);
+  }
   wanted.generation = present.generation;
   wanted.layout_family = present.layout_family;
   const std::string what = strong_summary(state, set.name, wanted);

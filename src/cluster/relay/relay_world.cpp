@@ -1,6 +1,7 @@
 #include "cluster/relay/relay_world.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "cluster/relay/relay_peers.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
@@ -8,11 +9,6 @@
 #include <utility>
 
 namespace ouro::cluster {
-namespace {
-
-constexpr std::uint32_t relay_feature_level = 3;
-
-}  // namespace
 
 class RelayWorld::RelayLoop final : public Loop {
  public:
@@ -54,7 +50,7 @@ Task<void> RelayWorld::close() {
 }
 
 void RelayWorld::set_feature_level(std::uint32_t level) {
-  if (level >= relay_feature_level) enabled_.store(true);
+  if (supports(level, Feature::relay)) enabled_.store(true);
 }
 
 void RelayWorld::set_regions(const View& view, NodeId self) {

@@ -1,6 +1,6 @@
 #include "cluster/state/commands.hpp"
 
-#include "cluster/state/counter_slots.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/layouts.hpp"
 
 #include <array>
@@ -11,19 +11,44 @@ namespace {
 
 struct Kind {
   std::string_view name;
-  std::uint32_t level;  // the first at which every node can read it
+  Feature feature;  // what a node must support to read it
 };
 
 constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
-    {{"join", 1},           {"register", 1},          {"stage_leave", 1},     {"stage_replace", 1},
-     {"stage_weight", 1},   {"stage_zone", 1},        {"unstage", 1},         {"commit_plan", 1},
-     {"start_arcs", 1},     {"covered", 1},           {"finish_arcs", 1},     {"abort", 1},
-     {"forget_lost", 1},    {"set_bucket", 1},        {"drop_bucket", 1},     {"set_defaults", 1},
-     {"double_arcs", 1},    {"set_feature_level", 1}, {"seal_boots", 1},      {"close_boots", 1},
-     {"close_names", 1},    {"forget_names", 1},      {"truncate_bucket", 1}, {"hold_bucket", 1},
-     {"set_node_key", 2},   {"change_access", 2},     {"create_strong", 2},   {"report_shard", 2},
-     {"recover_shards", 2}, {"raise_era", 2},         {"record_backup", 3},   {"retire_slots", 3},
-     {"rename_region", 3},  {"lose_region", 3}}};
+    {{"join", Feature::initial},
+     {"register", Feature::initial},
+     {"stage_leave", Feature::initial},
+     {"stage_replace", Feature::initial},
+     {"stage_weight", Feature::initial},
+     {"stage_zone", Feature::initial},
+     {"unstage", Feature::initial},
+     {"commit_plan", Feature::initial},
+     {"start_arcs", Feature::initial},
+     {"covered", Feature::initial},
+     {"finish_arcs", Feature::initial},
+     {"abort", Feature::initial},
+     {"forget_lost", Feature::initial},
+     {"set_bucket", Feature::initial},
+     {"drop_bucket", Feature::initial},
+     {"set_defaults", Feature::initial},
+     {"double_arcs", Feature::initial},
+     {"set_feature_level", Feature::initial},
+     {"seal_boots", Feature::initial},
+     {"close_boots", Feature::initial},
+     {"close_names", Feature::initial},
+     {"forget_names", Feature::initial},
+     {"truncate_bucket", Feature::initial},
+     {"hold_bucket", Feature::initial},
+     {"set_node_key", Feature::node_keys},
+     {"change_access", Feature::access_control},
+     {"create_strong", Feature::strong_buckets},
+     {"report_shard", Feature::strong_buckets},
+     {"recover_shards", Feature::strong_buckets},
+     {"raise_era", Feature::strong_buckets},
+     {"record_backup", Feature::backup_status},
+     {"retire_slots", Feature::bucket_types},
+     {"rename_region", Feature::regions},
+     {"lose_region", Feature::regions}}};
 
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))
@@ -40,23 +65,20 @@ bool uses_regions(const CommandBody& body) {
 std::string_view name(const Command& command) { return kinds[command.body.index()].name; }
 
 Status check_level(const Command& command, std::uint32_t level) {
-  Kind kind = kinds[command.body.index()];
+  Feature needed = kinds[command.body.index()].feature;
   const auto* const begins = std::get_if<Register>(&command.body);
-  if (begins != nullptr && !begins->earlier_boots.empty()) kind.level = 2;
+  if (begins != nullptr && !begins->earlier_boots.empty()) needed = Feature::timed_boots;
   const auto* const joins = std::get_if<Join>(&command.body);
-  if (joins != nullptr && !joins->key.empty()) kind.level = 2;
+  if (joins != nullptr && !joins->key.empty()) needed = Feature::node_keys;
   const auto* const sets = std::get_if<SetBucket>(&command.body);
-  if (sets != nullptr && sets->properties.conflicts == Conflicts::strong) kind.level = 2;
-  if (sets != nullptr && sets->properties.type != BucketType::value) kind.level = types_level;
+  if (sets != nullptr && sets->properties.conflicts == Conflicts::strong)
+    needed = Feature::strong_buckets;
+  if (sets != nullptr && sets->properties.type != BucketType::value) needed = Feature::bucket_types;
   const auto* const access = std::get_if<ChangeAccess>(&command.body);
-  if (access != nullptr && !access->revocations.empty()) kind.level = 3;
-  if (uses_regions(command.body)) kind.level = regions_level;
-  if (level >= kind.level) return {};
-  return Error{ErrorCode::unsupported, "the cluster is at feature level " + std::to_string(level) +
-                                           ", and this needs " + std::to_string(kind.level) +
-                                           ": once all nodes run this build, raise it (ouro "
-                                           "cluster feature-level " +
-                                           std::to_string(kind.level) + ")"};
+  if (access != nullptr && !access->revocations.empty()) needed = Feature::key_revocation;
+  if (uses_regions(command.body)) needed = Feature::regions;
+  return require(level, needed,
+                 "the cluster is at feature level " + std::to_string(level) + ", and this");
 }
 
 }  // namespace ouro::cluster

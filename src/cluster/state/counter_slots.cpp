@@ -1,6 +1,7 @@
 #include "cluster/state/counter_slots.hpp"
 
 #include "base/coding.hpp"
+#include "base/feature.hpp"
 #include "base/hash.hpp"
 
 #include <algorithm>
@@ -17,7 +18,8 @@ bool is_closed_boot(const State& state, NodeId node, Boot boot) {
 
 void assign_counter_slot(State& state, NodeId node) {
   const Member& holder = state.members.at(node);
-  if (state.feature_level < types_level || holder.lost || holder.boot == 0) return;
+  if (!supports(state.feature_level, Feature::bucket_types) || holder.lost || holder.boot == 0)
+    return;
   std::vector<CounterSlot>& slots = state.counter_slots;
   const auto is_own = [&](const CounterSlot& slot) {
     return slot.node == node && slot.boot == holder.boot;

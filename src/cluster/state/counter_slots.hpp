@@ -9,8 +9,6 @@
 
 namespace ouro::cluster {
 
-/// The feature level from which buckets can have types and boots get slots.
-inline constexpr std::uint32_t types_level = 3;
 /// The highest State::first_slot at which all slot numbers fit in 32 bits.
 inline constexpr std::uint32_t first_slot_max =
     std::numeric_limits<std::uint32_t>::max() - StateLimits::counter_slots;
@@ -19,8 +17,8 @@ inline constexpr std::uint32_t first_slot_max =
 bool is_closed_boot(const State& state, NodeId node, Boot boot);
 
 /// Gives the current boot of a member the lowest slot whose holder is closed, or a new one, as of
-/// the state's epoch. Does nothing below types_level, if the boot has a slot, if the member is lost
-/// or has not registered a boot, or if the table is full.
+/// the state's epoch. Does nothing without bucket types, if the boot has a slot, if the member is
+/// lost or has not registered a boot, or if the table is full.
 void assign_counter_slot(State& state, NodeId node);
 
 /// The slot of each member's current boot, if it has one.

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/coding.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/level_guard.hpp"
 
@@ -16,8 +17,8 @@ namespace {
 constexpr std::uint8_t identity_format = 2;
 /// Adds the founding id. Release 0.1.0 rejects it, and so cannot run in a cluster that has one.
 constexpr std::uint8_t founded_identity_format = 3;
-/// The same fields, from guarded_level on.
-constexpr std::uint8_t guarded_identity_format = 4;
+/// Later formats have the same fields: see guard_format().
+constexpr std::uint8_t identity_format_max = guard_format(feature_level_max);
 constexpr std::uint8_t contacts_format = 1;
 constexpr std::uint8_t boots_format = 1;
 constexpr std::size_t contacts_max = 10'000;
@@ -29,9 +30,9 @@ const std::string refused_key = "refused";
 // In the clocks table of the data database, whose other keys begin with other letters.
 const std::string mark_key = "instance";
 
-std::string encode(const Identity& identity, bool guarded = false) {
+std::string encode(const Identity& identity, std::uint8_t guard = 0) {
   std::uint8_t format = identity.founding != 0 ? founded_identity_format : identity_format;
-  if (guarded) format = guarded_identity_format;
+  format = std::max({format, guard, identity.guard});
   std::string bytes;
   put_fixed(bytes, format);
   put_fixed(bytes, identity.cluster);
@@ -46,13 +47,14 @@ std::string encode(const Identity& identity, bool guarded = false) {
 Result<Identity> decode(std::string_view bytes) {
   Reader reader(bytes);
   const auto version = reader.fixed<std::uint8_t>();
-  if (reader.ok() && (version < identity_format || version > guarded_identity_format))
+  if (reader.ok() && (version < identity_format || version > identity_format_max))
     return Error{ErrorCode::unsupported,
                  "the data directory's identity has format " + std::to_string(version) +
                      " and this build reads " + std::to_string(identity_format) + " to " +
-                     std::to_string(guarded_identity_format) +
+                     std::to_string(identity_format_max) +
                      ": start the version of ouro that created it, or choose another --data-dir"};
   Identity identity;
+  if (version > founded_identity_format) identity.guard = version;
   identity.cluster = reader.fixed<std::uint64_t>();
   identity.hash_seed = reader.fixed<std::uint64_t>();
   identity.node = NodeId(reader.fixed<std::uint32_t>());
@@ -208,9 +210,8 @@ Status forget_refusal(engine::Db& meta, engine::TableId system) {
 
 engine::Batch identity_update(engine::TableId system, const Identity& identity,
                               std::uint32_t feature_level) {
-  if (feature_level < guarded_level) return founding_update(system, identity);
   engine::Batch batch;
-  batch.put(system, identity_key, encode(identity, true));
+  batch.put(system, identity_key, encode(identity, guard_format(feature_level)));
   return batch;
 }
 

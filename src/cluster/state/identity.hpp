@@ -25,6 +25,8 @@ struct Identity {
   /// The latest boots of this directory, ascending, this run's included; see is_superseded().
   /// Set by begin_run(), and empty at feature level 1.
   std::vector<Boot> earlier_boots = {};
+  /// The guard_format() that the row was read with. A rewrite never lowers it.
+  std::uint8_t guard = 0;
 };
 
 /// What the directory says, or nothing on its first start.

@@ -12,9 +12,6 @@
 
 namespace ouro::cluster {
 
-/// The feature level from which a cluster can have regions.
-inline constexpr std::uint32_t regions_level = 3;
-
 /// The owners by arc in each region but the first.
 using OtherOwners = std::map<RegionId, std::vector<NodeId>>;
 

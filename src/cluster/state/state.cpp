@@ -3,6 +3,7 @@
 #include "cluster/state/names.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/counter_slots.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/rules.hpp"
@@ -34,8 +35,8 @@ Status check_founding_regions(const Founding& founding) {
   const std::vector<std::string_view> names = founding_regions(founding);
   for (const std::string_view name : names) {
     if (const Status named = check_region_name(name); !named) return named;
-    if (name != default_region && founding.feature_level < regions_level)
-      return invalid("regions need feature level " + std::to_string(regions_level) +
+    if (name != default_region && !supports(founding.feature_level, Feature::regions))
+      return invalid("regions need feature level " + std::to_string(level_of(Feature::regions)) +
                      ", but the cluster would start at " + std::to_string(founding.feature_level) +
                      ": run this release on all nodes");
   }
@@ -44,8 +45,10 @@ Status check_founding_regions(const Founding& founding) {
                    std::to_string(RegionLimits::regions));
   if (std::ranges::all_of(founding.founders, [](const Founder& f) { return f.seat.weight == 0; }))
     return invalid("all nodes have weight 0: at least one must store data");
-  if (founding.defaults.scope != Scope::local && founding.feature_level < regions_level)
-    return invalid("a default scope needs feature level " + std::to_string(regions_level));
+  if (founding.defaults.scope != Scope::local &&
+      !supports(founding.feature_level, Feature::regions))
+    return invalid("a default scope needs feature level " +
+                   std::to_string(level_of(Feature::regions)));
   return {};
 }
 

@@ -1,5 +1,6 @@
 #include "cluster/state/state_check.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/counter_slots.hpp"
@@ -117,7 +118,7 @@ class Checker {
     expect(owned, name + " has an owner without a seat");
   }
 
-  bool may_have_regions() const { return state_.feature_level >= regions_level; }
+  bool may_have_regions() const { return supports(state_.feature_level, Feature::regions); }
 
   void check_regions() {
     std::set<RegionId> used;
@@ -230,7 +231,7 @@ class Checker {
 
   void check_counter_slots() {
     const std::vector<CounterSlot>& slots = state_.counter_slots;
-    expect(slots.empty() || state_.feature_level >= types_level,
+    expect(slots.empty() || supports(state_.feature_level, Feature::bucket_types),
            "there are counter slots below their feature level");
     expect(slots.size() <= StateLimits::counter_slots && state_.first_slot <= first_slot_max,
            "the counter slots exceed their range");

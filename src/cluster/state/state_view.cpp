@@ -1,5 +1,6 @@
 #include "cluster/state/state_view.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/state/counter_slots.hpp"
 #include "cluster/state/layouts.hpp"
 
@@ -103,7 +104,7 @@ Result<State> found(const Settings& settings) {
     if (const auto name = settings.region_names.find(node.region);
         name != settings.region_names.end() && name->second != default_region) {
       founder.region = name->second;
-      founding.feature_level = regions_level;
+      founding.feature_level = level_of(Feature::regions);
     }
     founding.founders.push_back(std::move(founder));
   }

@@ -1,9 +1,9 @@
 // What a node knows of the cluster: one immutable value per epoch.
 #pragma once
 
+#include "base/feature.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
-#include "cluster/state/feature_level.hpp"
 #include "cluster/state/regions.hpp"
 #include "cluster/state/shared_map.hpp"
 #include "cluster/state/strong_bucket.hpp"
@@ -218,8 +218,9 @@ class View {
   Epoch epoch() const { return parts_.ring.epoch(); }
   std::uint64_t cluster() const { return parts_.cluster; }
   std::uint64_t hash_seed() const { return parts_.hash_seed; }
-  /// Every member supports this level: see feature_level.hpp.
+  /// Every member supports this level: see base/feature.hpp.
   std::uint32_t feature_level() const { return parts_.feature_level; }
+  bool supports(Feature feature) const { return ouro::supports(parts_.feature_level, feature); }
   /// Of the first region, like target(). All regions have as many arcs.
   const ring::Ring& ring() const { return parts_.ring; }
   const std::optional<ring::Ring>& target() const { return parts_.target; }

@@ -1,5 +1,6 @@
 #include "kv/coordinator/replica_fetcher.hpp"
 
+#include "base/feature.hpp"
 #include "kv/wire/bundle.hpp"
 
 #include <algorithm>
@@ -33,7 +34,7 @@ struct ReplicaFetcher::Call {
 };
 
 void ReplicaFetcher::start(NodeId node, Fetch&& fetch, OpenSpan span) {
-  if (span || fetch.order.kept || with_.metadata.view()->feature_level() < 2)
+  if (span || fetch.order.kept || !with_.metadata.view()->supports(Feature::bundled_fetches))
     return send_singly(node, std::move(fetch), std::move(span), with_.nursery.ticket());
   constexpr std::size_t usual_count = 8;
   std::vector<Fetch>& queued = queued_[node];

@@ -1,5 +1,6 @@
 #include "kv/coordinator/write_terms.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/state/names.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/object.hpp"
@@ -116,8 +117,9 @@ Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDeman
                                                                   : Lookup::none;
   // With require_context the write was accepted because there was nothing to replace.
   const bool repeatable = !order.context && !placed.bucket->require_context;
-  return repeatable && overlap.other_votes && placed.view->feature_level() >= 3 ? Lookup::votes
-                                                                                : Lookup::none;
+  return repeatable && overlap.other_votes && placed.view->supports(Feature::vote_contexts)
+             ? Lookup::votes
+             : Lookup::none;
 }
 
 engine::Durability on_disk(cluster::Durability durability) {
@@ -152,10 +154,10 @@ std::optional<Failure> check_sizes(const WriteOrder& order,
 }
 
 std::optional<Failure> check_level(const WriteTerms& terms, unsigned feature_level) {
-  if (!terms.keep_ttl || feature_level >= 3) return std::nullopt;
-  return invalid_request(
-      "keeping a key's TTL needs feature level 3: once all nodes run this release, raise it (ouro "
-      "cluster feature-level 3)");
+  if (!terms.keep_ttl) return std::nullopt;
+  const Status able = require(feature_level, Feature::keep_ttl, "keeping a key's TTL");
+  if (able) return std::nullopt;
+  return invalid_request(able.error().message);
 }
 
 std::uint64_t ttl_of(const WriteOrder& order, const cluster::BucketProperties& bucket) {

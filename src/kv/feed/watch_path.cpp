@@ -1,5 +1,6 @@
 #include "kv/feed/watch_path.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/state/families.hpp"
 #include "kv/feed/client_feed.hpp"
 #include "kv/model/failure.hpp"
@@ -33,10 +34,11 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
   if (!bucket.watch) co_return not_watched(request.bucket);
   // A client moves between nodes, and those of earlier releases would leave the values out.
-  if (request.values && view->feature_level() < 3)
-    co_return invalid_request(
-        "a watch with values needs feature level 3: once all nodes run this release, raise it "
-        "(ouro cluster feature-level 3)");
+  if (request.values) {
+    const Status able =
+        require(view->feature_level(), Feature::watch_values, "a watch with values");
+    if (!able) co_return invalid_request(able.error().message);
+  }
 
   auto feed = std::make_unique<ClientFeed>(context_, coordinator_, request, bucket);
   std::optional<FeedCursor> from;

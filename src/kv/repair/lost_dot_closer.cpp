@@ -1,5 +1,6 @@
 #include "kv/repair/lost_dot_closer.hpp"
 
+#include "base/feature.hpp"
 #include "kv/repair/agreement_poll.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -45,7 +46,7 @@ Task<void> LostDotCloser::close() {
 LostDotCloser::LostDots LostDotCloser::find_lost_dots() const {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   LostDots lost;
-  if (view->feature_level() < 3 || view->target()) return lost;
+  if (!view->supports(Feature::lost_dot_closing) || view->target()) return lost;
   const HomeState& state = home_.state();
   for (const auto& [id, arc] : state.arcs) {
     if (arc.lives == 0 || arc.counter == 0 || arc.dropping || gate_.covers(id)) continue;

@@ -1,6 +1,7 @@
 #include "kv/replica/dot_journal.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
@@ -57,7 +58,7 @@ void DotJournal::follow_view() {
   if (view == view_) return;
   view_ = std::move(view);
   families_.clear();
-  if (view_->feature_level() < 3) return;
+  if (!view_->supports(Feature::batched_dot_log)) return;
   families_ = view_->families();
   std::erase_if(families_, [this](unsigned family) { return view_->watches(family); });
 }

@@ -1,5 +1,6 @@
 #include "kv/replica/write_rules.hpp"
 
+#include "base/feature.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/types/typed_write.hpp"
@@ -293,7 +294,7 @@ void WriteRules::date(Sibling& value, const Object& object, const LocalWrite& wr
   value.stamp = state_.stamps.tick(now.earliest);
   const std::uint64_t stamped = value.stamp.microseconds();
   const bool leads = stamped > now.earliest + static_cast<std::uint64_t>(clock_tolerance.count());
-  if (leads && parts_.metadata != nullptr && parts_.metadata->view()->feature_level() >= 2)
+  if (leads && parts_.metadata != nullptr && parts_.metadata->view()->supports(Feature::stamp_lead))
     value.stamp_lead = stamped - now.earliest;
   // By whichever clock is right it does not end too early.
   if (value.removed)

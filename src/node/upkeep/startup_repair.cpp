@@ -127,6 +127,10 @@ Status open_or_repair(Storage& storage, FileSystem& files, const NodeConfig& con
   auto meta_db = open_repairing(files, meta);
   if (!meta_db) return meta_db.error();
   storage.meta = std::move(*meta_db);
+  // Opening the data replays its log, so a directory of a later release is rejected first.
+  if (const auto identity = cluster::read_identity(*storage.meta, system_table);
+      !identity && identity.error().code == ErrorCode::unsupported)
+    return identity.error();
 
   RepairableDatabase data{config.directory + "/data", open.data, read_arc_rows, {}, {}};
   data.is_replicated = [&](engine::Db*) { return all_arcs_have_other_replicas(*storage.meta); };

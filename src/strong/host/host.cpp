@@ -1,6 +1,7 @@
 #include "strong/host/host.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/reserve.hpp"
 #include "runtime/on_lane.hpp"
@@ -167,7 +168,7 @@ void Host::look_at_disk() {
   const bool full = context_.is_full();
   if (!full) reserve_used_ = 0;
   context_.declines = full || retiring_;
-  reports_full_ = full && context_.parts.metadata.view()->feature_level() >= 3;
+  reports_full_ = full && context_.parts.metadata.view()->supports(Feature::full_disk_reports);
 }
 
 // `data` does not see the writes of shards, and by itself measures only once a second.

@@ -1,6 +1,7 @@
 // The writes of one term that are not applied yet, and the counters that every write carries.
 #pragma once
 
+#include "base/feature.hpp"
 #include "strong/leader/effects.hpp"
 #include "strong/model/commit.hpp"
 #include "strong/model/rows.hpp"
@@ -30,7 +31,9 @@ class Journal {
   void start(StateRow stored);
 
   /// Whether the formats and calls of feature level 3 may be used.
-  bool extended() const { return clock_.anchored() || host_.feature_level() >= 3; }
+  bool extended() const {
+    return clock_.anchored() || supports(host_.feature_level(), Feature::strong_v2);
+  }
 
   /// Serving time.
   ShardTime time() const { return clock_.serving_time(host_.served()); }

@@ -1,5 +1,6 @@
 #include "strong/service/shard_client.hpp"
 
+#include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 #include "strong/model/encoding.hpp"
@@ -33,9 +34,7 @@ Task<void> call_and_forget(ShardClient& client, LeaderCall call) {
 std::optional<Failure> BucketRoute::check_level(std::string_view extension) const {
   if (extended || extension.empty()) return std::nullopt;
   return Failure{FailureCode::invalid_argument,
-                 std::string(extension) +
-                     " needs feature level 3: once all nodes run this release, raise it (ouro "
-                     "cluster feature-level 3)"};
+                 feature_error(Feature::strong_v2, extension).message};
 }
 
 ShardClient::ShardClient(Router& router, const cluster::Metadata& metadata, Loop& loop)
@@ -57,7 +56,7 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
   return BucketRoute{{bucket, properties.placement, view->hash_seed(), shards},
                      strong->first_era,
                      properties.watch,
-                     view->feature_level() >= 3,
+                     view->supports(Feature::strong_v2),
                      view->has_regions()};
 }
 

@@ -22,7 +22,7 @@ struct BucketRoute {
   KeyLayout layout{};
   Era first_era = 0;
   bool watched = false;
-  bool extended = false;     ///< The cluster is at feature level 3.
+  bool extended = false;     ///< The cluster supports Feature::strong_v2.
   bool has_regions = false;  ///< A leader or its majority may be in another region.
 
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }

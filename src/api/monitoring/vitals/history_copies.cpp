@@ -1,6 +1,7 @@
 #include "api/monitoring/vitals/history_copies.hpp"
 
 #include "api/monitoring/vitals/vitals_json.hpp"
+#include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -37,7 +38,7 @@ HistoryCopies::HistoryCopies(Parts parts) : parts_(parts) {
 Task<void> HistoryCopies::refresh() {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const cluster::Node* const self = view->node(parts_.self);
-  if (refreshing_ || self == nullptr || view->feature_level() < 3) co_return;
+  if (refreshing_ || self == nullptr || !view->supports(Feature::history_copies)) co_return;
   refreshing_ = true;
   const std::vector<cluster::Node> before = history_neighbors(*view, parts_.self, false);
   for (const cluster::Node& holder : before) {

@@ -1,0 +1,145 @@
+// The table of features: which messages and disk formats a cluster may use at each feature level.
+//
+// A cluster's level only rises, and only once every member supports the new one. Code that sends or
+// stores something that an older release would misread or ignore first checks supports(). A node
+// may learn of a new level late, so a receiver accepts whatever its own build supports.
+#pragma once
+
+#include "base/result.hpp"
+
+#include <cstdint>
+#include <string_view>
+
+namespace ouro {
+
+/// The lowest and the highest level that this build supports.
+inline constexpr std::uint32_t feature_level_min = 1;
+inline constexpr std::uint32_t feature_level_max = 4;
+
+/// Only levels are stored and sent, never these values. A released level gains no features.
+enum class Feature : std::uint8_t {
+  // Level 1: release 0.1.0.
+
+  /// Everything that release 0.1.0 sends and stores.
+  initial,
+
+  // Level 2: release 0.2.0.
+
+  /// Users, roles and tokens in the metadata.
+  access_control,
+  /// One message fetches several keys from a replica.
+  bundled_fetches,
+  /// Version 2 of watch cursors.
+  compact_cursors,
+  /// The metadata records each node's public key.
+  node_keys,
+  /// A restore writes exact expiry times instead of TTLs.
+  restored_expiry,
+  /// A value records how far its timestamp was ahead of the wall clock.
+  stamp_lead,
+  /// Buckets whose writes are ordered by Raft shards.
+  strong_buckets,
+  /// Boot numbers follow the clock, and a registration lists the earlier ones.
+  timed_boots,
+
+  // Level 3: release 0.3.0.
+
+  /// Backup manifests name the cluster's founding id and may hold patches.
+  backup_manifest_v2,
+  /// The metadata records the last backup.
+  backup_status,
+  /// An engine batch writes one row of the dot log for all its writes.
+  batched_dot_log,
+  /// Buckets have types, and boots get counter slots.
+  bucket_types,
+  /// The followers of a shard report full disks to its leader.
+  full_disk_reports,
+  /// Nodes keep copies of their neighbors' metrics history.
+  history_copies,
+  /// The identity row has a format that release 0.2.0 rejects.
+  identity_v4,
+  /// A write can keep the TTL of its key.
+  keep_ttl,
+  /// The metadata lists revoked certificate keys.
+  key_revocation,
+  /// A peer connection names the event loop that opened it.
+  loop_positions,
+  /// A seal can fence all arcs, so that dots lost in a rebuild can be closed.
+  lost_dot_closing,
+  /// A restore by prefix can change a bucket that holds keys.
+  prefix_restore,
+  /// One write restores all siblings of a key.
+  record_writes,
+  /// Members belong to regions, and buckets are placed by region.
+  regions,
+  /// Calls are forwarded around a broken link.
+  relay,
+  /// Version 2 of the rows and requests of strong buckets.
+  strong_v2,
+  /// Replicas report the siblings that a write without a context did not replace.
+  vote_contexts,
+  /// The events of a watch can carry values.
+  watch_values,
+
+  // Level 4: release 0.4.0.
+
+  /// The identity row has a format that release 0.3.0 rejects.
+  identity_v5,
+  /// Table files have partitioned indexes and filters.
+  partitioned_tables,
+  /// Arc streams keep their dots out of the arc clock, are filtered and carry the dot log.
+  range_streams,
+};
+
+/// The lowest level at which `feature` may be used.
+constexpr std::uint32_t level_of(Feature feature) {
+  switch (feature) {
+    case Feature::initial:
+      return 1;
+    case Feature::access_control:
+    case Feature::bundled_fetches:
+    case Feature::compact_cursors:
+    case Feature::node_keys:
+    case Feature::restored_expiry:
+    case Feature::stamp_lead:
+    case Feature::strong_buckets:
+    case Feature::timed_boots:
+      return 2;
+    case Feature::backup_manifest_v2:
+    case Feature::backup_status:
+    case Feature::batched_dot_log:
+    case Feature::bucket_types:
+    case Feature::full_disk_reports:
+    case Feature::history_copies:
+    case Feature::identity_v4:
+    case Feature::keep_ttl:
+    case Feature::key_revocation:
+    case Feature::loop_positions:
+    case Feature::lost_dot_closing:
+    case Feature::prefix_restore:
+    case Feature::record_writes:
+    case Feature::regions:
+    case Feature::relay:
+    case Feature::strong_v2:
+    case Feature::vote_contexts:
+    case Feature::watch_values:
+      return 3;
+    case Feature::identity_v5:
+    case Feature::partitioned_tables:
+    case Feature::range_streams:
+      return 4;
+  }
+  __builtin_unreachable();
+}
+
+/// Whether a cluster at `level` may use `feature`.
+constexpr bool supports(std::uint32_t level, Feature feature) { return level >= level_of(feature); }
+
+/// An `unsupported` error which states that `action` needs the level of `feature`, and how to raise
+/// the level. `action` is the subject of the sentence, such as "a watch with values".
+Error feature_error(Feature feature, std::string_view action);
+
+/// Fails with feature_error() unless a cluster at `level` may use `feature`.
+Status require(std::uint32_t level, Feature feature, std::string_view action = "this operation");
+
+}  // namespace ouro

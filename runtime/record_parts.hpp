@@ -2,6 +2,7 @@
 // into the memory of a small node and ends within its deadline.
 #pragma once
 
+#include "base/feature.hpp"
 #include "runtime/backup_records.hpp"
 
 #include <cstddef>
@@ -18,7 +19,8 @@ constexpr std::size_t record_part_size_max = std::size_t{8} << 20;
 /// How many of the record's oldest values, after the first `done` of them, fit into one part.
 inline std::size_t values_in_part(const BackupRecord& record, std::size_t done,
                                   unsigned feature_level) {
-  const std::size_t most = feature_level >= 3 ? record.values.size() : record_part_values_max;
+  const std::size_t most = supports(feature_level, Feature::record_writes) ? record.values.size()
+                                                                           : record_part_values_max;
   std::size_t count = 0, size = 0;
   for (; done + count < record.values.size() && count < most; ++count) {
     const RecordValue& value = record.values[record.values.size() - 1 - done - count];

@@ -3,6 +3,7 @@
 
 #include "base/shared_bytes.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -18,6 +19,10 @@ struct Message {
   /// Set by the sender of a request that waits for an event instead of working, such as a long
   /// poll. Such calls have a budget of their own. The flag is not sent; see PeerHandler::parks().
   bool parks = false;
+  /// If not zero, the call outlasts its deadline while its data moves, and times out after this
+  /// long without progress (runtime/idle_timeout.hpp). The time until the deadline is then what the
+  /// peer's handler gets from the request's arrival on. Not sent.
+  std::chrono::duration<std::uint32_t, std::milli> idle_timeout{};
 
   std::size_t attachment_size() const {
     std::size_t size = 0;

@@ -89,7 +89,8 @@ class Peers {
 
   using Done = UniqueFunction<void(Result<Message>)>;
   /// Sends a request. `done` is called once on this loop, never inside this call and never later
-  /// than `deadline`. Errors: unreachable (certainly not delivered), connection_lost and timeout
+  /// than `deadline` (but see Message::idle_timeout).
+  /// Errors: unreachable (certainly not delivered), connection_lost and timeout
   /// (the outcome is not known), busy (too much is under way to this peer; not delivered),
   /// invalid_argument (message too large).
   virtual void send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) = 0;

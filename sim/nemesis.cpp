@@ -18,15 +18,22 @@ std::string number(NodeId node) { return std::to_string(to_integer(node)); }
 }  // namespace
 
 std::string_view name(Trouble trouble) {
-  constexpr std::array<std::string_view, trouble_count> names{
-      "kill",           "power_loss",
-      "pause",          "partition",
-      "one_way_cut",    "isolate",
-      "slow_link",      "noise",
-      "clock",          "slow_disk",
-      "broken_link",    "delays",
-      "region_cut",     "one_way_region_cut",
-      "long_region_cut"};
+  constexpr std::array<std::string_view, trouble_count> names{"kill",
+                                                              "power_loss",
+                                                              "pause",
+                                                              "partition",
+                                                              "one_way_cut",
+                                                              "isolate",
+                                                              "slow_link",
+                                                              "noise",
+                                                              "clock",
+                                                              "slow_disk",
+                                                              "broken_link",
+                                                              "delays",
+                                                              "region_cut",
+                                                              "one_way_region_cut",
+                                                              "long_region_cut",
+                                                              "narrow_link"};
   return names[static_cast<std::size_t>(trouble)];
 }
 
@@ -136,6 +143,8 @@ void Nemesis::cause(Trouble trouble) {
     case Trouble::one_way_region_cut:
     case Trouble::long_region_cut:
       return region_cut(trouble);
+    case Trouble::narrow_link:
+      return narrow_link();
   }
 }
 
@@ -257,6 +266,19 @@ void Nemesis::region_cut(Trouble trouble) {
     whom += " " + std::to_string(other);
   }
   note(trouble, whom + " for " + std::to_string(time / 1ms) + " ms");
+}
+
+void Nemesis::narrow_link() {
+  const Site site = network_.site_of(pick());
+  const std::uint64_t rate = std::uint64_t{8'000} << random_.below(5);
+  const Duration time = draw(options_.trouble_least, options_.trouble_most);
+  for (const Site other : sites()) {
+    if (other == site) continue;
+    network_.narrow_sites(site, other, rate, time);
+    network_.narrow_sites(other, site, rate, time);
+  }
+  note(Trouble::narrow_link, "site " + std::to_string(site) + " at " + std::to_string(rate) +
+                                 " bytes/s for " + std::to_string(time / 1ms) + " ms");
 }
 
 }  // namespace ouro::sim

@@ -27,12 +27,13 @@ enum class Trouble : std::uint8_t {
   slow_disk,    ///< One machine's blocking work takes up to 100 ms.
   broken_link,  ///< One link at a time fails for tens of seconds, in one direction or in both.
   delays,       ///< Each pair of nodes has a round trip of up to 300 ms, from the start.
-  // Only if the nodes are in several sites of the network. One of these is in effect at a time.
+  // Only if the nodes are in several sites of the network. One cut is in effect at a time.
   region_cut,          ///< One site is cut off from one other or from all, in both directions.
   one_way_region_cut,  ///< The same in one direction.
   long_region_cut,     ///< One site is cut off from all others for a long time.
+  narrow_link,         ///< The links of one site have little bandwidth. May overlap with a cut.
 };
-constexpr std::size_t trouble_count = 15;
+constexpr std::size_t trouble_count = 16;
 std::string_view name(Trouble trouble);
 
 struct NemesisOptions {
@@ -98,6 +99,7 @@ class Nemesis {
   void broken_link();
   std::vector<Site> sites() const;
   void region_cut(Trouble trouble);
+  void narrow_link();
   void note(Trouble trouble, const std::string& whom);
 
   Scheduler& scheduler_;

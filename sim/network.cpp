@@ -44,10 +44,15 @@ Duration Network::delay(NodeId from, NodeId to, std::size_t size) {
 
 Duration Network::queueing_time(NodeId from, NodeId to, PeerLane lane, std::size_t size) {
   const auto found = site_links_.find({site_of(from), site_of(to)});
-  if (found == site_links_.end() || found->second.link.bytes_per_second == 0) return {};
+  if (found == site_links_.end()) return {};
   SiteWay& way = found->second;
-  const Duration own(size * 1'000'000'000 / way.link.bytes_per_second);
-  way.busy_until = std::max(way.busy_until, scheduler_.now()) + own;
+  const auto time_at = [size](std::uint64_t rate) {
+    return Duration(rate == 0 ? 0 : size * 1'000'000'000 / rate);
+  };
+  const Instant begin = std::max(way.busy_until, scheduler_.now());
+  const Duration narrowed = std::min(time_at(way.narrow_rate), way.narrow_until - begin);
+  const Duration own = std::max(time_at(way.link.bytes_per_second), narrowed);
+  way.busy_until = begin + own;
   return lane == PeerLane::control ? own : way.busy_until - scheduler_.now();
 }
 
@@ -188,12 +193,31 @@ void Network::send(ConnectionId id, EndpointId from, std::string bytes) {
     byte = static_cast<char>(byte ^ (1 << random_.below(8)));
   }
   Way& way = connection.ways[end];
+  const Instant begin = std::max(way.last_arrival, scheduler_.now());
   const Instant leaves =
       scheduler_.now() + queueing_time(source, target, connection.lane, bytes.size());
   way.last_arrival =
       std::max(way.last_arrival + Duration(1), leaves + delay(source, target, bytes.size()));
+  way.sent += bytes.size();
+  if (!bytes.empty()) way.crossing.push_back({begin, way.last_arrival, bytes.size()});
   at(way.last_arrival,
      [this, id, end, bytes = std::move(bytes)]() mutable { arrive(id, end, std::move(bytes)); });
+}
+
+std::uint64_t Network::Way::crossed(Instant now) const {
+  std::uint64_t bytes = arrived;
+  for (const std::string& frame : stalled) bytes -= frame.size();
+  if (!stalled.empty() || crossing.empty() || now <= crossing.front().begin) return bytes;
+  const Crossing& frame = crossing.front();
+  const double share = std::chrono::duration<double>(now - frame.begin) / (frame.end - frame.begin);
+  return bytes + static_cast<std::uint64_t>(share * static_cast<double>(frame.size));
+}
+
+Network::Offsets Network::offsets(ConnectionId id) const {
+  const auto found = connections_.find(id);
+  if (found == connections_.end()) return {};
+  const auto& [in, out] = found->second.ways;
+  return {out.sent, out.crossed(scheduler_.now()), in.crossed(scheduler_.now())};
 }
 
 void Network::arrive(ConnectionId id, int end, std::string bytes) {
@@ -202,6 +226,8 @@ void Network::arrive(ConnectionId id, int end, std::string bytes) {
   Connection& connection = found->second;
   Way& way = connection.ways[end];
   const NodeId source = connection.nodes[1 - end];
+  way.arrived += bytes.size();
+  if (!bytes.empty()) way.crossing.pop_front();
   if (!way.stalled.empty() || blocked_towards(connection, end)) {
     way.stalled.push_back(std::move(bytes));
     return;

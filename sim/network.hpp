@@ -120,6 +120,9 @@ class Network {
   /// `time` or until mend_sites() or heal().
   void cut_sites(Site from, Site to, Duration time = Duration::max());
   void mend_sites(Site from, Site to);
+  /// Limits one direction between two sites to `bytes_per_second` (not 0), for `time` or until
+  /// heal(). Frames that are under way keep their time of arrival.
+  void narrow_sites(Site from, Site to, std::uint64_t bytes_per_second, Duration time);
 
   Traffic traffic(NodeId from, NodeId to) const;
   Traffic site_traffic(Site from, Site to) const;
@@ -156,6 +159,15 @@ class Network {
   /// Breaks it once the other side has what was sent before.
   void finish(ConnectionId connection, EndpointId from);
   void reset(ConnectionId connection);
+  /// Byte counts of a connection, as the end that dialled sees them. A frame crosses at an even
+  /// pace from when the one before it has arrived.
+  struct Offsets {
+    std::uint64_t sent = 0;
+    std::uint64_t delivered = 0;  ///< Of `sent`.
+    std::uint64_t received = 0;
+  };
+  /// All zero if the connection has ended.
+  Offsets offsets(ConnectionId connection) const;
 
  private:
   struct Attached {
@@ -163,7 +175,15 @@ class Network {
     Endpoint* endpoint;
     Accepts accepts = Accepts::nothing;
   };
+  struct Crossing {
+    Instant begin, end;
+    std::size_t size;
+  };
   struct Way {
+    std::uint64_t crossed(Instant now) const;
+
+    std::uint64_t sent = 0, arrived = 0;  // bytes
+    std::deque<Crossing> crossing;
     Instant last_arrival{};
     std::deque<std::string> stalled;
   };
@@ -179,6 +199,8 @@ class Network {
     SiteLink link;
     Instant busy_until{};
     Instant cut_until{};
+    Instant narrow_until{};
+    std::uint64_t narrow_rate = 0;
   };
   struct Late {  // what outlived its connection
     ConnectionId id;

@@ -46,6 +46,12 @@ void Network::mend_sites(Site from, Site to) {
   roads_changed();
 }
 
+void Network::narrow_sites(Site from, Site to, std::uint64_t bytes_per_second, Duration time) {
+  SiteWay& way = site_links_[{from, to}];
+  way.narrow_rate = bytes_per_second;
+  way.narrow_until = scheduler_.now() + time;
+}
+
 void Network::isolate(NodeId node) {
   isolated_.insert(node);
   roads_changed();
@@ -100,7 +106,7 @@ void Network::heal() {
   filtered_until_.clear();
   added_delays_.clear();
   qualities_.clear();
-  for (auto& [sites, way] : site_links_) way.cut_until = {};
+  for (auto& [sites, way] : site_links_) way.cut_until = way.narrow_until = {};
   options_.quality.reset_per_million = 0;
   options_.quality.corrupt_per_million = 0;
   roads_changed();

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/hello.hpp"
+#include "runtime/idle_timeout.hpp"
 #include "sim/sim_frame.hpp"
 
 #include <algorithm>
@@ -33,6 +34,23 @@ class SimPeers::Call {
     if (parks_) --link->second.parked;
   }
 
+  /// Puts the call's end on the agenda. With an idle timeout, `due` is only its next sample.
+  static void schedule(std::unique_ptr<Call> owned, Instant due, Done done) {
+    Call& call = *owned;
+    SimEnd& end = call.peers_.end_;
+    auto finish = [&end, ended = std::move(owned), done = std::move(done)]() mutable {
+      if (!ended->result && ended->idle && !ended->idle->expired(ended->progress())) {
+        const Instant next = end.clock.now() + ended->idle->interval();
+        return schedule(std::move(ended), next, std::move(done));
+      }
+      Result<Message> outcome = ended->take_outcome();
+      ended.reset();
+      done(std::move(outcome));
+    };
+    call.ticket =
+        end.scheduler.add(end.life, end.clock.to_world(due), Scheduler::Handler(std::move(finish)));
+  }
+
   void end(Result<Message> outcome) {
     result.emplace(std::move(outcome));
     peers_.end_.scheduler.hasten(ticket);
@@ -49,8 +67,16 @@ class SimPeers::Call {
   Scheduler::Ticket ticket;
   std::string frame;  // empty once sent
   std::optional<Result<Message>> result;
+  Duration idle_timeout{};
+  std::optional<IdleTimeout> idle;  // starts again when the frame is sent
 
  private:
+  ConnectionProgress progress() const {
+    const Link& link = peers_.links_.at(key_);
+    const Network::Offsets offsets = peers_.end_.network.offsets(link.connection);
+    return {offsets.delivered, offsets.received, peers_.last_stream_, link.last_response};
+  }
+
   SimPeers& peers_;
   LinkKey key_;
   std::uint64_t stream_;
@@ -168,13 +194,10 @@ void SimPeers::send(NodeId peer, PeerLane lane, Message request, Instant deadlin
   auto owned = std::make_unique<Call>(*this, key, header.stream, request.parks);
   Call& call = *owned;
   call.frame = encode_frame(header, request);
-  auto end = [ended = std::move(owned), done = std::move(done)]() mutable {
-    Result<Message> outcome = ended->take_outcome();
-    ended.reset();
-    done(std::move(outcome));
-  };
-  call.ticket =
-      scheduler.add(end_.life, end_.clock.to_world(deadline), Scheduler::Handler(std::move(end)));
+  call.idle_timeout = request.idle_timeout;
+  if (call.idle_timeout != Duration()) call.idle.emplace(call.idle_timeout, 0);
+  const Instant due = call.idle ? end_.clock.now() + call.idle->interval() : deadline;
+  Call::schedule(std::move(owned), due, std::move(done));
   if (link.state == LinkState::up)
     transmit(link, call);
   else if (link.state == LinkState::idle)
@@ -201,6 +224,7 @@ void SimPeers::transmit(Link& link, Call& call) {
   count(call.key(), &RegionLink::bytes_sent, call.frame.size());
   end_.network.send(link.connection, end_.endpoint, std::move(call.frame));
   call.frame.clear();
+  if (call.idle) call.idle.emplace(call.idle_timeout, end_.network.offsets(link.connection).sent);
 }
 
 void SimPeers::dial(LinkKey key, Link& link) {
@@ -321,6 +345,7 @@ void SimPeers::received(ConnectionId connection, std::string bytes) {
 void SimPeers::answered(Link& link, const std::string& bytes) {
   Result<WholeFrame> frame = decode_frame(bytes);
   if (!frame) return end_.network.reset(link.connection);
+  link.last_response = std::max(link.last_response, frame->header.stream);
   const auto call = link.calls.find(frame->header.stream);
   if (call == link.calls.end() || call->second->result) return;  // its deadline has passed
   if (frame->header.type == FrameType::error)

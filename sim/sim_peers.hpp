@@ -65,6 +65,7 @@ class SimPeers final : public Peers, private Endpoint {
     std::string last_failure;
     std::map<std::uint64_t, Call*> calls;  // by stream; the agenda owns them
     std::size_t parked = 0;                // of the calls
+    std::uint64_t last_response = 0;       // the highest stream
     std::uint8_t loop_position = 0;        // with which it was dialled
     bool realigned = false;                // an open connection was closed to dial this one
   };

@@ -12,6 +12,9 @@
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -344,6 +347,15 @@ void PeerConnection::enqueue(FrameHeader header, const Message& message, Instant
     link->charge_bulk(queue_.end() - begin, context_.clock.now());
 }
 
+// A completed write says little: the kernel's buffer can hold minutes of a narrow link.
+std::uint64_t PeerConnection::acknowledged_end() {
+  const std::uint64_t written = queue_.end() - queue_.size();
+  int unacknowledged = 0;
+  if (!open_ || ::ioctl(stream_.socket().native_handle(), SIOCOUTQ, &unacknowledged) != 0)
+    return written;
+  return written - std::min(written, static_cast<std::uint64_t>(unacknowledged));
+}
+
 void PeerConnection::send_no_more() {
   last_queued_ = true;
   schedule_write();
@@ -379,6 +391,7 @@ void PeerConnection::read() {
 void PeerConnection::arrived(std::size_t count) {
   heard_ = arrived_at_ = context_.clock.now();
   if (count >= long_piece) taking_ = heard_;
+  payload_received_ += count;
   context_.counters.bytes_received.add(count);
   if (RegionLink* const link = region_link()) {
     link->bytes_received.add(count);
@@ -418,10 +431,12 @@ void PeerConnection::frame_arrived(Frame frame) {
       events_->on_frame(std::move(frame));
       return;
     case FrameType::ping:
+      payload_received_ -= frame_header_size;
       answer.type = FrameType::pong;
       send(answer, Message());
       return;
     case FrameType::pong:
+      payload_received_ -= frame_header_size;
       return;  // that it arrived is all there is to know
   }
   context_.counters.frames_unknown.add();
@@ -491,11 +506,15 @@ Instant PeerConnection::given_up_at() const {
   if (!open_) return heard_ + silence_max + 2 * round_trip;
   if (!reading_) return Instant::max();
   const Instant idle = heard_ + silence_max + context_.idle_heartbeat - context_.options.heartbeat;
-  return asked_ > heard_ ? std::min(idle, asked_ + silence_max) : idle;
+  return std::max(stall_allowed_until_,
+                  asked_ > heard_ ? std::min(idle, asked_ + silence_max) : idle);
 }
 
 void PeerConnection::tick(Instant now) {
   if (closed()) return;
+  if (open_ && now >= given_up_at() && now - heard_ < context_.options.stall_max &&
+      events_->on_stall())
+    stall_allowed_until_ = now + context_.options.heartbeat;
   if (now >= given_up_at()) {
     const auto silent = std::chrono::duration_cast<std::chrono::milliseconds>(now - heard_).count();
     fail(Error{ErrorCode::connection_lost,

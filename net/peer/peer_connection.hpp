@@ -80,6 +80,9 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
     virtual bool wants_frames() = 0;
     /// Whether the peer owes an answer.
     virtual bool awaits_answers() { return false; }
+    /// The peer has been silent for silence_max. True keeps the connection, up to stall_max, and
+    /// repeats the event at each heartbeat. Must not close it.
+    virtual bool on_stall() { return false; }
     /// It ended by itself. The last event: it may destroy the Events.
     virtual void on_closed(const Error& reason) = 0;
   };
@@ -107,6 +110,11 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   /// Where in the stream the next frame will begin, and up to where bytes were given to the kernel.
   std::uint64_t queue_end() const noexcept { return queue_.end(); }
   std::uint64_t given_end() const noexcept { return queue_.gathered_end(); }
+  /// Up to where the peer's host has acknowledged the stream. With TLS it may lag by the overhead
+  /// of the unacknowledged records. Makes a system call.
+  std::uint64_t acknowledged_end();
+  /// Bytes received, without pings and pongs.
+  std::uint64_t payload_received() const noexcept { return payload_received_; }
 
   /// When the frame that is handed to on_frame() came: it may have waited since for wants_frames().
   Instant arrived_at() const noexcept { return arrived_at_; }
@@ -190,7 +198,9 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   Instant arrived_at_{};
   bool reading_ = false;
   bool delivering_ = false;  // deliver() is on the stack
+  std::uint64_t payload_received_ = 0;
   Instant heard_;
+  Instant stall_allowed_until_{};
   Instant taking_{};  // when a part of a long frame arrived: its sender waits for a sign of life
 
   SendQueue queue_;

@@ -70,8 +70,17 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
   FrameHeader header;
   header.type = FrameType::request;
   header.stream = calls_.add(deadline, connection_->queue_end(), std::move(done), request.parks);
-  connection_->send(header, request, deadline);
-  context_.wake_at(deadline);
+  progress_.last_request = header.stream;
+  if (request.idle_timeout.count() == 0) {
+    connection_->send(header, request, deadline);
+    context_.wake_at(deadline);
+    return;
+  }
+  header.deadline_ms = milliseconds_until(deadline, now);
+  connection_->send(header, request);
+  const IdleTimeout timeout(request.idle_timeout, connection_->queue_end());
+  calls_.set_idle_timeout(header.stream, timeout, now);
+  context_.wake_at(now + timeout.interval());
 }
 
 void PeerLink::connect() {
@@ -80,6 +89,7 @@ void PeerLink::connect() {
 
 void PeerLink::dial() {
   opened_ = false;
+  progress_ = {};
   connection_ = std::make_shared<PeerConnection>(context_, *this);
   connection_->dial(address_.host, address_.port, address_.node, lane_);
   context_.wake_at(connection_->due());
@@ -109,6 +119,7 @@ void PeerLink::on_frame(Frame frame) {
     return;
   }
   if (frame.header.stream == farewell_stream) return begin_to_part();
+  progress_.last_response = std::max(progress_.last_response, frame.header.stream);
   Done done = calls_.take(frame.header.stream);
   part_if_done();
   if (!done) return;  // its deadline has passed
@@ -141,6 +152,17 @@ void PeerLink::refuse_request(std::uint64_t stream) {
   connection_->send(header, reason);
 }
 
+// Clients wait for the other calls, such as scans, so these fail as early as on any lane.
+bool PeerLink::on_stall() {
+  if (lane_ != PeerLane::bulk || !calls_.has_idle_timeouts()) return false;
+  for (Done& done : calls_.take_with_deadline()) {
+    context_.counters.calls_lost.add();
+    fail_later(context_, std::move(done),
+               Error{ErrorCode::connection_lost, name() + ": the connection has stalled"});
+  }
+  return true;
+}
+
 void PeerLink::on_closed(const Error& reason) {
   const std::shared_ptr<PeerConnection> ended = std::exchange(connection_, nullptr);
   if (!opened_) context_.counters.dials_failed.add();
@@ -167,7 +189,11 @@ void PeerLink::fail_calls(std::uint64_t given_end, const std::string& reason) {
 }
 
 void PeerLink::tick(Instant now) {
-  for (Done& done : calls_.take_expired(now)) {
+  if (connection_ && calls_.has_idle_timeouts() && now >= calls_.earliest_deadline()) {
+    progress_.delivered = connection_->acknowledged_end();
+    progress_.received = connection_->payload_received();
+  }
+  for (Done& done : calls_.take_expired(now, progress_)) {
     context_.counters.calls_timed_out.add();
     fail_later(context_, std::move(done),
                Error{ErrorCode::timeout, name() + " did not respond in time"});

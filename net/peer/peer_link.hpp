@@ -47,6 +47,7 @@ class PeerLink final : public PeerConnection::Events {
   void on_frame(Frame frame) override;
   bool wants_frames() override { return true; }
   bool awaits_answers() override { return calls_.size() > 0; }
+  bool on_stall() override;
   void on_closed(const Error& reason) override;
 
   void dial();
@@ -64,9 +65,10 @@ class PeerLink final : public PeerConnection::Events {
   const PeerLane lane_;
   std::shared_ptr<PeerConnection> connection_;  // null: not dialled, or lost
   PendingCalls calls_;
-  bool opened_ = false;     // the present or last connection got as far as the peer's Hello
-  bool lost_ = false;       // an open connection ended, at any time
-  bool realigned_ = false;  // an open connection was closed to dial the present one
+  ConnectionProgress progress_;  // tick() updates the byte counts when a call needs them
+  bool opened_ = false;          // the present or last connection got as far as the peer's Hello
+  bool lost_ = false;            // an open connection ended, at any time
+  bool realigned_ = false;       // an open connection was closed to dial the present one
   bool ended_ = false;
   bool healthy_ = true;
   bool parting_ = false;  // the peer ends: it gets no more calls, and what it was asked is awaited

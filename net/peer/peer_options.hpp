@@ -46,6 +46,9 @@ struct PeerOptions {
   /// With TLS: accepted connections that are not open yet. One more closes the oldest.
   std::size_t handshakes_max = 256;
   std::vector<AddressMapping> address_map{};
+  /// Replaces silence_max for transfers on the bulk lane. On a congested link TCP stalls for
+  /// seconds, and a new connection would have to send the interrupted frames again.
+  Duration stall_max = std::chrono::seconds(20);
 };
 
 /// May be read from any thread.

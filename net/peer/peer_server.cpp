@@ -132,6 +132,7 @@ class PeerServer::Session final : public PeerConnection::Events,
     server_->begin(shared_from_this(), std::move(frame));
   }
   bool wants_frames() override { return budget_.has_room(connection_->queued()); }
+  bool on_stall() override { return lane_ == PeerLane::bulk; }
   void on_closed(const Error& reason) override { server_->ended(number_, reason); }
 
   PeerServer* server_;

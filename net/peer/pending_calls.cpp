@@ -34,24 +34,44 @@ std::uint64_t PendingCalls::add(Instant deadline, std::uint64_t position, Done d
   return call.stream;
 }
 
+void PendingCalls::set_idle_timeout(std::uint64_t stream, const IdleTimeout& timeout, Instant now) {
+  Call& call = calls_.at(stream & place_mask);
+  check(call.done && call.stream == stream && !call.idle);
+  call.idle = timeout;
+  ++with_idle_timeout_;
+  call.deadline = now + timeout.interval();
+  earliest_ = std::min(earliest_, call.deadline);
+}
+
 PendingCalls::Done PendingCalls::take(std::uint64_t stream) {
   const std::size_t place = stream & place_mask;
   if (place >= calls_.size() || !calls_[place].done || calls_[place].stream != stream) return {};
   return release(place);
 }
 
-std::vector<PendingCalls::Done> PendingCalls::take_expired(Instant now) {
+std::vector<PendingCalls::Done> PendingCalls::take_expired(Instant now,
+                                                           const ConnectionProgress& progress) {
   std::vector<Done> expired;
   if (now < earliest_) return expired;
   earliest_ = Instant::max();
   for (std::size_t place = 0; place < calls_.size(); ++place) {
-    if (!calls_[place].done) continue;
-    if (calls_[place].deadline <= now)
+    Call& call = calls_[place];
+    if (!call.done) continue;
+    if (call.deadline <= now && call.idle && !call.idle->expired(progress))
+      call.deadline = now + call.idle->interval();
+    if (call.deadline <= now)
       expired.push_back(release(place));
     else
-      earliest_ = std::min(earliest_, calls_[place].deadline);
+      earliest_ = std::min(earliest_, call.deadline);
   }
   return expired;
+}
+
+std::vector<PendingCalls::Done> PendingCalls::take_with_deadline() {
+  std::vector<Done> taken;
+  for (std::size_t place = 0; place < calls_.size(); ++place)
+    if (calls_[place].done && !calls_[place].idle) taken.push_back(release(place));
+  return taken;
 }
 
 std::vector<PendingCalls::Lost> PendingCalls::take_all(std::uint64_t written_end) {
@@ -68,6 +88,8 @@ std::vector<PendingCalls::Lost> PendingCalls::take_all(std::uint64_t written_end
 PendingCalls::Done PendingCalls::release(std::size_t place) {
   --size_;
   if (calls_[place].parks) --parked_;
+  if (calls_[place].idle) --with_idle_timeout_;
+  calls_[place].idle.reset();
   free_.push_back(place);
   return std::exchange(calls_[place].done, Done());
 }

@@ -4,6 +4,7 @@
 #include "base/function.hpp"
 #include "base/result.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/idle_timeout.hpp"
 #include "runtime/message.hpp"
 
 #include <cstddef>
@@ -33,11 +34,19 @@ class PendingCalls {
   /// stream number. Only when not full(parks).
   std::uint64_t add(Instant deadline, std::uint64_t position, Done done, bool parks = false);
 
+  /// Replaces the deadline of a pending call.
+  void set_idle_timeout(std::uint64_t stream, const IdleTimeout& timeout, Instant now);
+  bool has_idle_timeouts() const noexcept { return with_idle_timeout_ > 0; }
+
   /// The call that `stream` names, which ends with it; empty if there is none any more.
   Done take(std::uint64_t stream);
 
-  /// Ends the calls whose deadline is not after `now`.
-  std::vector<Done> take_expired(Instant now);
+  /// Ends the calls whose deadline is not after `now`, and those whose idle timeout expires with
+  /// `progress`.
+  std::vector<Done> take_expired(Instant now, const ConnectionProgress& progress = {});
+
+  /// Ends the calls that have no idle timeout.
+  std::vector<Done> take_with_deadline();
 
   /// Ends all. What began at `written_end` or after it was never written to the socket.
   struct Lost {
@@ -52,7 +61,8 @@ class PendingCalls {
  private:
   struct Call {
     std::uint64_t stream = 0;
-    Instant deadline;
+    Instant deadline;  // with an idle timeout: of its next sample
+    std::optional<IdleTimeout> idle;
     std::uint64_t position = 0;
     bool parks = false;
     Done done;  // empty: the place is free
@@ -63,7 +73,8 @@ class PendingCalls {
   const std::size_t limit_;
   const std::size_t parked_limit_;
   std::size_t size_ = 0;
-  std::size_t parked_ = 0;  // of size_
+  std::size_t parked_ = 0;             // of size_
+  std::size_t with_idle_timeout_ = 0;  // of size_
   std::uint64_t uses_ = 0;
   std::deque<Call> calls_;
   std::vector<std::size_t> free_;

@@ -52,6 +52,11 @@ enum class TransferKind : std::uint16_t {
   chunk_reply = 25,
   close = 26,
   close_reply = 27,
+  // From Feature::range_streams.
+  sketch = 34,
+  sketch_reply = 35,
+  log = 36,
+  log_reply = 37,
 };
 
 enum class RefillKind : std::uint16_t {

@@ -20,6 +20,8 @@ class Governor {
   virtual Task<void> admit(std::size_t bytes) = 0;
 
   static constexpr std::size_t item_cost = 512;
+  /// The same for a key of an arc's stream, which is read in order and written in a large batch.
+  static constexpr std::size_t streamed_item_cost = 128;
 };
 
 /// A fixed number of bytes a second, shared by all who ask; 0: no limit. What was not used is not

@@ -5,6 +5,7 @@
 #include "kv/model/strict_reader.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace ouro::kv {
@@ -66,12 +67,17 @@ bool within(const Stretch& inner, const Stretch& outer) {
   return outer.end.empty() || (!inner.end.empty() && inner.end <= outer.end);
 }
 
+DotSet union_of(DotSet one, const DotSet& other) {
+  one.add(other);
+  return one;
+}
+
 }  // namespace
 
-void Passed::add(Stretch stretch) {
+void Passed::add(Stretch stretch, const DotSet& seen) {
   check(!complete() && stretch.start == next());
   check(stretch.end.empty() || stretch.end > stretch.start);
-  if (!stream_.empty() && stream_.back().clock == stretch.clock) {
+  if (!stream_.empty() && union_of(stream_.back().clock, seen) == union_of(stretch.clock, seen)) {
     stream_.back().end = std::move(stretch.end);
   } else {
     stream_.push_back(std::move(stretch));
@@ -101,6 +107,47 @@ DotSet Passed::dead_for(std::string_view key) const {
     for (const Stretch& stretch : *stretches)
       if (stretch.contains(key)) dead.add(stretch.clock);
   return dead;
+}
+
+bool Passed::knows(std::string_view key, const Dot& dot) const {
+  const auto has = [&](const Stretch& each) {
+    return each.contains(key) && each.clock.contains(dot);
+  };
+  return std::ranges::any_of(stream_, has) || std::ranges::any_of(older_, has);
+}
+
+std::vector<Stretch> Passed::partition(const std::string& start, const std::string& end) const {
+  std::set<std::string> starts{start};
+  for (const auto* stretches : {&stream_, &older_})
+    for (const Stretch& stretch : *stretches)
+      for (const std::string& bound : {stretch.start, stretch.end})
+        if (bound > start && (end.empty() || bound < end)) starts.insert(bound);
+  std::vector<Stretch> parts;
+  for (const std::string& from : starts) {
+    if (!parts.empty()) parts.back().end = from;
+    parts.push_back({from, end, dead_for(from)});
+  }
+  return parts;
+}
+
+std::vector<Stretch> Passed::beyond(const DotSet& seen, const std::string& start,
+                                    const std::string& end) const {
+  std::vector<Stretch> result;
+  for (Stretch& part : partition(start, end)) {
+    if (seen.covers(part.clock)) continue;
+    part.clock.subtract(seen);
+    if (!result.empty() && result.back().end == part.start && result.back().clock == part.clock)
+      result.back().end = std::move(part.end);
+    else
+      result.push_back(std::move(part));
+  }
+  return result;
+}
+
+bool Passed::covers(const Stretch& other, const DotSet& seen) const {
+  return std::ranges::all_of(partition(other.start, other.end), [&](const Stretch& part) {
+    return union_of(part.clock, seen).covers(other.clock);
+  });
 }
 
 bool Passed::forget(const DotSet& seen) {

@@ -36,7 +36,8 @@ class Passed {
   static constexpr std::size_t stretches_max = 256;
 
   /// The next stretch of the stream. It begins at next() and the stream is not complete (checked).
-  void add(Stretch stretch);
+  /// It extends the last stretch if their clocks differ only in dots of `seen`, the arc's clock.
+  void add(Stretch stretch, const DotSet& seen = {});
   /// Is a stream under way, not complete?
   bool begun() const { return !stream_.empty() && !complete(); }
   /// The stream has reached the arc's end.
@@ -56,6 +57,16 @@ class Passed {
 
   /// Dots that are dead for `key` unless they are live here.
   DotSet dead_for(std::string_view key) const;
+  /// Whether dead_for(key) contains `dot`, in logarithmic time.
+  bool knows(std::string_view key, const Dot& dot) const;
+
+  /// What the record adds to the clock `seen` for the keys in [start, end), where an empty end is
+  /// unbounded. The result is canonical: ascending, disjoint, without empty clocks, and with equal
+  /// neighbors joined.
+  std::vector<Stretch> beyond(const DotSet& seen, const std::string& start,
+                              const std::string& end) const;
+  /// Whether the record and `seen` together contain the clock of `other` for each of its keys.
+  bool covers(const Stretch& other, const DotSet& seen) const;
 
   /// Drops the stretches of earlier streams that say no more than the arc's clock. True if any.
   bool forget(const DotSet& seen);
@@ -72,6 +83,9 @@ class Passed {
   static Result<Passed> decode(std::string_view bytes);
 
  private:
+  /// Splits [start, end) wherever a stretch begins or ends. Each part has its dead_for().
+  std::vector<Stretch> partition(const std::string& start, const std::string& end) const;
+
   std::vector<Stretch> stream_;  // end to end, from the arc's start
   std::vector<Stretch> older_;   // of streams that ended, one way or the other
 };

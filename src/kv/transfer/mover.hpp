@@ -34,6 +34,7 @@ struct Transfer {
   std::uint64_t bytes = 0;
   Instant since{};
   std::string problem;  ///< Whom it waits for or does without, and why; empty: all is well.
+  double fraction = 0;  ///< How much of the arc this node has received, from 0 to 1.
 };
 
 /// For use on the control loop; works on the arcs' home loops. Borrows its parts.

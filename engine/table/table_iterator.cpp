@@ -75,7 +75,10 @@ Result<std::shared_ptr<const Block>> TableIterator::fetch(std::size_t number) {
 
 Status TableIterator::read_ahead(std::uint64_t offset, std::uint64_t size) {
   const std::uint64_t data_end = table_->index_.offset(table_->index_.count());
-  const std::uint64_t end = std::min(data_end, offset + std::max(size, read_ahead_bytes));
+  // In proportion to what was read so far, so that a short scan reads little that it does not use.
+  const std::uint64_t ahead = std::min(read_bytes_ / 4, read_ahead_bytes);
+  const std::uint64_t end = std::min(data_end, offset + (ahead < 2 * size ? size : ahead));
+  read_bytes_ += end - offset;
   ahead_begin_ = ahead_end_ = 0;
   ahead_ = std::make_unique_for_overwrite<char[]>(end - offset);
   const Status read =

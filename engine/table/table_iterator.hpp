@@ -41,6 +41,7 @@ class TableIterator final : public EntryIterator {
   std::optional<Error> failed_;
   std::unique_ptr<char[]> ahead_;
   std::uint64_t ahead_begin_ = 0, ahead_end_ = 0;  ///< What part of the file is in ahead_.
+  std::uint64_t read_bytes_ = 0;
 };
 
 }  // namespace ouro::engine

@@ -26,6 +26,7 @@ kv_units = {
     'model/read_scope.cpp',
     'model/record.cpp',
     'model/retries.cpp',
+    'model/set_sketch.cpp',
     'model/shown.cpp',
     'model/stamp.cpp',
     'model/storage_key.cpp',
@@ -73,6 +74,7 @@ kv_units = {
     'storage/local_reader.cpp',
     'storage/names.cpp',
     'storage/range_bisection.cpp',
+    'storage/range_reconciler.cpp',
     'storage/rebuild_gate.cpp',
     'storage/transfer_scan.cpp',
     # Apart from their folder, where a file-local name clashes.
@@ -144,6 +146,7 @@ kv_units = {
     'repair/repair_homes.cpp',
     'repair/roll_call.cpp',
     'repair/scrub_sums.cpp',
+    'repair/stream_sharer.cpp',
   ),
   'kv_scan': files(
     'backup/backup_path.cpp',
@@ -197,6 +200,7 @@ kv_units = {
     'feed/value_backlog.cpp',
     'feed/value_reader.cpp',
     'feed/watch_path.cpp',
+    'transfer/arc_pull.cpp',
     'transfer/hand_over.cpp',
     'transfer/mover.cpp',
     'transfer/old_owners.cpp',

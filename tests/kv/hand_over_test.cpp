@@ -24,8 +24,7 @@ struct HandOver : Transfer {
     Statistics statistics;
     const Heir heir{homes, statistics, std::make_shared<const cluster::View>(view()), source_b};
     const Message order = make_message(HandOverKind::take, meta);
-    const Instant deadline = loop.clock().now() + std::chrono::seconds(5);
-    const Message reply = b().run(answer_hand_over(heir, source_a, order, deadline));
+    const Message reply = b().run(answer_hand_over(heir, source_a, order));
     FieldDecoder<Syntax::canonical> io(reply.meta);
     Status taken = wire_parts::read_status(io);
     REQUIRE(io.done());

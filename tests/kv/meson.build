@@ -95,4 +95,6 @@ suites += {'kv': [
     'write_quorum_test.cpp',
     'scan/resume_position_test.cpp',
     'write_groups_test.cpp',
+    'range_streams_test.cpp',
+    'set_sketch_test.cpp',
   ), [kv, sim]]}

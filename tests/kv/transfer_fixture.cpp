@@ -1,8 +1,11 @@
 #include "tests/kv/transfer_fixture.hpp"
 
 #include "base/coding.hpp"
+#include "base/hash.hpp"
+#include "kv/flow/committed.hpp"
 #include "kv/storage/halving.hpp"
 #include "kv/storage/tables.hpp"
+#include "kv/transfer/hand_over.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <bit>
@@ -140,6 +143,12 @@ Task<Message> TransferHost::answer(NodeId from, Message request, Instant deadlin
     const Result<Sums> sums = co_await life_->repairs->sums(*sums_order);
     co_return encode_reply(sums);
   }
+  if (has_kind(request, HandOverKind::take)) {
+    TransferHomes homes(*life_->homes, {{&source(), &receiver()}});
+    Statistics statistics;
+    const Heir heir{homes, statistics, metadata_.view(), id};
+    co_return co_await answer_hand_over(heir, from, std::move(request));
+  }
   Message answer = co_await source().answer(from, std::move(request), deadline);
   if (on_answer) on_answer(answer);
   co_return answer;
@@ -198,9 +207,20 @@ DotSet TransferHost::clock() {
 }
 
 ContentSum TransferHost::content() {
-  const Result<Content> content = run(receiver().content(arc1));
-  if (!content) throw std::runtime_error(to_string(content.error()));
-  return content->sum;
+  clock();  // waits for pending commits
+  ContentSum sum;
+  const auto add = [&sum](std::string_view key, std::string_view record) {
+    const Result<Object> object = decode_record(SharedBytes(nullptr, record));
+    if (!object) throw std::runtime_error(to_string(object.error()));
+    for (const Sibling& value : object->live)
+      sum.hash += hash64(value.value, value_hash(key, value.dot));
+    sum.keys += object->live.empty() ? 0 : 1;
+    return true;
+  };
+  const Result<Visited> visited =
+      visit_records({&db(), nullptr, metadata_.view(), arc1}, {}, {.visited_bytes = SIZE_MAX}, add);
+  if (!visited) throw std::runtime_error(to_string(visited.error()));
+  return sum;
 }
 
 PullOrder TransferHost::order(NodeId from, Duration time) {
@@ -219,6 +239,18 @@ std::size_t TransferHost::rows(engine::TableId table) {
   };
   for (rows->seek_to_first(); rows->valid(); rows->next()) count += of_arcs(rows->key());
   return count;
+}
+
+void TransferHost::cut_log() {
+  check(run(home().committer().journal().index_all(lane())).has_value());
+  engine::Batch batch;
+  const std::string prefix = change_prefix(arc1);
+  check(run(committed(db(), engine::Batch(), engine::Durability::disk)).has_value());
+  {
+    const auto log = db().scan(changes_table, {prefix, prefix_end(prefix)});
+    for (log->seek_to_first(); log->valid(); log->next()) batch.remove(changes_table, log->key());
+  }
+  check(run(committed(db(), std::move(batch), engine::Durability::disk)).has_value());
 }
 
 void TransferHost::settle() {
@@ -251,6 +283,12 @@ void Transfer::let_last_writer_win() {
 void Transfer::set_bucket_type(cluster::BucketType type) {
   cluster::ViewParts parts = view().parts();
   parts.defaults.type = type;
+  metadata_->set(cluster::View(std::move(parts)));
+}
+
+void Transfer::watch_bucket() {
+  cluster::ViewParts parts = view().parts();
+  parts.defaults.watch = true;
   metadata_->set(cluster::View(std::move(parts)));
 }
 

@@ -58,6 +58,14 @@ struct SentFrame {
   unsigned key = 0;
 };
 
+/// Equal on replicas that have the same live values.
+struct ContentSum {
+  std::uint64_t hash = 0;
+  std::uint64_t keys = 0;
+
+  bool operator==(const ContentSum&) const = default;
+};
+
 /// One node with one store.
 class TransferHost final : public PeerHandler {
  public:
@@ -106,6 +114,7 @@ class TransferHost final : public PeerHandler {
   PullOrder order(NodeId from, Duration time = std::chrono::minutes(2));
   Result<Pulled> pull(NodeId from, Duration time = std::chrono::minutes(2));
   std::size_t rows(engine::TableId table);  ///< Without those that belong to no arc.
+  void cut_log();                           ///< Empties the dot log of arc 1.
   void settle();
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
@@ -168,6 +177,7 @@ class Transfer {
   void double_arcs();
   /// From now on "bucket" has replicas of its own, and whatever began before is refused.
   void part_bucket();
+  void watch_bucket();
   void let_last_writer_win();
   void set_bucket_type(cluster::BucketType type);
   const cluster::View& view() const { return *metadata_->view(); }

@@ -27,13 +27,16 @@ std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
 
 class Lives {
  public:
-  explicit Lives(std::uint64_t seed) : t_(seed, 2), random_(seed) {
+  explicit Lives(std::uint64_t seed, std::uint32_t level) : t_(seed, 2), random_(seed) {
+    t_.set_feature_level(level);
+    // In effect after a host's first crash.
+    for (const NodeId node : nodes) t_.host(node).limits.omitted_dots = 1 + random_.below(4);
     for (unsigned i = 0; i < 10; ++i) write(t_.host(some_source()));
   }
 
   void act() {
     TransferHost& host = t_.host(nodes[random_.below(3)]);
-    switch (random_.below(12)) {
+    switch (random_.below(14)) {
       case 0:
       case 1:
       case 2:
@@ -52,6 +55,10 @@ class Lives {
         break;
       case 8:
         host.begin(host.receiver().pull(host.order(some_other(host.id), 5s)));
+        break;
+      case 9:
+      case 10:
+        host.cut_log();
         break;
       default:
         for (std::uint64_t steps = random_.below(80); steps > 0; --steps) t_.scheduler.step();
@@ -75,6 +82,36 @@ class Lives {
     REQUIRE(t_.b().pull(source_a));
     for (int i = 0; i < 3; ++i)
       for (const NodeId node : nodes) t_.host(node).settle();
+  }
+
+  /// The first source is lost for good. The others must agree through pulls alone, on the merge of
+  /// what they had.
+  void verify_without_source() {
+    t_.a().kill();
+    t_.scheduler.run_for(30s);
+    std::vector<Object> expected(keys);
+    for (unsigned key = 0; key < keys; ++key) {
+      DotSet seen;
+      for (TransferHost* const host : {&t_.b(), &t_.j()}) {
+        const LocalObject local = host->read(key);
+        merge(expected[key], seen,
+              {local.object.live, filled_context(local.object, local.seen), {}});
+      }
+    }
+    for (const NodeId node : {source_b, joiner, source_b, joiner}) {
+      TransferHost& host = t_.host(node);
+      PullOrder order = host.order(node == joiner ? source_b : joiner);
+      REQUIRE(host.run(host.receiver().pull(order)));
+      order.with_rests = true;  // as before boots are closed
+      order.may_stream = false;
+      REQUIRE(host.run(host.receiver().pull(order)));
+    }
+    for (unsigned key = 0; key < keys; ++key) {
+      CAPTURE(key);
+      CHECK(dots_of(t_.b().read(key).object.live) == dots_of(expected[key].live));
+      CHECK(dots_of(t_.j().read(key).object.live) == dots_of(expected[key].live));
+    }
+    t_.a().start();
   }
 
   void verify() {
@@ -142,10 +179,14 @@ TEST_CASE("replicas between which an arc moves agree in the end, whatever happen
   const std::uint64_t count = number_from("OURO_COUNT", one ? 1 : 150);
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     CAPTURE(seed);
-    Lives lives(seed);
-    for (int i = 0; i < 60; ++i) lives.act();
-    lives.heal();
-    lives.verify();
+    for (const std::uint32_t level : {feature_level_min, feature_level_max}) {
+      CAPTURE(level);
+      Lives lives(seed, level);
+      for (int i = 0; i < 70; ++i) lives.act();
+      if (supports(level, Feature::range_streams) && seed % 2 == 0) lives.verify_without_source();
+      lives.heal();
+      lives.verify();
+    }
   }
 }
 

@@ -131,7 +131,6 @@ TEST_CASE("what was deleted during the stream does not come back", "[transfer][T
     }
     REQUIRE(finish(t, pulled));
     REQUIRE(t.j().pull(source_a));  // nothing to do where all frames came
-    REQUIRE(t.j().run(t.j().receiver().content(arc1)));
     Result<Pulled> rest = t.j().pull(source_a);
     REQUIRE(rest);
     const DotSet theirs = t.a().clock();
@@ -438,26 +437,6 @@ TEST_CASE("a stream keeps to its rate", "[transfer]") {
   const Duration took = t.scheduler.now() - begun;
   CHECK(took > 5s);
   CHECK(took < 10s);
-}
-
-TEST_CASE("values that expire make no difference between replicas", "[transfer]") {
-  Transfer t;
-  fill(t.a());
-  const std::uint64_t before = t.a().content().hash;
-  Object object;
-  Sibling& value = object.live.emplace_back();
-  value.dot = {{source_a, 1}, 999};
-  value.value = SharedBytes(std::string("v"));
-  value.expires = 1;
-  const auto hash_with = [&] {
-    engine::Batch batch;
-    batch.put(data_table, key_of(few), encode_record(object));
-    REQUIRE(t.a().db().commit_sync(std::move(batch), engine::Durability::disk));
-    return t.a().content().hash;
-  };
-  CHECK(hash_with() == before);
-  value.expires = 0;
-  CHECK(hash_with() != before);
 }
 
 TEST_CASE("a node that lost its clock gets the arc anew", "[transfer]") {

@@ -110,5 +110,34 @@ TEST_CASE("a chunk whose keys are out of order or whose records are short is ref
   CHECK(decode_chunk_reply(encode_reply(Result<Chunk>(chunk))));
 }
 
+TEST_CASE("the messages of filtered streams survive encoding", "[transfer]") {
+  constexpr ArcId some_arc{1, 3, 4};
+  const SetDigest omitted{2, 77};
+  const Opened opened{1, {}, {{"a", "", {dot(n0, 4)}}}};
+  CHECK(decode_open_reply(encode_reply(Result<Opened>(opened)))->record == opened.record);
+  CHECK(decode_chunk(encode(ChunkOrder{some_arc, 1, "a", 4096, true}))->filtered);
+  CHECK(decode_chunk_reply(encode_reply(Result<Chunk>(Chunk{{}, {}, {}, omitted})))->omitted ==
+        omitted);
+  const Message order = encode(SketchOrder{some_arc, 1, omitted, 32});
+  CHECK(decode_sketch(order)->cells == 32);
+  check_cut(order, decode_sketch);
+  const SetSketch sketch{std::vector<SetSketch::Cell>(8, {5, 6})};
+  CHECK(decode_sketch_reply(encode_reply(Result<SetSketch>(sketch)))->cells == sketch.cells);
+  CHECK(decode_log(encode(LogOrder{some_arc, 1, dot(n0, 4)}))->after == dot(n0, 4));
+  const LogPage page{{{dot(n0, 4), "key"}}, true};
+  CHECK(decode_log_reply(encode_reply(Result<LogPage>(page)))->entries.at(0).data_key == "key");
+}
+
+TEST_CASE("impossible sketches, ranges and log pages are rejected", "[transfer]") {
+  for (const std::size_t cells : {std::size_t{0}, std::size_t{5}, SetSketch::cells_max + 4}) {
+    CHECK_FALSE(decode_sketch(encode(SketchOrder{{1, 3, 4}, 1, {1, 1}, cells})));
+    const SetSketch sketch{std::vector<SetSketch::Cell>(cells)};
+    CHECK_FALSE(decode_sketch_reply(encode_reply(Result<SetSketch>(sketch))));
+  }
+  CHECK_FALSE(decode_open_reply(encode_reply(Result<Opened>(Opened{1, {}, {{"b", "a", {}}}}))));
+  CHECK_FALSE(decode_log_reply(encode_reply(Result<LogPage>(LogPage{{}, true}))));
+  CHECK_FALSE(decode_log_reply(encode_reply(Result<LogPage>(LogPage{{{Dot(), "key"}}}))));
+}
+
 }  // namespace
 }  // namespace ouro::kv::transfer_wire_test

@@ -1,7 +1,6 @@
 #include "kv/model/passed.hpp"
 
 #include "base/check.hpp"
-#include "kv/model/stretches.hpp"
 #include "kv/model/strict_reader.hpp"
 
 #include <algorithm>
@@ -175,17 +174,6 @@ Result<Passed> Passed::decode(std::string_view bytes) {
   if (!read_stretches(reader, strict, passed.older_)) return malformed();
   if (!reader.finished() || !end_to_end(passed.stream_)) return malformed();
   return passed;
-}
-
-Result<std::vector<Stretch>> stretches_of(std::string_view record) {
-  Reader reader(record);
-  if (const Status known = check_version(reader); !known) return known.error();
-  StrictReader strict(reader);
-  std::vector<Stretch> stretches;
-  if (!read_stretches(reader, strict, stretches)) return malformed();  // of the present stream
-  if (!read_stretches(reader, strict, stretches)) return malformed();  // of earlier ones
-  if (!reader.finished()) return malformed();
-  return stretches;
 }
 
 }  // namespace ouro::kv

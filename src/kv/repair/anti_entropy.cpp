@@ -1,5 +1,6 @@
 #include "kv/repair/anti_entropy.hpp"
 
+#include "base/check.hpp"
 #include "kv/repair/arc_status.hpp"
 #include "kv/repair/dot_log.hpp"
 #include "runtime/coroutine.hpp"
@@ -15,9 +16,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration answer_within = 2s;
-/// One pull goes on where it was after this; it bounds how long a change of the ring goes
-/// unnoticed.
-constexpr Duration pull_time = 60s;
 /// Arcs in one message.
 constexpr std::ptrdiff_t compared_at_once = 32;
 /// The same between regions, where each message takes a long round trip.
@@ -54,6 +52,7 @@ AntiEntropy::AntiEntropy(Parts parts)
       arcs_(parts_.home.state(), parts_.self),
       trimmer_(parts_, arcs_),
       boots_(parts_, arcs_),
+      sharer_(parts_, arcs_),
       meter_(parts_, arcs_),
       timer_(parts_.loop.clock().make_timer()),
       region_timer_(parts_.loop.clock().make_timer()),
@@ -92,6 +91,7 @@ Task<void> AntiEntropy::close() {
   closing_ = true;
   trimmer_.stop();
   boots_.stop();
+  sharer_.stop();
   timer_->wake();
   region_timer_->wake();
   co_await nursery_.close();
@@ -105,6 +105,7 @@ Task<void> AntiEntropy::run() {
       begin_pulls();
       trimmer_.start_round(nursery_);
       boots_.start_round(nursery_);
+      sharer_.start_round(nursery_);
       if (arcs_.view()->has_regions() && !std::exchange(watches_regions_, true))
         nursery_.spawn(watch_regions());
     }
@@ -317,6 +318,7 @@ bool AntiEntropy::has_room(bool remote) const {
 }
 
 void AntiEntropy::begin_pull(ArcId arc, FetchSource source, bool with_rests) {
+  check(source.node != parts_.self);
   if (!pulling_.insert(arc).second) return;
   if (source.remote) pulling_remotely_.insert(arc);
   nursery_.spawn(pull(arc, source, with_rests));
@@ -328,7 +330,8 @@ Task<void> AntiEntropy::pull(ArcId arc, FetchSource source, bool with_rests) {
   order.source = source.node;
   order.epoch = arcs_.view()->changed_at(arc.arc);
   const Instant began = parts_.loop.clock().now();
-  order.deadline = began + pull_time;
+  // An owner that is itself catching up must not make this node scan the arc: see StreamSharer.
+  order.with_record = false;
   if (OwnedArc* const owned = arcs_.find(arc))
     order.may_stream = owned->ledger.peers[source.node].log_is_cut;
   order.with_rests = with_rests;

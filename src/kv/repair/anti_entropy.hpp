@@ -18,6 +18,7 @@
 #include "kv/repair/region_fetch.hpp"
 #include "kv/repair/region_lag.hpp"
 #include "kv/repair/repair_parts.hpp"
+#include "kv/repair/stream_sharer.hpp"
 #include "kv/replica/lag.hpp"
 #include "runtime/nursery.hpp"
 
@@ -116,6 +117,7 @@ class AntiEntropy final : public RemoteOwners {
   OwnedArcs arcs_;
   DotLogTrimmer trimmer_;
   BootAgreement boots_;
+  StreamSharer sharer_;
   RegionLagMeter meter_;
   std::unique_ptr<Timer> timer_;
   std::unique_ptr<Timer> region_timer_;

@@ -14,7 +14,8 @@ namespace {
 using Word = Result<std::uint64_t>;
 
 // Of all keys with a rest and what that is; 0 if there are none. `only`: other dots do not count.
-Word hash_rests(engine::Db& db, ArcId arc, const std::optional<DotSet>& only) {
+Word hash_rests(engine::Db& db, ArcId arc, const std::optional<DotSet>& only,
+                const Passed& passed) {
   const std::string prefix = rest_prefix(arc);
   const auto rows = db.scan(clocks_table, {prefix, prefix_end(prefix)});
   std::uint64_t sum = 0;
@@ -26,10 +27,23 @@ Word hash_rests(engine::Db& db, ArcId arc, const std::optional<DotSet>& only) {
     if (!*record) continue;
     const Result<Object> object = decode_record(**record);
     if (!object) return object.error();
-    const DotSet rest = only ? object->rest.intersection(*only) : object->rest;
+    DotSet rest = only ? object->rest.intersection(*only) : object->rest;
+    rest.subtract(passed.dead_for(*key));  // only owners that have rewritten the key have done so
     if (!rest.empty()) sum += hash64(*key, rest.hash()) | 1;
   }
   if (const Status status = rows->status(); !status) return status.error();
+  return sum;
+}
+
+// Of the sealed dots that only the stream record has, range by range; 0 if there are none.
+std::uint64_t hash_record(const std::vector<Stretch>& record, const DotSet& boots) {
+  std::uint64_t sum = 0;
+  for (const Stretch& stretch : record) {
+    const DotSet sealed = stretch.clock.intersection(boots);
+    // The terms of adjacent ranges with equal dots cancel, so the sum ignores how they are split.
+    if (!sealed.empty())
+      sum += hash64(stretch.end, sealed.hash()) - hash64(stretch.start, sealed.hash());
+  }
   return sum;
 }
 
@@ -47,7 +61,10 @@ Task<Word> BootAgreement::rests_of(ArcId arc, std::optional<DotSet> only) {
   if (!parts_.home.state().log_is_whole(arc))
     co_return Error{ErrorCode::busy,
                     "the markers of the arc's unsettled keys are still being written"};
-  auto work = [&db = parts_.db, arc, only = std::move(only)] { return hash_rests(db, arc, only); };
+  auto work = [&db = parts_.db, arc, only = std::move(only),
+               passed = parts_.home.streams().passed(arc)] {
+    return hash_rests(db, arc, only, passed);
+  };
   auto hashing = on_lane<std::uint64_t>(parts_.lane, std::move(work));
   co_return co_await std::move(hashing);
 }
@@ -61,6 +78,7 @@ Task<Result<Agreement>> BootAgreement::agree(DotSet boots) {
   agreement.keeps_hints = *hints > 0 || !arcs_.left(*arcs_.view()).empty();
   const std::vector<ArcId> arcs = arcs_.ids();
   for (const ArcId arc : arcs) {
+    const Passed record = parts_.home.streams().record_of(arc);
     const Result<DotSet> clock = co_await parts_.home.streams().durable_clock(arc);
     if (!clock) co_return clock.error();
     // Under replication lag, the other dots of residual contexts differ all the time.
@@ -69,6 +87,8 @@ Task<Result<Agreement>> BootAgreement::agree(DotSet boots) {
     const Word rests = co_await rests_of(arc, std::move(sealed));
     if (!rests) co_return rests.error();
     agreement.arcs.push_back({arc, clock->intersection(boots).hash(), *rests});
+    if (arcs_.view()->supports(Feature::range_streams))
+      agreement.arcs.back().rests += hash_record(record_beyond(arc, record, *clock), boots);
     const OwnedArc* const owned = arcs_.find(arc);
     if (*rests != 0 && owned != nullptr) rests_wanted_[arc] = owned->readers;
   }

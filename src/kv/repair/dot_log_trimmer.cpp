@@ -1,5 +1,6 @@
 #include "kv/repair/dot_log_trimmer.hpp"
 
+#include "base/check.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/repair/arc_status.hpp"
 #include "kv/repair/dot_log.hpp"
@@ -98,6 +99,7 @@ Task<Status> DotLogTrimmer::keep_log(ArcId arc) {
   kept.subtract(parts_.home.committer().journal().held(arc));
   DotSet everywhere = ledger.common(kept, owned.others);
   everywhere = retention_.free(arc, everywhere, *parts_.metadata.view(), now);
+  check(mine->covers(everywhere));  // R12: entries of a stream in progress must stay
   const Status trimmed = co_await trim(arc, std::move(everywhere));
   if (!trimmed || arcs_.find(arc) == nullptr) co_return trimmed;
   const ArcLedger& after = arcs_.find(arc)->ledger;

@@ -1,5 +1,6 @@
 #include "kv/repair/range_rebuild.hpp"
 
+#include "base/check.hpp"
 #include "base/coding.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/storage/bucket_places.hpp"
@@ -107,6 +108,8 @@ Task<Status> RangeRebuild::quarantine_replicated(engine::Damage damage) {
   marker_ = std::move(marker);
   parts_.gate.set(marker_.ranges, true);
   arcs = co_await stored_arcs(range);  // no arc can be added now
+  // R17: no request may see an arc between the loss of its clock and its refill.
+  for (const ArcId arc : arcs) check(parts_.gate.covers(arc));
   done = co_await give_up_clocks(parts_.node, std::move(arcs));
   if (done) done = co_await discard(std::move(damage));
   parts_.gate.set(marker_.ranges, marker_.clocks_suspect);

@@ -1,5 +1,6 @@
 #include "kv/repair/refill.hpp"
 
+#include "base/check.hpp"
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "engine/offline/repair.hpp"
@@ -21,7 +22,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration pull_time = 60s;
 constexpr Duration try_again = 500ms;
 constexpr std::string_view refill_key = "lost";  // docs/formats.md
 constexpr std::string_view regional_key = "lost-regional";
@@ -105,7 +105,6 @@ Task<Status> pull_from(RepairedNode& node, const cluster::View& view, ArcId arc,
   order.arc = arc;
   order.source = source;
   order.epoch = view.changed_at(arc.arc);
-  order.deadline = node.clock.now() + pull_time;
   order.with_rests = true;
   order.may_stream = !differences;
   Result<Pulled> pulled = co_await node.homes.pull(order);
@@ -114,6 +113,7 @@ Task<Status> pull_from(RepairedNode& node, const cluster::View& view, ArcId arc,
     pulled = co_await node.homes.pull(order);
   }
   if (!pulled) co_return pulled.error();
+  check(!pulled->stream_needed);  // R17: a source counts only once its clock is covered
   co_return Status();
 }
 

@@ -208,6 +208,15 @@ engine::Batch HomeCommitter::batch_of(const Changes& changes) {
 
 void HomeCommitter::put_key(engine::Batch& batch, ArcId arc, HeldKey key, const Object& object,
                             const SharedBytes& record_head) const {
+  put_object(batch, arc, key, object, record_head);
+  if (object.empty() || !key->second.object.empty()) return;
+  const std::string place = place_row(key->first);
+  if (!place.empty() && !places_.contains(place))
+    batch.put(clocks_table, place, std::string_view());
+}
+
+void HomeCommitter::put_object(engine::Batch& batch, ArcId arc, HeldKey key, const Object& object,
+                               const SharedBytes& record_head) {
   put_name(batch, key->first, key->second.object, object);
   if (object.empty()) {
     batch.remove(data_table, key->first);
@@ -215,9 +224,6 @@ void HomeCommitter::put_key(engine::Batch& batch, ArcId arc, HeldKey key, const 
     batch.put(
         data_table, key->first,
         record_head.empty() ? encode_record(object) : record_pieces(record_head, object.live));
-    const std::string place = key->second.object.empty() ? place_row(key->first) : std::string();
-    if (!place.empty() && !places_.contains(place))
-      batch.put(clocks_table, place, std::string_view());
   }
   const bool unsettled = !object.rest.empty();
   if (unsettled && !key->second.unsettled)

@@ -49,6 +49,9 @@ class HomeCommitter {
   /// Adds the rows that change a held key to `object`.
   void put_key(engine::Batch& batch, ArcId arc, HomeState::HeldKey key, const Object& object,
                const SharedBytes& record_head = {}) const;
+  /// The same without the row that notes the key's place.
+  static void put_object(engine::Batch& batch, ArcId arc, HomeState::HeldKey key,
+                         const Object& object, const SharedBytes& record_head);
   /// Every stretch in which a bucket gets a key is noted again (kv/storage/bucket_places.hpp): rows
   /// may have gone since.
   void forget_places() { places_ = KnownPlaces(); }

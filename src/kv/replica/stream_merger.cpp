@@ -1,10 +1,12 @@
 #include "kv/replica/stream_merger.hpp"
 
 #include "base/check.hpp"
+#include "kv/storage/bucket_places.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <set>
 #include <utility>
 
@@ -27,18 +29,40 @@ bool cannot_be_read(const Error& error) {
   return error.code == ErrorCode::corruption || error.code == ErrorCode::io;
 }
 
-const Frame* frame_for(const std::vector<KeyFrame>& frames, std::string_view key) {
-  const auto at = std::ranges::lower_bound(frames, key, {}, &KeyFrame::data_key);
-  return at != frames.end() && at->data_key == key ? &at->frame : nullptr;
+/// The context that all frames of the part share.
+const DotSet& shared_context(const StreamPart& part) {
+  return part.passed ? part.passed->clock : part.common;
+}
+
+bool is_deferred(const StreamPart& part, const Dot& dot) {
+  return part.defers_dots && part.passed->clock.contains(dot);
+}
+
+/// What the other replica has of a key for which it sent no frame.
+Frame implied_frame(const StreamPart& part, const Object& local) {
+  Frame frame;
+  for (const Sibling& value : local.live)
+    if (part.common.contains(value.dot) &&
+        !std::binary_search(part.dead.begin(), part.dead.end(), value.dot))
+      frame.live.push_back(value);
+  return frame;
 }
 
 }  // namespace
 
 /// What a part leaves behind, not installed yet.
 struct StreamMerger::PartDraft {
+  struct Key {
+    HeldKey key;
+    Object object;
+    SharedBytes record_head;
+  };
+
   DotSet seen;
   Passed passed;
-  std::vector<std::pair<HeldKey, Object>> changed;
+  WallTime now = 0;
+  std::deque<Hold> absent;
+  std::vector<Key> changed;
   std::vector<std::pair<Dot, std::string_view>> learned;
   std::vector<std::string_view> unverified;  ///< See kv/repair/key_verifier.hpp.
 };
@@ -48,6 +72,9 @@ StreamMerger::Watch::Watch(StreamMerger& merger, ArcId arc, std::string start, s
   HomeState::ChangedKeys*& place = state_.arcs[arc_].watch;
   check(place == nullptr);
   place = &changed_;
+  // A scan does not see changes that are queued and not yet durable.
+  for (const auto& [name, key] : state_.keys)
+    if (key.pending > 0 && key.arc == arc) changed_.note(name);
 }
 
 StreamMerger::Watch::~Watch() { state_.arcs[arc_].watch = nullptr; }
@@ -101,11 +128,12 @@ Result<DotSet> StreamMerger::visible_clock(ArcId id) const {
 }
 
 Task<Status> StreamMerger::merge_part(StreamPart part, const Watch* watch) {
+  check(part.passed || (watch == nullptr && !part.defers_dots));
   Holds holds;
   Status unread;
   const Status held = co_await hold_changed(part, watch, holds, unread);
   if (!held) co_return held;
-  const Status merged = co_await commit_part(std::move(part), holds);
+  const Status merged = co_await commit_part(std::move(part), holds, watch != nullptr);
   if (!merged) co_return merged;
   co_return unread;
 }
@@ -118,8 +146,14 @@ Task<Status> StreamMerger::merge_part(StreamPart part, const Watch* watch) {
 Task<Status> StreamMerger::hold_changed(const StreamPart& part, const Watch* watch, Holds& holds,
                                         Status& unread) {
   std::set<std::string> names(part.local_keys.begin(), part.local_keys.end());
-  for (const KeyFrame& frame : part.frames) names.insert(frame.data_key);
-  if (watch != nullptr) names.insert(watch->changed().begin(), watch->changed().end());
+  if (watch == nullptr)
+    for (const KeyFrame& frame : part.frames) names.insert(frame.data_key);
+  const auto add_changed = [&] {
+    if (watch == nullptr) return;
+    for (const std::string& name : watch->changed())
+      if (part.passed->contains(name)) names.insert(name);
+  };
+  add_changed();
   for (std::size_t looked_at = 0; looked_at < names.size();) {
     looked_at = names.size();
     for (const std::string& name : names) {
@@ -137,80 +171,165 @@ Task<Status> StreamMerger::hold_changed(const StreamPart& part, const Watch* wat
       const std::string_view held = hold->key()->first;
       holds.emplace(held, std::move(hold));
     }
-    if (watch != nullptr) names.insert(watch->changed().begin(), watch->changed().end());
+    add_changed();
   }
   co_return Status();
 }
 
-// Rule R6 for each key, over one clock that grows with them.
-Result<StreamMerger::PartDraft> StreamMerger::merge_frames(ArcState& arc, const StreamPart& part,
-                                                           const Holds& holds) {
-  PartDraft draft{arc.seen, arc.passed, {}, {}, {}};
-  const DotSet clock = part.passed ? part.passed->clock : DotSet();
-  for (const auto& [name, hold] : holds) {
-    const HeldKey key = hold->key();
-    const Frame* told = frame_for(part.frames, name);
-    Frame frame = told != nullptr ? *told : Frame();
-    frame.context.add(clock);
-    for (const Sibling& sibling : frame.live)
-      state_.stamps.observe(sibling.stamp, parts_.clock.wall());
-    Object object = key->second.object;
-    // Where the clock was given up what is left here is news to it, and perhaps to others.
-    for (const Sibling& sibling : object.live) {
-      if (draft.seen.contains(sibling.dot)) continue;
-      draft.seen.add(sibling.dot);
-      draft.learned.emplace_back(sibling.dot, name);
-      if (!frame.context.contains(sibling.dot)) draft.unverified.push_back(name);
-    }
-    const DotSet passed = state_.fold_passed(arc, key->first, object);
-    const Change change = merge(object, draft.seen, frame);
-    object.rest.subtract(passed);
-    object.rest.subtract(clock);  // the stretch says it from now on
-    state_.count(key->first, key->second.object, object, change);
-    for (const Dot& dot : change.learned) draft.learned.emplace_back(dot, name);
-    const auto minted = state_.reconcile_retries(arc, key->first, object, draft.seen, change);
-    if (!minted) return minted.error();
-    if (*minted) draft.learned.emplace_back(**minted, name);
-    draft.changed.emplace_back(key, std::move(object));
+Status StreamMerger::merge_keys(StreamPart& part, const Holds& holds, bool others_absent,
+                                PartDraft& draft) {
+  draft.changed.reserve(part.frames.size());
+  for (KeyFrame& told : part.frames) {
+    check(!part.passed || part.passed->contains(told.data_key));
+    for (const Sibling& value : told.frame.live) state_.stamps.observe(value.stamp, draft.now);
+    Status merged;
+    if (const auto held = holds.find(told.data_key); held != holds.end())
+      merged = merge_key(part, held->second->key(), std::move(told.frame), draft);
+    else if (others_absent)
+      merged = merge_absent(part, told, draft);
+    else
+      check(!part.passed);  // R13: no range is recorded with a key left out
+    if (!merged) return merged;
   }
-  return draft;
+  for (const auto& [name, hold] : holds) {
+    if (std::ranges::binary_search(part.frames, name, {}, &KeyFrame::data_key)) continue;
+    const HeldKey key = hold->key();
+    if (Status merged = merge_key(part, key, implied_frame(part, key->second.object), draft);
+        !merged)
+      return merged;
+  }
+  return {};
 }
 
-Task<Status> StreamMerger::commit_part(StreamPart part, Holds& holds) {
-  ArcState& arc = state_.arcs[part.arc];
-  if (arc.dropping) co_return being_dropped(part.arc);
-  if (parts_.fence != nullptr && !parts_.fence->writable(part.arc))
-    co_return Error{ErrorCode::stale_epoch, "this node is not a replica of " + named(part.arc)};
-  if (const Status in = gate_.admit_stream(part.arc, part.epoch); !in) co_return in;
-  if (part.passed && part.passed->start != arc.passed.next())
-    co_return Error{ErrorCode::busy, "the stream of " + named(part.arc) + " was restarted"};
-  if (part.passed && !arc.passed.room())
-    co_return Error{ErrorCode::busy, "the stream of " + named(part.arc) +
-                                         " was interrupted too often: restart its source nodes"};
-  const bool had_row = !arc.passed.empty();
-  Result<PartDraft> merged = merge_frames(arc, part, holds);
-  if (!merged) co_return merged.error();
-  PartDraft& draft = *merged;
-  if (part.passed) {
-    draft.passed.add(std::move(*part.passed));
-    // Only now is every effect of the clock here, whatever its key.
-    if (draft.passed.complete()) draft.seen.add(draft.passed.adopt());
-  }
-  draft.passed.forget(draft.seen);
-  for (auto& [key, object] : draft.changed) ouro::kv::settle(object, draft.seen);
-  std::erase_if(draft.changed,
-                [](const auto& entry) { return same(entry.first->second.object, entry.second); });
+// The scan of the range and the Watch show that the key is absent, which saves a lookup.
+Status StreamMerger::merge_absent(const StreamPart& part, KeyFrame& told, PartDraft& draft) {
+  if (state_.parted_from(part.arc, told.data_key))
+    return Error{ErrorCode::stale_epoch,
+                 "a bucket of " + named(part.arc) + " has other replicas now"};
+  const HeldKey key = draft.absent.emplace_back(state_, told.data_key).key();
+  key->second.arc = part.arc;
+  key->second.loaded = true;
+  Frame& frame = told.frame;
+  const auto is_new = [&](const Dot& dot) {
+    return is_deferred(part, dot) && !draft.seen.contains(dot) &&
+           !draft.passed.knows(key->first, dot);
+  };
+  if (!key->second.object.empty() || frame.live.size() != 1 || !frame.context.empty() ||
+      !is_new(frame.live.front().dot))
+    return merge_key(part, key, std::move(frame), draft);
+  draft.changed.push_back({key, {std::move(frame.live), {}}, std::move(told.record_head)});
+  return {};
+}
 
+// R6. The merge sees only those dots of the clocks that concern this key, so that its cost does not
+// depend on their size.
+Status StreamMerger::merge_key(const StreamPart& part, HeldKey key, Frame frame, PartDraft& draft) {
+  const std::string& name = key->first;
+  Object object = key->second.object;
+  DotSet seen;
+  for (const Sibling& value : object.live) {
+    if (shared_context(part).contains(value.dot)) frame.context.add(value.dot);
+    seen.add(value.dot);
+    if (draft.seen.contains(value.dot) || draft.passed.knows(name, value.dot) ||
+        is_deferred(part, value.dot))
+      continue;
+    // Where the clock was given up what is left here is news to it, and perhaps to others.
+    draft.seen.add(value.dot);
+    draft.learned.emplace_back(value.dot, name);
+    if (!frame.context.contains(value.dot)) draft.unverified.push_back(name);
+  }
+  for (const Sibling& value : frame.live) {
+    if (draft.seen.contains(value.dot)) seen.add(value.dot);
+    if (draft.passed.knows(name, value.dot)) object.rest.add(value.dot);
+  }
+  const Change change = merge(object, seen, frame);
+
+  const auto learn = [&](const Dot& dot) {
+    if (draft.seen.contains(dot)) return;
+    draft.learned.emplace_back(dot, name);
+    if (!is_deferred(part, dot)) draft.seen.add(dot);
+  };
+  for (const Dot& dot : frame.names) learn(dot);
+  for (const Sibling& value : frame.live)
+    if (!is_deferred(part, value.dot)) learn(value.dot);
+  if (!object.rest.empty()) {
+    object.rest.subtract(draft.passed.dead_for(name));
+    object.rest.subtract(shared_context(part));  // the stretch or the clock says it from now on
+  }
+  state_.count(name, key->second.object, object, change);
+  const auto minted =
+      state_.reconcile_retries(state_.arcs[part.arc], name, object, draft.seen, change);
+  if (!minted) return minted.error();
+  if (*minted) draft.learned.emplace_back(**minted, name);
+  draft.changed.push_back({key, std::move(object), {}});
+  return {};
+}
+
+Status StreamMerger::admit_part(const StreamPart& part) {
+  const ArcState& arc = state_.arcs[part.arc];
+  if (arc.dropping) return being_dropped(part.arc);
+  if (parts_.fence != nullptr && !parts_.fence->writable(part.arc))
+    return Error{ErrorCode::stale_epoch, "this node is not a replica of " + named(part.arc)};
+  if (Status in = gate_.admit_stream(part.arc, part.epoch); !in) return in;
+  // Either shows that the clock was discarded since the round began (T14).
+  if (!arc.seen.covers(part.common) || (part.passed && part.passed->start != arc.passed.next()))
+    return Error{ErrorCode::busy, "the stream of " + named(part.arc) + " was restarted"};
+  if (part.passed && !arc.passed.room())
+    return Error{ErrorCode::busy, "the stream of " + named(part.arc) +
+                                      " was interrupted too often: restart its source nodes"};
+  return {};
+}
+
+engine::Batch StreamMerger::batch_of(const StreamPart& part, const PartDraft& draft) {
+  constexpr std::size_t usual_rows_size = 128, copied_size_max = 2048;
+  const ArcState& arc = state_.arcs[part.arc];
+  std::size_t size = 0;
+  for (const PartDraft::Key& each : draft.changed)
+    size += usual_rows_size + std::min(bytes_of(each.object), copied_size_max);
   engine::Batch batch;
-  for (const auto& [key, object] : draft.changed) committer_.put_key(batch, part.arc, key, object);
+  batch.reserve(size);
+  std::set<std::string> places;
+  for (const auto& [key, object, record_head] : draft.changed) {
+    // R2: a live dot that neither knows would not be remembered once it is replaced.
+    for (const Sibling& value : object.live)
+      check(draft.passed.knows(key->first, value.dot) || draft.seen.contains(value.dot));
+    HomeCommitter::put_object(batch, part.arc, key, object, record_head);
+    if (key->second.object.empty()) places.insert(place_row(key->first));
+  }
+  for (const std::string& place : places)
+    if (!place.empty()) batch.put(clocks_table, place, std::string_view());
   for (const auto& [dot, name] : draft.learned)
+    batch.put(changes_table, change_key(part.arc, dot), name);
+  for (const auto& [dot, name] : part.log)
     batch.put(changes_table, change_key(part.arc, dot), name);
   for (const std::string_view name : draft.unverified)
     batch.put(clocks_table, unverified_key(name), std::string());
   // With a stream record there is always a clock: it says who has taken a part of both.
-  if (draft.seen != arc.seen || (draft.passed != arc.passed && !arc.clock_row))
+  if (draft.seen != arc.seen || (!arc.clock_row && (draft.passed != arc.passed || !batch.empty())))
     batch.put(clocks_table, clock_key(part.arc), encode_clock(draft.seen, arc.parted));
   if (draft.passed != arc.passed) put_passed(batch, part.arc, draft.passed);
+  return batch;
+}
+
+Task<Status> StreamMerger::commit_part(StreamPart part, const Holds& holds, bool others_absent) {
+  if (const Status admitted = admit_part(part); !admitted) co_return admitted;
+  ArcState& arc = state_.arcs[part.arc];
+  const bool had_row = !arc.passed.empty();
+  PartDraft draft{arc.seen, arc.passed, parts_.clock.wall(), {}, {}, {}, {}};
+  if (const Status merged = merge_keys(part, holds, others_absent, draft); !merged)
+    co_return merged;
+  if (part.passed) {
+    draft.passed.add(std::move(*part.passed), draft.seen);
+    // Only now is every effect of the clock here, whatever its key.
+    if (draft.passed.complete()) draft.seen.add(draft.passed.adopt());
+  }
+  draft.passed.forget(draft.seen);
+  for (PartDraft::Key& each : draft.changed) ouro::kv::settle(each.object, draft.seen);
+  std::erase_if(draft.changed, [](const PartDraft::Key& each) {
+    return same(each.key->second.object, each.object);
+  });
+
+  engine::Batch batch = batch_of(part, draft);
   if (batch.empty()) co_return Status();
   if (!draft.passed.empty()) state_.expect_stream_row(arc);
   UniqueFunction<void()> install([&arc, &draft] { install_part(arc, draft); });
@@ -218,26 +337,27 @@ Task<Status> StreamMerger::commit_part(StreamPart part, Holds& holds) {
   if (!durable) co_return durable;
   if (!draft.unverified.empty()) parts_.reader.rebuilding().note_unverified();
   if (had_row) state_.release_stream_row(arc);
-  for (const auto& [key, object] : draft.changed)
-    state_.repaired.note(key->first, parts_.clock.wall());
+  const WallTime now = parts_.clock.wall();
+  for (const PartDraft::Key& each : draft.changed) state_.repaired.note(each.key->first, now);
   co_return durable;
 }
 
 void StreamMerger::install_part(ArcState& arc, PartDraft& draft) {
   arc.grown = arc.grown || draft.seen != arc.seen;
-  arc.clock_row = arc.clock_row || draft.seen != arc.seen || draft.passed != arc.passed;
+  arc.clock_row = true;
   arc.seen = std::move(draft.seen);
   arc.passed = std::move(draft.passed);
-  for (auto& [key, object] : draft.changed) {
+  for (auto& [key, object, record_head] : draft.changed) {
     KeyState& state = key->second;
     state.object = std::move(object);
     state.unsettled = !state.object.rest.empty();
     if (state.unsettled) arc.unsettled = arc.new_rest = true;
-    if (arc.watch != nullptr) arc.watch->note(key->first);
   }
 }
 
 const Passed& StreamMerger::passed(ArcId arc) { return state_.arcs[arc].passed; }
+
+Passed StreamMerger::record_of(ArcId arc) { return gate_.arrive(arc) ? passed(arc) : Passed(); }
 
 Task<void> StreamMerger::settle_streams(ArcId id) {
   Passed passed = state_.arcs[id].passed;

@@ -21,16 +21,27 @@ namespace ouro::kv {
 struct KeyFrame {
   std::string data_key;
   Frame frame;
+  SharedBytes record_head = {};  ///< Of a record with just `frame.live`, if one is at hand.
 };
 
 /// Frames to be merged in one atomic batch.
 struct StreamPart {
   ArcId arc;
   std::vector<KeyFrame> frames;  ///< Ascending by key, each once.
-  /// The frames are all keys that a replica with this clock has there; any other key is absent.
+  /// The frames are all that a replica with this clock has there, apart from the live values in
+  /// `common` - `dead`. Its clock is part of each frame's context.
   std::optional<Stretch> passed;
-  std::vector<std::string> local_keys;  ///< With `passed`: the keys this node durably had there.
-  Epoch epoch = never_stale;            ///< At which the replica was first asked for them.
+  /// With a Watch: the keys that this node had there and that the part may change. A key that has a
+  /// frame and is not among them is taken to be absent here.
+  std::vector<std::string> local_keys;
+  Epoch epoch = never_stale;  ///< At which the replica was first asked for them.
+  /// Dots that both replicas have seen. Without `passed`, they are part of each frame's context.
+  DotSet common;
+  std::vector<Dot> dead;  ///< In ascending order.
+  /// The dots of the clock of `passed` stay out of the arc's clock until the stream ends. They
+  /// arrive in random order, and would split it into about one interval for every four keys.
+  bool defers_dots = false;
+  std::vector<std::pair<Dot, std::string>> log;  ///< Entries of the other replica's dot log.
 };
 
 class StreamMerger {
@@ -59,6 +70,8 @@ class StreamMerger {
 
   /// How far a stream of the arc has come. Valid until the next await.
   const Passed& passed(ArcId arc);
+  /// A copy of the stream record, also of an arc that has not been used since it was split off.
+  Passed record_of(ArcId arc);
   /// R17: this node has lost some of what the clock claims. The arc must then be streamed anew.
   Task<Status> forget_clock(ArcId arc);
 
@@ -87,8 +100,12 @@ class StreamMerger {
 
   Task<Status> hold_changed(const StreamPart& part, const Watch* watch, Holds& holds,
                             Status& unread);
-  Result<PartDraft> merge_frames(ArcState& arc, const StreamPart& part, const Holds& holds);
-  Task<Status> commit_part(StreamPart part, Holds& holds);
+  Status admit_part(const StreamPart& part);
+  Status merge_keys(StreamPart& part, const Holds& holds, bool others_absent, PartDraft& draft);
+  Status merge_absent(const StreamPart& part, KeyFrame& told, PartDraft& draft);
+  Status merge_key(const StreamPart& part, HeldKey key, Frame frame, PartDraft& draft);
+  engine::Batch batch_of(const StreamPart& part, const PartDraft& draft);
+  Task<Status> commit_part(StreamPart part, const Holds& holds, bool others_absent);
   static void install_part(ArcState& arc, PartDraft& draft);
   Task<Status> replace_passed(ArcId arc, Passed passed);
   static void forget(ArcState& arc, bool clock_row);

@@ -3,11 +3,11 @@
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "kv/model/object.hpp"
-#include "kv/model/stretches.hpp"
 #include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/tables.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace ouro::kv {
@@ -26,44 +26,50 @@ engine::ReadOptions in_passing(const ArcSnapshot& at) {
   return options;
 }
 
-/// The arc's keys from `start` on.
-engine::Range from(const ArcSnapshot& at, const std::string& start) {
-  engine::Range range = arc_range(at.arc);
-  if (start > range.start) range.start = start;
-  return range;
-}
-
 /// What this replica's own streams have passed over from a key on, and its clock does not say yet.
 struct Beyond {
   DotSet dead;        ///< For all keys there, unless they are live.
   std::string until;  ///< Another key, from which on that is different; empty: none.
 };
 
-Result<Beyond> beyond_clock(const ArcSnapshot& at, const std::string& start) {
-  Beyond beyond;
-  const auto row = at.db->get(clocks_table, stream_key(at.arc), reading(at));
-  if (!row) return row.error();
-  if (!*row) return beyond;
-  const Result<std::vector<Stretch>> stretches = stretches_of((*row)->view());
-  if (!stretches) return stretches.error();
-  const Result<DotSet> seen = clock_in(at);
-  if (!seen) return seen.error();
-  for (const Stretch& stretch : *stretches) {
-    if (seen->covers(stretch.clock)) continue;
-    if (stretch.contains(start)) beyond.dead.add(stretch.clock.difference(*seen));
-    for (const std::string& bound : {stretch.start, stretch.end})
-      if (bound > start && (beyond.until.empty() || bound < beyond.until)) beyond.until = bound;
-  }
-  return beyond;
+Result<Beyond> beyond_clock(const ArcSnapshot& at, const DotSet& seen, const std::string& start) {
+  const Result<Passed> passed = passed_in(at);
+  if (!passed) return passed.error();
+  const engine::Range arc = arc_range(at.arc);
+  const std::string first = std::max(start, arc.start);
+  std::vector<Stretch> stretches = passed->beyond(seen, first, arc.end);
+  if (stretches.empty()) return Beyond();
+  Stretch& next = stretches.front();
+  if (next.start != first) return Beyond{{}, next.start};
+  return Beyond{std::move(next.clock), next.end == arc.end ? std::string() : next.end};
 }
 
-/// Is the key counted in this (arc, N)? The range sees to the arc.
-Result<bool> belongs(const ArcSnapshot& at, std::string_view key) {
-  const Result<DataKey> parsed = parse_data_key(key);
-  if (!parsed) return parsed.error();
-  // What a dropped bucket left belongs nowhere: it is removed by itself.
-  return family_of(*at.view, *parsed) == at.arc.n &&
-         !at.view->is_past(parsed->bucket, parsed->generation);
+/// Omits the record from a filtered chunk if it can. A corrupt one is sent, and fails there.
+bool try_omit(std::string_view key, std::string_view record, const DotSet& common,
+              StreamRead& read) {
+  if (common.empty()) return false;
+  const Result<Object> object = decode_record(SharedBytes(nullptr, record));
+  const auto is_common = [&common](const Sibling& value) { return common.contains(value.dot); };
+  if (!object || !object->rest.empty() || !std::ranges::all_of(object->live, is_common))
+    return false;
+  for (const Sibling& value : object->live) {
+    read.omitted.push_back(value_hash(key, value.dot));
+    read.chunk.omitted.add(read.omitted.back());
+  }
+  return true;
+}
+
+/// The part of `interval` from `dot` on.
+DotSet from_dot(const Interval& interval, const Dot& dot) {
+  DotSet rest;
+  if (dot < Dot{interval.first_actor(), interval.first}) {
+    rest.add(interval);
+  } else if (dot <= Dot{interval.actor, interval.last}) {
+    rest.add(Interval{dot.actor, dot.counter, interval.last});
+    if (dot.actor != interval.actor)
+      rest.add(Interval{interval.actor, 0, counter_max, dot.actor.boot + 1});
+  }
+  return rest;
 }
 
 Result<std::string> record_with_passed(const ArcSnapshot& at, const std::string& key,
@@ -100,25 +106,18 @@ Result<bool> find_logged(const ArcSnapshot& at, DotLogReader& log, const Interva
   return next == interval.last + 1;
 }
 
-/// Values that expire are left out, for each replica forgets them in its own time.
-std::uint64_t content_hash(std::string_view key, const Object& object) {
-  const std::uint64_t nothing = hash64(key);
-  std::uint64_t hash = nothing;
-  for (const Sibling& sibling : object.live) {
-    if (sibling.expires != 0) continue;
-    std::string dot;
-    put_fixed(dot, to_integer(sibling.dot.actor.node));
-    put_fixed(dot, sibling.dot.actor.boot);
-    put_fixed(dot, sibling.dot.counter);
-    hash = hash64(sibling.value, hash64(dot, hash));
-  }
-  return hash == nothing ? 0 : hash;
-}
-
 }  // namespace
 
 unsigned family_of(const cluster::View& view, const DataKey& key) {
   return view.bucket(key.bucket, key.generation).family();
+}
+
+Result<bool> belongs(const ArcSnapshot& at, std::string_view key) {
+  const Result<DataKey> parsed = parse_data_key(key);
+  if (!parsed) return parsed.error();
+  // What a dropped bucket left belongs nowhere: it is removed by itself.
+  return family_of(*at.view, *parsed) == at.arc.n &&
+         !at.view->is_past(parsed->bucket, parsed->generation);
 }
 
 engine::Range arc_range(ArcId arc) {
@@ -150,38 +149,95 @@ Result<Passed> passed_in(const ArcSnapshot& at) {
   return *row ? Passed::decode((*row)->view()) : Result<Passed>(Passed());
 }
 
-Result<Chunk> read_stream(const ArcSnapshot& at, const std::string& start,
-                          const ScanLimits& limits) {
-  engine::Range range = from(at, start);
-  Result<Beyond> beyond = beyond_clock(at, range.start);
-  if (!beyond) return beyond.error();
-  Chunk chunk;
-  if (!beyond->until.empty() && (range.end.empty() || beyond->until < range.end))
-    range.end = chunk.end = beyond->until;
-  std::string records;
-  std::size_t bytes = 0, visited = 0;
-  const auto rows = at.db->scan(data_table, range, in_passing(at));
+std::vector<Stretch> record_beyond(ArcId arc, const Passed& passed, const DotSet& seen) {
+  if (passed.empty()) return {};
+  const engine::Range range = arc_range(arc);
+  return passed.beyond(seen, range.start, range.end);
+}
+
+Result<Visited> visit_records(const ArcSnapshot& at, const engine::Range& range,
+                              const ScanLimits& limits, const RecordVisitor& visit) {
+  engine::Range within = arc_range(at.arc);
+  if (range.start > within.start) within.start = range.start;
+  if (!range.end.empty()) within.end = range.end;
+  Visited visited{range.end};
+  const auto rows = at.db->scan(data_table, std::move(within), in_passing(at));
   for (rows->seek_to_first(); rows->valid(); rows->next()) {
-    const std::size_t size = rows->key().size() + rows->value().size();
-    const Result<bool> ours = belongs(at, rows->key());
+    const std::string_view key = rows->key(), record = rows->value();
+    const Result<bool> ours = belongs(at, key);
     if (!ours) return ours.error();
-    const bool full = chunk.entries.size() >= limits.keys ||
-                      (!chunk.entries.empty() && *ours && bytes + size > limits.bytes);
-    if (full || visited >= limits.visited_bytes) {
-      chunk.end = rows->key();
+    if (visited.bytes >= limits.visited_bytes || (*ours && !visit(key, record))) {
+      visited.end = key;
       break;
     }
-    visited += size;
-    if (!*ours) continue;
-    bytes += size;
-    chunk.entries.push_back({std::string(rows->key()), {}, rows->value().size()});
-    records.append(rows->value());
+    visited.bytes += key.size() + record.size();
   }
   if (const Status status = rows->status(); !status) return status.error();
+  return visited;
+}
+
+std::uint64_t value_hash(std::string_view data_key, const Dot& dot) {
+  std::array<char, 16> bytes{};
+  store_fixed(bytes.data(), to_integer(dot.actor.node));
+  store_fixed(bytes.data() + 4, dot.actor.boot);
+  store_fixed(bytes.data() + 8, dot.counter);
+  return hash64(data_key, hash64({bytes.data(), bytes.size()}));
+}
+
+Result<StreamRead> read_stream(const ArcSnapshot& at, const std::string& start,
+                               const DotSet& theirs, const ScanLimits& limits) {
+  Result<DotSet> clock = clock_in(at);
+  if (!clock) return clock.error();
+  Result<Beyond> beyond = beyond_clock(at, *clock, start);
+  if (!beyond) return beyond.error();
+  clock->add(beyond->dead);
+  const DotSet common = clock->intersection(theirs);
+  StreamRead read;
+  Chunk& chunk = read.chunk;
+  std::string records;
+  std::size_t bytes = 0;
+  const auto add = [&](std::string_view key, std::string_view record) {
+    if (chunk.entries.size() >= limits.keys || read.omitted.size() >= limits.omitted_dots)
+      return false;
+    if (try_omit(key, record, common, read)) return true;
+    const std::size_t size = key.size() + record.size();
+    if (!chunk.entries.empty() && bytes + size > limits.bytes) return false;
+    if (records.empty()) records.reserve(std::min(limits.bytes, size * limits.keys));
+    bytes += size;
+    chunk.entries.push_back({std::string(key), {}, record.size()});
+    records.append(record);
+    return true;
+  };
+  Result<Visited> visited = visit_records(at, {start, beyond->until}, limits, add);
+  if (!visited) return visited.error();
+  chunk.end = std::move(visited->end);
+  read.skipped_bytes = visited->bytes - bytes;
   if (!beyond->dead.empty())
     chunk.entries.insert(chunk.entries.begin(), ChunkEntry{{}, std::move(beyond->dead), 0});
   chunk.records = SharedBytes(std::move(records));
-  return chunk;
+  return read;
+}
+
+Result<LogPage> read_log_page(const ArcSnapshot& at, const DotSet& dots, std::optional<Dot> after,
+                              const ScanLimits& limits) {
+  LogPage page;
+  std::size_t bytes = 0;
+  const auto add = [&](const Dot& dot, std::string_view data_key) {
+    if (dot == after) return true;
+    page.more = page.entries.size() >= limits.keys || bytes >= limits.bytes;
+    if (!page.more) page.entries.push_back({dot, std::string(data_key)});
+    bytes += data_key.size();
+    return !page.more;
+  };
+  DotLogReader log(*at.db, at.arc, at.snapshot);
+  for (const Interval& whole : dots.intervals()) {
+    const DotSet rest = from_dot(whole, after.value_or(Dot()));
+    for (const Interval& interval : rest.intervals()) {
+      if (const Status read = log.read(interval, add); !read) return read.error();
+      if (page.more) return page;
+    }
+  }
+  return page;
 }
 
 Result<std::optional<Difference>> find_difference(const ArcSnapshot& at, const DotSet& missing,
@@ -236,22 +292,15 @@ Result<Chunk> read_difference(const ArcSnapshot& at, const Difference& differenc
 
 Result<FoundKeys> keys_between(const ArcSnapshot& at, const std::string& start,
                                const std::string& end, const ScanLimits& limits) {
-  engine::Range range = from(at, start);
-  if (!end.empty()) range.end = end;
-  FoundKeys found{{}, end};
-  std::size_t visited = 0;
-  const auto rows = at.db->scan(data_table, range, reading(at));
-  for (rows->seek_to_first(); rows->valid(); rows->next()) {
-    if (found.keys.size() >= limits.keys || visited >= limits.visited_bytes) {
-      found.end = rows->key();
-      break;
-    }
-    visited += rows->key().size() + rows->value().size();
-    const Result<bool> ours = belongs(at, rows->key());
-    if (!ours) return ours.error();
-    if (*ours) found.keys.emplace_back(rows->key());
-  }
-  if (const Status status = rows->status(); !status) return status.error();
+  FoundKeys found;
+  const auto add = [&](std::string_view key, std::string_view) {
+    if (found.keys.size() >= limits.keys) return false;
+    found.keys.emplace_back(key);
+    return true;
+  };
+  Result<Visited> visited = visit_records(at, {start, end}, limits, add);
+  if (!visited) return visited.error();
+  found.end = std::move(visited->end);
   return found;
 }
 
@@ -268,31 +317,6 @@ Result<FoundKeys> rows_between(engine::Db& db, engine::TableId table, const engi
   }
   if (const Status status = rows->status(); !status) return status.error();
   return found;
-}
-
-Result<ContentSum> add_content(const ArcSnapshot& at, ContentSum sum, const ScanLimits& limits) {
-  std::size_t visited = 0;
-  const auto rows = at.db->scan(data_table, from(at, sum.next), in_passing(at));
-  sum.next.clear();
-  for (rows->seek_to_first(); rows->valid(); rows->next()) {
-    if (visited >= limits.visited_bytes) {
-      sum.next = rows->key();
-      break;
-    }
-    const std::size_t size = rows->key().size() + rows->value().size();
-    visited += size;
-    const Result<bool> ours = belongs(at, rows->key());
-    if (!ours) return ours.error();
-    if (!*ours) continue;
-    const Result<Object> object = decode_record(SharedBytes(nullptr, rows->value()));
-    if (!object) return object.error();
-    if (object->live.empty()) continue;
-    sum.hash += content_hash(rows->key(), *object);
-    ++sum.keys;
-    sum.bytes += size;
-  }
-  if (const Status status = rows->status(); !status) return status.error();
-  return sum;
 }
 
 }  // namespace ouro::kv

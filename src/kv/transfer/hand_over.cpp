@@ -1,5 +1,6 @@
 #include "kv/transfer/hand_over.hpp"
 
+#include "base/check.hpp"
 #include "kv/transfer/transfer_homes.hpp"
 #include "kv/wire/wire.hpp"
 #include "kv/wire/wire_parts.hpp"
@@ -36,6 +37,8 @@ Status check_heir(const Heir& heir, const PullOrder& order) {
                "the nodes do not agree on the owners of the arc: try again"};
 }
 
+}  // namespace
+
 Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order) {
   const Instant deadline = loop.clock().now() + taken_within;
   Message request = wire_parts::to_wire(HandOverKind::take, order);
@@ -48,8 +51,6 @@ Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order) {
   co_return Status();
 }
 
-}  // namespace
-
 Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const cluster::View> view,
                        ArcId arc) {
   const cluster::Replicas owners = view->replicas(arc.arc, arc.n);
@@ -60,6 +61,7 @@ Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const 
   order.epoch = view->changed_at(arc.arc);
   std::vector<NodeId> heirs(owners.reads.begin(), owners.reads.end());
   const NodeId self = home.state().parts.self.node;
+  check(!owners.contains(self));  // R15: a replica that receives writes has not finished
   std::ranges::stable_partition(heirs, [&](NodeId node) { return view->same_region(node, self); });
   // One owner may lag while the next has all: nothing is streamed before all were asked.
   for (const bool may_stream : {false, true}) {
@@ -76,12 +78,13 @@ Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const 
   co_return taken;
 }
 
-Task<Message> answer_hand_over(Heir heir, NodeId from, Message request, Instant deadline) {
+Task<Message> answer_hand_over(Heir heir, NodeId from, Message request) {
   Result<PullOrder> order = wire_parts::from_wire<PullOrder>(HandOverKind::take, request);
   if (!order) co_return refusal();
   if (const Status owns = check_heir(heir, *order); !owns) co_return encode_take_reply(owns);
   order->source = from;
-  order->deadline = deadline;
+  // A pull that makes progress outlasts the request. The sender asks again until it has ended.
+  order->retry_time = taken_within;
   bool source_failed = false;
   const Result<Pulled> pulled = co_await heir.homes.pull(*order, &source_failed);
   Status taken;

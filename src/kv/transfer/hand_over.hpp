@@ -23,6 +23,10 @@ namespace ouro::kv {
 
 class HomeStore;
 class TransferHomes;
+struct PullOrder;
+
+/// Asks `owner` to pull the arc from this node. On success it durably has all that this node had.
+Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order);
 
 /// On the arc's home loop. Success: it may be dropped, for a node that stays durably has every
 /// write of it that this one has, or nobody can have them: its buckets are gone, or it is damaged
@@ -39,6 +43,6 @@ struct Heir {
 };
 
 /// Pulls the arc from `from`. Answers stale_epoch unless it is an owner, at the order's epoch.
-Task<Message> answer_hand_over(Heir heir, NodeId from, Message request, Instant deadline);
+Task<Message> answer_hand_over(Heir heir, NodeId from, Message request);
 
 }  // namespace ouro::kv

@@ -1,7 +1,6 @@
 #include "kv/transfer/mover.hpp"
 
-#include "base/coding.hpp"
-#include "base/hash.hpp"
+#include "base/check.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "kv/transfer/regional_source.hpp"
 #include "runtime/coroutine.hpp"
@@ -20,24 +19,16 @@ using namespace std::chrono_literals;
 constexpr Duration look_again = 1s;
 constexpr Duration try_again = 500ms;
 constexpr Duration telling_time = 5s;
-/// One pull goes on where it was after this, from a newer snapshot. That costs a stretch each time
-/// (kv/model/passed.hpp), of which there may not be many. A change of plan ends it sooner.
-constexpr Duration pull_time = 1h;
+/// For a source that responds and is busy. A change of plan ends the pull sooner.
+constexpr Duration busy_source_time = 1h;
 constexpr std::size_t fetches_max = 4;
 /// With regions, a small arc takes only round trips. Each fetch that ends within `quick_fetch` lets
-/// one more run at once. Large arcs do not, because their chunks would time out on a slow link.
+/// one more run at once. Large arcs do not, because they already fill a slow link.
 constexpr std::size_t extra_fetches_max = 12;
 constexpr Duration quick_fetch = 3s;
 constexpr Duration witness_time = 3s;
 /// A source that is there and does not answer is done without only after this, as a dead one is.
 constexpr Duration silence_max = 60s;
-
-/// An arc's sums for several families, as one number.
-std::uint64_t combine(const std::vector<std::uint64_t>& hashes) {
-  std::string bytes;
-  for (const std::uint64_t hash : hashes) put_fixed(bytes, hash);
-  return hash64(bytes);
-}
 
 }  // namespace
 
@@ -59,7 +50,14 @@ Task<void> Mover::close() {
 
 std::vector<Transfer> Mover::transfers() const {
   std::vector<Transfer> transfers;
-  for (const auto& [arc, transfer] : under_way_) transfers.push_back(transfer);
+  for (const auto& [arc, fetch] : under_way_) {
+    Transfer& transfer = transfers.emplace_back(fetch);
+    for (const auto& [family, progress] : fetch.families) {
+      transfer.keys += progress->keys;
+      transfer.bytes += progress->bytes;
+      transfer.fraction += progress->fraction / static_cast<double>(fetch.families.size());
+    }
+  }
   return transfers;
 }
 
@@ -146,16 +144,11 @@ Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
     Duration rest = try_again;
     const Status fetched = co_await fetch_all(arc, session, told);
     if (fetched) {
-      const Result<std::uint64_t> hash = co_await content_of(arc);
-      if (hash) {
-        co_await tell(arc, change, session, *hash);
-        break;
-      }
-      under_way_[arc].problem = hash.error().message;
-    } else {
-      under_way_[arc].problem = fetched.error().message;
-      rest += rest_after(fetched.error(), parts_.control.clock().now() - began);
+      co_await tell(arc, change, session);
+      break;
     }
+    under_way_[arc].problem = fetched.error().message;
+    rest += rest_after(fetched.error(), parts_.control.clock().now() - began);
     for (; goes_on() && rest > Duration(); rest -= try_again)
       co_await sleep_until(parts_.control.clock(), parts_.control.clock().now() + try_again);
   }
@@ -169,6 +162,10 @@ Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
 Task<Status> Mover::fetch_all(ring::Arc arc, Epoch session, Told& told) {
   const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
   const cluster::ArcLists lists(*state);
+  auto& progress = under_way_[arc].families;
+  for (const unsigned family : lists.families())
+    if (lists.fetches(parts_.self, arc, family))
+      progress.try_emplace(family, std::make_shared<PullProgress>());
   std::set<NodeId> sources;
   for (const unsigned family : lists.families()) {
     if (!lists.fetches(parts_.self, arc, family)) continue;
@@ -191,6 +188,7 @@ Task<Status> Mover::fetch_all(ring::Arc arc, Epoch session, Told& told) {
     OldOwners::Arc from{family, std::move(owners), parts_.self};
     const Status fetched = co_await fetch_one(id, session, std::move(from), told[family]);
     if (!fetched) co_return fetched.error();
+    progress.at(family)->fraction = 1;
   }
   co_return Status();
 }
@@ -221,11 +219,12 @@ Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
 }
 
 Task<Status> Mover::pull(ArcId arc, NodeId source, Epoch session, bool& source_failed) {
-  PullOrder order{arc, source, session, parts_.control.clock().now() + pull_time};
+  PullOrder order{arc, source, session};
+  order.retry_time = busy_source_time;
+  order.progress = under_way_[arc.arc].families.at(arc.n);
   const Result<Pulled> pulled = co_await parts_.homes.pull(std::move(order), &source_failed);
   if (!pulled) co_return pulled.error();
-  under_way_[arc.arc].keys += pulled->keys;
-  under_way_[arc.arc].bytes += pulled->bytes;
+  check(!pulled->stream_needed);  // R13: this node now covers the source
   co_return Status();
 }
 
@@ -236,26 +235,9 @@ bool Mover::may_tell_later(NodeId source, const Error& why) {
   return now - silent_.try_emplace(source, now).first->second < silence_max;
 }
 
-// Of what this node received; the rest was here before.
-Task<Result<std::uint64_t>> Mover::content_of(ring::Arc arc) {
-  std::vector<std::uint64_t> hashes;
-  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
-  const cluster::ArcLists lists(*state);
-  for (const unsigned family : lists.families()) {
-    // A witness reads nothing over: it had the arc before.
-    const std::vector<NodeId> receivers = lists.receivers(arc, family);
-    if (!std::ranges::binary_search(receivers, parts_.self)) continue;
-    const ArcId id{arc, family, state->arc_count()};
-    const Result<Content> content = co_await parts_.homes.content(id);
-    if (!content) co_return content.error();
-    hashes.push_back(content->sum.hash);
-  }
-  co_return combine(hashes);
-}
-
-Task<void> Mover::tell(ring::Arc arc, Epoch change, Epoch session, std::uint64_t hash) {
+Task<void> Mover::tell(ring::Arc arc, Epoch change, Epoch session) {
   cluster::Command command;
-  command.body = cluster::Covered{change, session, arc, parts_.self, hash};
+  command.body = cluster::Covered{change, session, arc, parts_.self};
   command.origin.wall_us = parts_.control.clock().wall();
   const Instant deadline = parts_.control.clock().now() + telling_time;
   // Without an answer the arc is found uncovered again, and pulled again: at once, for nothing

@@ -62,6 +62,11 @@ class Mover {
   /// becomes of them.
   using Told = std::map<unsigned, std::set<NodeId>>;
 
+  /// The replication groups of an arc are fetched one after the other.
+  struct Fetch : Transfer {
+    std::map<unsigned, std::shared_ptr<PullProgress>> families;
+  };
+
   Task<void> run();
   void begin_fetches();
   bool is_my_turn(const std::vector<NodeId>& waited_for, const cluster::ArcLists& lists,
@@ -72,15 +77,14 @@ class Mover {
   Task<Status> fetch_all(ring::Arc arc, Epoch session, Told& told);
   Task<Status> fetch_one(ArcId arc, Epoch session, OldOwners::Arc from, std::set<NodeId>& told);
   Task<Status> pull(ArcId arc, NodeId source, Epoch session, bool& source_failed);
-  Task<Result<std::uint64_t>> content_of(ring::Arc arc);
-  Task<void> tell(ring::Arc arc, Epoch change, Epoch session, std::uint64_t hash);
+  Task<void> tell(ring::Arc arc, Epoch change, Epoch session);
   Task<void> drop_left();
   Task<void> let_go(std::shared_ptr<const cluster::View> view, ArcId arc);
   bool may_tell_later(NodeId source, const Error& why);
 
   Parts parts_;
   std::unique_ptr<Timer> timer_;
-  std::map<ring::Arc, Transfer> under_way_;
+  std::map<ring::Arc, Fetch> under_way_;
   /// Sessions of arcs that another witness sees to, and since when.
   std::map<ring::Arc, std::pair<Epoch, Instant>> left_to_others_;
   std::map<NodeId, Instant> silent_;    ///< Sources that look alive and do not answer: since when.

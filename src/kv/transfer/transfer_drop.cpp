@@ -1,4 +1,5 @@
 // How everything that a node has of an arc is removed.
+#include "base/check.hpp"
 #include "engine/reserve.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
@@ -20,6 +21,8 @@ Task<Status> TransferReceiver::drop(ArcId arc) {
 }
 
 Task<Status> TransferReceiver::clear_arc(ArcId arc) {
+  // R17: the clock goes first, or the missing keys would count as deleted.
+  check(parts_.home.state().dropping(arc));
   const Status data = co_await clear_objects(arc);
   if (!data) co_return data;
   const std::string rests = rest_prefix(arc);
@@ -68,12 +71,13 @@ Task<Status> TransferReceiver::clear_names(ArcId arc, engine::Range objects) {
 // leaves no markers of removed keys.
 Task<Status> TransferReceiver::clear(ArcId arc, engine::TableId table, engine::Range range,
                                      bool exclusive) {
+  constexpr unsigned pages_by_row = 8;
   std::string start = range.start;
-  while (true) {
+  for (unsigned pages = 1;; ++pages) {
     Result<FoundKeys> found = co_await find_rows(arc, table, range, start);
     if (!found) co_return found.error();
     const bool last = found->end == range.end;
-    if (!last && exclusive) {
+    if (!last && exclusive && pages == pages_by_row) {
       auto work = [&db = parts_.db, table, range]() -> Result<bool> {
         const Status dropped = engine::discard_range(db, table, range);
         if (!dropped) return dropped.error();

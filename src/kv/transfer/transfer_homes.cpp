@@ -9,10 +9,6 @@ Task<Result<Pulled>> TransferHomes::pull(PullOrder order, bool* source_failed) {
   return homes_.at_home(arc, at(arc).receiver->pull(order, source_failed));
 }
 
-Task<Result<Content>> TransferHomes::content(ArcId arc) {
-  return homes_.at_home(arc, at(arc).receiver->content(arc));
-}
-
 Task<Status> TransferHomes::drop(ArcId arc) {
   return homes_.at_home(arc, at(arc).receiver->drop(arc));
 }

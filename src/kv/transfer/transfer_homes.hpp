@@ -27,7 +27,6 @@ class TransferHomes {
 
   // The TransferReceiver methods of the same names, run on the arc's home loop.
   Task<Result<Pulled>> pull(PullOrder order, bool* source_failed = nullptr);
-  Task<Result<Content>> content(ArcId arc);
   Task<Status> drop(ArcId arc);
   /// kv::hand_over(), run on the arc's home loop.
   Task<Status> hand_over(std::shared_ptr<const cluster::View> view, ArcId arc);

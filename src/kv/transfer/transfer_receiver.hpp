@@ -10,8 +10,10 @@
 #include "kv/wire/transfer_wire.hpp"
 #include "runtime/peers.hpp"
 
+#include <atomic>
+#include <chrono>
 #include <cstdint>
-#include <functional>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -19,14 +21,25 @@
 
 namespace ouro::kv {
 
+/// Written by pulls on the arc's home loop, and read from any loop.
+struct PullProgress {
+  std::atomic<std::uint64_t> keys{0}, bytes{0};
+  std::atomic<double> fraction{0};  ///< The largest share of the arc's tokens that was streamed.
+};
+
 /// "Bring this node's copy of the arc up to what `source` had when its fence was at `epoch`."
 struct PullOrder {
   ArcId arc;
   NodeId source{};
   Epoch epoch = 0;  ///< At which the arc changed last; of a move: its session.
-  Instant deadline;
+  Instant deadline = Instant::max();
   bool with_rests = false;  ///< Keys with a rest come in any case, also if nothing is missing.
   bool may_stream = true;   ///< False: only differences, as far as the source's dot log tells them.
+  /// Also what the source has from unfinished streams, which its clock does not show (R13).
+  bool with_record = true;
+  /// How long transient errors are retried after the start or the last merged chunk.
+  Duration retry_time = std::chrono::minutes(1);
+  std::shared_ptr<PullProgress> progress = {};  ///< May be null.
 };
 
 /// What a pull reached. All of it is durable.
@@ -35,12 +48,6 @@ struct Pulled {
   DotSet clock;                ///< Of this node when the pull ended.
   bool stream_needed = false;  ///< The order does not allow one: `clock` does not cover yet.
   std::uint64_t keys = 0, bytes = 0, chunks = 0, rounds = 0, sessions = 0;
-};
-
-/// What an arc holds at one moment: with equal clocks (and no rests) the sums must be equal (R16).
-struct Content {
-  DotSet clock;
-  ContentSum sum;
 };
 
 /// For how long an arc is left alone after a pull that took `took` and failed here, no source being
@@ -61,21 +68,23 @@ class TransferReceiver {
     Governor& governor;
     ScanLimits limits = {};
   };
+  /// What the receiver shares with its pulls.
+  struct State {
+    Instant progressed{};
+    bool ending = false;
+  };
   explicit TransferReceiver(Parts parts) : parts_(parts) {}
 
   /// Streams the arc if this node has no clock of it (or was streaming it), else differences, until
   /// the clock here durably covers the source's as of its fence. Tries again through lost messages
-  /// and short restarts of the source until the deadline; goes on where an earlier pull of this
-  /// node was cut off, whatever its source. Errors: timeout, also of a source that answers nothing
-  /// for a few seconds; busy, another pull or drop of the arc runs; stale_epoch, this node's view
-  /// or the source's is newer than the order; closed, after end(); corruption, this node cannot
-  /// read some keys (all others are here then, unless they are many); what the engine answers.
-  /// `source_failed` (or null) is told, with an error, whether it was the source's: then another
-  /// one may do better.
+  /// and short restarts of the source for PullOrder::retry_time; goes on where an earlier pull of
+  /// this node was cut off, whatever its source. Errors: timeout, also of a source that answers
+  /// nothing for a few seconds; busy, another pull or drop of the arc runs; stale_epoch, this
+  /// node's view or the source's is newer than the order; closed, after end(); corruption, this
+  /// node cannot read some keys (all others are here then, unless they are many); what the engine
+  /// answers. `source_failed` (or null) is told, with an error, whether it was the source's: then
+  /// another one may do better.
   Task<Result<Pulled>> pull(PullOrder order, bool* source_failed = nullptr);
-
-  /// The sum over a durable snapshot of this node's copy, at the governor's pace.
-  Task<Result<Content>> content(ArcId arc);
 
   /// Cuts off what is under way, for the node ends.
   Task<void> end();
@@ -87,10 +96,11 @@ class TransferReceiver {
   Task<Status> drop(ArcId arc);
 
   /// When a pull last merged a chunk or succeeded.
-  Instant progressed() const { return progressed_; }
+  Instant progressed() const { return state_.progressed; }
+  /// Whether the arc is being pulled or dropped.
+  bool is_busy(ArcId arc) const { return under_way_.contains(arc); }
 
  private:
-  struct Pull;
   /// Nothing else moves or removes the arc while it lives.
   class Exclusive {
    public:
@@ -107,16 +117,6 @@ class TransferReceiver {
   };
 
   ArcSnapshot latest(ArcId arc) const;
-  Task<Status> attempt(Pull& pull);
-  Task<Status> run_round(Pull& pull, bool full, DotSet mine, bool* full_needed);
-  Task<Status> stream(Pull& pull, DotSet clock);
-  Task<Status> take_chunk(Pull& pull, std::string start, Chunk chunk, const DotSet& clock);
-  Task<Status> take_piece(Pull& pull, const std::vector<KeyFrame>& frames, Stretch& piece);
-  Task<Status> pass_by(Pull& pull, Stretch piece);
-  Task<Status> take_differences(Pull& pull, DotSet clock, DotSet mine);
-  Task<Result<Chunk>> fetch(Pull& pull, std::string start);
-  Status check_wanted(const PullOrder& order) const;
-  Task<Result<Message>> ask(Pull& pull, Message request);
   Task<Status> clear_arc(ArcId arc);
   Task<Status> clear_objects(ArcId arc);
   Task<Status> clear_names(ArcId arc, engine::Range objects);
@@ -126,8 +126,7 @@ class TransferReceiver {
 
   Parts parts_;
   std::set<ArcId> under_way_;
-  Instant progressed_{};
-  bool ending_ = false;
+  State state_;
 };
 
 }  // namespace ouro::kv

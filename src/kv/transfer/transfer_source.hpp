@@ -20,11 +20,11 @@
 namespace ouro::kv {
 
 struct TransferSourceLimits {
-  std::size_t sessions = 16;                      ///< At once; more are answered busy.
-  Duration idle = std::chrono::seconds(30);       ///< Then a session ends.
+  std::size_t sessions = 16;                 ///< At once; more are answered busy.
+  Duration idle = std::chrono::seconds(30);  ///< Then a session ends, unless a chunk is in flight.
   Duration snapshot_age = std::chrono::hours(1);  ///< Snapshots keep old versions from compaction.
   /// A chunk is merged in one go and becomes one batch of the log: clients wait for both.
-  ScanLimits scan = {.bytes = 256 << 10, .keys = 128};
+  ScanLimits scan = {};
 };
 
 /// Answers receivers about the arcs at home on one loop; for use on that loop only.
@@ -63,6 +63,11 @@ class TransferSource {
   Task<Result<Opened>> open(NodeId from, OpenOrder order);
   Task<Result<Round>> begin_round(NodeId from, RoundOrder order);
   Task<Result<Chunk>> read_chunk(NodeId from, ChunkOrder order);
+  Task<Result<SetSketch>> sketch(NodeId from, SketchOrder order);
+  Task<Result<LogPage>> read_log(NodeId from, LogOrder order);
+  /// As find(), for a session that has begun a round.
+  Result<SessionPointer> find_in_round(NodeId from, ArcId arc, std::uint64_t session);
+  bool make_room();
   Result<SessionPointer> find(NodeId from, ArcId arc, std::uint64_t session);
   Status still_valid(const Session& session) const;
 

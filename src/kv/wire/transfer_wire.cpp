@@ -31,8 +31,22 @@ bool is_consistent(const Chunk& chunk) {
   return size == chunk.records.size();
 }
 
+void dot_fields(auto& io, Dot& v) {
+  io(v.actor.node, v.actor.boot, v.counter);
+  io.require(well_formed(v));
+}
+
 }  // namespace
 
+void fields(auto& io, Stretch& v) {
+  io(at_most(v.start, key_bytes_max + 1), at_most(v.end, key_bytes_max + 1), v.clock);
+  io.require(v.end.empty() || v.start < v.end);
+}
+void fields(auto& io, SetDigest& v) {
+  io(v.count, fixed_width(v.sum));
+  io.require(v.count != 0);
+}
+void fields(auto& io, SetSketch::Cell& v) { io(fixed_width(v.elements), fixed_width(v.checksums)); }
 void fields(auto& io, OpenOrder& v) { io(v.arc, fixed_width(v.arc_count), fixed_width(v.epoch)); }
 void fields(auto& io, Opened& v) {
   io(fixed_width(v.session));
@@ -42,6 +56,9 @@ void fields(auto& io, RoundOrder& v) { io(v.arc, fixed_width(v.session), v.full)
 void fields(auto& io, Round& v) { io(v.full_needed); }
 void fields(auto& io, ChunkOrder& v) {
   io(v.arc, fixed_width(v.session), at_most(v.start, key_bytes_max + 1));
+  if (!io.trailing(v.bytes != 0)) return;
+  io(v.bytes, v.filtered);
+  io.require(v.bytes != 0);
 }
 void fields(auto& io, ChunkEntry& v) {
   io(at_most(v.data_key, key_bytes_max), v.names, at_most(v.size, attachment_size_max));
@@ -49,19 +66,44 @@ void fields(auto& io, ChunkEntry& v) {
 /// What follows the checksum.
 void fields(auto& io, Chunk& v) {
   io(at_most(v.end, key_bytes_max + 1), at_most(v.entries, entries_max));
+  if (io.trailing(v.omitted.count != 0)) io(v.omitted);
+}
+void fields(auto& io, SketchOrder& v) {
+  io(v.arc, fixed_width(v.session), v.omitted, v.cells);
+  io.require(SetSketch::is_valid_size(v.cells));
+}
+void fields(auto& io, LogOrder& v) {
+  io(v.arc, fixed_width(v.session));
+  if (io.trailing(v.after.has_value())) dot_fields(io, v.after ? *v.after : v.after.emplace());
+}
+void fields(auto& io, LogEntry& v) {
+  dot_fields(io, v.dot);
+  io(at_most(v.data_key, key_bytes_max));
 }
 void fields(auto& io, CloseOrder& v) { io(v.arc, fixed_width(v.session)); }
 
 // A clock can have a million intervals, which is too large for the meta.
-void attachment_fields(auto& io, Opened& v) { io(v.clock); }
+void attachment_fields(auto& io, Opened& v) {
+  io(v.clock, until_end(v.record, 2 * (Passed::stretches_max + 1)));
+}
 void attachment_fields(auto& io, RoundOrder& v) { io(v.clock); }
 void attachment_fields(auto& io, Round& v) { io(v.clock); }
+void attachment_fields(auto& io, SetSketch& v) {
+  io(at_most(v.cells, SetSketch::cells_max));
+  io.require(SetSketch::is_valid_size(v.cells.size()));
+}
+void attachment_fields(auto& io, LogPage& v) {
+  io(v.more, at_most(v.entries, entries_max));
+  io.require(!v.more || !v.entries.empty());
+}
 
 bool is_transfer_request(std::uint16_t kind) {
   switch (static_cast<TransferKind>(kind)) {
     case TransferKind::open:
     case TransferKind::round:
     case TransferKind::chunk:
+    case TransferKind::sketch:
+    case TransferKind::log:
     case TransferKind::close:
       return true;
     default:
@@ -138,6 +180,34 @@ Result<Chunk> decode_chunk_reply(const Message& message) {
   if (!decode_fields<Syntax::canonical>(reader.rest(), chunk) || !is_consistent(chunk))
     return malformed(message);
   return chunk;
+}
+
+Message encode(const SketchOrder& order) { return to_wire(TransferKind::sketch, order); }
+
+Result<SketchOrder> decode_sketch(const Message& message) {
+  return from_wire<SketchOrder>(TransferKind::sketch, message);
+}
+
+Message encode_reply(const Result<SetSketch>& answer) {
+  return reply_to_wire(TransferKind::sketch_reply, answer);
+}
+
+Result<SetSketch> decode_sketch_reply(const Message& message) {
+  return reply_from_wire<SetSketch>(TransferKind::sketch_reply, message);
+}
+
+Message encode(const LogOrder& order) { return to_wire(TransferKind::log, order); }
+
+Result<LogOrder> decode_log(const Message& message) {
+  return from_wire<LogOrder>(TransferKind::log, message);
+}
+
+Message encode_reply(const Result<LogPage>& answer) {
+  return reply_to_wire(TransferKind::log_reply, answer);
+}
+
+Result<LogPage> decode_log_reply(const Message& message) {
+  return reply_from_wire<LogPage>(TransferKind::log_reply, message);
 }
 
 Message encode_close_reply() { return make_message(TransferKind::close_reply, encode_status({})); }

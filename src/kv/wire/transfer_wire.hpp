@@ -7,11 +7,14 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "kv/model/dot_set.hpp"
+#include "kv/model/passed.hpp"
+#include "kv/model/set_sketch.hpp"
 #include "kv/model/storage_key.hpp"
 #include "runtime/message.hpp"
 #include "runtime/message_kinds.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +32,8 @@ struct OpenOrder {
 struct Opened {
   std::uint64_t session = 0;  ///< Of the source, never 0, never used again.
   DotSet clock;               ///< Durable: all that the source had let in when the fence was up.
+  /// What the source's stream record adds to `clock`. From Feature::range_streams.
+  std::vector<Stretch> record = {};
 };
 
 /// "Take a snapshot." What an earlier round of the session had is let go.
@@ -48,6 +53,9 @@ struct ChunkOrder {
   ArcId arc;
   std::uint64_t session = 0;
   std::string start;  ///< The first key wanted; empty: the arc's first.
+  // From Feature::range_streams:
+  std::uint64_t bytes = 0;  ///< The size wanted; 0 in the older form of the message.
+  bool filtered = false;    ///< In a full round: omit the keys whose dots the receiver has seen.
 };
 struct ChunkEntry {
   std::string data_key;
@@ -58,6 +66,31 @@ struct Chunk {
   std::vector<ChunkEntry> entries;  ///< Ascending by key, from the start that was asked for.
   std::string end;                  ///< All keys before it are told; empty: all of the round.
   SharedBytes records;              ///< One after the other.
+  /// Of the value_hash() of each live value that a filtered chunk leaves out.
+  SetDigest omitted = {};
+};
+
+/// Requests a SetSketch of the values that the session's last chunk omitted.
+struct SketchOrder {
+  ArcId arc;
+  std::uint64_t session = 0;
+  SetDigest omitted;  ///< Identifies the chunk.
+  std::uint64_t cells = 0;
+};
+
+/// Requests the dot log's entries for the dots that the receiver lacked when the round began.
+struct LogOrder {
+  ArcId arc;
+  std::uint64_t session = 0;
+  std::optional<Dot> after;  ///< The last dot of the previous page.
+};
+struct LogEntry {
+  Dot dot;
+  std::string data_key;
+};
+struct LogPage {
+  std::vector<LogEntry> entries;  ///< In ascending order of dots.
+  bool more = false;
 };
 
 struct CloseOrder {
@@ -68,10 +101,14 @@ struct CloseOrder {
 Message encode(const OpenOrder& order);
 Message encode(const RoundOrder& order);
 Message encode(const ChunkOrder& order);
+Message encode(const SketchOrder& order);
+Message encode(const LogOrder& order);
 Message encode(const CloseOrder& order);
 Message encode_reply(const Result<Opened>& answer);
 Message encode_reply(const Result<Round>& answer);
 Message encode_reply(const Result<Chunk>& answer);
+Message encode_reply(const Result<SetSketch>& answer);
+Message encode_reply(const Result<LogPage>& answer);
 Message encode_close_reply();
 
 /// Errors: corruption for what does not decode; for replies also the error that the peer answered.
@@ -79,9 +116,13 @@ Result<ArcId> transfer_arc(const Message& request);  ///< Of any of the requests
 Result<OpenOrder> decode_open(const Message& message);
 Result<RoundOrder> decode_round(const Message& message);
 Result<ChunkOrder> decode_chunk(const Message& message);
+Result<SketchOrder> decode_sketch(const Message& message);
+Result<LogOrder> decode_log(const Message& message);
 Result<CloseOrder> decode_close(const Message& message);
 Result<Opened> decode_open_reply(const Message& message);
 Result<Round> decode_round_reply(const Message& message);
 Result<Chunk> decode_chunk_reply(const Message& message);
+Result<SetSketch> decode_sketch_reply(const Message& message);
+Result<LogPage> decode_log_reply(const Message& message);
 
 }  // namespace ouro::kv

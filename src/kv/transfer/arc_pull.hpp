@@ -1,0 +1,79 @@
+// One pull of an arc from one source (rules R12 and R13; docs/internals/transfers.md).
+#pragma once
+
+#include "kv/transfer/transfer_cost.hpp"
+#include "kv/transfer/transfer_receiver.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+namespace ouro::kv {
+
+class RangeReconciler;
+
+/// Whether a request that failed with `code` may succeed if it is repeated.
+bool is_transient(ErrorCode code);
+
+/// Carries out TransferReceiver::pull(), which ensures that an arc has one pull at a time. For use
+/// on the arc's home loop. Borrows the receiver's parts and state.
+class ArcPull {
+ public:
+  ArcPull(const TransferReceiver::Parts& parts, TransferReceiver::State& shared, PullOrder order);
+
+  /// Call it once.
+  Task<Result<Pulled>> run();
+  /// After an error: whether the source was silent, or its last response was of no use.
+  bool source_failed() const { return source_failed_; }
+
+ private:
+  Task<Status> run_session();
+  bool may_defer_delta() const;
+  bool needs_full_round() const;
+  /// False if a full round is needed instead.
+  Task<Result<bool>> run_round(bool full);
+  Task<Result<bool>> take_differences(DotSet clock);
+
+  Task<Status> stream(DotSet clock);
+  Task<Status> take_chunk(const Chunk& chunk, const DotSet& clock);
+  Task<Status> take_piece(const Chunk& chunk, Stretch& piece);
+  Task<Status> skip(Stretch piece);
+  /// False if the range must be fetched again without a filter.
+  Task<Result<bool>> take_filtered(const Chunk& chunk, const DotSet& clock);
+  Task<Result<bool>> reconcile(std::shared_ptr<RangeReconciler> local, SetDigest omitted);
+  Task<Status> copy_log();
+
+  /// Merges `part` with those keys of `chunk` that are in its range, and advances past that range.
+  Task<Status> merge(StreamPart part, const Chunk* chunk, const StreamMerger::Watch* watch);
+  Task<Result<Chunk>> fetch(bool streams, bool filtered);
+  Task<Result<Message>> ask(Message request);
+  template <class T>
+  Result<T> decoded(const Result<Message>& reply, Result<T> (*decode)(const Message&)) {
+    Result<T> value = reply ? decode(*reply) : Result<T>(reply.error());
+    if (value) source_failed_ = false;
+    return value;
+  }
+  void count_received(std::uint64_t keys, std::uint64_t bytes);
+  /// Whether the error is about this node's own copy of some keys.
+  bool is_unreadable(const Error& error) const;
+  ArcSnapshot latest() const;
+
+  const TransferReceiver::Parts& parts_;
+  TransferReceiver::State& shared_;
+  StreamMerger& merger_;
+  PullOrder order_;
+  const ScanLimits& limits_;
+  const bool range_streams_;
+  Pulled pulled_;  // its clock is the one that the current round has sent
+  std::uint64_t session_ = 0;
+  std::string position_;  // the next key of the round; empty at both ends of the arc
+  std::size_t chunk_bytes_ = chunk_bytes_first;
+  std::size_t owed_ = 0;  // local work that the throttle has not been charged for yet
+  Instant heard_;         // the source's last response
+  Instant progressed_;    // the last merge
+  bool source_failed_ = false;
+  Status unread_;  // an error once a range was skipped
+  unsigned skipped_ = 0;
+};
+
+}  // namespace ouro::kv

@@ -66,7 +66,7 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
       hint_shelf({parts.db, parts.hint_reader, on.clock(), statistics, at, parts.map.loops,
                   parts.hint_limits}),
       receiver({parts.db, home, parts.transfer_lane, on.clock(), on.peers(), parts.metadata,
-                governor, kv::chunk_limits(parts.repair.chunk_keys)}),
+                governor, kv::ScanLimits(), kv::chunk_limits(parts.repair.chunk_keys)}),
       repair({parts.db, home, receiver, parts.transfer_lane, on, parts.metadata, parts.self.node,
               &parts.administration, parts.repair, &statistics, &parts.hint_arrivals}),
       scrub({parts.db, home, parts.transfer_lane, on, parts.metadata, governor, parts.self.node,

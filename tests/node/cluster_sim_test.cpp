@@ -45,6 +45,7 @@ Run simulate(std::uint64_t seed) {
   options.nodes = sizes[shape.below(std::size(sizes))];
   options.loops = 1 + shape.below(4);
   options.random_encryption = true;
+  vary_chunks(options, seed);
   if (seed % 3 == 1 && seed % 7 != 0) close_boots_early(options);
   sim::NemesisOptions trouble;
   trouble.max_down = 1 + shape.below(options.nodes);

@@ -31,6 +31,7 @@ SimClusterOptions shape_of(SeededRandom& random, unsigned nodes_min) {
   options.nodes = nodes_min + static_cast<unsigned>(random.below(6 - nodes_min));
   options.loops = 1 + random.below(2);
   options.random_encryption = true;
+  vary_chunks(options, random.next());
   return options;
 }
 

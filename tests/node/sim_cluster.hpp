@@ -59,6 +59,11 @@ inline void close_boots_early(SimClusterOptions& options) {
   options.repair.closer.watched_interval = Duration();
 }
 
+/// For half of the seeds, even small arcs take several chunks, so that faults interrupt streams.
+inline void vary_chunks(SimClusterOptions& options, std::uint64_t seed) {
+  if (seed % 4 < 2) options.repair.chunk_keys = 1 + seed / 4 % 4;
+}
+
 /// Nodes n1, n2, ... on machines 1, 2, ..., all running after construction. Machines name nodes
 /// here; a founder's id is its machine's, who joins gets one from the cluster. What clients ask
 /// goes straight to a node's coordinator, in that node's life: if the node dies, no answer comes.

@@ -118,7 +118,7 @@ ArcPull::ArcPull(const TransferReceiver::Parts& parts, TransferReceiver::State& 
       shared_(shared),
       merger_(parts.home.streams()),
       order_(std::move(order)),
-      limits_(parts.limits),
+      limits_(parts.pull_limits),
       range_streams_(parts.metadata.view()->supports(Feature::range_streams)),
       heard_(parts.clock.now()),
       progressed_(heard_) {}

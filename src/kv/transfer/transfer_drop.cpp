@@ -71,13 +71,12 @@ Task<Status> TransferReceiver::clear_names(ArcId arc, engine::Range objects) {
 // leaves no markers of removed keys.
 Task<Status> TransferReceiver::clear(ArcId arc, engine::TableId table, engine::Range range,
                                      bool exclusive) {
-  constexpr unsigned pages_by_row = 8;
   std::string start = range.start;
-  for (unsigned pages = 1;; ++pages) {
+  while (true) {
     Result<FoundKeys> found = co_await find_rows(arc, table, range, start);
     if (!found) co_return found.error();
     const bool last = found->end == range.end;
-    if (!last && exclusive && pages == pages_by_row) {
+    if (!last && exclusive) {
       auto work = [&db = parts_.db, table, range]() -> Result<bool> {
         const Status dropped = engine::discard_range(db, table, range);
         if (!dropped) return dropped.error();

@@ -66,7 +66,8 @@ class TransferReceiver {
     Peers& peers;
     const cluster::Metadata& metadata;
     Governor& governor;
-    ScanLimits limits = {};
+    ScanLimits limits = {};  ///< Of drop().
+    ScanLimits pull_limits = limits;
   };
   /// What the receiver shares with its pulls.
   struct State {

@@ -3,6 +3,7 @@
 #include "dot_journal.hpp"
 #include "region_experiments.hpp"
 #include "search.hpp"
+#include "stream_experiments.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -14,7 +15,7 @@ namespace {
 constexpr std::string_view usage =
     "usage: scripts/replication_model [--walks N] [--seed N] [EXPERIMENT...]\n"
     "Runs all experiments, or the named ones with their traces. --walks and --seed apply to the\n"
-    "random walks of the correct rules. `regions` names all experiments on regions.\n";
+    "random walks of the correct rules. `regions` and `streams` name groups of experiments.\n";
 
 struct Experiment {
   std::string_view name;  ///< A counterexample's name begins with T.
@@ -92,12 +93,19 @@ const std::vector<Experiment> experiments{
      long_walk},
 };
 
+/// The experiments of the separate models of regions and streams.
+regions::Experiments separate_experiments() {
+  regions::Experiments all = regions::all_experiments();
+  all.insert(all.end(), streams::all_experiments().begin(), streams::all_experiments().end());
+  return all;
+}
+
 struct Options {
   std::uint64_t walks = 5000;
   std::uint64_t seed = 1;
   std::vector<Experiment> named;
-  regions::Experiments regional;
-  bool traced = false;  ///< Of `regional`.
+  regions::Experiments separate;
+  bool traced = false;  ///< Of `separate`.
 };
 
 bool parse_number(std::string_view text, std::uint64_t& number) {
@@ -114,11 +122,17 @@ std::optional<Options> parse(std::span<char*> arguments) {
       if (++i == arguments.size() || !parse_number(arguments[i], number)) return std::nullopt;
       continue;
     }
-    const std::size_t known = options.regional.size();
-    for (const regions::Experiment& experiment : regions::all_experiments())
-      if (word == experiment.name || word == "regions") options.regional.push_back(experiment);
-    options.traced |= word != "regions";
-    if (options.regional.size() > known) continue;
+    if (word == "regions" || word == "streams") {
+      const auto& group =
+          word == "regions" ? regions::all_experiments() : streams::all_experiments();
+      options.separate.insert(options.separate.end(), group.begin(), group.end());
+      continue;
+    }
+    const std::size_t known = options.separate.size();
+    for (const regions::Experiment& experiment : separate_experiments())
+      if (word == experiment.name) options.separate.push_back(experiment);
+    options.traced = true;
+    if (options.separate.size() > known) continue;
     const auto found = std::ranges::find(experiments, word, &Experiment::name);
     if (found == experiments.end()) return std::nullopt;
     options.named.push_back(*found);
@@ -159,17 +173,17 @@ int run_all(std::span<char*> arguments) {
   if (!options) {
     std::cerr << usage << "Experiments:";
     for (const Experiment& experiment : experiments) std::cerr << ' ' << experiment.name;
-    for (const regions::Experiment& experiment : regions::all_experiments())
+    for (const regions::Experiment& experiment : separate_experiments())
       std::cerr << ' ' << experiment.name;
     std::cerr << '\n';
     return 2;
   }
   int status = 0;
-  const bool all = options->named.empty() && options->regional.empty();
+  const bool all = options->named.empty() && options->separate.empty();
   for (const Experiment& experiment : all ? experiments : options->named)
     if (!run(experiment, *options)) status = 1;
   if (all && !check_dot_journal()) status = 1;
-  for (const regions::Experiment& experiment : all ? regions::all_experiments() : options->regional)
+  for (const regions::Experiment& experiment : all ? separate_experiments() : options->separate)
     if (!regions::run(experiment, {options->walks, options->seed}, options->traced)) status = 1;
   return status;
 }

@@ -115,6 +115,31 @@ TEST_CASE("a rebuild keeps the clock small, and only its first source sends valu
   check_equal(t.a(), t.j());
 }
 
+TEST_CASE("a rebuild marks a key whose only trace of a delete is its residual context",
+          "[streams]") {
+  Cluster t;
+  fill(t.a());
+  t.j().remove(1, t.a().clock());
+  REQUIRE(t.j().run(t.j().home().streams().forget_clock(arc1)));
+  PullOrder order = t.j().order(source_a);
+  order.with_rests = true;
+  REQUIRE(t.j().run(t.j().receiver().pull(order)));
+  CHECK(t.j().values(1).empty());
+  CHECK(t.j().db().get(clocks_table, unverified_key(key_of(1)))->has_value());
+}
+
+TEST_CASE("a resumed rebuild also gets the first ranges from its next source", "[streams]") {
+  Cluster t;
+  fill(t.a());
+  t.b().put(0, "left over");
+  REQUIRE(t.b().run(t.b().home().streams().forget_clock(arc1)));
+  t.interrupt_after(2);
+  PullOrder order = t.j().order(source_b);
+  order.with_rests = true;
+  REQUIRE(t.j().run(t.j().receiver().pull(order)));
+  CHECK(t.j().values(0) == Values{"v0", "left over"});
+}
+
 TEST_CASE("beyond the dot log a replica fetches about what it missed", "[streams]") {
   Cluster t(100);
   t.load(t.a());

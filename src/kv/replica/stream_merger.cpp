@@ -226,6 +226,8 @@ Status StreamMerger::merge_absent(const StreamPart& part, KeyFrame& told, PartDr
 Status StreamMerger::merge_key(const StreamPart& part, HeldKey key, Frame frame, PartDraft& draft) {
   const std::string& name = key->first;
   Object object = key->second.object;
+  // The dot of the write that left this residual context may have been lost with the clock.
+  if (part.rebuilds && !object.rest.empty()) draft.unverified.push_back(name);
   DotSet seen;
   for (const Sibling& value : object.live) {
     if (shared_context(part).contains(value.dot)) frame.context.add(value.dot);

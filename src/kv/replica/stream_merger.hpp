@@ -41,6 +41,7 @@ struct StreamPart {
   /// The dots of the clock of `passed` stay out of the arc's clock until the stream ends. They
   /// arrive in random order, and would split it into about one interval for every four keys.
   bool defers_dots = false;
+  bool rebuilds = false;  ///< The local keys may be older than a clock that was discarded.
   std::vector<std::pair<Dot, std::string>> log;  ///< Entries of the other replica's dot log.
 };
 

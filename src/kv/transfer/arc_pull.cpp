@@ -174,16 +174,21 @@ Task<Status> ArcPull::run_session() {
     if (pulled_.stream_needed) co_return Status();
     const Result<bool> done = co_await run_round(full);
     if (!done) co_return done.error();
-    full = !*done;
-    if (*done) order_.with_rests = false;
+    // A resumed stream has its first ranges from another pull, and perhaps from another source.
+    full = !*done || (full && order_.with_rests && range_streams_ && !streamed_from_start_);
+    if (!full) order_.with_rests = false;
   }
   co_return Error{ErrorCode::busy, "the source's clock is not covered after many rounds"};
 }
 
+bool ArcPull::rebuilds() const {
+  return (order_.with_rests && order_.may_stream) ||
+         parts_.home.state().parts.reader.rebuilding().covers(order_.arc);
+}
+
 // A delta round does not visit the values that a rebuild has left, so it cannot vouch for a range.
 bool ArcPull::may_defer_delta() const {
-  return range_streams_ && !order_.with_rests &&
-         !parts_.home.state().parts.reader.rebuilding().covers(order_.arc);
+  return range_streams_ && !order_.with_rests && !rebuilds();
 }
 
 bool ArcPull::needs_full_round() const {
@@ -203,6 +208,7 @@ Task<Result<bool>> ArcPull::run_round(bool full) {
   ++pulled_.rounds;
   position_ = merger_.passed(order_.arc).next();
   if (!full) co_return co_await take_differences(std::move(round->clock));
+  streamed_from_start_ = streamed_from_start_ || position_.empty();
   const Status streamed = co_await stream(std::move(round->clock));
   if (!streamed) co_return streamed.error();
   co_return true;
@@ -426,6 +432,7 @@ Task<Status> ArcPull::merge(StreamPart part, const Chunk* chunk, const StreamMer
   part.arc = order_.arc;
   part.epoch = order_.epoch;
   part.defers_dots = is_range && range_streams_;
+  part.rebuilds = is_range && rebuilds();
   if (chunk != nullptr) {
     Result<std::vector<KeyFrame>> frames = frames_of(*chunk, range);
     source_failed_ = !frames;

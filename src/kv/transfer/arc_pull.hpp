@@ -28,6 +28,7 @@ class ArcPull {
 
  private:
   Task<Status> run_session();
+  bool rebuilds() const;
   bool may_defer_delta() const;
   bool needs_full_round() const;
   /// False if a full round is needed instead.
@@ -71,6 +72,7 @@ class ArcPull {
   std::size_t owed_ = 0;  // local work that the throttle has not been charged for yet
   Instant heard_;         // the source's last response
   Instant progressed_;    // the last merge
+  bool streamed_from_start_ = false;
   bool source_failed_ = false;
   Status unread_;  // an error once a range was skipped
   unsigned skipped_ = 0;

@@ -190,7 +190,7 @@ class Walk {
   }
 
   [[nodiscard]] bool allowed(int node, RoundKind kind) const {
-    return !has(rebuilding_, node) || kind == RoundKind::full ||
+    return !has(rebuilding_, node) || kind == RoundKind::full || kind == RoundKind::filtered ||
            (kind == RoundKind::ranged_delta && flaw_ == delta_in_rebuild);
   }
 

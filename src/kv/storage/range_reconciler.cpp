@@ -33,17 +33,17 @@ Status RangeReconciler::add(std::string_view key, std::string_view record) {
   }
   const Result<Object> object = decode_record(SharedBytes(nullptr, record));
   if (!object) return object.error();
-  bool all_common = true;
+  bool needs_merge = !object->rest.empty();
   for (const Sibling& value : object->live) {
     if (!range_.clock.contains(value.dot)) {
-      all_common = false;
+      needs_merge = true;
       continue;
     }
     values_.push_back({value.dot, std::string(key)});
     hashes_.push_back(value_hash(key, value.dot));
     digest_.add(hashes_.back());
   }
-  if (!all_common) keys_.emplace_back(key);
+  if (needs_merge) keys_.emplace_back(key);
   return {};
 }
 

@@ -1,4 +1,5 @@
 // Streams from Feature::range_streams on: their cost, and what happens if they do not finish.
+#include "kv/feed/change_log.hpp"
 #include "kv/storage/dot_log_reader.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
@@ -329,6 +330,29 @@ TEST_CASE("a stream of a watched bucket copies the dot log, deletes included", "
   };
   CHECK(log_of(t.j()).size() >= 40);
   CHECK(log_of(t.j()) == log_of(t.a()));
+}
+
+TEST_CASE("a bucket that splits from its group keeps a long dot log for watches", "[streams]") {
+  Cluster t;
+  t.load(t.a());
+  t.part_bucket();
+  ChangesOrder order;
+  order.arc_count = own_arc1.arc_count();
+  order.n = own_arc1.n;
+  order.bucket = "bucket";
+  order.generation = 1;
+  order.arcs.push_back({own_arc1.arc, {}});
+  CHECK_FALSE(read_news(t.a().db(), order));
+  t.a().put(many, "after the split");
+  SECTION("without a restart") {}
+  SECTION("with one") { t.restart(t.a()); }
+  CHECK_FALSE(read_news(t.a().db(), order));
+  CHECK_FALSE(t.a().home().state().log_is_whole(arc1));
+  t.a().settle();
+  CHECK(t.a().home().state().log_is_whole(arc1));
+  const auto news = read_news(t.a().db(), order);
+  REQUIRE(news);
+  CHECK(news->at(0).keys.size() == many + 1);
 }
 
 TEST_CASE("a pull reports its progress within the arc", "[streams]") {

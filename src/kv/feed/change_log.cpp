@@ -41,6 +41,7 @@ class NewsReader {
       news.seen = missing;
       return news;
     }
+    if (const Status copied = check_copied(missing); !copied) return copied.error();
     for (const Interval& interval : missing.intervals()) {
       news.more = left_ == 0;
       if (news.more) break;
@@ -53,6 +54,20 @@ class NewsReader {
   }
 
  private:
+  /// Entries that are still with the group that the bucket has split from would pass for trimmed.
+  Status check_copied(const DotSet& dots) const {
+    if (dots.empty() || at_.arc.parent() == at_.arc) return {};
+    const auto row = at_.db->get(clocks_table, inherited_key(at_.arc), {at_.snapshot.get()});
+    if (!row) return row.error();
+    const Result<DotSet> left = *row ? decode_clock(**row) : Result<DotSet>(DotSet());
+    if (!left) return left.error();
+    // Without a clock of its own, this replica has not split the arc yet.
+    const auto clock = at_.db->get(clocks_table, clock_key(at_.arc), {at_.snapshot.get()});
+    if (!clock) return clock.error();
+    if (*clock && !left->intersects(dots)) return {};
+    return Error{ErrorCode::busy, "the dot log of the bucket is being copied: try again"};
+  }
+
   /// Dots without a row are in `seen` and nowhere else: the log was trimmed, or never had them.
   Status look_up(const Interval& interval, bool is_closed, ArcNews& news) {
     Interval rest = interval;  // behind the last row

@@ -16,6 +16,7 @@ constexpr char stream_tag = 't';
 constexpr char drop_tag = 'd';
 constexpr char stamp_tag = 'h';
 constexpr char halved_tag = 'w';
+constexpr char inherited_tag = 'i';
 constexpr char unverified_tag = 'u';
 
 void put_arc(std::string& out, ArcId arc) {
@@ -130,6 +131,12 @@ Result<ArcId> parse_clock_key(std::string_view bytes) { return parse_arc_key(clo
 Result<ArcId> parse_stream_key(std::string_view bytes) { return parse_arc_key(stream_tag, bytes); }
 Result<ArcId> parse_drop_key(std::string_view bytes) { return parse_arc_key(drop_tag, bytes); }
 Result<ArcId> parse_halved_key(std::string_view bytes) { return parse_arc_key(halved_tag, bytes); }
+
+std::string inherited_key(ArcId arc) { return arc_key(inherited_tag, arc); }
+std::string inherited_prefix() { return std::string(1, inherited_tag); }
+Result<ArcId> parse_inherited_key(std::string_view bytes) {
+  return parse_arc_key(inherited_tag, bytes);
+}
 
 std::string rest_prefix(ArcId arc) {
   std::string bytes(1, rest_tag);

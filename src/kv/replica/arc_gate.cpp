@@ -234,9 +234,15 @@ Status ArcGate::give_parts(ArcId id, ArcState& arc, const cluster::View& view) {
     batch.put(clocks_table, clock_key(part), encode_clock(arc.seen));
     if (!passed.empty()) batch.put(clocks_table, stream_key(part), passed.encode());
   }
-  if (!parts.empty())
-    if (Status logged = copy_log(batch, id, parts, view); !logged) return logged;
+  const Result<bool> copied = parts.empty() ? Result<bool>(true) : copy_log(batch, id, parts, view);
+  if (!copied) return copied.error();
+  std::map<ArcId, DotSet> inherited;
+  if (!*copied && view.supports(Feature::range_streams))
+    for (const ArcId part : parts) inherited[part] = arc.seen;
+  for (const auto& [part, dots] : inherited)
+    batch.put(clocks_table, inherited_key(part), encode_clock(dots));
   if (Status queued = committer_.queue_now(std::move(batch)); !queued) return queued;
+  state_.inherited.merge(inherited);
   arc.grown = true;  // its marks may all have left it
 
   for (const ArcId part : parts) {
@@ -259,11 +265,11 @@ Status ArcGate::give_parts(ArcId id, ArcState& arc, const cluster::View& view) {
 }
 
 /// What the dot log still names some owner may lack, and now lacks it in each part: of other
-/// buckets' keys the dots alone. Where an owner was away for long there may be more; then it
-/// streams the arc's part of the bucket once.
-Status ArcGate::copy_log(engine::Batch& batch, ArcId from, const std::vector<ArcId>& parts,
-                         const cluster::View& view) const {
-  constexpr std::size_t rows_max = 1024;
+/// buckets' keys the dots alone. Returns false if the log is too long to copy at once;
+/// ArcUpkeep::copy_inherited_log() then does it.
+Result<bool> ArcGate::copy_log(engine::Batch& batch, ArcId from, const std::vector<ArcId>& parts,
+                               const cluster::View& view) const {
+  const std::size_t rows_max = view.supports(Feature::range_streams) ? 128 : 1024;
   const auto copy = [&](const Dot& dot, std::string_view data_key) {
     const std::optional<ArcId> now = parted(view, from, data_key);
     for (const ArcId part : parts)
@@ -278,7 +284,8 @@ Status ArcGate::copy_log(engine::Batch& batch, ArcId from, const std::vector<Arc
   for (const auto& [name, state] : state_.keys)  // on their way there
     if (state.arc == from)
       for (const Dot& dot : state.on_its_way) copy(dot, name);
-  return read;
+  if (!read) return read.error();
+  return count < rows_max;
 }
 
 /// What is being removed here is removed with all who part: nobody else knows of their share.

@@ -55,8 +55,8 @@ class ArcGate {
   Status halve(ArcId id, ArcState& whole);
   Status give_parts(ArcId id, ArcState& arc, const cluster::View& view);
   Status drop_parts(ArcId id, ArcState& arc, const cluster::View& view);
-  Status copy_log(engine::Batch& batch, ArcId from, const std::vector<ArcId>& parts,
-                  const cluster::View& view) const;
+  Result<bool> copy_log(engine::Batch& batch, ArcId from, const std::vector<ArcId>& parts,
+                        const cluster::View& view) const;
 
   HomeState& state_;
   const HomeParts& parts_;

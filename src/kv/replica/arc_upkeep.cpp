@@ -1,7 +1,10 @@
 #include "kv/replica/arc_upkeep.hpp"
 
+#include "kv/flow/committed.hpp"
+#include "kv/model/placed.hpp"
 #include "kv/storage/halving.hpp"
 #include "kv/storage/tables.hpp"
+#include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -49,6 +52,11 @@ Task<void> ArcUpkeep::settle(Lane& lane) {
   const std::size_t arcs_at_once = has_regions ? std::numeric_limits<std::size_t>::max() : 16;
   co_await settle_heirs();
   co_await give_all_marks(lane);
+  // After an error, the next call begins that log again.
+  for (auto at = state_.inherited.begin(); at != state_.inherited.end();) {
+    const Status copied = co_await copy_inherited_log(at->first, lane);
+    at = copied ? state_.inherited.erase(at) : std::next(at);
+  }
   std::vector<ArcId> due;
   for (auto& [id, arc] : state_.arcs) {
     const bool something = arc.unsettled || arc.stream_row || !arc.passed.empty();
@@ -122,6 +130,35 @@ ArcUpkeep::Changes ArcUpkeep::settle_held(ArcId arc, const std::deque<Hold>& hol
     changes.add(arc, hold.key(), std::move(object));
   }
   return changes;
+}
+
+/// Only the dots from before the split: since then, both groups allocate the same ones.
+Task<Status> ArcUpkeep::copy_inherited_log(ArcId arc, Lane& lane) {
+  const ArcSnapshot parent{&parts_.db, nullptr, parts_.metadata->view(), arc.parent()};
+  if (!state_.cut_is_done(parent.arc))
+    co_return Error{ErrorCode::busy, "the dot log is being split"};
+  std::optional<Dot> after;
+  engine::Batch batch;  // empty at first, to wait for the entries that were queued before the split
+  for (bool more = true;;) {
+    if (!more) batch.remove(clocks_table, inherited_key(arc));
+    const Status stored = co_await committed(parts_.db, std::move(batch), engine::Durability::os);
+    if (!stored || !more) co_return stored;
+    auto work = [parent, dots = state_.inherited.at(arc), after] {
+      return read_log_page(parent, dots, after, {.keys = 1024});
+    };
+    auto reading = on_lane<LogPage>(lane, std::move(work));
+    const Result<LogPage> page = co_await std::move(reading);
+    batch = engine::Batch();
+    // Entries that are not copied count as trimmed, which costs a stream or a resync but no data.
+    more = page && arc.bits == state_.bits;
+    if (!more) continue;
+    more = page->more;
+    for (const auto& [dot, data_key] : page->entries) {
+      const bool own = parted(*parent.view, parent.arc, data_key) == arc;
+      batch.put(changes_table, change_key(arc, dot), own ? std::string_view(data_key) : "");
+      after = dot;
+    }
+  }
 }
 
 /// The marks of unsettled keys follow their bucket some at a time, for the disk has them and a key

@@ -47,6 +47,7 @@ class ArcUpkeep {
   Task<void> settle_keys(ArcId arc, const std::vector<std::string>& keys);
   Changes settle_held(ArcId arc, const std::deque<Hold>& holds);
   Task<void> give_all_marks(Lane& lane);
+  Task<Status> copy_inherited_log(ArcId arc, Lane& lane);
   Task<Status> give_marks_of(ArcId from, Lane& lane);
   Task<Status> give_marks(ArcId from, const std::vector<std::string>& keys);
   Task<void> settle_heirs();

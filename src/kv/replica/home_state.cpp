@@ -89,6 +89,9 @@ bool HomeState::settled(ArcId id) const {
 }
 
 bool HomeState::log_is_whole(ArcId arc) const {
+  for (auto at = inherited.lower_bound({arc.arc, 0, 1});
+       at != inherited.end() && at->first.arc == arc.arc; ++at)
+    if (at->first == arc || at->first.parent() == arc) return false;
   return cut_is_done(arc) && !owes_marks(arc) && !owes_marks(arc.parent());
 }
 

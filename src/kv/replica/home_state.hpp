@@ -20,6 +20,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -163,6 +164,8 @@ struct HomeState {
   std::vector<ArcId> halved;   ///< Whose log and marks are still to be given to their halves.
   std::set<ArcId> alone;       ///< Arcs whose other N must wait.
   Keys keys;                   ///< Keys with work under way.
+  /// Arcs with an inherited_key() row, and its dots.
+  std::map<ArcId, DotSet> inherited;
   RepairedKeys repaired;
   std::size_t under_way = 0;
   std::uint64_t commits = 0;         ///< Queued so far; numbers them.

@@ -37,7 +37,21 @@ Status HomeStore::load() {
   }
   if (const Status status = rows->status(); !status) return status;
   if (const Status stamps = load_stamps(); !stamps) return stamps;
+  if (const Status logs = load_inherited(); !logs) return logs;
   return load_streams();
+}
+
+Status HomeStore::load_inherited() {
+  const std::string prefix = inherited_prefix();
+  const auto rows = state_.parts.db.scan(clocks_table, {prefix, prefix_end(prefix)});
+  for (rows->seek_to_first(); rows->valid(); rows->next()) {
+    const Result<ArcId> id = parse_inherited_key(rows->key());
+    if (!id) return id.error();
+    Result<DotSet> dots = decode_clock(rows->value());
+    if (!dots) return dots.error();
+    if (state_.at_home(*id)) state_.inherited[*id] = std::move(*dots);
+  }
+  return rows->status();
 }
 
 // Those of all loops: their number may have changed since.

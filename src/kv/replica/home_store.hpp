@@ -38,6 +38,7 @@ class HomeStore {
 
  private:
   Status load_stamps();
+  Status load_inherited();
   Status load_streams();
 
   HomeState state_;

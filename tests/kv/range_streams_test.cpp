@@ -107,7 +107,7 @@ TEST_CASE("a rebuild keeps the clock small, and only its first source sends valu
   REQUIRE(t.j().run(t.j().home().streams().forget_clock(arc1)));
   for (const NodeId source : {source_a, source_b}) {
     PullOrder order = t.j().order(source);
-    order.with_rests = true;
+    order.with_rests = order.rebuilds = true;
     const Result<Pulled> pulled = t.j().run(t.j().receiver().pull(order));
     REQUIRE(pulled);
     CHECK(pulled->keys == (source == source_a ? many : 0));
@@ -123,7 +123,7 @@ TEST_CASE("a rebuild marks a key whose only trace of a delete is its residual co
   t.j().remove(1, t.a().clock());
   REQUIRE(t.j().run(t.j().home().streams().forget_clock(arc1)));
   PullOrder order = t.j().order(source_a);
-  order.with_rests = true;
+  order.with_rests = order.rebuilds = true;
   REQUIRE(t.j().run(t.j().receiver().pull(order)));
   CHECK(t.j().values(1).empty());
   CHECK(t.j().db().get(clocks_table, unverified_key(key_of(1)))->has_value());
@@ -136,7 +136,7 @@ TEST_CASE("a resumed rebuild also gets the first ranges from its next source", "
   REQUIRE(t.b().run(t.b().home().streams().forget_clock(arc1)));
   t.interrupt_after(2);
   PullOrder order = t.j().order(source_b);
-  order.with_rests = true;
+  order.with_rests = order.rebuilds = true;
   REQUIRE(t.j().run(t.j().receiver().pull(order)));
   CHECK(t.j().values(0) == Values{"v0", "left over"});
 }
@@ -263,6 +263,19 @@ TEST_CASE("a stream under client writes survives any number of interruptions", "
   const Result<Pulled> pulled = t.j().pull(source_a);
   REQUIRE(pulled);
   CHECK(pulled->keys < 50);
+  check_equal(t.a(), t.j());
+}
+
+TEST_CASE("a source that is behind does not undo the progress of a stream", "[streams]") {
+  Cluster t;
+  REQUIRE(t.b().deliver(fill(t.a()).front()));
+  t.a().cut_log();
+  t.interrupt_after(5);
+  REQUIRE(t.j().pull(source_b));
+  REQUIRE_FALSE(t.j().home().streams().passed(arc1).begun());
+  const Result<Pulled> pulled = t.j().pull(source_a);
+  REQUIRE(pulled);
+  CHECK(pulled->keys == few - 20);
   check_equal(t.a(), t.j());
 }
 

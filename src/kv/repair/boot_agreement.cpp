@@ -35,10 +35,13 @@ Word hash_rests(engine::Db& db, ArcId arc, const std::optional<DotSet>& only,
   return sum;
 }
 
-// Of the sealed dots that only the stream record has, range by range; 0 if there are none.
-std::uint64_t hash_record(const std::vector<Stretch>& record, const DotSet& boots) {
+// Of the sealed dots that only the stream record has, range by range; 0 if there are none. It is
+// part of the closing digest, so that watches notice writes that no dot log has named.
+std::uint64_t hash_record(const cluster::View& view, ArcId arc, const Passed& record,
+                          const DotSet& seen, const DotSet& boots) {
+  if (!view.supports(Feature::range_streams)) return 0;
   std::uint64_t sum = 0;
-  for (const Stretch& stretch : record) {
+  for (const Stretch& stretch : record_beyond(arc, record, seen)) {
     const DotSet sealed = stretch.clock.intersection(boots);
     // The terms of adjacent ranges with equal dots cancel, so the sum ignores how they are split.
     if (!sealed.empty())
@@ -86,9 +89,9 @@ Task<Result<Agreement>> BootAgreement::agree(DotSet boots) {
     if (arcs_.view()->has_regions()) sealed = boots.difference(*clock);
     const Word rests = co_await rests_of(arc, std::move(sealed));
     if (!rests) co_return rests.error();
-    agreement.arcs.push_back({arc, clock->intersection(boots).hash(), *rests});
-    if (arcs_.view()->supports(Feature::range_streams))
-      agreement.arcs.back().rests += hash_record(record_beyond(arc, record, *clock), boots);
+    const std::uint64_t seen = clock->intersection(boots).hash();
+    agreement.arcs.push_back(
+        {arc, seen + hash_record(*arcs_.view(), arc, record, *clock, boots), *rests});
     const OwnedArc* const owned = arcs_.find(arc);
     if (*rests != 0 && owned != nullptr) rests_wanted_[arc] = owned->readers;
   }
@@ -119,7 +122,11 @@ Task<bool> BootAgreement::take_closed(const cluster::ClosedBoots& closed) {
     for (std::uint32_t half = 0; half < halves && !stopping_; ++half) {
       const ArcId arc{digest.arc * halves + half, digest.n, arc_count};
       if (arcs_.find(arc) == nullptr) continue;
-      const Status taken = co_await parts_.home.upkeep().close_boots(arc, boots, digest.hash);
+      std::uint64_t of_clock = digest.hash;
+      if (const Passed record = parts_.home.streams().record_of(arc); !record.empty())
+        of_clock -= hash_record(*arcs_.view(), arc, record,
+                                parts_.home.state().arcs.find(arc)->second.seen, boots);
+      const Status taken = co_await parts_.home.upkeep().close_boots(arc, boots, of_clock);
       all = all && taken;
     }
   }

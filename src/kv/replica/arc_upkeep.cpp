@@ -53,7 +53,9 @@ Task<void> ArcUpkeep::settle(Lane& lane) {
   co_await settle_heirs();
   co_await give_all_marks(lane);
   // After an error, the next call begins that log again.
-  for (auto at = state_.inherited.begin(); at != state_.inherited.end();) {
+  const Instant enough = parts_.clock.now() + std::chrono::seconds(2);  // a shutdown waits for this
+  for (auto at = state_.inherited.begin();
+       at != state_.inherited.end() && parts_.clock.now() < enough;) {
     const Status copied = co_await copy_inherited_log(at->first, lane);
     at = copied ? state_.inherited.erase(at) : std::next(at);
   }

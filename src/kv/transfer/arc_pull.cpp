@@ -182,8 +182,7 @@ Task<Status> ArcPull::run_session() {
 }
 
 bool ArcPull::rebuilds() const {
-  return (order_.with_rests && order_.may_stream) ||
-         parts_.home.state().parts.reader.rebuilding().covers(order_.arc);
+  return order_.rebuilds || parts_.home.state().parts.reader.rebuilding().covers(order_.arc);
 }
 
 // A delta round does not visit the values that a rebuild has left, so it cannot vouch for a range.
@@ -207,11 +206,40 @@ Task<Result<bool>> ArcPull::run_round(bool full) {
   if (round->full_needed) co_return false;
   ++pulled_.rounds;
   position_ = merger_.passed(order_.arc).next();
+  if (position_.empty()) log_position_.reset();
   if (!full) co_return co_await take_differences(std::move(round->clock));
   streamed_from_start_ = streamed_from_start_ || position_.empty();
+  if (std::optional<Stretch> prefix = reusable_prefix(round->clock)) {
+    StreamPart part;
+    part.passed = std::move(prefix);
+    part.common = pulled_.clock;
+    Status reused;
+    if (part.passed->end.empty()) reused = co_await copy_log();
+    if (rebuilds()) co_return Error{ErrorCode::busy, "the clock was discarded meanwhile"};
+    if (reused) reused = co_await merge(std::move(part), nullptr, nullptr);
+    if (!reused) co_return reused.error();
+    if (position_.empty()) co_return true;
+  }
   const Status streamed = co_await stream(std::move(round->clock));
   if (!streamed) co_return streamed.error();
   co_return true;
+}
+
+// A stream also ends when its arc is split, or when a source that is behind completes it. What it
+// received is still in the record, and starts the next stream if it has most of the missing dots.
+std::optional<Stretch> ArcPull::reusable_prefix(const DotSet& clock) const {
+  if (!position_.empty() || !may_defer_delta()) return std::nullopt;
+  const engine::Range range = arc_range(order_.arc);
+  std::vector<Stretch> record =
+      record_beyond(order_.arc, merger_.passed(order_.arc), pulled_.clock);
+  if (record.empty() || record.front().start != range.start) return std::nullopt;
+  Stretch prefix = std::move(record.front());
+  prefix.clock.add(pulled_.clock);
+  if (clock.difference(prefix.clock).dot_count() >= clock.difference(pulled_.clock).dot_count() / 2)
+    return std::nullopt;
+  prefix.start.clear();
+  if (prefix.end == range.end) prefix.end.clear();
+  return prefix;
 }
 
 // R13. An interrupted stream continues after its last chunk.
@@ -364,7 +392,7 @@ Task<Result<bool>> ArcPull::reconcile(std::shared_ptr<RangeReconciler> local, Se
 // A watch takes a dot without an entry for a trimmed one, so this precedes the stream's last merge.
 Task<Status> ArcPull::copy_log() {
   if (!range_streams_ || !parts_.metadata.view()->watches(order_.arc.n)) co_return Status();
-  LogOrder order{order_.arc, session_, {}};
+  LogOrder order{order_.arc, session_, log_position_};
   for (bool more = true; more;) {
     const Result<Message> reply = co_await ask(encode(order));
     Result<LogPage> page = decoded(reply, decode_log_reply);
@@ -384,6 +412,7 @@ Task<Status> ArcPull::copy_log() {
     }
     const Status merged = co_await merge(std::move(part), nullptr, nullptr);
     if (!merged) co_return merged;
+    log_position_ = order.after;
     if (more) co_await parts_.governor.admit(cost);
   }
   source_failed_ = false;
@@ -441,7 +470,8 @@ Task<Status> ArcPull::merge(StreamPart part, const Chunk* chunk, const StreamMer
   }
   Status merged = co_await merger_.merge_part(std::move(part), watch);
   if (!merged) co_return merged;
-  shared_.progressed = progressed_ = parts_.clock.now();
+  shared_.progressed = parts_.clock.now();
+  if (chunk != nullptr) progressed_ = shared_.progressed;
   if (!is_range) co_return merged;
   position_ = range.end;
   if (PullProgress* const progress = order_.progress.get())

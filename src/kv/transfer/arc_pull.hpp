@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace ouro::kv {
@@ -35,6 +36,7 @@ class ArcPull {
   Task<Result<bool>> run_round(bool full);
   Task<Result<bool>> take_differences(DotSet clock);
 
+  std::optional<Stretch> reusable_prefix(const DotSet& clock) const;
   Task<Status> stream(DotSet clock);
   Task<Status> take_chunk(const Chunk& chunk, const DotSet& clock);
   Task<Status> take_piece(const Chunk& chunk, Stretch& piece);
@@ -69,9 +71,10 @@ class ArcPull {
   std::uint64_t session_ = 0;
   std::string position_;  // the next key of the round; empty at both ends of the arc
   std::size_t chunk_bytes_ = chunk_bytes_first;
-  std::size_t owed_ = 0;  // local work that the throttle has not been charged for yet
-  Instant heard_;         // the source's last response
-  Instant progressed_;    // the last merge
+  std::size_t owed_ = 0;             // local work that the throttle has not been charged for yet
+  Instant heard_;                    // the source's last response
+  Instant progressed_;               // the last merge
+  std::optional<Dot> log_position_;  // the last entry that was copied for this stream
   bool streamed_from_start_ = false;
   bool source_failed_ = false;
   Status unread_;  // an error once a range was skipped

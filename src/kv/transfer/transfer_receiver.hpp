@@ -37,6 +37,7 @@ struct PullOrder {
   bool may_stream = true;   ///< False: only differences, as far as the source's dot log tells them.
   /// Also what the source has from unfinished streams, which its clock does not show (R13).
   bool with_record = true;
+  bool rebuilds = false;  ///< This node has discarded its clock of the arc (R17).
   /// How long transient errors are retried after the start or the last merged chunk.
   Duration retry_time = std::chrono::minutes(1);
   std::shared_ptr<PullProgress> progress = {};  ///< May be null.

@@ -242,6 +242,7 @@ Task<Result<LogPage>> TransferSource::read_log(NodeId from, LogOrder order) {
   if (!(*found)->log_is_whole) co_return log_being_split();
   auto work = [at = (*found)->at, dots = (*found)->missing, after = order.after,
                limits = parts_.limits.scan] { return read_log_page(at, dots, after, limits); };
+  (*found)->transit = std::chrono::seconds(parts_.limits.scan.bytes / transit_bytes_per_second);
   auto reading = on_lane<LogPage>(parts_.lane, std::move(work));
   co_return co_await std::move(reading);
 }

@@ -5,6 +5,7 @@
 #include "sim/machine.hpp"
 #include "sim/run.hpp"
 
+#include "runtime/bulk_call.hpp"
 #include "tests/support/catch.hpp"
 
 #include <algorithm>
@@ -233,6 +234,60 @@ TEST_CASE("a relay bounds the working calls of an origin, and does not count par
   CHECK(t.call(n3, request_of(mirror_kind), PeerLane::bulk));
   t.scheduler.run_for(8s);
   CHECK(t.call(n3, request_of(mirror_kind)));
+}
+
+/// A bulk call from n1 to n3, whose links carry 1,000 bytes a second.
+struct NarrowCall {
+  NarrowCall(Triangle& t, std::uint16_t kind, std::size_t size) {
+    t.network.set_site(n3, 1);
+    t.network.narrow_sites(0, 1, 1000, 1h);
+    t.network.narrow_sites(1, 0, 1000, 1h);
+    const BulkCall call{n3, PeerLane::bulk, 4s, [this] { return cancelled; }};
+    const Message request{kind, std::string(size, 'x'), {}};
+    reply = sim::start(t.scheduler, t.machines.at(n1)->world().life(),
+                       call_bulk(t.peers(n1), t.hosts.at(n1)->data.clock, call, request));
+  }
+
+  bool cancelled = false;
+  std::shared_ptr<const std::optional<Result<Message>>> reply;
+};
+
+TEST_CASE("a bulk call outlasts its timeout while data moves, directly and relayed", "[narrow]") {
+  for (const bool relayed : {false, true}) {
+    CAPTURE(relayed);
+    Triangle t;
+    if (relayed) t.break_link();
+    const NarrowCall first(t, mirror_kind, 30'000), behind(t, mirror_kind, 10);
+    t.scheduler.run_for(55s);
+    CHECK_FALSE(*first.reply);
+    t.scheduler.run_for(30s);
+    CHECK((*first.reply && **first.reply));
+    CHECK((*behind.reply && **behind.reply));
+    CHECK(t.hosts[n3]->data.time_left > 3s);
+  }
+}
+
+TEST_CASE("a bulk call times out if the peer does not respond, directly and relayed", "[narrow]") {
+  for (const bool relayed : {false, true}) {
+    CAPTURE(relayed);
+    Triangle t;
+    if (relayed) t.break_link();
+    const NarrowCall call(t, hang_kind, 10);
+    t.scheduler.run_for(6s);
+    REQUIRE(*call.reply);
+    CHECK(fails_with(**call.reply, ErrorCode::timeout));
+  }
+}
+
+TEST_CASE("a bulk call ends soon after it is cancelled", "[narrow]") {
+  Triangle t;
+  NarrowCall call(t, mirror_kind, 30'000);
+  t.scheduler.run_for(10s);
+  call.cancelled = true;
+  t.scheduler.run_for(2 * bulk_cancel_interval);
+  REQUIRE(*call.reply);
+  CHECK(fails_with(**call.reply, ErrorCode::closed));
+  t.scheduler.run_for(1min);  // the response arrives after its caller has gone
 }
 
 }  // namespace

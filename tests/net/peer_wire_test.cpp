@@ -423,5 +423,85 @@ TEST_CASE("the time that a request waits to be begun is the asker's") {
   CHECK(node.transport.counters().requests_late.value() == 1);
 }
 
+/// Node 1 with one call that has an idle timeout, and the raw socket of its peer.
+struct IdleCall {
+  IdleCall(Message request, std::chrono::milliseconds timeout, const PeerOptions& options)
+      : node(loop, NodeId(1), options) {
+    listener.acceptor.set_option(asio::socket_base::receive_buffer_size(16 << 10));
+    node.transport.set_addresses({listener.address(NodeId(2))});
+    request.idle_timeout = timeout;
+    node.transport.send(NodeId(2), PeerLane::bulk, std::move(request), node.clock.now() + timeout,
+                        [this](Result<Message> result) { response.emplace(std::move(result)); });
+    loop.run(accept());
+  }
+  static PeerOptions options(Duration silence_max = 1min) {
+    return {.kept = PeerLane::bulk, .silence_max = silence_max};
+  }
+
+  Task<void> accept() {
+    wire.emplace(co_await listener.acceptor.async_accept(asio::use_awaitable));
+    co_await wire->read(hello_size);
+    const Hello hello{1, NodeId(2), 1, PeerLane::bulk};
+    co_await wire->write(encode_hello(hello));
+    const std::string start = co_await wire->read(frame_header_size);
+    header = *decode_frame_header(start);
+  }
+  Task<void> read_slowly(std::size_t pieces) {
+    for (std::size_t i = 0; i < pieces; ++i) {
+      co_await wire->read(header.meta_size / pieces);
+      co_await sleep_until(node.clock, node.clock.now() + 20ms);
+    }
+  }
+  Task<void> write_slowly(std::string bytes, std::size_t piece) {
+    for (std::size_t at = 0; at < bytes.size() && !response; at += piece) {
+      co_await wire->write(bytes.substr(at, piece));
+      co_await sleep_until(node.clock, node.clock.now() + 20ms);
+    }
+  }
+  std::string reply() const {
+    return frame_of(FrameType::reply, header.stream, message_of(std::string(50, 'r')));
+  }
+  bool succeeds() {
+    loop.run_until([this] { return response.has_value(); });
+    return response->has_value();
+  }
+
+  std::optional<Result<Message>> response;
+  TestLoop loop;
+  Listener listener{loop};
+  TestNode node;
+  std::optional<Wire> wire;
+  FrameHeader header;
+};
+
+TEST_CASE("an idle timeout spares a request and a response that move slowly", "[narrow]") {
+  IdleCall call(message_of(std::string(800'000, 'x')), 800ms, IdleCall::options());
+  call.loop.run(call.read_slowly(80));
+  call.loop.run(call.write_slowly(call.reply(), 1));
+  CHECK(call.succeeds());
+}
+
+TEST_CASE("pings do not extend an idle timeout", "[narrow]") {
+  IdleCall call(message_of("x"), 200ms, IdleCall::options());
+  std::string pings;
+  for (int i = 0; i < 200; ++i) pings += frame_of(FrameType::ping, 0, Message());
+  call.loop.run(call.write_slowly(pings + call.reply(), frame_header_size));
+  REQUIRE_FALSE(call.succeeds());
+  CHECK(call.response->error().code == ErrorCode::timeout);
+}
+
+TEST_CASE("a stalled bulk connection fails only the calls that have a deadline", "[narrow]") {
+  IdleCall call(message_of("x"), 1min, IdleCall::options(500ms));
+  std::optional<Result<Message>> scan;
+  call.node.transport.send(NodeId(2), PeerLane::bulk, message_of("scan"),
+                           call.node.clock.now() + 1min,
+                           [&scan](Result<Message> result) { scan.emplace(std::move(result)); });
+  call.loop.run_until([&scan] { return scan.has_value(); });
+  REQUIRE_FALSE(*scan);
+  CHECK(scan->error().code == ErrorCode::connection_lost);
+  call.loop.run(call.wire->write(call.reply()));
+  CHECK(call.succeeds());
+}
+
 }  // namespace
 }  // namespace ouro::net::peer_wire_test

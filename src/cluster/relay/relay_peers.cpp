@@ -1,5 +1,6 @@
 #include "cluster/relay/relay_peers.hpp"
 
+#include "runtime/bulk_call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/frame.hpp"
 #include "runtime/message_kinds.hpp"
@@ -16,6 +17,9 @@ namespace {
 constexpr Duration link_check_interval = std::chrono::milliseconds(200);
 /// Covers four hops between continents, with a retransmission.
 constexpr Duration route_probe_timeout = std::chrono::seconds(3);
+/// The origin cannot see the second hop move. The relay applies the call's idle timeout to that hop
+/// and reports a failure, so this one only covers a relay that never responds.
+constexpr Duration relayed_idle_timeout = std::chrono::minutes(10);
 
 /// Scans and backups use the bulk lane too, but a client waits for them. They are charged to the
 /// link's rate without being delayed.
@@ -118,6 +122,7 @@ void RelayPeers::send_directly(NodeId peer, PeerLane lane, Message&& request, In
 // target did not get the request, and if its outcome is unknown, so is the call's.
 void RelayPeers::send_through(Route route, PeerLane lane, Message request, Instant deadline,
                               Done done) {
+  if (request.idle_timeout.count() != 0) set_idle_timeout(request, relayed_idle_timeout);
   Message wrapped = wrap(std::move(request), RelayKind::forward, route.target, lane);
   send_directly(route.via, lane, std::move(wrapped), deadline,
                 [done = std::move(done)](Result<Message> reply) mutable {
@@ -178,6 +183,9 @@ Task<Message> RelayPeers::forward(NodeId origin, RelayTrailer trailer, Message r
                                                   std::to_string(to_integer(self_))};
     co_return relay_failure(error);
   }
+  // The trailer does not say which calls have an idle timeout. The origin ends the others itself.
+  if (trailer.lane != PeerLane::foreground && !is_scan(request))
+    set_idle_timeout(request, deadline - clock_.now());
   Message wrapped = wrap(std::move(request), RelayKind::deliver, origin, trailer.lane);
   Task<Result<Message>> delivered =
       await_reply<Result<Message>>([&](Reply<Result<Message>> replied) {

@@ -12,7 +12,7 @@ namespace {
 
 constexpr Duration fetch_interval = std::chrono::milliseconds(100);
 /// The timeout starts short, because the source may just have been cut off. It doubles after each
-/// failure, because the response may be a large snapshot.
+/// failure, because the source may be slow to begin its response.
 constexpr Duration fetch_timeout_min = std::chrono::seconds(1);
 constexpr Duration fetch_timeout_max = std::chrono::seconds(16);
 

@@ -6,6 +6,7 @@
 #include "cluster/state/command_codec.hpp"
 #include "cluster/state/state_codec.hpp"
 #include "cluster/state/state_view.hpp"
+#include "runtime/bulk_call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
@@ -360,8 +361,10 @@ Epoch ReplicatedMetadata::take_awaited() {
 
 Task<Status> ReplicatedMetadata::fetch_from(NodeId node, Instant deadline) {
   Message request = encode_epoch(MessageKind::fetch_log, impl_->group.status().commit);
-  const auto reply = co_await impl_->parts.loop.peers().call(node, PeerLane::control,
-                                                             std::move(request), deadline);
+  Loop& loop = impl_->parts.loop;
+  const BulkCall call{node, PeerLane::control, deadline - loop.clock().now(),
+                      [this] { return impl_->closing; }};
+  const auto reply = co_await call_bulk(loop.peers(), loop.clock(), call, std::move(request));
   if (!reply) co_return reply.error();
   impl_->group.take_from_peer(node, *reply);
   co_return Status();

@@ -5,6 +5,7 @@
 #include "raft/storage.hpp"
 #include "raft/waiters.hpp"
 #include "raft/wire.hpp"
+#include "runtime/bulk_call.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/reply.hpp"
 
@@ -17,8 +18,9 @@
 namespace ouro::raft {
 namespace {
 
-/// A snapshot may take that long to arrive.
-constexpr Duration snapshot_time = std::chrono::seconds(60);
+/// Longer than the transport needs to detect a dead connection, because a timeout makes the leader
+/// send everything that is in flight again.
+constexpr Duration packet_idle_timeout = std::chrono::seconds(10);
 
 CoreOptions core_options(NodeId self, const GroupOptions& options) {
   CoreOptions core;
@@ -221,13 +223,14 @@ Task<Group::Impl::Committed> Group::Impl::commit(const Ready& ready) {
 Task<void> Group::Impl::send(Packet packet) {
   const NodeId to = packet.to;
   const bool is_snapshot = packet.kind == PacketKind::install_snapshot;
-  const Duration time = is_snapshot ? snapshot_time : options.tick * options.election_ticks;
-  auto call =
-      parts.loop.peers().call(to, PeerLane::control, encode_packet(packet), clock.now() + time);
+  auto call = call_bulk(parts.loop.peers(), clock,
+                        {to, PeerLane::control, packet_idle_timeout, [this] { return closing; }},
+                        encode_packet(packet));
   const Result<Message> answer = co_await std::move(call);
   if (closing || (answer && !is_snapshot)) co_return;
   if (is_snapshot) core->snapshot_ended(to, answer.has_value());
-  if (!answer) core->unreachable(to);
+  // After busy the earlier packets still arrive, and the follower reports the gap behind them.
+  if (!answer && answer.error().code != ErrorCode::busy) core->unreachable(to);
   pump();
 }
 

@@ -5,17 +5,17 @@
 namespace ouro::raft {
 
 bool Progress::is_full(const Window& window) const {
+  // A repeated probe is empty: on a slow link the entries of the first one are still on their way.
+  if (state_ == State::probe && !in_flight_.empty()) return true;
   return in_flight_.size() >= window.messages || in_flight_bytes_ >= window.bytes;
 }
 
 void Progress::sent(Index last, std::size_t bytes) {
-  if (state_ == State::probe) {
-    sent_ = true;
-  } else if (state_ == State::replicate && last > 0) {
-    next_ = last + 1;
-    in_flight_.push_back({last, bytes});
-    in_flight_bytes_ += bytes;
-  }
+  if (state_ == State::probe) sent_ = true;
+  if (state_ == State::snapshot || last == 0) return;
+  if (state_ == State::replicate) next_ = last + 1;
+  in_flight_.push_back({last, bytes});
+  in_flight_bytes_ += bytes;
 }
 
 void Progress::sent_snapshot(Index index) {

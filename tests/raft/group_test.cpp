@@ -303,5 +303,27 @@ TEST_CASE(
   CHECK(!groups.history(n3).knows("two"));
 }
 
+TEST_CASE("a follower behind a narrow link is sent its entries or its snapshot once", "[narrow]") {
+  constexpr std::size_t count = 10, size = 100'000;
+  for (const bool by_snapshot : {false, true}) {
+    CAPTURE(by_snapshot);
+    GroupOptions options;
+    if (by_snapshot) options.log_bytes_kept = size;
+    SimGroups groups(15, 3, 3, options);
+    const NodeId leader = groups.wait_for_leader();
+    const NodeId behind = leader == n1 ? n2 : n1;
+    groups.kill(behind);
+    for (std::size_t i = 0; i < count; ++i)
+      REQUIRE(*groups.propose(leader, std::string(size, static_cast<char>('a' + i)), 5s));
+    groups.network().set_quality(leader, behind, {.bytes_per_second = 10'000});
+    groups.start(behind);
+    const auto sent = [&] { return groups.network().traffic(leader, behind).bytes; };
+    const auto caught_up = [&] { return groups.history(behind).commands().size() == count; };
+    groups.scheduler().run_until([&] { return caught_up() || sent() > 2 * count * size; }, 3min);
+    CHECK(caught_up());
+    CHECK(sent() < count * size * 3 / 2);
+  }
+}
+
 }  // namespace
 }  // namespace ouro::raft::group_test

@@ -250,4 +250,25 @@ TEST_CASE("a restored node serves a strong bucket only after a recovery, far ahe
   CHECK(cluster.put("key", "new") >> 44 > 1000);
 }
 
+TEST_CASE("a shard snapshot crosses a narrow link once, however long a chunk takes", "[narrow]") {
+  constexpr std::size_t count = 3, size = 700'000;
+  ShardCluster cluster(34);
+  REQUIRE(cluster.create(1).has_value());
+  const NodeId leader = cluster.leader();
+  const NodeId behind = cluster.any(leader);
+  cluster.sim.kill(behind);
+  cluster.work(1s);
+  for (std::size_t i = 0; i < count; ++i)
+    cluster.put("large" + std::to_string(i), std::string(size, 'v'));
+  fill(cluster, 'b');
+  sim::Network& network = cluster.sim.network();
+  network.set_quality(leader, behind, {.bytes_per_second = 10'000});
+  restart(cluster, behind);
+  CHECK(cluster.sim.wait(5min, [&] { return cluster.counters().snapshots_received > 0; }));
+  CHECK(network.traffic(leader, behind).bytes > count * size);
+  CHECK(network.traffic(leader, behind).bytes < 2 * count * size);
+  REQUIRE(cluster.settle());
+  cluster.check_counters();
+}
+
 }  // namespace ouro::strong::faults_test

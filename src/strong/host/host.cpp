@@ -4,6 +4,7 @@
 #include "base/feature.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/reserve.hpp"
+#include "runtime/bulk_call.hpp"
 #include "runtime/on_lane.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
@@ -18,7 +19,9 @@
 namespace ouro::strong {
 namespace {
 
-constexpr Duration packet_time = std::chrono::seconds(2);
+/// Longer than the transport needs to detect a dead connection, because a timeout makes the leaders
+/// send everything that is in flight again.
+constexpr Duration bundle_idle_timeout = std::chrono::seconds(10);
 constexpr unsigned ticks_per_report = 5;
 constexpr unsigned ticks_per_measurement = 20;
 // A message is cut at either limit.
@@ -292,10 +295,13 @@ void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas) {
 }
 
 Task<void> Host::send(NodeId to, Message message, std::vector<ShardId> shards) {
-  auto call = loop().peers().call(to, PeerLane::consensus, std::move(message),
-                                  context_.now() + packet_time);
+  auto call =
+      call_bulk(loop().peers(), loop().clock(),
+                {to, PeerLane::consensus, bundle_idle_timeout, [this] { return context_.closing; }},
+                std::move(message));
   const Result<Message> reply = co_await std::move(call);
-  if (reply) co_return;
+  // After busy the earlier packets still arrive, and the follower reports the gap behind them.
+  if (reply || reply.error().code == ErrorCode::busy) co_return;
   for (const ShardId id : shards)
     if (Replica* const replica = replicas_.find(id)) replica->core().unreachable(to);
 }

@@ -46,6 +46,8 @@ Task<Status> SnapshotReceiver::receive(NodeId from, StreamChunk chunk) {
   }
   ++stream_->next;
   stream_->heard = host.now();
+  stream_->term = chunk.term;
+  stream_->commit = replica_.core().commit();
   stream_->bytes += chunk.rows.size();
   host.counters.snapshot_bytes_received += chunk.rows.size();
   if (chunk.end) install(from, chunk);
@@ -97,9 +99,16 @@ std::optional<StreamProgress> SnapshotReceiver::progress() const {
   return StreamProgress{stream_->from, stream_->bytes, replica_.host().now() - stream_->began};
 }
 
+// A chunk may take any time to arrive. As long as the sender is connected, its term lasts and the
+// log brings this replica nothing, it either continues the stream or replaces it with a new one.
 void SnapshotReceiver::tick() {
-  if (stream_ && !writing_ && replica_.host().now() - stream_->heard >= stream_silence_max)
-    abandon();
+  if (!stream_ || writing_) return;
+  const HostContext& host = replica_.host();
+  const raft::Core& core = replica_.core();
+  if (host.parts.loop.peers().reachable(stream_->from) && core.term() <= stream_->term &&
+      core.commit() == stream_->commit && !host.is_full())
+    stream_->heard = host.now();
+  if (host.now() - stream_->heard >= stream_silence_max) abandon();
 }
 
 void SnapshotReceiver::switched(RowSlot slot) {

@@ -36,7 +36,9 @@ class SnapshotReceiver {
     NodeId from{};
     Instant began{}, heard{};
     std::uint64_t bytes = 0;
-    bool paced = true;  // until the snapshot's rows end
+    raft::Term term = 0;     // of the sender
+    raft::Index commit = 0;  // of this replica, at the latest chunk
+    bool paced = true;       // until the snapshot's rows end
   };
 
   Task<Status> write(engine::Batch batch);

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "kv/flow/governor.hpp"
+#include "runtime/bulk_call.hpp"
 #include "runtime/on_lane.hpp"
 #include "strong/host/replica.hpp"
 #include "strong/host/shard_rows.hpp"
@@ -18,7 +19,7 @@ constexpr unsigned streams_per_host = 2;
 constexpr std::size_t stream_chunk_min = std::size_t{4} << 10;
 constexpr std::size_t stream_chunk_max = std::size_t{1} << 20;
 /// Includes the wait for the receiver's rate limit, which all its transfers share.
-constexpr Duration stream_chunk_time = std::chrono::seconds(60);
+constexpr Duration stream_idle_timeout = std::chrono::seconds(60);
 constexpr Duration stream_install_time = std::chrono::seconds(2);
 constexpr Duration stream_failure_pause = std::chrono::milliseconds(500);
 
@@ -112,8 +113,11 @@ class SnapshotSender {
   Task<Status> send(std::string command) {
     if (!leads()) co_return Error{ErrorCode::not_leader, "the term has ended"};
     chunk_.rows = SharedBytes(std::move(command));
-    auto call = host_.parts.loop.peers().call(to_, PeerLane::bulk, to_message(chunk_),
-                                              host_.now() + stream_chunk_time);
+    Loop& loop = host_.parts.loop;
+    const auto cancelled = [this] { return host_.closing || !leads(); };
+    auto call =
+        call_bulk(loop.peers(), loop.clock(), {to_, PeerLane::bulk, stream_idle_timeout, cancelled},
+                  to_message(chunk_));
     const Result<Message> response = co_await std::move(call);
     ++chunk_.sequence;
     const ShardReply reply = read_reply(response);

@@ -4,6 +4,7 @@
 #include "base/coding.hpp"
 #include "kv/storage/range_reconciler.hpp"
 #include "kv/transfer/transfer_cost.hpp"
+#include "runtime/bulk_call.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
@@ -507,14 +508,20 @@ Task<Result<Chunk>> ArcPull::fetch(bool streams, bool filtered) {
 }
 
 Task<Result<Message>> ArcPull::ask(Message request) {
-  if (shared_.ending) co_return Error{ErrorCode::closed, "this node is shutting down"};
-  if (parts_.metadata.view()->changed_at(order_.arc.arc) > order_.epoch)
-    co_return Error{ErrorCode::stale_epoch, "the arc has changed since the transfer began"};
-  const Instant deadline = std::min(order_.deadline, parts_.clock.now() + response_timeout);
-  if (parts_.clock.now() >= deadline) co_return Error{ErrorCode::timeout, "the transfer timed out"};
-  if (deadline < order_.deadline) request.idle_timeout = response_timeout;
-  Result<Message> reply =
-      co_await parts_.peers.call(order_.source, PeerLane::bulk, std::move(request), deadline);
+  const auto wanted = [this]() -> Status {
+    if (shared_.ending) return Error{ErrorCode::closed, "this node is shutting down"};
+    if (parts_.metadata.view()->changed_at(order_.arc.arc) > order_.epoch)
+      return Error{ErrorCode::stale_epoch, "the arc has changed since the transfer began"};
+    return {};
+  };
+  if (const Status still = wanted(); !still) co_return still.error();
+  const Duration time = std::min<Duration>(order_.deadline - parts_.clock.now(), response_timeout);
+  if (time <= Duration()) co_return Error{ErrorCode::timeout, "the transfer timed out"};
+  // A chunk that is arriving is awaited beyond the pull's deadline, so that it is not sent again.
+  const BulkCall call{order_.source, PeerLane::bulk, time, [&wanted] { return !wanted(); }};
+  Result<Message> reply = co_await call_bulk(parts_.peers, parts_.clock, call, std::move(request));
+  if (!reply)
+    if (const Status still = wanted(); !still) co_return still.error();
   const Instant now = parts_.clock.now();
   if (reply) heard_ = now;
   // A source that was responding until the pull's deadline has not failed.

@@ -78,4 +78,5 @@ suites += {'node': [
     'region_repair_test.cpp',
     'region_sim_test.cpp',
     'region_write_test.cpp',
+    'narrow_link_test.cpp',
   ), [sim_cluster, sim_clients, campaign, json]]}

@@ -1,6 +1,7 @@
 #include "kv/hints/hint_courier.hpp"
 
 #include "kv/model/placed.hpp"
+#include "runtime/bulk_call.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -162,11 +163,11 @@ Task<void> HintCourier::bring(NodeId target) {
 Task<Status> HintCourier::tell_of_dropped(Round& round) {
   const std::uint64_t dropped = parts_.shelf.dropped(round.target);
   if (dropped == 0 || !parts_.loop.peers().reachable(round.target)) co_return Status();
-  const Instant deadline = parts_.loop.clock().now() + answer_within;
+  const BulkCall call{round.target, PeerLane::bulk, answer_within, [this] { return closing_; }};
   const HintControl order{HintControl::Verb::dropped, round.target};
   Message message = encode(order);
   const Result<Message> reply =
-      co_await parts_.loop.peers().call(round.target, PeerLane::bulk, std::move(message), deadline);
+      co_await call_bulk(parts_.loop.peers(), parts_.loop.clock(), call, std::move(message));
   if (!reply) co_return reply.error();
   Status heard = decode_hint_reply(HintKind::control_reply, *reply);
   // An earlier version waits for what never comes until it has missed it for long.
@@ -293,8 +294,9 @@ Task<Deliveries> HintCourier::deliver(NodeId to, std::vector<HintRow> rows) {
   DeliverOrder order{parts_.metadata.view()->epoch(), std::move(rows)};
   if (to == parts_.self) co_return co_await parts_.taker.take(std::move(order), deadline);
   Message message = encode(order);
+  const BulkCall call{to, PeerLane::bulk, answer_within, [this] { return closing_; }};
   const Result<Message> reply =
-      co_await parts_.loop.peers().call(to, PeerLane::bulk, std::move(message), deadline);
+      co_await call_bulk(parts_.loop.peers(), parts_.loop.clock(), call, std::move(message));
   if (!reply) co_return Deliveries(count, reply.error());
   Result<Deliveries> deliveries = decode_deliver_reply(*reply, count);
   if (deliveries) co_return std::move(*deliveries);

@@ -1,6 +1,7 @@
 #include "kv/hints/hint_relay.hpp"
 
 #include "kv/hints/stand_ins.hpp"
+#include "runtime/bulk_call.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -13,6 +14,8 @@ namespace {
 constexpr Duration answer_within = std::chrono::seconds(2);
 /// Others are asked in the next round.
 constexpr std::size_t attempts_max = 3;
+
+bool is_closing(Nursery& nursery) { return !nursery.ticket(); }
 
 }  // namespace
 
@@ -36,12 +39,13 @@ std::vector<NodeId> other_keepers(const cluster::View& view, const HintKey& key,
 Task<std::vector<bool>> HintRelay::pass_on(std::vector<HintRow> rows) {
   std::vector<bool> kept(rows.size());
   const auto passed = std::make_shared<Inbox<One>>(parts_.loop.clock());
-  const Instant deadline = parts_.loop.clock().now() + attempts_max * answer_within;
   for (std::size_t i = 0; i < kept.size(); ++i)
     parts_.nursery.spawn(pass(std::move(rows[i]), i, passed));
-  for (std::size_t i = 0; i < kept.size(); ++i) {
-    const std::optional<One> one = co_await passed->next(deadline);
-    if (!one) break;
+  for (std::size_t pending = kept.size(); pending > 0 && !is_closing(parts_.nursery);) {
+    const std::optional<One> one =
+        co_await passed->next(parts_.loop.clock().now() + bulk_cancel_interval);
+    if (!one) continue;
+    --pending;
     kept[one->index] = one->kept;
   }
   co_return kept;
@@ -60,11 +64,12 @@ Task<bool> HintRelay::pass_one(const HintRow& row) {
   std::size_t attempts = 0;
   for (const NodeId node : other_keepers(*view, *key, parts_.self)) {
     if (!parts_.loop.peers().reachable(node)) continue;
-    if (++attempts > attempts_max) break;
-    const Instant deadline = parts_.loop.clock().now() + answer_within;
+    if (++attempts > attempts_max || is_closing(parts_.nursery)) break;
+    const BulkCall call{node, PeerLane::bulk, answer_within,
+                        [this] { return is_closing(parts_.nursery); }};
     Message message = encode(KeepOrder{view->epoch(), *hint});
     const auto reply =
-        co_await parts_.loop.peers().call(node, PeerLane::bulk, std::move(message), deadline);
+        co_await call_bulk(parts_.loop.peers(), parts_.loop.clock(), call, std::move(message));
     if (reply && decode_hint_reply(HintKind::keep_reply, *reply)) co_return true;
   }
   co_return false;

@@ -938,7 +938,27 @@ paths:
       operationId: get_transfers
       tags: [cluster]
       summary: Get the progress of data transfers
-      responses: *open
+      responses:
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: true
+                properties:
+                  remaining:
+                    type: object
+                    description: What the running change has still to copy, excluding shards of strong buckets.
+                    additionalProperties: true
+                    properties:
+                      arcs: { $ref: "#/components/schemas/Count" }
+                      bytes: { type: [integer, "null"], description: An estimate that excludes the received part of each arc. Null if unknown. }
+                      total_bytes: { type: [integer, "null"], description: Includes what has been copied. }
+                      seconds: { type: [integer, "null"], description: At the receivers' recent rates. Null if the change is stalled or a rate is unknown. }
+                      stalled: { type: boolean, description: A receiver is down or receives nothing. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
 
   /v1/hints:
     get: { operationId: get_hints, tags: [repair], summary: Get the hints waiting for delivery, parameters: [{ $ref: "#/components/parameters/node" }], responses: &nodes { "200": { description: One document per node., content: { application/json: { schema: { $ref: "#/components/schemas/NodeDocuments" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } } }
@@ -1045,7 +1065,7 @@ paths:
       parameters: [{ $ref: "#/components/parameters/node" }]
       responses: *nodes
   /v1/transfers/incoming:
-    get: { operationId: get_incoming, tags: [cluster], summary: Get the arcs and shards that each node is receiving, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    get: { operationId: get_incoming, tags: [cluster], summary: Get the arcs and shards that each node is receiving, description: "The `fraction` of an arc is how much of it has arrived, from 0 to 1. Releases before 0.4.0 omit it.", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/log:
     get:
       operationId: get_log

@@ -27,6 +27,7 @@ struct IncomingArc {
   std::uint64_t bytes = 0;
   Duration since{};     ///< How long ago it was begun.
   std::string problem;  ///< Why it was begun again last; empty: all is well.
+  double fraction = 0;  ///< How much of the arc has arrived, from 0 to 1.
 };
 
 /// May be used from any loop of the node.

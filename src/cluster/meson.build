@@ -61,6 +61,9 @@ cluster_units = {
     'swim/swim.cpp',
     'swim/swim_probe.cpp',
     'swim/zone_round_trips.cpp',
+    'planning/likely_copies.cpp',
+    'planning/outstanding.cpp',
+    'planning/transfer_meter.cpp',
   ),
 }
 

@@ -1,5 +1,6 @@
 #include "node/administration.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/planning/steward_plan.hpp"
 #include "runtime/reply.hpp"
 
@@ -12,7 +13,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration measuring_time = 2s;
+/// Sampling a large node with a cold cache takes seconds, which a patient caller can afford.
+constexpr Duration measuring_time_min = 2s;
+constexpr int measuring_share = 6;
 constexpr Duration leader_time = 10s;
 /// The mover fetches four arcs at a time, and each is throttled by its home loop.
 constexpr std::size_t busy_loops_max = 4;
@@ -23,9 +26,9 @@ using Planned = Result<cluster::TopologyPlan>;
 void NodeAdministration::set_rate(kv::Pace::Limits pace, std::size_t loops,
                                   std::uint64_t region_rate) {
   region_bytes_per_second_ = region_rate;
-  const std::uint64_t busy = std::min(loops, busy_loops_max);
+  const auto busy = static_cast<std::uint32_t>(std::min(loops, busy_loops_max));
   bytes_per_second_ = pace.most;
-  control_.sizes().set_rate({kv::Pace(pace).bytes_per_second() * busy, pace.most * busy});
+  control_.sizes().set_rate({kv::Pace(pace).bytes_per_second() * busy, pace.most * busy, busy});
 }
 
 std::shared_ptr<const cluster::State> NodeAdministration::state() const {
@@ -79,7 +82,7 @@ Task<std::vector<cluster::IncomingArc>> NodeAdministration::incoming_here() {
   const Instant now = loop_.clock().now();
   for (const kv::Transfer& transfer : control_.mover().transfers())
     arcs.push_back({transfer.arc, transfer.session, transfer.sources, transfer.keys, transfer.bytes,
-                    now - transfer.since, transfer.problem});
+                    now - transfer.since, transfer.problem, transfer.fraction});
   co_return arcs;
 }
 
@@ -101,9 +104,11 @@ Task<Result<cluster::Applied>> NodeAdministration::propose_here(cluster::Command
   co_return applied;
 }
 
-// Sizes are for people: a member that does not tell them at once is not waited for.
+// Sizes are for people: a member that does not tell them soon is not waited for.
 Task<cluster::PlanKnowledge> NodeAdministration::knowledge(Instant deadline, bool fresh) {
-  const Instant soon = std::min(deadline, loop_.clock().now() + measuring_time);
+  const Instant now = loop_.clock().now();
+  const Duration patience = std::max(measuring_time_min, (deadline - now) / measuring_share);
+  const Instant soon = std::min(deadline, now + patience);
   cluster::PlanKnowledge knowledge = co_await control_.sizes().of_cluster(soon, fresh);
   knowledge.bytes_per_second = bytes_per_second_;
   knowledge.region_bytes_per_second = region_bytes_per_second_;
@@ -140,8 +145,14 @@ Task<Planned> NodeAdministration::plan_with_here(Planner planner, Instant deadli
 
 Task<cluster::Outstanding> NodeAdministration::outstanding_here(Instant deadline) {
   if (!state()->change) co_return cluster::Outstanding();
-  const cluster::PlanKnowledge known = co_await knowledge(deadline, false);
-  co_return cluster::outstanding(*state(), known);
+  cluster::PlanKnowledge known = co_await knowledge(deadline, false);
+  const std::shared_ptr<const cluster::State> present = state();
+  if (present->change && !supports(present->feature_level, Feature::range_streams)) {
+    const WallTime now = loop_.clock().wall();
+    known.unmetered_for =
+        std::chrono::microseconds(now - std::min(now, present->change->origin.wall_us));
+  }
+  co_return cluster::outstanding(*present, known);
 }
 
 Task<Result<cluster::Applied>> NodeAdministration::commit_here(std::uint64_t hash, std::string who,

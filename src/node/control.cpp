@@ -333,6 +333,17 @@ void Control::remember_looks() {
   sightings_.look(*liveness_.view(), parts_.world.control().clock().now());
 }
 
+void Control::sample_transfers() {
+  if (!mover_) return;
+  const std::shared_ptr<const cluster::State> state = metadata_.state();
+  std::vector<cluster::TransferMeter::Fetch> fetches;
+  // A fetch of an aborted change may still be ending.
+  for (const kv::Transfer& transfer : mover_->transfers())
+    if (state->change && state->change->arcs[transfer.arc].session == transfer.session)
+      fetches.push_back({transfer.arc, transfer.fraction, transfer.bytes});
+  sizes_.meter().sample(parts_.world.control().clock().now(), *state, self(), fetches);
+}
+
 void Control::state_changed() {
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   if (!state) return;
@@ -474,6 +485,7 @@ Task<void> Control::look_regularly() {
     co_await timer_->wait_until(loop.clock().now() + look_again);
     if (closing_) break;
     remember_looks();  // whoever is slow is not always told as a change
+    sample_transfers();
     parts_.world.region_links().measure(*liveness_.view());
     if (fence_.is_registered() && keys_.is_stale()) nursery_.spawn(keys_.record_own_key());
     if (forget_moved() || !departed_.empty()) set_addresses();

@@ -103,6 +103,7 @@ class Control final : private PeerHandler {
   void member_found(const PeerReport& report);
   void state_changed();
   void remember_looks();
+  void sample_transfers();
   void set_addresses();
   Error removed() const;
   void look_at_own_fate();

@@ -198,10 +198,11 @@ TEST_CASE("transfers are the arcs that come here and those under way anywhere") 
   const ring::Arc arc = arc_in(state, cluster::ArcPhase::before);
   must_apply(state, cluster::StartArcs{state.change->id, {arc}});
   const std::vector<cluster::IncomingArc> incoming{
-      {arc, 9, {NodeId(1), NodeId(2)}, 5, 600, 1500ms, "the source ended"}};
+      {arc, 9, {NodeId(1), NodeId(2)}, 5, 600, 1500ms, "the source ended", 0.25}};
   cluster::PlanKnowledge knowledge;
   knowledge.sizes[3].assign(state.arc_count(), 1'000);
   knowledge.bytes_per_second = 10'000;
+  knowledge.progress[NodeId(4)].change = state.change->id;
   const cluster::Outstanding left = cluster::outstanding(state, knowledge);
   const Json document = Json::parse(transfers_json(look_at(state), incoming, left));
   CHECK(document["change"] == state.change->id);
@@ -214,7 +215,10 @@ TEST_CASE("transfers are the arcs that come here and those under way anywhere") 
   CHECK(document["arcs"][0]["missing"] == Json{"n4"});
   CHECK(document["remaining"]["arcs"] == left.arcs);
   CHECK(document["remaining"]["bytes"] == 1'000 * left.arcs);
-  CHECK(document["remaining"]["seconds"] == 2 * left.arcs / 10 + 1);  // copied, and read again
+  CHECK(document["remaining"]["seconds"] == left.arcs / 10 + 1);
+  CHECK(document["remaining"]["total_bytes"] == 1'000 * left.arcs);
+  CHECK(document["remaining"]["stalled"] == false);
+  CHECK(document["incoming"][0]["fraction"] == 0.25);
   CHECK(document["remaining"]["nodes"][0]["node"] == "n4");
 }
 
@@ -240,7 +244,7 @@ TEST_CASE("a plan tells what moves, and null for sizes that nobody knows") {
   REQUIRE(plan.has_value());
   const Json known = Json::parse(plan_json(state, *plan));
   CHECK(known["bytes"] == 1'000 * plan->replicas);
-  CHECK(known["seconds"] == 2 * plan->replicas / 10 + 1);  // all of it to one node
+  CHECK(known["seconds"] == plan->replicas / 10 + 1);  // all of it to one node
 }
 
 TEST_CASE("what an operator stages is read by the names of nodes") {

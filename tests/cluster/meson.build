@@ -42,4 +42,5 @@ suites += {'cluster': [
     'bucket_trial_test.cpp',
     'region_plan_test.cpp',
     'region_view_test.cpp',
+    'outstanding_test.cpp',
   ), [cluster, sim]]}

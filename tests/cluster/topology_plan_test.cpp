@@ -216,13 +216,27 @@ TEST_CASE("a plan's time goes by the slowest node's own limit, and counts keys")
   PlanKnowledge knowledge;
   knowledge.sizes[3].assign(16, 1 << 20);
   knowledge.bytes_per_second = 32 << 20;
-  CHECK(planned(state, knowledge).seconds == 2);  // copied, and read again
+  CHECK(planned(state, knowledge).seconds == 1);
   knowledge.rates[NodeId(2)] = {1 << 20, 1 << 20};
-  CHECK(planned(state, knowledge).seconds == 33);
-  knowledge.overheads[3].assign(16, 5 << 20);
-  CHECK(planned(state, knowledge).seconds == 113);
+  CHECK(planned(state, knowledge).seconds == 17);
+  knowledge.keys[3].assign(16, 40 << 10);
+  knowledge.key_cost = 128;
+  CHECK(planned(state, knowledge).seconds == 97);
   knowledge.rates[NodeId(1)] = {1 << 19, 1 << 19};  // the source
   CHECK(planned(state, knowledge).seconds == 193);
+}
+
+TEST_CASE("a plan's time counts only loops that have an arc, and the keys that they can merge") {
+  State state = founded(1, 2);
+  done(state, join(9, "n9"));
+  PlanKnowledge knowledge;
+  knowledge.sizes[3].assign(2, 100 << 20);
+  knowledge.rates[NodeId(1)] = knowledge.rates[NodeId(2)] = {40 << 20, 40 << 20, 4};
+  CHECK(planned(state, knowledge).seconds == 11);
+  knowledge.keys[3].assign(2, 3'000'000);
+  CHECK(planned(state, knowledge).seconds == 31);
+  knowledge.unmeasured = {NodeId(1)};
+  CHECK_FALSE(planned(state, knowledge).seconds);
 }
 
 }  // namespace

@@ -17,9 +17,9 @@ void spread(TransferHost& host, unsigned keys, std::size_t value) {
 }
 
 std::uint64_t size_of(Transfer& t, std::size_t sample) {
-  SizeByArc sizes;
-  REQUIRE(add_size(sizes, t.a().db(), t.view(), arc1.arc, sample));
-  return sizes[arc1];
+  const Result<ArcSample> read = sample_arc(t.a().db(), t.view(), arc1.arc, sample);
+  REQUIRE(read);
+  return extrapolate({*read}).bytes[arc1];
 }
 
 TEST_CASE("a small arc is measured to the byte") {
@@ -37,6 +37,50 @@ TEST_CASE("of a large arc a part tells the rest") {
   const std::uint64_t estimate = size_of(t, exact / 8);
   CHECK(estimate > exact * 8 / 10);
   CHECK(estimate < exact * 12 / 10);
+}
+
+TEST_CASE("an arc is extrapolated even if one value fills the sample") {
+  Transfer t;
+  spread(t.a(), 200, 2000);
+  const std::uint64_t exact = size_of(t, 1 << 20);
+  for (const std::size_t sample : {100U, 2000U}) {
+    CHECK(size_of(t, sample) > exact * 9 / 10);
+    CHECK(size_of(t, sample) < exact * 11 / 10);
+  }
+}
+
+TEST_CASE("samples of one value each are pooled among arcs with the same families") {
+  std::vector<ArcSample> samples;
+  for (ring::Arc arc = 0; arc < 32; ++arc) {
+    const ArcId id{arc, 3, 64};
+    samples.push_back({{{id, 1000}}, {{id, 1}}, 1, (arc % 2 == 0 ? 1.0 : 15.0) / 1024});
+  }
+  const ArcId large{0, 3, 64}, other{32, 5, 64}, whole{33, 3, 64};
+  samples.push_back({{{other, 500}}, {{other, 50}}, 50, 0.5});
+  samples.push_back({{{whole, 70}}, {{whole, 1}}, 1, 1});
+  const SizeReport report = extrapolate(samples);
+  CHECK(report.bytes.at(large) == 128'000);
+  CHECK(report.keys.at(large) == 128);
+  CHECK(report.bytes.at(other) == 1000);
+  CHECK(report.bytes.at(whole) == 70);
+}
+
+TEST_CASE("a receiver's progress is encoded with its sizes") {
+  SizeReport report;
+  report.rate = {1, 2, 3};
+  report.measured = false;
+  report.progress = {7,
+                     cluster::ReceiverStatus::stalled,
+                     {{1, 0.5}, {2, 1}},
+                     {{1, 0.25}},
+                     std::chrono::seconds(30)};
+  const Result<SizeReport> read = decode_report(encode(report));
+  REQUIRE((read && read->progress));
+  CHECK(read->rate == report.rate);
+  CHECK_FALSE(read->measured);
+  CHECK(read->progress == report.progress);
+  report.progress->received[1] = 1.5;
+  CHECK_FALSE(decode_report(encode(report)));
 }
 
 TEST_CASE("keys that share a token do not stand for others") {
@@ -87,6 +131,7 @@ TEST_CASE("key counts and rates are sent only to a node that asks for them") {
       decode_report(t.a().run(sizes.answer(encode_report_request(true))));
   REQUIRE(report);
   CHECK(report->rate == cluster::TransferRate{1, 2});
+  CHECK_FALSE(report->progress);
 }
 
 }  // namespace

@@ -79,4 +79,5 @@ suites += {'node': [
     'region_sim_test.cpp',
     'region_write_test.cpp',
     'narrow_link_test.cpp',
+    'change_progress_test.cpp',
   ), [sim_cluster, sim_clients, campaign, json]]}

@@ -39,8 +39,6 @@ std::string_view word(raft::Role role) {
   return "leader";
 }
 
-std::string_view word(ArcPhase phase) { return phase_name(phase); }
-
 Json member_entry(const ClusterLook& look, NodeId id, const Reachable& reachable) {
   const State& state = *look.state;
   const cluster::Member& member = state.members.at(id);
@@ -279,10 +277,13 @@ Json remaining_entry(const State& state, const cluster::Outstanding& left) {
   for (const auto& [node, receiver] : left.receivers)
     nodes.push_back({{"node", node_name(state, node)},
                      {"arcs", receiver.arcs},
-                     {"bytes", bytes_entry(left, receiver.bytes)}});
+                     {"bytes", bytes_entry(left, receiver.bytes)},
+                     {"stalled", receiver.stalled}});
   return {{"arcs", left.arcs},
           {"bytes", bytes_entry(left, left.bytes)},
+          {"total_bytes", bytes_entry(left, left.total_bytes)},
           {"seconds", seconds_entry(left.seconds)},
+          {"stalled", left.stalled},
           {"nodes", std::move(nodes)}};
 }
 
@@ -344,7 +345,7 @@ Json under_way_entry(const ClusterLook& look) {
     const cluster::ArcMove& move = state.change->arcs[arc];
     if (move.phase != ArcPhase::write_both && move.phase != ArcPhase::read_new) continue;
     list.push_back({{"arc", arc},
-                    {"phase", word(move.phase)},
+                    {"phase", phase_name(move.phase)},
                     {"session", move.session},
                     {"to", node_names(state, lists.receivers(arc))},
                     {"from", node_names(state, lists.outgoing(arc))},
@@ -362,6 +363,7 @@ Json incoming_entry(const State& state, const std::vector<cluster::IncomingArc>&
          {"sources", node_names(state, arc.sources)},
          {"keys", arc.keys},
          {"bytes", arc.bytes},
+         {"fraction", arc.fraction},
          {"ms", std::chrono::duration_cast<std::chrono::milliseconds>(arc.since).count()},
          {"problem", arc.problem}});
   return coming;

@@ -4,6 +4,7 @@
 #include "base/shell_words.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/bucket_quorums.hpp"
+#include "cluster/planning/likely_copies.hpp"
 #include "cluster/planning/plan_warnings.hpp"
 #include "cluster/planning/voters.hpp"
 #include "cluster/state/arc_lists.hpp"
@@ -13,7 +14,6 @@
 #include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 namespace ouro::cluster {
@@ -21,11 +21,6 @@ namespace {
 
 using Shares = std::map<NodeId, NodeShare>;
 using Links = std::map<std::pair<NodeId, NodeId>, PlannedLink>;
-
-std::uint64_t size_of(const PlanKnowledge& knowledge, unsigned n, ring::Arc arc) {
-  const auto at = knowledge.sizes.find(n);
-  return at != knowledge.sizes.end() && arc < at->second.size() ? at->second[arc] : 0;
-}
 
 /// Error denied if the change would leave fewer nodes than a quorum that can be met now. Taking a
 /// lost node out is always allowed: such a quorum fails already.
@@ -41,33 +36,6 @@ Status check_bucket_quorums(const State& state, const Table& after) {
   if (unmet.count > 1)
     message += ". Further quorums that are too large: " + std::to_string(unmet.count - 1);
   return Error{ErrorCode::denied, std::move(message)};
-}
-
-/// Where each arrival is likely to read an arc from: the nearest node that seems alive. Once it has
-/// crossed into a region, the other arrivals there read it from the first. That is a different node
-/// from arc to arc, and each has its own limit on the link.
-std::vector<ReplicaCopy> likely_copies(const State& state, const Table& after, const ListPair& pair,
-                                       const std::set<NodeId>& silent) {
-  std::vector<NodeId> arrivals = pair.new_list;
-  std::erase_if(arrivals, [&](NodeId node) { return std::ranges::count(pair.old_list, node) > 0; });
-  std::vector<ReplicaCopy> copies;
-  std::map<RegionId, NodeId> entered;
-  for (const NodeId to : arrivals) {
-    const Seat& target = after.seats.at(to);
-    const auto rank = [&](NodeId node) {
-      const Seat& source = state.table.seats.at(node);
-      return std::tuple(state.members.at(node).lost || silent.contains(node),
-                        source.region != target.region, source.zone != target.zone);
-    };
-    const NodeId from = *std::ranges::min_element(pair.old_list, {}, rank);
-    if (region_of(state, from) == target.region) {
-      copies.push_back({from, to, false});
-    } else if (!state.members.at(from).lost) {
-      const auto [first, is_new] = entered.try_emplace(target.region, to);
-      copies.push_back({is_new ? from : first->second, to, is_new});
-    }
-  }
-  return copies;
 }
 
 /// As choose_voters() would decide if all seats of `after` were healthy.
@@ -92,6 +60,7 @@ class Explainer {
 
   TopologyPlan run() {
     plan_.epoch = state_.epoch;
+    plan_.measured = !knowledge_.sizes.empty();
     for (const unsigned family : lists_.families())
       for (ring::Arc arc = 0; arc < state_.arc_count(); ++arc) add(arc, family);
     count_arcs(state_.table, before_shares_);
@@ -141,7 +110,8 @@ class Explainer {
   void add(ring::Arc arc, unsigned n) {
     if (is_internal_family(n)) return;
     const ListPair pair = lists_.lists(arc, n);
-    const std::uint64_t bytes = size_of(knowledge_, n, arc);
+    const ReplicaSize size = replica_size(knowledge_, n, arc);
+    const std::uint64_t bytes = size.bytes;
     const auto share = [bytes](NodeShare& of) {
       ++of.replicas;
       of.bytes += bytes;
@@ -161,7 +131,8 @@ class Explainer {
       PlannedLink& link = links_[{copy.from, copy.to}];
       link.from = copy.from;
       link.to = copy.to;
-      add_transfer(costs_, knowledge_, n, arc, copy);
+      add_transfer(costs_, arc, copy, size);
+      plan_.measured &= keyless_.contains(n) || is_measured(state_, pair, knowledge_);
       ++link.replicas;
       link.bytes += bytes;
       planned.bytes += bytes;
@@ -182,8 +153,7 @@ class Explainer {
   void collect() {
     for (auto& [arc, planned] : arcs_) plan_.arcs.push_back(std::move(planned));
     for (const auto& [ends, link] : links_) plan_.links.push_back(link);
-    plan_.measured = !knowledge_.sizes.empty();
-    plan_.seconds = transfer_seconds(costs_, knowledge_);
+    if (plan_.measured) plan_.seconds = transfer_seconds(costs_, knowledge_);
     std::set<NodeId> nodes;
     for (const auto& [node, seat] : state_.table.seats) nodes.insert(node);
     for (const auto& [node, seat] : after_.seats) nodes.insert(node);
@@ -273,7 +243,7 @@ Result<TopologyPlan> plan_bucket_change(const State& state, const std::string& n
   if (state.change) next.change.reset();
   PlanKnowledge own = knowledge;
   const unsigned before = bucket(state, name).family(), after = bucket(next, name).family();
-  for (auto* const figures : {&own.sizes, &own.overheads})
+  for (auto* const figures : {&own.sizes, &own.keys})
     if (const auto known = figures->find(before); known != figures->end())
       (*figures)[after] = known->second;
   TopologyPlan plan = explain_running(next, own);
@@ -319,36 +289,6 @@ Result<TopologyPlan> plan_region_loss(const State& state, const std::string& reg
       plan.warnings.push_back(even_layout_warning(state, name, std::move(left)));
   }
   return plan;
-}
-
-Outstanding outstanding(const State& state, const PlanKnowledge& knowledge) {
-  Outstanding left;
-  left.measured = !knowledge.sizes.empty();
-  if (!state.change) return left;
-  const ArcLists lists(state);
-  TransferCosts costs;
-  for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
-    const ArcPhase phase = state.change->arcs[arc].phase;
-    if (phase != ArcPhase::before && phase != ArcPhase::write_both) continue;
-    const std::set<NodeId> receivers = lists.receivers(arc);
-    std::vector<NodeId> waited_for = uncovered(state, lists, arc);
-    // Witnesses have the data.
-    std::erase_if(waited_for, [&](NodeId node) { return !receivers.contains(node); });
-    for (const NodeId node : waited_for) ++left.receivers[node].arcs;
-    for (const unsigned family : lists.families()) {
-      const ListPair pair = lists.lists(arc, family);
-      for (ReplicaCopy copy : likely_copies(state, state.change->target, pair, knowledge.silent)) {
-        if (!std::ranges::binary_search(waited_for, copy.to)) continue;
-        if (!has_regions(state)) copy.from = pair.old_list.front();  // which is asked first
-        left.receivers[copy.to].bytes += size_of(knowledge, family, arc);
-        add_transfer(costs, knowledge, family, arc, copy);
-      }
-    }
-    if (!waited_for.empty()) ++left.arcs;
-  }
-  for (const auto& [node, receiver] : left.receivers) left.bytes += receiver.bytes;
-  left.seconds = left.arcs == 0 ? 0 : transfer_seconds(costs, knowledge);
-  return left;
 }
 
 CommitPlan commit_of(const TopologyPlan& plan) {

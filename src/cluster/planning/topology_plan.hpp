@@ -4,6 +4,7 @@
 #pragma once
 
 #include "cluster/planning/shard_moves.hpp"
+#include "cluster/planning/transfer_meter.hpp"
 #include "cluster/state/commands.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/state.hpp"
@@ -23,6 +24,7 @@ namespace ouro::cluster {
 struct TransferRate {
   std::uint64_t initial = 0;  ///< The throttle starts here,
   std::uint64_t limit = 0;    ///< and rises to this.
+  std::uint32_t loops = 0;    ///< The number of loops that share both figures; 0: unknown.
 
   bool operator==(const TransferRate&) const = default;
 };
@@ -34,18 +36,35 @@ struct PlanKnowledge {
   std::set<NodeId> silent;             ///< Members that do not seem to be alive.
   std::uint64_t bytes_per_second = 0;  ///< Of a node that is not in `rates`; 0: unknown.
   std::map<NodeId, TransferRate> rates = {};
-  /// By family, like `sizes`: what the throttle charges for each arc's keys on top of their bytes.
-  std::map<unsigned, std::vector<std::uint64_t>> overheads = {};
+  /// By family, like `sizes`: the number of keys.
+  std::map<unsigned, std::vector<std::uint64_t>> keys = {};
   std::set<NodeId> voters = {};  ///< Of the metadata group now.
   /// What one node may fetch from other regions in bulk; 0: no limit.
   std::uint64_t region_bytes_per_second = 0;
+  std::uint64_t key_cost = 0;        ///< What the throttle charges for a key on top of its bytes.
+  std::set<NodeId> unmeasured = {};  ///< Members that did not report their sizes.
+  std::map<NodeId, ReceiverProgress> progress = {};
+  /// Set if the feature level is too low for `progress`: the age of the running change.
+  std::optional<Duration> unmetered_for = {};
 };
 
-/// What the nodes have to move.
-struct TransferCosts {
-  std::map<NodeId, std::uint64_t> throttled;  ///< In bytes as the throttle counts them.
-  std::map<NodeId, std::uint64_t> remote;     ///< The bytes that each fetches from other regions.
+/// The size of one replica of an arc.
+struct ReplicaSize {
+  std::uint64_t bytes = 0;
+  std::uint64_t keys = 0;
 };
+/// Zero if it is unknown.
+ReplicaSize replica_size(const PlanKnowledge& knowledge, unsigned family, ring::Arc arc);
+
+/// What one node has to send and receive.
+struct TransferLoad {
+  ReplicaSize moved;  ///< In both directions.
+  std::uint64_t received_keys = 0;
+  std::uint64_t remote_bytes = 0;  ///< Fetched from other regions.
+  std::set<ring::Arc> arcs;
+};
+/// What the nodes have to move.
+using TransferCosts = std::map<NodeId, TransferLoad>;
 /// The copy of one replica of an arc.
 struct ReplicaCopy {
   NodeId from{};
@@ -53,8 +72,7 @@ struct ReplicaCopy {
   bool remote = false;  ///< Between regions.
 };
 /// Charges it to both ends.
-void add_transfer(TransferCosts& costs, const PlanKnowledge& knowledge, unsigned family,
-                  ring::Arc arc, const ReplicaCopy& copy);
+void add_transfer(TransferCosts& costs, ring::Arc arc, const ReplicaCopy& copy, ReplicaSize size);
 /// How long the slowest node takes. Nothing if sizes or rates are unknown.
 std::optional<std::uint64_t> transfer_seconds(const TransferCosts& costs,
                                               const PlanKnowledge& knowledge);
@@ -135,7 +153,7 @@ struct TopologyPlan {
   std::vector<PlannedNode> nodes;               ///< By id: all with a seat before or after.
   std::vector<PlannedQuorum> quorums;           ///< By n.
   std::uint32_t replicas = 0;                   ///< That are streamed.
-  bool measured = false;                        ///< Bytes were estimated; else all of them are 0.
+  bool measured = false;                        ///< Bytes were estimated; else they mean nothing.
   std::uint64_t bytes = 0;
   /// Which the node that receives most will take; nothing if nobody knows.
   std::optional<std::uint64_t> seconds;
@@ -163,12 +181,17 @@ struct Outstanding {
   struct Receiver {
     std::uint32_t arcs = 0;
     std::uint64_t bytes = 0;
+    bool stalled = false;  ///< It is down, or nothing arrives.
   };
   std::map<NodeId, Receiver> receivers;
   std::uint32_t arcs = 0;
   bool measured = false;
   std::uint64_t bytes = 0;
-  std::optional<std::uint64_t> seconds;  ///< As in a plan.
+  /// At the receivers' recent rates, or as in a plan until those are known. 0 if `arcs` is 0.
+  /// Nothing if the change is stalled, or a receiver's rate is unknown.
+  std::optional<std::uint64_t> seconds;
+  std::uint64_t total_bytes = 0;  ///< `bytes` and what has been copied.
+  bool stalled = false;           ///< A receiver is stalled, or none has an arc that it can fetch.
 };
 Outstanding outstanding(const State& state, const PlanKnowledge& knowledge);
 

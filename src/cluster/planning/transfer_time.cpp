@@ -10,6 +10,8 @@ namespace {
 /// Without clients the throttle (kv/flow/pace.hpp) gains an eighth every quarter of a second:
 /// 4 ln(1.125).
 constexpr double throttle_growth = 0.471;
+/// What one loop can merge, however small the keys are.
+constexpr double loop_keys_per_second = 100'000;
 
 std::uint64_t figure_of(const std::map<unsigned, std::vector<std::uint64_t>>& figures, unsigned n,
                         ring::Arc arc) {
@@ -27,31 +29,42 @@ double seconds_at(TransferRate rate, std::uint64_t cost) {
 
 }  // namespace
 
-void add_transfer(TransferCosts& costs, const PlanKnowledge& knowledge, unsigned family,
-                  ring::Arc arc, const ReplicaCopy& copy) {
-  const std::uint64_t bytes = figure_of(knowledge.sizes, family, arc);
-  const std::uint64_t sent = bytes + figure_of(knowledge.overheads, family, arc);
-  costs.throttled[copy.from] += sent;
-  costs.throttled[copy.to] += sent + bytes;  // the receiver reads the arc again for its checksum
-  if (copy.remote) costs.remote[copy.to] += bytes;
+ReplicaSize replica_size(const PlanKnowledge& knowledge, unsigned family, ring::Arc arc) {
+  return {figure_of(knowledge.sizes, family, arc), figure_of(knowledge.keys, family, arc)};
+}
+
+void add_transfer(TransferCosts& costs, ring::Arc arc, const ReplicaCopy& copy, ReplicaSize size) {
+  for (const NodeId node : {copy.from, copy.to}) {
+    TransferLoad& load = costs[node];
+    load.moved.bytes += size.bytes;
+    load.moved.keys += size.keys;
+    load.arcs.insert(arc);
+  }
+  costs[copy.to].received_keys += size.keys;
+  if (copy.remote) costs[copy.to].remote_bytes += size.bytes;
 }
 
 std::optional<std::uint64_t> transfer_seconds(const TransferCosts& costs,
                                               const PlanKnowledge& knowledge) {
   if (knowledge.sizes.empty()) return std::nullopt;
   double longest = 0;
-  for (const auto& [node, cost] : costs.throttled) {
+  for (const auto& [node, load] : costs) {
     const auto known = knowledge.rates.find(node);
     const TransferRate rate =
         known != knowledge.rates.end()
             ? known->second
             : TransferRate{knowledge.bytes_per_second, knowledge.bytes_per_second};
     if (rate.limit == 0) return std::nullopt;
-    longest = std::max(longest, seconds_at(rate, cost));
+    // An arc has one home loop, so few arcs leave loops idle.
+    const std::uint64_t loops = std::max(rate.loops, 1U);
+    const std::uint64_t busy = std::min<std::uint64_t>(loops, load.arcs.size());
+    const std::uint64_t cost = load.moved.bytes + load.moved.keys * knowledge.key_cost;
+    const double merging = static_cast<double>(load.received_keys) / loop_keys_per_second;
+    longest = std::max(
+        {longest, seconds_at(rate, cost * loops / busy), merging / static_cast<double>(busy)});
+    if (const auto limit = static_cast<double>(knowledge.region_bytes_per_second); limit > 0)
+      longest = std::max(longest, static_cast<double>(load.remote_bytes) / limit);
   }
-  if (const auto limit = static_cast<double>(knowledge.region_bytes_per_second); limit > 0)
-    for (const auto& [node, bytes] : costs.remote)
-      longest = std::max(longest, static_cast<double>(bytes) / limit);
   return static_cast<std::uint64_t>(longest) + 1;
 }
 

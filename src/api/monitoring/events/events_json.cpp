@@ -11,9 +11,10 @@ namespace {
 
 /// These change every second: samples have the numbers, and texts say for how long something is so.
 constexpr std::array restless{
-    "as_of", "uptime",   "ops",         "latency_us",     "loop_lag_us",
-    "disk",  "memory",   "bytes",       "oldest_seconds", "remaining_seconds",
-    "text",  "sentence", "lag_seconds", "round_trip_ms",  "bytes_per_second"};
+    "as_of",          "uptime",   "ops",         "latency_us",     "loop_lag_us",
+    "disk",           "memory",   "bytes",       "oldest_seconds", "remaining_seconds",
+    "text",           "sentence", "lag_seconds", "round_trip_ms",  "bytes_per_second",
+    "remaining_bytes"};
 
 /// The document without what changes all the time.
 void calm(Json& value) {

@@ -10,6 +10,8 @@ Task<OverviewParts> Lookout::look() const {
   OverviewParts parts;
   DocumentRequest request{"vitals"};
   parts.vitals = co_await documents_.of_all(std::move(request));
+  const Instant deadline = loop_.clock().now() + NodeDocuments::peer_time;
+  parts.outstanding = co_await instruments_.administration.outstanding(deadline);
   const raft::GroupStatus group = co_await instruments_.administration.group();
   parts.leader = group.leader;
   parts.voters = group.configuration.voters;

@@ -294,20 +294,19 @@ class Overview {
             {"targets", std::move(targets)}};
   }
 
-  // As long again, for each arc that is left, as those took that are done.
   Json transfers() const {
-    std::size_t left = 0, done = 0;
-    Json remaining;
+    std::size_t left = 0;
     if (parts_.state->change) {
       const cluster::Progress progress =
           cluster::progress(*parts_.state, cluster::ArcLists(*parts_.state));
-      done = progress.after;
       left = progress.before + progress.write_both + progress.read_new;
-      const WallTime began = std::min(parts_.wall, parts_.state->change->origin.wall_us);
-      const double passed = static_cast<double>(parts_.wall - began) / 1e6;
-      if (done > 0) remaining = passed * static_cast<double>(left) / static_cast<double>(done);
     }
-    return {{"arcs", left}, {"bytes", transferred_}, {"remaining_seconds", std::move(remaining)}};
+    const cluster::Outstanding& rest = parts_.outstanding;
+    return {{"arcs", left},
+            {"bytes", transferred_},
+            {"remaining_bytes", rest.measured ? Json(rest.bytes) : Json()},
+            {"remaining_seconds", rest.seconds ? Json(*rest.seconds) : Json()},
+            {"stalled", rest.stalled}};
   }
 
   static Json advice_entries(const std::vector<Advice>& advice) {

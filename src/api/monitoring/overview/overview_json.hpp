@@ -23,8 +23,9 @@ struct OverviewParts {
   WallTime wall = 0;                 ///< The same moment.
   std::vector<NodeDocument> vitals;  ///< Of all members.
   Reachable reachable;
-  bool https = false;            ///< The scheme of members' URLs.
-  std::vector<NodeId> voters{};  ///< Of the metadata group.
+  bool https = false;                  ///< The scheme of members' URLs.
+  std::vector<NodeId> voters{};        ///< Of the metadata group.
+  cluster::Outstanding outstanding{};  ///< Of the running change.
 };
 
 std::string overview_json(const OverviewParts& parts);

@@ -152,6 +152,20 @@ TEST_CASE("a running change says how far it is and whom it waits for") {
   CHECK(has(cluster_text(cluster.dump()), "abort 12: "));
 }
 
+TEST_CASE("the rest of a change has a time only while one is known") {
+  Json left{{"arcs", 2}, {"bytes", 3 << 20}, {"seconds", 600}};
+  const auto text = [&] { return *remaining_text(Json{{"remaining", left}}.dump()); };
+  CHECK(text() == "remaining: 2 arcs, 3.0 MiB, about 10 min");
+  left["total_bytes"] = 4 << 20;
+  left["seconds"] = nullptr;
+  CHECK(text() == "remaining: 2 arcs, 3.0 MiB of 4.0 MiB, time unknown");
+  left["stalled"] = true;
+  left["nodes"] = {{{"node", "n3"}, {"stalled", false}}, {{"node", "n4"}, {"stalled", true}}};
+  CHECK(text() == "remaining: 2 arcs, 3.0 MiB of 4.0 MiB, stalled on n4");
+  left["arcs"] = 0;
+  CHECK(text().empty());
+}
+
 TEST_CASE("what keeps arcs from coming is told once for all of them") {
   const Json waits{{"arc", 1}, {"problem", "waits for n3 (it looks dead)"}};
   const Json fine{{"arc", 2}, {"problem", ""}};

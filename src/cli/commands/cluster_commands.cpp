@@ -21,6 +21,8 @@ using namespace std::chrono_literals;
 constexpr std::chrono::milliseconds timeout = 12s;
 constexpr std::chrono::milliseconds plan_timeout = 62s;
 constexpr std::chrono::milliseconds follow_interval = 250ms;
+/// The estimate changes all the time, so it is printed less often.
+constexpr std::int64_t polls_per_estimate = 5s / follow_interval;
 /// A node that is asked may end in the middle of a change; another is found, or it comes back.
 constexpr int follow_failures_max = 40;
 
@@ -82,6 +84,14 @@ std::string obstacles(client::Client& client) {
   return text ? *text : "";
 }
 
+/// A line with the bytes and time that the running change has left. Empty if they are unavailable.
+std::string remaining_line(client::Client& client) {
+  const Result<client::Answer> answer = client.fetch("/v1/transfers", timeout);
+  if (!answer || !answer->ok()) return "";
+  const Result<std::string> text = remaining_text(answer->body);
+  return text && !text->empty() ? "  " + *text + "\n" : "";
+}
+
 /// Adds the members' versions to the cluster document. The status is still shown without them if
 /// the overview is unavailable.
 std::string status_with_versions(client::Client& client, const std::string& status) {
@@ -93,7 +103,8 @@ std::string status_with_versions(client::Client& client, const std::string& stat
 
 /// Prints each new state of the running change until there is none.
 int follow(client::Client& client, bool json) {
-  std::string last;
+  std::string last, last_estimate;
+  std::int64_t polls = 0;
   for (int failures = 0;;) {
     const Result<client::Answer> answer = client.fetch("/v1/cluster", timeout);
     if (!answer || !answer->ok()) {
@@ -108,6 +119,11 @@ int follow(client::Client& client, bool json) {
     if (progress->runs && !json) now += obstacles(client);
     if (now != last) print_text(json ? answer->body : now);
     last = std::move(now);
+    if (progress->runs && !json && polls++ % polls_per_estimate == 0) {
+      std::string estimate = remaining_line(client);
+      if (estimate != last_estimate) print_text(estimate);
+      last_estimate = std::move(estimate);
+    }
     std::fflush(stdout);
     if (!progress->runs) return done;
     pause_for(follow_interval);
@@ -200,7 +216,7 @@ int run(const ClusterCommand& command, client::Client& client) {
   if (const int code = print(text_of(command, body)); code != done) return code;
   if (command.what == What::status && !command.reach.json)
     if (const auto progress = change_progress(answer->body); progress && progress->runs)
-      return print(obstacles(client));
+      return print(remaining_line(client) + obstacles(client));
   if (command.what == What::commit && command.follow) return follow(client, command.reach.json);
   const bool goes_on = !only_looks(command.what) && !is_done_at_once(command.what);
   if (goes_on && !command.reach.json) say("hint: " + next_step(command));

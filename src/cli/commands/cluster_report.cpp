@@ -35,6 +35,11 @@ std::string number_of(const Json& number) {
   return number.is_number() ? std::to_string(number.get<std::int64_t>()) : "-";
 }
 
+/// An estimate has no fractions of a second.
+std::string estimate_text(const Json& seconds) {
+  return seconds < 120 ? number_of(seconds) + " s" : duration_text(seconds.get<double>());
+}
+
 bool names(const Json& list, const std::string& name) {
   return std::ranges::any_of(list, [&name](const Json& entry) { return entry == name; });
 }
@@ -241,7 +246,7 @@ std::string plan_lines(const Json& plan) {
   text += fmt::format("{} to move; {} to copy, {}{}\n\n", arcs_of(plan.at("arcs")),
                       with_noun(plan.at("replicas").get<std::uint64_t>(), "replica"),
                       plan.at("bytes").is_number() ? bytes_of(plan.at("bytes")) : "size unknown",
-                      seconds.is_number() ? ", in about " + number_of(seconds) + " s" : "");
+                      seconds.is_number() ? ", in about " + estimate_text(seconds) : "");
   text += node_plan_table(plan.at("nodes")) + binding_line(plan) + "\n" +
           link_table(plan.at("links")) + quorum_lines(plan.at("quorums")) + region_plan_lines(plan);
   text += shard_move_table(plan);
@@ -338,6 +343,29 @@ Result<std::string> doubling_text(std::string_view json) try {
       "No data moves: each owner keeps both halves of its arcs. This cannot be undone.\n",
       arcs_of(doubling.at("arcs")), with_noun(doubling.at("nodes").get<std::uint64_t>(), "node"),
       number_of(doubling.at("arcs_after")));
+} catch (const Json::exception&) {
+  return not_understood();
+}
+
+Result<std::string> remaining_text(std::string_view json) try {
+  const Json document = Json::parse(json);
+  const Json left = document.value("remaining", Json::object());
+  if (left.value("arcs", 0U) == 0) return std::string();
+  std::string text = "remaining: " + arcs_of(left.at("arcs"));
+  if (const Json bytes = left.value("bytes", Json()); bytes.is_number())
+    text += ", " + bytes_of(bytes);
+  if (const Json total = left.value("total_bytes", Json()); total.is_number())
+    text += " of " + bytes_of(total);
+  if (left.value("stalled", false)) {
+    Json nodes = Json::array();
+    for (const Json& node : left.at("nodes"))
+      if (node.value("stalled", false)) nodes.push_back(node.at("node"));
+    return text + ", stalled" + (nodes.empty() ? "" : " on " + joined(nodes));
+  }
+  const Json seconds = left.value("seconds", Json());
+  if (!seconds.is_number()) return text + ", time unknown";
+  const bool moves_shards = !document.value("shard_moves", Json::array()).empty();
+  return text + ", about " + estimate_text(seconds) + (moves_shards ? " (excluding shards)" : "");
 } catch (const Json::exception&) {
   return not_understood();
 }

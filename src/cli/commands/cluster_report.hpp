@@ -37,6 +37,10 @@ struct ChangeProgress {
 };
 Result<ChangeProgress> change_progress(std::string_view json);
 
+/// The arcs, bytes and time that remain, from the JSON of /v1/transfers, without a newline. Empty
+/// if no arc remains to be copied.
+Result<std::string> remaining_text(std::string_view json);
+
 /// What keeps nodes from fetching the arcs that come to them, a line for each node and problem, of
 /// the JSON of /v1/transfers/incoming. Empty: nothing does.
 Result<std::string> obstacles_text(std::string_view json);

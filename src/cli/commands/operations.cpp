@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include <cmath>
+
 namespace ouro::cli {
 namespace {
 
@@ -59,15 +61,8 @@ std::string repair_text(const Json& document) {
 std::string change_text(const Json& document) {
   if (document.value("change", Json()).is_null()) return "no topology change in progress\n";
   std::string text = "topology change in progress (see: ouro cluster status -f)";
-  const Json remaining = document.value("remaining", Json::object());
-  if (const unsigned arcs = remaining.value("arcs", 0U); arcs > 0)
-    text += "; remaining: " + with_noun(arcs, "arc");
-  if (const Json bytes = remaining.value("bytes", Json()); bytes.is_number())
-    text += ", " + size_text(bytes.get<std::uint64_t>());
-  // The estimate covers arcs only.
-  const bool moves_shards = !document.value("shard_moves", Json::array()).empty();
-  if (const std::string time = age_of(remaining, "seconds"); time != "-" && !moves_shards)
-    text += ", about " + time;
+  if (const Result<std::string> left = remaining_text(document.dump()); left && !left->empty())
+    text += "; " + *left;
   return text + "\n";
 }
 
@@ -89,6 +84,13 @@ std::string incoming_shards_text(const Json& document) {
   return rows.size() > 1 ? aligned(rows) : "";
 }
 
+/// Rounds down, so that 100% means complete. Older nodes report no fraction.
+std::string percent_received(const Json& arc) {
+  const Json fraction = arc.value("fraction", Json());
+  return fraction.is_number() ? fmt::format("{:.0f}%", std::floor(100 * fraction.get<double>()))
+                              : "-";
+}
+
 std::string incoming_text(const Json& document) {
   const auto rows_of = [](const Json& node) {
     Rows rows;
@@ -96,14 +98,14 @@ std::string incoming_text(const Json& document) {
       std::string sources;
       for (const Json& source : arc.value("sources", Json::array()))
         sources += (sources.empty() ? "" : " ") + source.get<std::string>();
-      rows.push_back({count_of(arc, "arc"), sources, count_of(arc, "keys"),
+      rows.push_back({count_of(arc, "arc"), sources, percent_received(arc), count_of(arc, "keys"),
                       size_text(arc.value("bytes", std::uint64_t{0})),
                       duration_text(arc.value("ms", 0.0) / 1000), arc.value("problem", "")});
     }
     return rows;
   };
   const std::string text =
-      node_rows(document, {"ARC", "FROM", "KEYS", "BYTES", "ELAPSED", "PROBLEM"}, rows_of) +
+      node_rows(document, {"ARC", "FROM", "DONE", "KEYS", "BYTES", "ELAPSED", "PROBLEM"}, rows_of) +
       incoming_shards_text(document);
   return text.empty() ? "no transfers in progress\n" : text;
 }

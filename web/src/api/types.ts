@@ -174,7 +174,14 @@ export interface Plan {
 
 export interface Transfers {
   /** Of the running change, by the node that it comes to. */
-  remaining: { arcs: number; bytes: number | null; seconds: number | null; nodes: { node: string; arcs: number; bytes: number | null }[] };
+  remaining: {
+    arcs: number;
+    bytes: number | null;
+    total_bytes?: number | null;
+    seconds: number | null;
+    stalled?: boolean;
+    nodes: { node: string; arcs: number; bytes: number | null; stalled?: boolean }[];
+  };
   shard_moves?: ShardMove[];
 }
 
@@ -186,7 +193,7 @@ export interface NodeDocuments<Own> {
 
 /** What each node fetches from others. */
 export type Incoming = NodeDocuments<{
-  incoming: { arc: number; sources: string[]; keys: number; bytes: number; ms: number; problem: string }[];
+  incoming: { arc: number; sources: string[]; keys: number; bytes: number; fraction?: number; ms: number; problem: string }[];
   shards: { bucket: string; shard: number; source: string | null; bytes: number; ms: number }[];
 }>;
 
@@ -273,7 +280,7 @@ export interface Overview {
   arcs: { total: number; full: number; quorum: number; unavailable: number };
   nodes: OverviewNode[];
   hints?: { count: number; bytes: number; oldest_seconds: number; targets: Record<string, { count: number; bytes: number }> };
-  transfers?: { arcs: number; bytes: number | null; remaining_seconds: number | null };
+  transfers?: { arcs: number; bytes: number | null; remaining_bytes?: number | null; remaining_seconds?: number | null; stalled?: boolean };
   regions?: Region[];
   region_links?: RegionLink[];
   advice?: Advice[];

@@ -139,7 +139,7 @@ function Owed({ hints, transfers, last_backup: backup }: Pick<Document, 'hints' 
       </li>
       <li>
         {!transfers?.arcs ? 'No transfers are running.' : (
-          <><b>{plural(transfers.arcs, 'arc')}</b> in transit{!!transfers.bytes && `, ${bytes(transfers.bytes)} copied`}{transfers.remaining_seconds != null && `, about ${duration(transfers.remaining_seconds)} left`}.</>
+          <><b>{plural(transfers.arcs, 'arc')}</b> in transit{!!transfers.remaining_bytes && `, ${bytes(transfers.remaining_bytes)} to copy`}{transfers.stalled && <>, <b>stalled</b></>}{!!transfers.remaining_seconds && `, about ${duration(transfers.remaining_seconds)} left`}.</>
         )} <a href={href('transfers')}>Transfers</a>
       </li>
       {backup && (

@@ -2,12 +2,13 @@
 
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { post, type Problem } from '../api/client';
-import type { Cluster, Plan as Document, RingDocument } from '../api/types';
+import type { Cluster, Plan as Document, RingDocument, Transfers } from '../api/types';
 import { bytes, count, duration, listed, plural, unknown } from '../model/format';
 import { classesOf, paintNodes } from '../model/paint';
 import { ringPieces } from '../model/pieces';
 import { inRegion } from '../model/regions';
 import { lists, ringOf } from '../model/ring';
+import { useAsked } from '../parts/asked';
 import { Act, Panel, Refusal, Select, Sign, Table } from '../parts/basic';
 import { Ring } from '../ring/Ring';
 import { may } from '../session';
@@ -143,11 +144,12 @@ export function Plan() {
     setProblem(null);
     if (wanted) post<Document>('/v1/cluster/plan').then(setPlan, setProblem);
   }, [wanted]);
+  const remaining = useAsked<Transfers>(state?.change ? '/v1/transfers' : null, 1000).data?.remaining;
   if (!state || !ring.value) return <Refusal problem={null} what="plans" />;
   return (
     <div class="stack">
       <h1>{state.change ? 'Change in progress' : 'Plan a change'}</h1>
-      {state.change ? <Panel title="Progress" wide><Progress change={state.change} /></Panel> : <Stage members={state.members} staged={state.staged} />}
+      {state.change ? <Panel title="Progress" wide><Progress change={state.change} remaining={remaining} /></Panel> : <Stage members={state.members} staged={state.staged} />}
       {wanted && !plan && <Refusal problem={problem} what="plans" />}
       {plan && (
         <Panel title="Plan" wide aside={<code title="hash">{plan.hash}</code>}>

@@ -2,7 +2,7 @@
 
 import { post } from '../api/client';
 import type { AntiEntropy, Change, Hints, Incoming, ShardMove, Transfers as Document } from '../api/types';
-import { bytes, count, duration, listed, plural, unknown } from '../model/format';
+import { bytes, count, duration, listed, percent, plural, unknown } from '../model/format';
 import { useAsked } from '../parts/asked';
 import { Act, Bar, Panel, Refusal, Sign, Table } from '../parts/basic';
 import { href } from '../router';
@@ -27,13 +27,34 @@ function changeText({ bucket, actions }: Change): string {
   return `Changing the replication of ${bucket ? `bucket ${bucket}` : 'the defaults'}`;
 }
 
-export function Progress({ change }: { change: Change }) {
+/** The bytes copied, including those of unfinished arcs, and the time left. */
+export function Remaining({ remaining }: Pick<Document, 'remaining'>) {
+  const { arcs, bytes: left, total_bytes: total, seconds, stalled, nodes } = remaining;
+  if (arcs === 0) return null;
+  const shares = nodes.map((each) => `${plural(each.arcs, 'arc')}${each.bytes === null ? '' : ` (${bytes(each.bytes)})`} for ${each.node}`);
+  const stuck = nodes.filter((each) => each.stalled).map(({ node }) => node);
+  return (
+    <>
+      {!!total && left !== null && (
+        <>
+          <p>Copied {bytes(total - left)} of {bytes(total)} ({percent(1 - left / total)}).</p>
+          <Bar parts={[{ value: total - left, paint: 'p-full' }, { value: left, paint: 'p-s0' }]} label={`${percent(1 - left / total)} copied`} />
+        </>
+      )}
+      <p>Remaining: {shares.join(', ')}{seconds !== null && `; about ${duration(seconds)}`}.</p>
+      {stalled && <p><Sign mood="warning">Stalled: no data is arriving{stuck.length > 0 && ` at ${listed(stuck)}`}</Sign></p>}
+    </>
+  );
+}
+
+export function Progress({ change, remaining }: { change: Change; remaining?: Document['remaining'] }) {
   const parts = phases.map(({ phase, ...rest }) => ({ ...rest, value: change.phases[phase] }));
   return (
     <>
       <p><b>{changeText(change)}</b>{change.aborting && ', rolling back'}: {plural(change.phases.after, 'arc')} of {count(change.arcs)} done.</p>
       <Bar parts={parts} label={parts.map(({ name, value }) => `${value} ${name}`).join(', ')} />
       <ul class="legend">{parts.map(({ name, value, paint }) => <li key={name}><i class={`swatch ${paint}`} />{count(value)} {name}</li>)}</ul>
+      {remaining && <Remaining remaining={remaining} />}
       {change.waits_for.map((wait) => (
         <p key={wait.node + wait.for}><Sign mood={wait.state === 'alive' ? 'info' : 'warning'}>
           {wait.for === 'data' ? `${wait.node} has ${plural(wait.arcs, 'arc')} to fetch` : `${wait.node} has not confirmed the change of ${plural(wait.arcs, 'arc')}`}{wait.state !== 'alive' && `, and is ${wait.state}`}
@@ -79,8 +100,7 @@ function Moving() {
   const rows = (data?.nodes ?? []).flatMap(({ node, incoming = [] }) => incoming.map((row) => ({ to: node, ...row })));
   return (
     <Panel title="Rebalancing" wide>
-      {change ? <Progress change={change} /> : <p>No change is running. {may('cluster') && <a href={href('plan')}>Plan a change</a>}</p>}
-      {change && remaining && remaining.arcs > 0 && <p>Remaining: {remaining.nodes.map((left) => `${plural(left.arcs, 'arc')}${left.bytes === null ? '' : ` (${bytes(left.bytes)})`} for ${left.node}`).join(', ')}{remaining.seconds !== null && `; about ${duration(remaining.seconds)}`}.</p>}
+      {change ? <Progress change={change} remaining={remaining} /> : <p>No change is running. {may('cluster') && <a href={href('plan')}>Plan a change</a>}</p>}
       {!data ? <Refusal problem={problem} what="transfers" /> : rows.length > 0 && (
         <Table
           label="Active transfers"
@@ -90,6 +110,7 @@ function Moving() {
             { name: 'Arc', by: (row) => row.arc, cell: (row) => <a href={href('ring', { arc: row.arc })}>{row.arc}</a> },
             { name: 'To', by: (row) => row.to, cell: (row) => row.to },
             { name: 'From', cell: (row) => row.sources.join(', ') },
+            { name: 'Done', number: true, by: (row) => row.fraction ?? 0, cell: (row) => percent(row.fraction) },
             { name: 'Keys', number: true, by: (row) => row.keys, cell: (row) => count(row.keys) },
             { name: 'Bytes', number: true, by: (row) => row.bytes, cell: (row) => bytes(row.bytes) },
             { name: 'Rate', number: true, cell: (row) => (row.ms ? `${bytes((row.bytes / row.ms) * 1000)}/s` : unknown) },

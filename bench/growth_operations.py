@@ -1,0 +1,217 @@
+"""The operations that copy keys. To add one, write a function that returns measure(), and list it in OPERATIONS."""
+import dataclasses
+import functools
+import itertools
+import statistics
+import time
+from collections.abc import Callable, Sequence
+
+from growth_data import BUCKET, Dataset, send_batch
+from growth_meter import Meter
+from growth_nodes import STEP_SECONDS_MAX, Cluster, Server, temporary_cluster
+
+ARCS = 4  # the fewest for four nodes
+UNTHROTTLED = ("--loops", "1", "--scrub-mib-per-second", "0", "--transfer-mib-per-second", "0",
+               "--background-priority", "recovery")
+SECONDS_PER_KEY_MAX = 0.005
+MISSED_ONE_IN = 50
+DOT_LOG_MIB = 1
+DOT_LOG_TRIM_SECONDS = 16  # until entries have left the journal and the trimmer has seen them
+LONG_KEY_BYTES = 4000
+WAL_BYTES = 'ouro_storage_log_bytes_total{db="data"}'
+KEYS_FETCHED = "ouro_anti_entropy_repaired_keys_total"
+DOTS_TRIMMED = "ouro_dots_trimmed_total"
+
+
+@dataclasses.dataclass
+class Cost:
+    """Totals of one run, in seconds, bytes and keys."""
+    seconds: float
+    receiver_cpu: float
+    source_cpu: float
+    read: float  # from files, by all nodes
+    sent: float  # between all nodes
+    written: float  # to the receivers' write-ahead logs
+    fetched: float  # keys, by the receivers' anti-entropy
+    memory: float  # the largest rise of a node's resident memory
+
+
+def fill(cluster: Cluster, data: Dataset) -> None:
+    """Loads the keys, and waits until every replica has them in table files."""
+    data.load(cluster.contact())
+    for server in cluster.running():
+        server.command("hints", "sync", server.name)
+    cluster.contact().command("node", "compact")
+
+
+def measure(cluster: Cluster, data: Dataset, receivers: Sequence[Server], start: Callable[[], object],
+            is_done: Callable[[], bool]) -> Cost:
+    """Measures from start() until is_done(), then verifies the receivers' replicas."""
+    def total(series: str) -> float:
+        return sum(server.metric(series) for server in receivers if server.pid() is not None)
+
+    def poll() -> bool:
+        done = is_done()
+        meter.sample()
+        return done
+
+    written, fetched = total(WAL_BYTES), total(KEYS_FETCHED)
+    meter, began = Meter(cluster.servers), time.monotonic()
+    start()
+    cluster.wait(poll, "the operation ends", STEP_SECONDS_MAX + data.count * SECONDS_PER_KEY_MAX)
+    used, receiver_cpu = meter.used(cluster.servers), meter.used(receivers).cpu
+    cost = Cost(time.monotonic() - began, receiver_cpu, used.cpu - receiver_cpu, used.read, meter.sent(),
+                total(WAL_BYTES) - written, total(KEYS_FETCHED) - fetched, used.peak)
+    for server in receivers:
+        data.verify(server)
+    return cost
+
+
+def measure_staged(cluster: Cluster, data: Dataset, receivers: Sequence[Server]) -> Cost:
+    plan = cluster.plan()
+    return measure(cluster, data, receivers, lambda: cluster.commit(plan), cluster.is_stable)
+
+
+def set_bucket(cluster: Cluster, *properties: str) -> None:
+    cluster.contact().command("bucket", "set", BUCKET, *properties)
+
+
+def join(cluster: Cluster, data: Dataset) -> Cost:
+    cluster.bootstrap(3, ARCS)
+    fill(cluster, data)
+    return measure_staged(cluster, data, [cluster.stage_join()])
+
+
+def leave(cluster: Cluster, data: Dataset) -> Cost:
+    *staying, leaving = cluster.bootstrap(4, ARCS)
+    fill(cluster, data)
+    cluster.contact().command("cluster", "leave", leaving.name)
+    return measure_staged(cluster, data, staying)
+
+
+def replace(cluster: Cluster, data: Dataset) -> Cost:
+    *_, victim = cluster.bootstrap(3, ARCS)
+    fill(cluster, data)
+    return measure_staged(cluster, data, [cluster.stage_replacement(victim)])
+
+
+def rebuild(cluster: Cluster, data: Dataset) -> Cost:
+    """A node starts with corrupt table files."""
+    *_, victim = cluster.bootstrap(3, ARCS)
+    fill(cluster, data)
+    victim.stop()
+    for table in victim.directory.glob("data/*.sst"):
+        table.write_bytes(b"\xff" * 64)
+    return measure(cluster, data, [victim], victim.launch, victim.is_ready)
+
+
+def overflow_dot_logs(cluster: Cluster) -> None:
+    """Rewrites one long key in each arc until the arc's dot log is truncated. That adds almost no data."""
+    keys: dict[int, bytes] = {}
+    numbers = itertools.count()
+    while len(keys) < ARCS:
+        key = str(next(numbers)).zfill(LONG_KEY_BYTES)
+        keys[cluster.contact().document(f"/v1/ring/locate/filler/{key}")["arc"]] = key.encode()
+    operations = b",".join(b'{"op":"put","bucket":"filler","key":"%b"}' % key for key in keys.values())
+    rewrites = (DOT_LOG_MIB << 20) // LONG_KEY_BYTES + 1
+    trimmed = {server: server.metric(DOTS_TRIMMED) for server in cluster.running()}
+    for _ in range(rewrites):
+        send_batch(cluster.contact(), operations, ARCS)
+
+    def is_truncated(server: Server) -> bool:
+        status = server.repair_status()
+        counted = server.metric(DOTS_TRIMMED) - trimmed[server] + status["log_rows"]
+        return counted >= rewrites * ARCS and status["log_bytes"] <= DOT_LOG_MIB << 20
+
+    time.sleep(DOT_LOG_TRIM_SECONDS)
+    cluster.wait(lambda: all(map(is_truncated, trimmed)), "the dot logs are truncated")
+
+
+def catch_up(cluster: Cluster, data: Dataset, delete: bool) -> Cost:
+    """A node returns after scattered changes that neither hints nor the dot log can give it."""
+    *sources, absent = cluster.bootstrap(3, ARCS)
+    fill(cluster, data)
+    cluster.contact().command("hints", "pause")
+    absent.stop()
+    data.change(cluster.contact(), range(0, data.count, MISSED_ONE_IN), delete)
+    overflow_dot_logs(cluster)
+    return measure(cluster, data, [absent], absent.launch,
+                   lambda: absent.is_ready() and not any(each.repair_status()["differing_arcs"] for each in sources))
+
+
+def raise_n(cluster: Cluster, data: Dataset) -> Cost:
+    servers = cluster.bootstrap(3, ARCS)
+    set_bucket(cluster, "n=2")
+    cluster.wait(cluster.is_stable, "the bucket is configured")
+    fill(cluster, data)
+    return measure(cluster, data, servers, lambda: set_bucket(cluster, "n=3"), cluster.is_stable)
+
+
+def add_region(cluster: Cluster, data: Dataset) -> Cost:
+    cluster.bootstrap(1, ARCS)
+    remote = cluster.stage_join("--region", "remote")
+    cluster.commit(cluster.plan())
+    cluster.wait(cluster.is_stable, "the region is added")
+    fill(cluster, data)
+    return measure(cluster, data, [remote], lambda: set_bucket(cluster, "regions=default:1,remote:1"),
+                   cluster.is_stable)
+
+
+@dataclasses.dataclass(frozen=True)
+class Operation:
+    """An operation and what it needs, as multiples of the dataset."""
+    run: Callable[[Cluster, Dataset], Cost]
+    moved: float  # what must reach the receivers
+    scanned: float  # one pass over the affected arcs on each source and receiver
+    flags: Sequence[str] = ()
+
+    def cost(self, keys: int, flags: Sequence[str]) -> Cost:
+        with temporary_cluster([*UNTHROTTLED, *self.flags, *flags]) as cluster:
+            return self.run(cluster, Dataset(keys))
+
+
+SMALL_DOT_LOG = ("--dot-log-mib", str(DOT_LOG_MIB))
+OPERATIONS = {
+    "join": Operation(join, moved=0.75, scanned=1.5),
+    "leave": Operation(leave, moved=0.75, scanned=1.5),
+    "replace": Operation(replace, moved=1, scanned=2),
+    "rebuild": Operation(rebuild, moved=2, scanned=3),  # without a clock, a node must stream from both replicas
+    "missed-puts": Operation(functools.partial(catch_up, delete=False), 1 / MISSED_ONE_IN, 2, SMALL_DOT_LOG),
+    "missed-deletes": Operation(functools.partial(catch_up, delete=True), 1 / MISSED_ONE_IN, 2, SMALL_DOT_LOG),
+    "raise-n": Operation(raise_n, moved=1, scanned=2),
+    "add-region": Operation(add_region, moved=1, scanned=2),
+}
+
+STORED_BYTES = 230  # of a key with its value, metadata and index entry
+HEADROOM = 2
+DIGEST_SHARE = 0.01  # of the data, for finding the keys that differ
+SIZE_RATIO = 10
+
+
+def print_costs(names: Sequence[str], keys: int, rounds: int, flags: Sequence[str]) -> None:
+    """Prints the medians per stored key as a Markdown table."""
+    print("| Operation | Keys | Seconds | Receiver CPU, µs/key | Source CPU, µs/key | Read, B/key | Sent, B/key "
+          "| Written, B/key | Peak memory, B/key |\n|---|" + "---:|" * 8)
+    for name, size in itertools.product(names, (keys // SIZE_RATIO, keys)):
+        runs = [dataclasses.astuple(OPERATIONS[name].cost(size, flags)) for _ in range(rounds)]
+        cost = Cost(*(statistics.median(column) for column in zip(*runs)))
+        totals = (cost.receiver_cpu * 1e6, cost.source_cpu * 1e6, cost.read, cost.sent, cost.written, cost.memory)
+        cells = " | ".join(f"{total / size:,.1f}" for total in totals)
+        print(f"| {name} | {size:,} | {cost.seconds:.1f} | {cells} |", flush=True)
+
+
+def check_counts(name: str, keys: int, flags: Sequence[str]) -> bool:
+    """Whether each additional key costs no more than the operation needs. Fixed costs cancel out."""
+    operation, fewer = OPERATIONS[name], keys // SIZE_RATIO
+    small, large = operation.cost(fewer, flags), operation.cost(keys, flags)
+    copied = HEADROOM * operation.moved + DIGEST_SHARE
+    limits = {"read": HEADROOM * operation.scanned * STORED_BYTES, "sent": copied * STORED_BYTES,
+              "written": copied * STORED_BYTES, "fetched": copied}
+    passed = True
+    for count, limit in limits.items():
+        before, after = getattr(small, count), getattr(large, count)
+        growth = (after - before) / (keys - fewer)
+        passed &= growth <= limit
+        print(f"{'ok    ' if growth <= limit else 'FAILED'} {name:15} {count:8} {before:12,.0f} -> {after:12,.0f}"
+              f" {growth:9.2f} per additional key, limit {limit:.2f}", flush=True)
+    return passed

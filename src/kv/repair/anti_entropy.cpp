@@ -463,12 +463,24 @@ Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline, std::st
   const Instant since = clock.now();
   std::shared_ptr<const cluster::View> at;
   std::vector<ArcClock> had;
+  std::size_t busy = 0;  // arcs that `had` omits, for example while they are being split
+  const auto is_busy = [this](ArcId arc) {
+    const Result<DotSet> mine = parts_.home.streams().visible_clock(arc);
+    return !mine && mine.error().code == ErrorCode::busy;
+  };
   while (true) {
     look_at_ring();
     // Other arcs, or other owners.
-    if (at != arcs_.view()) had = clocks_shared_with(peer);
+    if (at != arcs_.view() || busy > 0) {
+      had = clocks_shared_with(peer);
+      const auto shared = arcs_.by_peer().find(peer);
+      busy = shared == arcs_.by_peer().end()
+                 ? 0
+                 : static_cast<std::size_t>(std::ranges::count_if(shared->second, is_busy));
+    }
     at = arcs_.view();
     Lacking now = lacking(peer, had, since);
+    now.unknown += busy;
     if (now == Lacking() || closing_ || stop.stop_requested() || clock.now() >= deadline)
       co_return now;
     if (!now.away && arcs_.by_peer().contains(peer) && comparing_.insert(peer).second)

@@ -58,11 +58,13 @@ std::vector<ArcId> OwnedArcs::ids() const {
 }
 
 std::vector<ArcId> OwnedArcs::left(const cluster::View& view) const {
-  std::vector<ArcId> arcs = home_.stored_arcs();
-  std::erase_if(arcs, [&](ArcId arc) {
-    return arc.arc_count() != view.ring().arc_count() || home_.dropping(arc) ||
-           view.replicas(arc.arc, arc.n).contains(self_);
-  });
+  std::vector<ArcId> arcs;
+  for (const ArcId stored : home_.stored_arcs()) {
+    // An arc that is not split yet is reported as its first part, which has the same replicas.
+    const ring::Arc arc = view.arc_of(ring::first_token(stored.arc, stored.arc_count()));
+    if (!home_.dropping(stored) && !view.replicas(arc, stored.n).contains(self_))
+      arcs.emplace_back(arc, stored.n, view.ring().arc_count());
+  }
   return arcs;
 }
 

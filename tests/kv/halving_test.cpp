@@ -1,8 +1,11 @@
 // The arcs are doubled: both halves of an arc have what it had, and go their own ways.
 #include "kv/storage/halving.hpp"
+#include "kv/flow/committed.hpp"
+#include "kv/repair/owned_arcs.hpp"
 #include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
+#include <algorithm>
 #include <vector>
 
 namespace ouro::kv::halving_test {
@@ -276,6 +279,106 @@ TEST_CASE("loss of power at any moment leaves arcs that are cut or whole", "[hal
     CHECK(t.a().rows(changes_table) == 2 * (few + 1));
     CHECK(t.a().values(few - 1) == Values{"v" + std::to_string(few - 1)});
   }
+}
+
+constexpr unsigned many_bits = 7, many_arcs = 1U << many_bits, families = 5;
+
+/// Restarts the host with a clock for each of `many_arcs` arcs in each family.
+void store_many_arcs(TransferHost& host) {
+  engine::Batch batch;
+  for (ring::Arc arc = 0; arc < many_arcs; ++arc)
+    for (unsigned family = 1; family <= families; ++family)
+      batch.put(clocks_table, clock_key({arc, family, many_arcs}), encode_clock(DotSet()));
+  REQUIRE(host.run(committed(host.db(), std::move(batch), engine::Durability::disk)));
+  host.kill();
+  host.start();
+}
+
+Task<bool> follow_ring(Homes& homes, unsigned bits) {
+  co_await homes.follow(bits);
+  co_return true;
+}
+
+TEST_CASE("a request splits only the arcs that contain its own", "[halving]") {
+  for (const unsigned doublings : {1U, 2U}) {
+    CAPTURE(doublings);
+    Transfer t;
+    store_many_arcs(t.a());
+    const HomeState& state = t.a().home().state();
+    REQUIRE(t.a().home().gate().admit({77, 3, many_arcs << doublings}, never_stale));
+    CHECK(state.halved.size() == doublings * families);
+    finish(t.a());
+    CHECK(state.stored_arcs().size() == (many_arcs << doublings) * families);
+    CHECK(t.a().home().streams().visible_clock({0, 3, many_arcs << doublings}));
+  }
+}
+
+TEST_CASE("a doubling splits few arcs in each turn of the event loop", "[halving]") {
+  Transfer t;
+  store_many_arcs(t.a());
+  const std::vector<ArcId>& split = t.a().home().state().halved;
+  const Homes::Home home{&t.a().world().loop(0), &t.a().home()};
+  Homes homes({home}, HomeMap(), 0);
+  const auto followed = t.a().begin(follow_ring(homes, many_bits + 1));
+  std::size_t most = 0;
+  while (!followed->has_value()) {
+    const std::size_t before = split.size();
+    t.scheduler.step();
+    most = std::max(most, split.size() - before);
+  }
+  CHECK(split.size() == many_arcs * families);
+  CHECK(most <= 64);
+}
+
+TEST_CASE("split arcs share the commits that move their dot logs", "[halving]") {
+  for (const bool restart : {false, true}) {
+    CAPTURE(restart);
+    Transfer t;
+    store_many_arcs(t.a());
+    REQUIRE(t.a().home().gate().follow(many_bits + 1));
+    REQUIRE(t.a().run(committed(t.a().db(), engine::Batch(), engine::Durability::disk)));
+    const std::uint64_t before = restart ? 0 : t.a().db().stats().commits;
+    if (restart) {
+      t.a().kill();
+      t.a().start();
+    }
+    finish(t.a());
+    CHECK(t.a().db().stats().commits - before <= 10);
+    const auto marks =
+        t.a().db().scan(clocks_table, {halved_prefix(), prefix_end(halved_prefix())});
+    marks->seek_to_first();
+    CHECK_FALSE(marks->valid());
+  }
+}
+
+TEST_CASE("dot logs that span several commits reach the quarters of their arcs", "[halving]") {
+  constexpr std::uint64_t rows = 1500;
+  Transfer t;
+  engine::Batch batch;
+  for (const ArcId arc : {arc1, other_n}) {
+    batch.put(clocks_table, clock_key(arc), encode_clock(DotSet()));
+    for (std::uint64_t counter = 1; counter <= rows; ++counter)
+      batch.put(changes_table, change_key(arc, {{source_b, 1}, counter}), key_of(low));
+  }
+  REQUIRE(t.a().run(committed(t.a().db(), std::move(batch), engine::Durability::disk)));
+  REQUIRE(t.a().run(cut_stored_arcs(t.a().db(), t.a().lane(), halved_bits + 1)));
+  CHECK(t.a().rows(changes_table) == rows * 2 * 4);
+}
+
+TEST_CASE("an arc awaits handover even before it is split", "[halving]") {
+  Transfer t;
+  t.a().put(low, "v");
+  t.double_arcs();
+  CHECK(OwnedArcs(t.a().home().state(), NodeId{9}).left(t.view()) == std::vector{arc1.half(0)});
+  CHECK(OwnedArcs(t.a().home().state(), source_a).left(t.view()).empty());
+}
+
+TEST_CASE("a sync barrier does not skip arcs that are not split yet", "[halving]") {
+  Transfer t;
+  t.a().put(low, "v");
+  t.double_arcs();
+  const Instant deadline = t.a().world().loop(0).clock().now() + 2s;
+  CHECK(t.a().run(t.a().repair().wait_for_level(source_b, deadline, {})).unknown > 0);
 }
 
 }  // namespace

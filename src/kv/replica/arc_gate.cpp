@@ -6,6 +6,7 @@
 #include "kv/storage/halving.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/post.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -13,6 +14,8 @@
 
 namespace ouro::kv {
 namespace {
+
+constexpr std::size_t arcs_updated_per_turn = 32;
 
 Error unknown_arc() {
   return {ErrorCode::stale_epoch, "the number of arcs has changed: try again"};
@@ -117,33 +120,77 @@ Status ArcGate::arrive(ArcId arc) {
 }
 
 Status ArcGate::enter(ArcId arc) {
-  if (arc.bits > state_.bits || state_.uncut)
-    if (Status followed = follow(arc.bits); !followed) return followed;
+  raise_bits(arc.bits);
   if (arc.bits < state_.bits || !state_.at_home(arc)) return unknown_arc();
+  return state_.uncut ? split_ancestors(arc) : Status();
+}
+
+// One pass suffices: the table's iterators stay valid, and halves sort after their whole.
+Status ArcGate::follow(unsigned bits) {
+  raise_bits(bits);
+  for (const auto& [id, arc] : state_.arcs)
+    if (Status updated = update(id, arc); !updated) return updated;
+  state_.uncut = false;
   return {};
 }
 
-Status ArcGate::follow(unsigned bits) {
-  if (bits > state_.bits) {
-    state_.bits = bits;
-    state_.uncut = true;
-    // Before the first arc is cut: readers look for it under its old name no longer.
-    parts_.reader.ring_has(bits);
+Task<Status> ArcGate::follow_incrementally(unsigned bits) {
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  raise_bits(bits);
+  std::size_t visited = 0;
+  do {
+    bits = state_.bits;
+    for (const auto& [id, arc] : state_.arcs) {
+      if (Status updated = update(id, arc); !updated) co_return updated;
+      if (++visited % arcs_updated_per_turn == 0) co_await yield_to(executor);
+    }
+  } while (bits != state_.bits);
+  co_return follow(bits);  // for entries that were inserted behind the iterator
+}
+
+void ArcGate::raise_bits(unsigned bits) {
+  if (bits <= state_.bits) return;
+  state_.bits = bits;
+  state_.uncut = true;
+  // Before the first arc is cut: readers look for it under its old name no longer.
+  parts_.reader.ring_has(bits);
+}
+
+/// Splits an entry of a coarser ring, or separates the families that have parted from it.
+Status ArcGate::update(ArcId id, const ArcState& arc) {
+  if (arc.halved) return {};
+  return id.bits < state_.bits ? split_ancestors(id.half(0)) : part(id);
+}
+
+/// Splits every coarser arc that contains `arc`, the coarsest first.
+Status ArcGate::split_ancestors(ArcId arc) {
+  for (unsigned bits = 0; bits < arc.bits; ++bits) {
+    const ArcId ancestor{arc.arc >> (arc.bits - bits), arc.n, std::uint32_t{1} << bits};
+    if (Status split = split_families(ancestor); !split) return split;
   }
-  while (true) {
-    const auto coarse = std::ranges::find_if(state_.arcs, [this](const auto& entry) {
-      return entry.first.bits < state_.bits && !entry.second.halved;
-    });
-    if (coarse == state_.arcs.end()) break;
-    if (Status cut = halve(coarse->first, coarse->second); !cut) return cut;
-  }
-  state_.uncut = false;
-  std::vector<ArcId> ids;
-  for (const auto& [id, arc] : state_.arcs)
-    if (!arc.halved) ids.push_back(id);
-  for (const ArcId id : ids)
-    if (Status parted = part(id); !parted) return parted;
   return {};
+}
+
+/// Splits the arcs of all families with the token range of `range`. They are split together,
+/// because part() passes state between them.
+Status ArcGate::split_families(ArcId range) {
+  const auto in_range = [range](ArcId id) { return id.arc == range.arc && id.bits == range.bits; };
+  Status status;
+  bool changed = false;
+  for (auto at = state_.arcs.lower_bound(range.arc);
+       status && at != state_.arcs.end() && at->first.arc == range.arc; ++at) {
+    if (!in_range(at->first) || at->second.halved) continue;
+    status = halve(at->first, at->second);
+    changed = true;
+  }
+  if (!changed) return status;
+  for (auto& [name, key] : state_.keys) {
+    if (!in_range(key.arc) || !state_.arcs.contains(key.arc) || !state_.arcs[key.arc].halved)
+      continue;
+    if (const Result<DataKey> parsed = parse_data_key(name))
+      key.arc = half_of(key.arc, parsed->token);
+  }
+  return status;
 }
 
 // Nothing is awaited here: the clock in memory and the batch in the queue say the same.
@@ -160,7 +207,7 @@ Status ArcGate::halve(ArcId id, ArcState& whole) {
   const bool had_rows = !batch.empty();
   if (had_rows) {
     if (Status queued = committer_.queue_now(std::move(batch)); !queued) return queued;
-    state_.halved.push_back(id);
+    state_.halved.insert(std::ranges::upper_bound(state_.halved, id, coarser_first), id);
   }
   whole.passed.restart();
   for (const ring::Arc which : {0, 1}) {
@@ -190,10 +237,6 @@ Status ArcGate::halve(ArcId id, ArcState& whole) {
   whole.clock_row = whole.synced = false;
   state_.release_stream_row(whole);
   whole.halved = whole.dropping = true;
-  for (auto& [name, state] : state_.keys) {
-    const Result<DataKey> key = parse_data_key(name);
-    if (state.arc == id && key) state.arc = half_of(id, key->token);
-  }
   return {};
 }
 

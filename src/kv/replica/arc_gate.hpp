@@ -26,10 +26,13 @@ class ArcGate {
       : state_(state), parts_(state.parts), committer_(committer) {}
 
   /// The ring has 2^bits arcs: all that are coarser are cut in two. And what belongs to buckets
-  /// that parted from others is given to them. Every operation on an arc that others knew of first
-  /// does the same. Error: those of engine::Db::commit(); some arcs are as before then.
+  /// that parted from others is given to them. Error: those of engine::Db::commit(); some arcs are
+  /// as before then.
   Status follow(unsigned bits);
-  /// Error stale_epoch unless the arc exists and is at home here. Follows a finer ring.
+  /// The same, yielding to the event loop after every few arcs.
+  Task<Status> follow_incrementally(unsigned bits);
+  /// Error stale_epoch unless the arc exists and is at home here. If it belongs to a finer ring,
+  /// splits only the arcs that contain it.
   Status enter(ArcId arc);
   /// Gives buckets that have parted from the arc's family their part of its clock.
   Status part(ArcId arc);
@@ -52,6 +55,10 @@ class ArcGate {
   using ArcState = HomeState::ArcState;
   using KeyState = HomeState::KeyState;
 
+  void raise_bits(unsigned bits);
+  Status update(ArcId id, const ArcState& arc);
+  Status split_ancestors(ArcId arc);
+  Status split_families(ArcId range);
   Status halve(ArcId id, ArcState& whole);
   Status give_parts(ArcId id, ArcState& arc, const cluster::View& view);
   Status drop_parts(ArcId id, ArcState& arc, const cluster::View& view);

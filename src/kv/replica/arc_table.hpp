@@ -9,6 +9,9 @@
 
 namespace ouro::kv {
 
+/// Orders arcs so that each precedes its halves.
+inline bool coarser_first(ArcId a, ArcId b) { return a.bits != b.bits ? a.bits < b.bits : a < b; }
+
 /// A map from which nothing is erased. A write looks its arc up several times, so an array by arc
 /// number stands before the tree, which keeps the order.
 template <class State>
@@ -30,6 +33,8 @@ class ArcTable {
     return entry != all_.end() && entry->first == arc ? entry : all_.find(arc);
   }
   bool contains(ArcId arc) const { return find(arc) != all_.end(); }
+  /// The first entry whose arc number is at least `number`. Entries with one number are adjacent.
+  typename Map::iterator lower_bound(ring::Arc number) { return all_.lower_bound({number, 0, 1}); }
 
   typename Map::iterator begin() { return all_.begin(); }
   typename Map::iterator end() { return all_.end(); }

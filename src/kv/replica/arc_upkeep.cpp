@@ -1,5 +1,6 @@
 #include "kv/replica/arc_upkeep.hpp"
 
+#include "base/check.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/storage/halving.hpp"
@@ -7,9 +8,11 @@
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
+#include "runtime/post.hpp"
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <utility>
 
 namespace ouro::kv {
@@ -19,6 +22,8 @@ using DataKeys = std::vector<std::string>;
 
 /// About so much is rewritten at once: clients' writes queue behind it.
 constexpr std::size_t upkeep_batch_bytes = 1 << 20;
+/// The most split arcs that are handled in one turn of the event loop.
+constexpr std::size_t splits_per_turn = 128;
 
 /// What it takes to settle a key. These are the keys with large rests. And each rest is compared
 /// with the whole clock, which takes about as long for an interval as it does to write a byte.
@@ -41,6 +46,15 @@ Result<DataKeys> unsettled_keys(engine::Db& db, ArcId arc, const std::string& la
   }
   if (const Status status = rows->status(); !status) return status.error();
   return keys;
+}
+
+/// Makes settle() examine the arcs into which `whole` was split.
+void mark_descendants_unsettled(HomeState& state, ArcId whole) {
+  for (const ring::Arc which : {0, 1}) {
+    HomeState::ArcState& half = state.arcs[whole.half(which)];
+    half.unsettled = half.grown = true;
+    if (half.halved) mark_descendants_unsettled(state, whole.half(which));
+  }
 }
 
 }  // namespace
@@ -229,45 +243,65 @@ Task<void> ArcUpkeep::settle_heirs() {
   }
 }
 
-// The coarsest first: what it gives away may have to go on.
-std::optional<ArcId> ArcUpkeep::halved() const {
-  const auto first = std::ranges::min_element(state_.halved, {}, &ArcId::bits);
-  return first == state_.halved.end() ? std::nullopt : std::optional<ArcId>(*first);
+Task<Status> ArcUpkeep::finish_halving(Lane& lane) {
+  Status status;
+  if (state_.uncut) status = co_await gate_.follow_incrementally(state_.bits);
+  while (status && !state_.halved.empty()) status = co_await move_next_logs(lane);
+  co_return status;
 }
 
-Task<Status> ArcUpkeep::finish_halving(Lane& lane) {
-  while (const std::optional<ArcId> whole = halved()) {
-    std::vector<ArcId> cut;
-    for (const ArcId id : state_.halved)
-      if (!state_.arcs[id].synced) cut.push_back(id);
-    if (!cut.empty()) {
-      // The log keeps the order: with this is durable what was queued for any of them before.
-      engine::Batch barrier;
-      barrier.put(clocks_table, halved_key(*whole), std::string_view());
-      const Status reached =
-          co_await committer_.queue(*whole, std::move(barrier), UniqueFunction<void()>());
-      if (!reached) co_return reached;
+/// Waits until all splits so far are durable, and with them the clocks that the halves inherited.
+Task<Status> ArcUpkeep::sync_splits() {
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  const std::vector<ArcId> splits = state_.halved;
+  const std::uint64_t last_commit = state_.commits;
+  // The log keeps the order: with this is durable what was queued for any of them before.
+  engine::Batch barrier;
+  barrier.put(clocks_table, halved_key(splits.front()), std::string_view());
+  const Status reached =
+      co_await committed(parts_.db, std::move(barrier), engine::Durability::disk);
+  if (!reached) co_return reached;
+  std::size_t visited = 0;
+  for (const ArcId id : splits) {
+    if (++visited % splits_per_turn == 0) co_await yield_to(executor);
+    ArcState& husk = state_.arcs[id];
+    if (std::exchange(husk.synced, true)) continue;
+    for (const ring::Arc which : {0, 1}) {
+      ArcState& half = state_.arcs[id.half(which)];
+      if (half.lives == husk.lives) half.durable.add(husk.seen);
+      if (!half.halved && half.last <= last_commit) half.synced = true;
+      check(half.parts > 0);
+      --half.parts;
     }
-    for (const ArcId id : cut) {
-      ArcState& husk = state_.arcs[id];
-      husk.synced = true;
-      for (const ring::Arc which : {0, 1}) {
-        ArcState& half = state_.arcs[id.half(which)];
-        if (half.lives == husk.lives) half.durable.add(husk.seen);
-        --half.parts;
-      }
-      husk.seen = husk.durable = DotSet();
-    }
-    if (!committer_.journal().held(*whole).empty()) {
-      const Status indexed = co_await committer_.journal().index_all(lane);
-      if (!indexed) co_return indexed;
-    }
-    const Status moved = co_await move_log(parts_.db, lane, *whole);
-    if (!moved) co_return moved;
-    std::erase(state_.halved, *whole);
-    for (auto& [id, arc] : state_.arcs)
-      if (id.bits > whole->bits && id.n == whole->n) arc.unsettled = arc.grown = true;
+    husk.seen = husk.durable = DotSet();
   }
+  co_return Status();
+}
+
+/// Moves the logs of some of the coarsest split arcs: their halves may have to pass the rows on.
+Task<Status> ArcUpkeep::move_next_logs(Lane& lane) {
+  std::vector<ArcId>& halved = state_.halved;
+  // From the end, where erasing is cheap.
+  const auto end = std::ranges::upper_bound(halved, halved.front().bits, {}, &ArcId::bits);
+  const auto count = std::min<std::ptrdiff_t>(end - halved.begin(), splits_per_turn);
+  const std::vector<ArcId> wholes(end - count, end);
+  const auto is_synced = [this](ArcId id) { return state_.arcs[id].synced; };
+  const auto is_indexed = [this](ArcId id) { return committer_.journal().held(id).empty(); };
+  Status status;
+  if (!std::ranges::all_of(wholes, is_synced) || !is_synced(halved.back())) {
+    status = co_await sync_splits();
+  }
+  if (status && !std::ranges::all_of(wholes, is_indexed)) {
+    status = co_await committer_.journal().index_all(lane);
+  }
+  if (status) status = co_await move_logs(parts_.db, lane, wholes);
+  if (!status) co_return status;
+  // More arcs may have been split meanwhile.
+  const auto first = std::ranges::lower_bound(halved, wholes.front(), coarser_first);
+  const auto last = std::ranges::upper_bound(halved, wholes.back(), coarser_first);
+  const auto is_moved = [&wholes](ArcId id) { return std::ranges::binary_search(wholes, id); };
+  halved.erase(std::remove_if(first, last, is_moved), last);
+  for (const ArcId whole : wholes) mark_descendants_unsettled(state_, whole);
   co_return Status();
 }
 

@@ -13,7 +13,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -51,7 +50,8 @@ class ArcUpkeep {
   Task<Status> give_marks_of(ArcId from, Lane& lane);
   Task<Status> give_marks(ArcId from, const std::vector<std::string>& keys);
   Task<void> settle_heirs();
-  std::optional<ArcId> halved() const;
+  Task<Status> sync_splits();
+  Task<Status> move_next_logs(Lane& lane);
 
   HomeState& state_;
   const HomeParts& parts_;

@@ -96,9 +96,11 @@ bool HomeState::log_is_whole(ArcId arc) const {
 }
 
 bool HomeState::cut_is_done(ArcId arc) const {
-  return std::ranges::none_of(halved, [arc](ArcId cut) {
-    return cut.n == arc.n && cut.bits < arc.bits && arc.arc >> (arc.bits - cut.bits) == cut.arc;
-  });
+  while (arc.bits > 0 && !halved.empty()) {
+    arc = arc.whole();
+    if (std::ranges::binary_search(halved, arc, coarser_first)) return false;
+  }
+  return true;
 }
 
 bool HomeState::owes_marks(ArcId id) const {

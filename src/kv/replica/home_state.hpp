@@ -159,9 +159,9 @@ struct HomeState {
   Stamp reserved;  ///< On the disk: a later run begins behind it, whatever its wall clock says.
   ArcTable<ArcState> arcs;
   unsigned bits = 0;           ///< The ring has 2^bits arcs, as far as this loop has heard.
-  bool uncut = false;          ///< Some arcs are coarser still: the engine did not take them in.
+  bool uncut = false;          ///< Some arcs may be coarser still.
   std::uint64_t partings = 0;  ///< Grows when a bucket takes its part of a clock with it.
-  std::vector<ArcId> halved;   ///< Whose log and marks are still to be given to their halves.
+  std::vector<ArcId> halved;   ///< Whose halves wait for their log and marks; by coarser_first().
   std::set<ArcId> alone;       ///< Arcs whose other N must wait.
   Keys keys;                   ///< Keys with work under way.
   /// Arcs with an inherited_key() row, and its dots.

@@ -160,8 +160,8 @@ Task<std::vector<ArcId>> Homes::arcs() {
 }
 
 Task<void> Homes::tell(HomeStore& store, unsigned bits) {
-  static_cast<void>(store.gate().follow(bits));  // what was not cut yet is cut by whoever needs it
-  co_return;
+  // After an error, ArcUpkeep::finish_halving() continues.
+  static_cast<void>(co_await store.gate().follow_incrementally(bits));
 }
 
 Task<void> Homes::follow(unsigned bits) {

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -89,14 +90,16 @@ Result<RowsOfArcs> coarse_arcs(engine::Db& db, unsigned bits) {
   return arcs;
 }
 
-/// The coarsest arc whose log is still to be given to its halves.
-Result<std::optional<ArcId>> marked_arc(engine::Db& db) {
-  std::optional<ArcId> found;
-  const auto coarsest = [&](ArcId arc, std::string_view) -> Status {
-    if (!found || arc.bits < found->bits) found = arc;
+/// The arcs whose logs are still to be given to their halves, by the bits of their ring.
+using MarkedArcs = std::map<unsigned, std::vector<ArcId>>;
+
+Result<MarkedArcs> marked_arcs(engine::Db& db) {
+  MarkedArcs found;
+  const auto add = [&](ArcId arc, std::string_view) -> Status {
+    found[arc.bits].push_back(arc);
     return {};
   };
-  const Status read = for_each_coarse(db, halved_prefix(), any_bits, parse_halved_key, coarsest);
+  const Status read = for_each_coarse(db, halved_prefix(), any_bits, parse_halved_key, add);
   if (!read) return read.error();
   return found;
 }
@@ -152,22 +155,28 @@ void cut_in_two(engine::Batch& batch, ArcId whole, const ArcRows& rows) {
 
 namespace {
 
-/// A part of what is left once an arc was cut in two.
-struct LogPiece {
-  engine::Batch batch;  ///< To be committed; the last one takes away the mark as well.
-  std::string next;     ///< Where the log goes on; empty: this is the last piece.
+/// A position in the dot logs of a list of arcs.
+struct LogCursor {
+  std::size_t arc = 0;  ///< An index into the list.
+  std::string row;      ///< Empty: the start of that arc's log.
 };
 
-/// Blocking, of bounded work. `from` is empty or the `next` of the piece before.
-Result<LogPiece> next_piece(engine::Db& db, ArcId whole, const std::string& from) {
-  LogPiece piece;
+/// A part of what is left once arcs were cut in two.
+struct LogPiece {
+  engine::Batch batch;  ///< To be committed; an arc's last one takes away its mark as well.
   std::size_t rows = 0;
+  LogCursor next;
+};
+
+/// Adds rows of `whole`, the arc at `piece.next`, until the piece is full, and advances the cursor.
+Status add_log(engine::Db& db, ArcId whole, LogPiece& piece) {
   const std::string log = change_prefix(whole);
-  const auto changes = db.scan(changes_table, {from.empty() ? log : from, prefix_end(log)});
-  for (changes->seek_to_first(); changes->valid(); changes->next(), ++rows) {
-    if (rows == rows_max) {
-      piece.next = changes->key();
-      return piece;
+  const std::string from = piece.next.row.empty() ? log : piece.next.row;
+  const auto changes = db.scan(changes_table, {from, prefix_end(log)});
+  for (changes->seek_to_first(); changes->valid(); changes->next(), ++piece.rows) {
+    if (piece.rows == rows_max) {
+      piece.next.row = changes->key();
+      return {};
     }
     if (const Status added = add_change(piece.batch, changes->key(), changes->value()); !added)
       return added.error();
@@ -176,27 +185,40 @@ Result<LogPiece> next_piece(engine::Db& db, ArcId whole, const std::string& from
 
   const std::string rests = rest_prefix(whole);
   const auto marks = db.scan(clocks_table, {rests, prefix_end(rests)});
-  for (marks->seek_to_first(); marks->valid(); marks->next())
+  for (marks->seek_to_first(); marks->valid(); marks->next(), ++piece.rows)
     if (const Status added = add_mark(piece.batch, whole, marks->key()); !added)
       return added.error();
   if (const Status status = marks->status(); !status) return status.error();
   piece.batch.remove(clocks_table, halved_key(whole));
+  ++piece.rows;
+  piece.next = {piece.next.arc + 1, {}};
+  return {};
+}
+
+/// Blocking, of bounded work.
+Result<LogPiece> next_piece(engine::Db& db, const std::vector<ArcId>& wholes, LogCursor from) {
+  LogPiece piece;
+  piece.next = std::move(from);
+  while (piece.next.arc < wholes.size() && piece.rows < rows_max)
+    if (const Status added = add_log(db, wholes[piece.next.arc], piece); !added)
+      return added.error();
   return piece;
 }
 
 }  // namespace
 
-Task<Status> move_log(engine::Db& db, Lane& lane, ArcId whole) {
-  std::string from;
-  do {
-    auto work = [&db, whole, from] { return next_piece(db, whole, from); };
+Task<Status> move_logs(engine::Db& db, Lane& lane, std::vector<ArcId> wholes) {
+  const auto arcs = std::make_shared<const std::vector<ArcId>>(std::move(wholes));
+  LogCursor from;
+  while (from.arc < arcs->size()) {
+    auto work = [&db, arcs, from] { return next_piece(db, *arcs, from); };
     auto looking = on_lane<LogPiece>(lane, std::move(work));
     Result<LogPiece> piece = co_await std::move(looking);
     if (!piece) co_return piece.error();
     const Status moved = co_await committed(db, std::move(piece->batch), engine::Durability::disk);
     if (!moved) co_return moved;
     from = std::move(piece->next);
-  } while (!from.empty());
+  }
   co_return Status();
 }
 
@@ -219,15 +241,16 @@ Task<Result<unsigned>> cut_stored_arcs(engine::Db& db, Lane& lane, unsigned bits
       if (!cut) co_return cut.error();
     }
   }
-  while (true) {
-    auto work = [&db] { return marked_arc(db); };
-    auto looking = on_lane<std::optional<ArcId>>(lane, std::move(work));
-    const Result<std::optional<ArcId>> marked = co_await std::move(looking);
-    if (!marked) co_return marked.error();
-    if (!*marked) co_return bits;
-    const Status moved = co_await move_log(db, lane, **marked);
+  auto list = [&db] { return marked_arcs(db); };
+  auto listing = on_lane<MarkedArcs>(lane, std::move(list));
+  const Result<MarkedArcs> marked = co_await std::move(listing);
+  if (!marked) co_return marked.error();
+  // The coarsest first: their halves may have to pass the rows on.
+  for (const auto& of_ring : *marked) {
+    const Status moved = co_await move_logs(db, lane, of_ring.second);
     if (!moved) co_return moved.error();
   }
+  co_return bits;
 }
 
 }  // namespace ouro::kv

@@ -17,6 +17,7 @@
 #include "runtime/task.hpp"
 
 #include <optional>
+#include <vector>
 
 namespace ouro::kv {
 
@@ -36,9 +37,10 @@ struct ArcRows {
 /// Adds the changes that cut `whole` in two: they belong into one batch.
 void cut_in_two(engine::Batch& batch, ArcId whole, const ArcRows& rows);
 
-/// Does what is left after that: gives the dot log and the marks of `whole`, to which nobody may
-/// write any more, to its halves. May be cut off anywhere and called again.
-Task<Status> move_log(engine::Db& db, Lane& lane, ArcId whole);
+/// Does what is left after that: gives the dot logs and the marks of `wholes`, which belong to one
+/// ring and to which nobody may write any more, to their halves. Short logs share a commit. May be
+/// cut off anywhere and called again.
+Task<Status> move_logs(engine::Db& db, Lane& lane, std::vector<ArcId> wholes);
 
 /// Cuts what the database has until all of it belongs to arcs of one ring with at least 2^bits, and
 /// finishes what an earlier run began. Answers the ring's bits. Before the home loops read it.

@@ -175,7 +175,7 @@ OPERATIONS = {
     "join": Operation(join, moved=0.75, scanned=1.5),
     "leave": Operation(leave, moved=0.75, scanned=1.5),
     "replace": Operation(replace, moved=1, scanned=2),
-    "rebuild": Operation(rebuild, moved=2, scanned=3),  # without a clock, a node must stream from both replicas
+    "rebuild": Operation(rebuild, moved=1, scanned=4),  # the second source is only compared
     "missed-puts": Operation(functools.partial(catch_up, delete=False), 1 / MISSED_ONE_IN, 2, SMALL_DOT_LOG),
     "missed-deletes": Operation(functools.partial(catch_up, delete=True), 1 / MISSED_ONE_IN, 2, SMALL_DOT_LOG),
     "raise-n": Operation(raise_n, moved=1, scanned=2),

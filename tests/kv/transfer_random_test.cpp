@@ -34,6 +34,8 @@ class Lives {
     for (unsigned i = 0; i < 10; ++i) write(t_.host(some_source()));
   }
 
+  void raise_level() { t_.set_feature_level(feature_level_max); }
+
   void act() {
     TransferHost& host = t_.host(nodes[random_.below(3)]);
     switch (random_.below(14)) {
@@ -183,6 +185,10 @@ TEST_CASE("replicas between which an arc moves agree in the end, whatever happen
       CAPTURE(level);
       Lives lives(seed, level);
       for (int i = 0; i < 70; ++i) lives.act();
+      if (level == feature_level_min && seed % 3 == 0) {
+        lives.raise_level();
+        for (int i = 0; i < 30; ++i) lives.act();
+      }
       if (supports(level, Feature::range_streams) && seed % 2 == 0) lives.verify_without_source();
       lives.heal();
       lives.verify();

@@ -12,7 +12,6 @@
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
 
-#include <linux/sockios.h>
 #include <sys/ioctl.h>
 
 #include <algorithm>
@@ -351,7 +350,7 @@ void PeerConnection::enqueue(FrameHeader header, const Message& message, Instant
 std::uint64_t PeerConnection::acknowledged_end() {
   const std::uint64_t written = queue_.end() - queue_.size();
   int unacknowledged = 0;
-  if (!open_ || ::ioctl(stream_.socket().native_handle(), SIOCOUTQ, &unacknowledged) != 0)
+  if (!open_ || ::ioctl(stream_.socket().native_handle(), TIOCOUTQ, &unacknowledged) != 0)
     return written;
   return written - std::min(written, static_cast<std::uint64_t>(unacknowledged));
 }

@@ -2,10 +2,7 @@
 #include "net/peer/peer_transport.hpp"
 #include "runtime/frame.hpp"
 #include "tests/net/peer_test_node.hpp"
-
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/read.hpp>
-#include <boost/asio/write.hpp>
+#include "tests/net/raw_peer_socket.hpp"
 
 #include <array>
 #include <optional>
@@ -15,8 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using tcp = asio::ip::tcp;
-
-constexpr auto as_result = asio::as_tuple(asio::use_awaitable);
+using raw_peer::Wire;
 
 std::string hello_of(NodeId node, std::uint64_t cluster = 1) {
   Hello hello;
@@ -36,40 +32,6 @@ std::string frame_of(FrameType type, std::uint64_t stream, const Message& messag
   for (const SharedBytes& piece : message.attachment) bytes += piece.view();
   return bytes + encode_attachment_end(message);
 }
-
-// A socket that speaks raw bytes. An empty string means that the other side closed it.
-class Wire {
- public:
-  explicit Wire(tcp::socket socket) : socket_(std::move(socket)) {}
-
-  Task<void> write(std::string bytes) {
-    co_await asio::async_write(socket_, asio::buffer(bytes), as_result);
-  }
-  Task<std::string> read(std::size_t size) {
-    std::string bytes(size, '\0');
-    const auto [error, count] = co_await asio::async_read(socket_, asio::buffer(bytes), as_result);
-    if (error) bytes.clear();
-    co_return bytes;
-  }
-  /// The next frame that is no ping or pong; nothing once closed.
-  Task<std::optional<Frame>> next_frame() {
-    while (true) {
-      const std::string start = co_await read(frame_header_size);
-      if (start.empty()) co_return std::nullopt;
-      const Result<FrameHeader> header = decode_frame_header(start);
-      Frame frame;
-      frame.header = *header;
-      frame.message.kind = header->kind;
-      if (header->meta_size > 0) frame.message.meta = co_await read(header->meta_size);
-      const bool heartbeat = header->type == FrameType::ping || header->type == FrameType::pong;
-      if (!heartbeat) co_return frame;
-    }
-  }
-  void close() { socket_.close(); }
-
- private:
-  tcp::socket socket_;
-};
 
 Task<Wire> connect_to(TestNode& node) {
   tcp::socket socket(co_await asio::this_coro::executor);

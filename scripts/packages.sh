@@ -60,6 +60,7 @@ test_packages() {
     *) printf '%s\n' "clang the second compiler" "clang-tidy lints C++" ;;
   esac
   echo "curl talks to the servers under test"
+  echo "jq reads JSON in the manual's examples"
   echo "openssl makes and checks certificates in tests"
   echo "git lists the files to lint, and holds the previous release"
   echo "flake8 lints Python"

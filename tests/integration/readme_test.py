@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Runs the examples of the README and of docs/using/. Each ```sh block is typed into one shell, and its output must
-match the ```text block that follows it, where "..." stands for any text and HASH for the hash of a plan. A block
-without expected output must succeed."""
+"""Runs the examples of the README and the manual: the user pages in order on one demo, and each operator page on a new one.
+
+Each ```sh block is typed into one shell; an indented line continues a command, and HASH is the hash of the last plan.
+If a ```text block follows, the output must match it, where "..." stands for any text. Otherwise the commands must
+succeed. A ```console block is a sample report whose figures vary: the output must have its column headings."""
 import json
 import os
 import pathlib
@@ -20,9 +22,23 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 README = ROOT / "README.md"
 USING = ROOT / "docs" / "using"
 TUTORIAL = USING / "tutorial.md"
-RECIPES = USING / "bucket-types.md"
-BLOCK = re.compile(r"^```sh\n(.*?)^```\n(?:```text\n(.*?)^```\n)?", re.M | re.S)
-SECONDS = 30
+OPERATING = ROOT / "docs" / "operating"
+SECURE_PAGES = [OPERATING / "access-control.md", OPERATING / "encryption.md"]
+REGIONS = OPERATING / "regions.md"
+BLOCK = re.compile(r"^```sh\n(.*?)^```\n(?:```(text|console)\n(.*?)^```\n)?", re.M | re.S)
+COMMAND = re.compile(r"^\S.*(?:\n .*)*", re.M)
+PORTS = 6  # examples use this many from 7070, and from 7170
+SECONDS = 180
+
+
+def user_pages():
+    """The pages of docs/using/, in the order of the manual's table of contents."""
+    return [USING / name for name in re.findall(r"^\| \[.*?\]\(using/(.*?)\)", (USING.parent / "README.md").read_text(), re.M)]
+
+
+def headings(report):
+    """The column headings of the tables in a report."""
+    return {word for line in re.findall(r"^[^a-z\n]*[A-Z]  +[A-Z][^a-z\n]*$", report, re.M) for word in line.split()}
 
 
 def without_log(text):
@@ -65,6 +81,7 @@ class Shell:
         self.process.stdin.write(f"{line}\nprintf '\\n<%s>' $?\n".encode())
         self.process.stdin.flush()
         text = self.read(lambda text: re.search(rb"\n<\d+>", text))
+        assert re.search(rb"\n<\d+>", text), f"{line} did not finish: {text.decode()}"
         before, status, after = re.split(rb"\n<(\d+)>", text, maxsplit=1)
         self.rest = after
         output = before.decode().replace("\r\n", "\n")
@@ -76,56 +93,88 @@ class Shell:
 
 
 class Readme(unittest.TestCase):
-    def setUp(self):
+    def start_demo(self, **options):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="ouro-readme-"))
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
         (self.folder / "build").mkdir()
         (self.folder / "build" / "ouro").symlink_to(pathlib.Path(cluster.OURO).resolve())
         (self.folder / ".curlrc").write_text("silent\nshow-error\n")  # its meter is for terminals
-        self.cluster = cluster.Cluster(self.folder / "ouro-demo")
+        self.cluster = cluster.Cluster(self.folder / "ouro-demo", **options)
+        self.http, self.peer = self.choose_ports()
+        self.cluster.ports = ["--http-port", str(self.http), "--peer-port", str(self.peer)]
         self.addCleanup(self.cluster.stop)
         self.cluster.start()
-        http, peer = int(self.cluster.ports[1]), int(self.cluster.ports[3])
-        fourth = cluster.free_ports(2)
-        self.ports = {"7070": http, "7071": http + 1, "7072": http + 2, "7170": peer, "7080": fourth, "7180": fourth + 1}
-        self.shell = Shell(self.folder, CURL_HOME=str(self.folder), OURO_NODE=f"127.0.0.1:{http}")
+        self.shell = Shell(self.folder, CURL_HOME=str(self.folder), OURO_NODE=f"127.0.0.1:{self.http}",
+                           PATH=f"{self.folder / 'build'}:{os.environ['PATH']}")
         self.addCleanup(self.shell.close)
+        self.plan = ""
+
+    def choose_ports(self):
+        first = cluster.free_ports(2 * PORTS)
+        return first, first + PORTS
 
     def here(self, text):
-        return re.sub(r"\b7[01][78][0-2]\b", lambda port: str(self.ports[port[0]]), text)
+        first = {"707": self.http, "717": self.peer}
+        return re.sub(r"\b(707|717)(\d)\b", lambda port: str(first[port[1]] + int(port[2])), text)
 
-    def run_examples(self, page):
-        """Runs the examples of a page and returns their number."""
-        blocks = BLOCK.findall(page.read_text())
-        plan = ""
-        for commands, expected in blocks:
-            output = ""
-            for command in self.here(commands).splitlines():
-                text, status = self.shell.type(command.replace("HASH", plan))
-                output += text
-                if not expected:
-                    self.assertEqual(status, 0, f"{command}\n{text}")
-            if commands.rstrip().endswith("&"):  # it goes on telling
-                pattern = shape(self.here(expected))
+    def run_commands(self, commands, must_succeed):
+        output = ""
+        for command in COMMAND.findall(self.here(commands)):
+            text, status = self.shell.type(command.replace("HASH", self.plan))
+            # The doctor also judges the machine, such as its free disk space.
+            if must_succeed and (command, status) != ("ouro doctor", 1):
+                self.assertEqual(status, 0, f"{command}\n{text}")
+            self.plan = (re.findall(r"--plan (\w+)", text) or [self.plan])[-1]
+            output += text
+        return output
+
+    def run_examples(self, text):
+        """Runs the examples in the text of a page and returns their number."""
+        blocks = BLOCK.findall(text)
+        for commands, kind, expected in blocks:
+            output = self.run_commands(commands, must_succeed=kind != "text")
+            pattern = shape(self.here(expected))
+            if " &\n" in commands:  # it goes on telling
                 output += self.shell.read(lambda text: pattern.fullmatch(without_log(output + text.decode()))).decode()
-            if expected:
-                holds = shape(self.here(expected)).fullmatch(without_log(output))
-                self.assertTrue(holds, f"{page.name}: after\n{commands}comes\n{output}and not\n{expected}")
-            plan = (re.findall(r"--plan (\w+)", output) or [plan])[-1]
+            holds = pattern.fullmatch(without_log(output)) if kind == "text" else headings(expected) <= headings(output)
+            self.assertTrue(holds, f"after\n{commands}comes\n{output}and not\n{expected}")
         return len(blocks)
 
     def test_the_readme_and_the_tutorial_do_what_they_show(self):
-        self.assertGreater(self.run_examples(README), 0)
-        self.assertGreater(self.run_examples(TUTORIAL), 5)
+        self.start_demo()
+        self.assertGreater(self.run_examples(README.read_text()), 0)
+        self.assertGreater(self.run_examples(TUTORIAL.read_text()), 5)
 
-    def test_the_guides_do_what_they_show(self):
-        guides = sorted(set(USING.glob("*.md")) - {TUTORIAL, RECIPES})
-        self.assertGreater(sum(self.run_examples(page) for page in guides), 15)
+    def test_the_user_pages_work_in_order_on_one_cluster(self):
+        self.assertCountEqual(user_pages(), USING.glob("*.md"))
+        self.start_demo()
+        self.assertGreater(sum(self.run_examples(page.read_text()) for page in [README, *user_pages()]), 70)
 
-    def test_the_recipes_do_what_they_show(self):
-        self.assertGreater(self.run_examples(RECIPES), 4)
+    def test_each_operator_page_works_on_a_new_cluster(self):
+        pages = [page for page in sorted(OPERATING.glob("*.md"))
+                 if BLOCK.search(page.read_text()) and page not in [REGIONS, *SECURE_PAGES]]
+        self.assertGreater(len(pages), 5)
+        for page in pages:
+            with self.subTest(page.name):
+                self.start_demo()
+                self.run_examples(page.read_text())
+            self.doCleanups()
+
+    def test_the_pages_on_security_work_on_a_secure_cluster(self):
+        self.start_demo(secure=True)
+        for page in SECURE_PAGES:
+            self.assertGreater(self.run_examples(page.read_text()), 0)
+
+    def test_two_regions_do_what_their_page_shows(self):
+        self.start_demo(regions=["eu", "us"])
+        self.assertGreater(self.run_examples(REGIONS.read_text().split("## Adding a region")[0]), 3)
+
+    def test_a_region_is_added_and_removed_as_shown(self):
+        self.start_demo()
+        self.assertGreater(self.run_examples(REGIONS.read_text().split("## Adding a region")[1]), 5)
 
     def test_the_reference_has_every_bucket_property_with_its_default(self):
+        self.start_demo()
         rows = re.findall(r"^\| `(\w+)` \| `([^`]+)` \|", (USING / "buckets.md").read_text(), re.M)
         defaults = self.cluster.nodes[0].ask("GET", "/v1/buckets").json()["defaults"]
         self.assertEqual({name: json.loads(value) for name, value in rows}, defaults)

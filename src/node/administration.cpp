@@ -107,8 +107,8 @@ Task<Result<cluster::Applied>> NodeAdministration::propose_here(cluster::Command
 // Sizes are for people: a member that does not tell them soon is not waited for.
 Task<cluster::PlanKnowledge> NodeAdministration::knowledge(Instant deadline, bool fresh) {
   const Instant now = loop_.clock().now();
-  const Duration patience = std::max(measuring_time_min, (deadline - now) / measuring_share);
-  const Instant soon = std::min(deadline, now + patience);
+  const Duration timeout = std::max(measuring_time_min, (deadline - now) / measuring_share);
+  const Instant soon = std::min(deadline, now + timeout);
   cluster::PlanKnowledge knowledge = co_await control_.sizes().of_cluster(soon, fresh);
   knowledge.bytes_per_second = bytes_per_second_;
   knowledge.region_bytes_per_second = region_bytes_per_second_;

@@ -76,15 +76,15 @@ ReceiverProgress TransferMeter::progress() const {
   ReceiverProgress progress{.change = change_, .window = steps_took_ + since_step_};
   for (ring::Arc arc = 0; arc < arcs_.size(); ++arc)
     if (arcs_[arc].fraction > 0) progress.received[arc] = arcs_[arc].fraction;
-  Duration patience = stall_time;
+  Duration stall_timeout = stall_time;
   for (const Step& step : steps_) {
-    patience = std::max(patience, stall_gaps * step.took);
+    stall_timeout = std::max(stall_timeout, stall_gaps * step.took);
     for (const auto& [arc, gain] : step.gained)
       progress.gained[arc] = std::min(progress.gained[arc] + gain, 1.0);
   }
-  if (since_step_ >= patience)
+  if (since_step_ >= stall_timeout)
     progress.status = ReceiverStatus::stalled;
-  else if (sampled_ - stepped_ >= patience)
+  else if (sampled_ - stepped_ >= stall_timeout)
     progress.status = ReceiverStatus::waiting;
   return progress;
 }

@@ -123,6 +123,7 @@ Result<DotSet> StreamMerger::visible_clock(ArcId id) const {
   engine::ReadOptions options;
   options.mode = ReadMode::cached;
   const auto row = parts_.db.get(clocks_table, clock_key(id), options);
+  if (!row && row.error().code == ErrorCode::would_block) return arc->second.durable;
   if (!row) return row.error();
   return *row ? decode_clock((*row)->view()) : Result<DotSet>(DotSet());
 }

@@ -56,7 +56,7 @@ class StreamMerger {
   Task<Result<DotSet>> durable_clock(ArcId arc, Epoch fence = 0);
 
   /// The arc's clock as reads see it: durable (R7), perhaps behind what is under way. Does not
-  /// wait. Errors: busy while the arc is being dropped, would_block if only the disk knows.
+  /// wait. Errors: busy while the arc is being dropped.
   Result<DotSet> visible_clock(ArcId arc) const;
 
   /// Notes which keys of a stretch change while it lives, for merge_part(). Only one for an arc.

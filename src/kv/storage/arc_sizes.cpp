@@ -24,8 +24,8 @@ using namespace std::chrono_literals;
 constexpr Duration good_for = 30s;
 constexpr Duration fresh_for = 1s;
 /// How long a request waits for a measurement before it gets the previous one.
-constexpr Duration sizes_patience = 10s;
-constexpr Duration progress_patience = 200ms;
+constexpr Duration sizes_timeout = 10s;
+constexpr Duration progress_timeout = 200ms;
 /// All arcs of a node together.
 constexpr std::size_t sample_all = std::size_t{32} << 20;
 constexpr std::size_t sample_min = std::size_t{4} << 10;
@@ -237,7 +237,7 @@ Task<SizeReport> ArcSizes::own(bool fresh, bool with_progress) {
   renew_if_older(fresh ? fresh_for : good_for);
   Clock& clock = parts_.loop.clock();
   const Instant deadline =
-      clock.now() + (with_progress && !fresh ? progress_patience : sizes_patience);
+      clock.now() + (with_progress && !fresh ? progress_timeout : sizes_timeout);
   const LoopSemaphore::Permit renewed = co_await renewing_.acquire(clock, 1, deadline);
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   SizeReport report = known_;

@@ -288,7 +288,7 @@ constexpr std::array table{
                                  .least = 1,
                                  .most = 1 << 20,
                                  .help = "Size in MiB of the log from which absent replicas catch "
-                                         "up; beyond it they fetch whole arcs."}),
+                                         "up; beyond it they compare whole arcs."}),
     plain<&Config::background_priority>(
         {.name = "background_priority",
          .words = "latency balanced recovery",

@@ -88,6 +88,7 @@ CompactionJob::~CompactionJob() = default;
 
 Status CompactionJob::prepare() {
   check(!std::exchange(prepared_, true));
+  cuts_ = plan_.cuts;
   if (plan_.may_move) {
     set_aside_lonely();
     // Where keys are spread evenly there are no gaps to find.
@@ -140,7 +141,8 @@ void CompactionJob::set_aside_lonely() {
         std::find_if(level.begin(), level.end(),
                      [&, wanted = meta](const auto& each) { return &each->meta() == wanted; });
     const bool in_place = (*file)->meta().level == plan_.output_level;
-    if (large_enough(**file, store_.options) && (in_place || (*file)->removes() == 0))
+    if (plan_.move_only ||
+        (large_enough(**file, store_.options) && (in_place || (*file)->removes() == 0)))
       set_aside(meta->level, static_cast<std::size_t>(file - level.begin()));
   }
 }

@@ -5,6 +5,9 @@
 // free level, and takes along those below it that are not larger than itself. The last level is
 // merged with all above it once these have grown to a share of it. So each byte is rewritten a few
 // times, runs are few, and outdated versions take a bounded share of the space.
+//
+// A large table occupies every level. Each level then has a size limit derived from the last one,
+// as with RocksDB's dynamic level sizes, and passes its excess down a few files at a time.
 // docs/decisions/0007-lazy-leveling.md has the figures.
 #pragma once
 
@@ -14,6 +17,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace ouro::engine {
@@ -38,7 +42,14 @@ struct CompactionPlan {
   bool may_move = true;
   /// The only input is rewritten in its own level, without the entries that newer files hide.
   bool in_place = false;
+  /// The inputs are a whole level and the output level is empty. No file is rewritten.
+  bool move_only = false;
+  /// Ascending keys at which a new output file begins.
+  std::vector<std::string> cuts = {};
 };
+
+/// The most that a picked merge reads, unless level 0 or two single files are larger than that.
+std::uint64_t merge_bytes_max(const Options& options);
 
 /// True if at least half of the entries are removes: scans would step over them for nothing.
 bool is_dense(const ShapeFile& file);

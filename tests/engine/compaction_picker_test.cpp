@@ -108,16 +108,51 @@ TEST_CASE("what lies above the last level goes into it when it exceeds its share
   CHECK(plan->inputs == Numbers{1, 2, 97, 98, 99, 100});
 }
 
-TEST_CASE("without a free level above, the first one is merged whatever its size") {
+TEST_CASE("without a free level, level 0 is merged with level 1 only if that is small") {
+  for (const std::uint64_t megabytes : {100u, 400u}) {
+    Shape shape;
+    shape.add_runs(4);
+    shape.add(1, 1, "a", "z", megabytes);
+    for (unsigned level = 2; level <= 5; ++level) shape.add(level, level, "a", "z", level * 100);
+    shape.add(6, 6, "a", "z", 10'000);
+    const auto plan = pick(shape.levels, options());
+    REQUIRE(plan);
+    CHECK(plan->output_level == (megabytes == 100 ? 1 : 2));
+    CHECK(plan->inputs == (megabytes == 100 ? Numbers{1, 97, 98, 99, 100} : Numbers{1, 2}));
+  }
+}
+
+TEST_CASE("runs move into a free level to make room for level 0, even on a full disk") {
   Shape shape;
   shape.add_runs(4);
-  for (unsigned level = 1; level <= 6; ++level) shape.add(level, level, "a", "z", level * 100);
-  shape.levels[6].clear();
+  for (const unsigned level : {1u, 2u, 5u}) shape.add(level, level, "a", "z", 100);
   shape.add(6, 6, "a", "z", 10'000);
+  const auto plan = pick_feasible(shape.levels, options(), 0);
+  REQUIRE(plan);
+  CHECK(plan->move_only);
+  CHECK(plan->inputs == Numbers{2});
+  CHECK(plan->output_level == 4);
+}
+
+TEST_CASE("a file that overlaps too much for one merge is split first") {
+  Shape shape;
+  shape.add(2, 9, "a", "z", 1, 100);
+  std::uint64_t number = 0;
+  for (const char* key : {"b", "c", "d", "e", "f"}) shape.add(6, ++number, key, key, 650);
   const auto plan = pick(shape.levels, options());
   REQUIRE(plan);
-  CHECK(plan->output_level == 1);
-  CHECK(plan->inputs == Numbers{1, 97, 98, 99, 100});
+  CHECK(plan->inputs == Numbers{9});
+  CHECK(plan->output_level == 2);
+  CHECK(plan->cuts == std::vector<std::string>{"d", "f"});
+}
+
+TEST_CASE("fewer files go down at once when the disk is nearly full") {
+  Shape shape;
+  std::uint64_t number = 0;
+  for (const char* key : {"a", "b", "c", "d"})
+    for (const unsigned level : {5u, 6u}) shape.add(level, ++number, key, key, 64);
+  CHECK(pick(shape.levels, options()).value().inputs == Numbers{1, 2, 3, 4});
+  CHECK(pick_feasible(shape.levels, options(), 130 * megabyte).value().inputs == Numbers{1, 2});
 }
 
 TEST_CASE("where a merge of all would take too long the last run goes down file by file") {

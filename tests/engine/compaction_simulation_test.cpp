@@ -99,6 +99,11 @@ class Model {
   }
 
   void carry_out(const CompactionPlan& plan) {
+    if (plan.move_only) {
+      for (const auto& file : files_.at(plan.level)) file->meta.level = plan.output_level;
+      files_.at(plan.output_level).swap(files_.at(plan.level));
+      return;
+    }
     std::vector<double> missing(slots, 1);
     double input = 0;
     for (Files& files : files_)
@@ -142,8 +147,10 @@ struct Cost {
 TEST_CASE("the cost of ten overwrites stays within its bounds for sets of any size") {
   // The set in memtables, and what may be written for each byte of the user, flushes included.
   for (const Cost& most : {Cost{1, 1.0, 1.1}, Cost{4, 1.6, 1.1}, Cost{16, 3.2, 1.35},
-                           Cost{64, 5.0, 1.4}, Cost{256, 9.0, 1.5}}) {
-    Model model(most.set, Options());
+                           Cost{64, 5.0, 1.4}, Cost{256, 6.3, 1.5}}) {
+    Options options;
+    options.memtable_bytes = options.table_file_bytes = static_cast<std::size_t>(memtable);
+    Model model(most.set, options);
     const int set_in_flushes = static_cast<int>(most.set);
     for (int flush = 0; flush < 3 * set_in_flushes; ++flush) model.flush();
     model.forget_the_past();
@@ -153,6 +160,7 @@ TEST_CASE("the cost of ten overwrites stays within its bounds for sets of any si
     CHECK(model.amplification() < most.written);
     CHECK(model.space_max() < most.space);
     CHECK(model.runs_max() <= 13);
+    CHECK(model.largest_job() * memtable <= static_cast<double>(merge_bytes_max(options)));
   }
 }
 

@@ -58,6 +58,28 @@ CompactionPlan plan_of(unsigned level, unsigned output, std::vector<std::uint64_
   return plan;
 }
 
+TEST_CASE("a split cuts a file at the given keys and keeps the removes that hide something") {
+  Tables tables(small());
+  const auto version =
+      tables.version({tables.table({put("a", 5, "x"), removed("m", 6), put("z", 7, "y")}, 2),
+                      tables.table({put("m", 1, "old")}, 6)});
+  CompactionPlan plan = plan_of(2, 2, {1});
+  plan.cuts = {"m", "n"};
+  const auto next = run(tables, version, plan, {{}, 9});
+  REQUIRE(next->level(0, 2).files.size() == 3);
+  CHECK(read_all(*next->level(0, 2).files[1]->iterator({})) == std::vector{removed("m", 6)});
+}
+
+TEST_CASE("moving a level rewrites neither small files nor files with removes") {
+  Tables tables(small());
+  const auto version = tables.version({tables.table({removed("m", 6)}, 2)});
+  CompactionPlan plan = plan_of(2, 4, {1});
+  plan.may_move = plan.move_only = true;
+  const auto next = run(tables, version, plan, {{}, 9});
+  REQUIRE(next->level(0, 4).files.size() == 1);
+  CHECK(next->level(0, 4).files[0]->meta().number == 1);
+}
+
 TEST_CASE("a version is needed while some reader would find it") {
   const Retention retention{{10, 20}, 30};
   CHECK(retention.oldest() == 10);

@@ -48,7 +48,7 @@ engine_tests += files(
   'replaced_test.cpp',
   'survey_test.cpp',
 )
-engine_tests += files('maintenance_test.cpp', 'encryption_test.cpp')
+engine_tests += files('maintenance_test.cpp', 'encryption_test.cpp', 'compaction_scale_test.cpp')
 if engine_tests.length() > 0
   suites += {'engine': [engine_tests, [engine, sim, threads, golden_root]]}
 endif

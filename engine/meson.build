@@ -1,6 +1,6 @@
-# One library of two compile units, because its archive is installed. compaction_picker.cpp and
+# One library of three compile units, because its archive is installed. compaction_picker.cpp and
 # repair_tables.cpp share a file-local name, and must stay in different units. The sources from
-# db/committer.cpp on are the second unit, so that the calls of a commit are inlined across them.
+# db/committer.cpp on begin the second unit, so that the calls of a commit are inlined across them.
 engine_sources = files(
   'common/file_meta.cpp',
   'common/file_names.cpp',
@@ -82,6 +82,8 @@ engine_sources = files(
   'offline/survey.cpp',
   'offline/survey_tables.cpp',
   'offline/table_survey.cpp',
+  'table/partition_cache.cpp',
+  'table/partition_map.cpp',
 )
 
 engine = declare_dependency(

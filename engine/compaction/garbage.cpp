@@ -28,15 +28,16 @@ Result<GarbageEstimate> GarbageSampler::estimate(const TableReader& file,
                                                  std::uint64_t seed) const {
   const std::uint64_t stride = std::max<std::uint64_t>(file.meta().size / samples_per_file, 1);
   GarbageEstimate total, sample;
-  std::size_t previous = SIZE_MAX;
+  Section previous;
   for (std::uint64_t i = 0; i < samples_per_file; ++i) {
-    const std::size_t number = file.block_at(i * stride + seed % stride);
-    if (number != previous) {
-      const auto block = file.read_uncached(number);
+    const Result<Section> place = file.block_at(i * stride + seed % stride);
+    if (!place) return place.error();
+    if (*place != previous) {
+      const auto block = file.read_uncached(*place);
       if (!block) return block.error();
       sample = examine(file, **block);
       total.cost += std::max(sample.cost, seek_cost_bytes);
-      previous = number;
+      previous = *place;
     }
     total.share += sample.share / samples_per_file;
     total.share_after_flush += sample.share_after_flush / samples_per_file;

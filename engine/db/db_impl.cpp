@@ -1,5 +1,6 @@
 #include "engine/db/db_impl.hpp"
 
+#include "base/check.hpp"
 #include "base/coding.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/compaction/garbage.hpp"
@@ -14,6 +15,8 @@
 #include "engine/wal/wal_reader.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -23,6 +26,8 @@ namespace {
 constexpr unsigned pressure_full = 1000;
 /// What may wait for the log. A large value must not keep out all others.
 constexpr std::size_t queue_share = 8;
+/// A small database starts with its indexes and filters in memory, and a large one starts as fast.
+constexpr std::uint64_t start_preload_bytes = 1 << 20;
 
 unsigned share(std::size_t part, std::size_t whole) {
   return static_cast<unsigned>(part * pressure_full / std::max<std::size_t>(whole, 1));
@@ -34,7 +39,7 @@ Error unknown_table(TableId table) {
 
 Result<std::shared_ptr<const Version>> with_files(const TableStore& store, const Version& version,
                                                   const VersionEdit& edit) {
-  const auto readers = open_tables(store, edit);
+  const auto readers = open_tables(store, edit, start_preload_bytes);
   if (!readers) return readers.error();
   return version.apply(edit, *readers);
 }
@@ -74,6 +79,13 @@ void abandon_copy(FileSystem& files, const std::string& directory) {
 Maintenance& maintenance(Db& db) { return dynamic_cast<DbImpl&>(db); }
 const Maintenance& maintenance(const Db& db) { return dynamic_cast<const DbImpl&>(db); }
 
+void enable_partitioned_tables(Db& db, std::size_t partition_bytes) {
+  check(partition_bytes > 0);
+  dynamic_cast<DbImpl&>(db).enable_partitioned_tables(partition_bytes);
+}
+
+IndexMemory index_memory(const Db& db) { return dynamic_cast<const DbImpl&>(db).index_memory(); }
+
 Reserve reserve_of(const Db& db) {
   const auto* const impl = dynamic_cast<const DbImpl*>(&db);
   return impl != nullptr ? impl->reserve() : Reserve();
@@ -111,7 +123,7 @@ DbImpl::DbImpl(OpenedTables tables, FileSystem& files, Lanes lanes, std::unique_
               std::move(lanes)},
       lock_(std::move(lock)),
       store_(config_.options, files, load_fixed<std::uint64_t>(config_.identity.data())),
-      state_(config_, store_.cache),
+      state_(config_, store_.partitions),
       errors_(config_, [this] { committer_.schedule(); }),
       queue_(std::max(16 * config_.options.commit_group_bytes,
                       config_.options.memory_bytes / queue_share)),
@@ -204,16 +216,24 @@ Status DbImpl::get(std::span<Lookup> lookups, ReadOptions options) {
   }
   // The state first: compaction may drop what is older than the sequence it saw, so a sequence
   // older than the state could miss keys.
-  const auto look = [&](const ReadState& present) -> Status {
-    if (Status valid = check_snapshot(options.snapshot); !valid) return valid;
-    const Sequence at_most =
-        options.snapshot != nullptr ? options.snapshot->sequence() : state_.visible();
-    return look_up({present, config_.disk_ids, at_most, options.mode}, lookups);
+  struct Hold {
+    explicit Hold(const DbState& state) : reading(state.read()) {}
+    Published<ReadState>::Reading reading;
   };
-  // A read that may wait for the disk keeps the state by itself.
-  if (options.mode == ReadMode::blocking) return look(*state_.share());
-  const auto present = state_.read();
-  return look(*present);
+  std::optional<Hold> held(std::in_place, state_);
+  const ReadState& present = *held->reading;
+  if (Status valid = check_snapshot(options.snapshot); !valid) return valid;
+  const Sequence at_most =
+      options.snapshot != nullptr ? options.snapshot->sequence() : state_.visible();
+  // A read that waits for the disk keeps the state by itself.
+  std::shared_ptr<const ReadState> kept;
+  const std::function<void()> keep = [&held, &kept] {
+    if (held) kept = held->reading.share();
+    held.reset();
+  };
+  return look_up({present, config_.disk_ids, at_most, options.mode, store_.partitions,
+                  options.mode == ReadMode::blocking ? &keep : nullptr},
+                 lookups);
 }
 
 std::unique_ptr<Iterator> DbImpl::scan(TableId table, Range range, ReadOptions options) {
@@ -321,6 +341,11 @@ Stats DbImpl::stats() const {
   stats.cache_misses = store_.cache_misses.value();
   stats.filter_skips = store_.filter_skips.value();
   return stats;
+}
+
+IndexMemory DbImpl::index_memory() const {
+  const PartitionCache::Usage usage = store_.partitions.usage();
+  return {state_.version()->memory(), usage.bytes, usage.capacity, usage.evictions};
 }
 
 // Flushing and compacting on the caller's thread.
@@ -611,8 +636,8 @@ Result<Reclaimed> DbImpl::reclaim(std::uint64_t number, const ReclaimOptions& op
     const auto present = state_.share();
     const TableFile file = present->version->find(number);
     if (!file || file->is_damaged()) return outcome;
-    worthwhile =
-        file->slows_scans() || (options.garbage_permille == 0 && options.garbage_bytes == 0);
+    worthwhile = file->slows_scans() || file->needs_partitioning() ||
+                 (options.garbage_permille == 0 && options.garbage_bytes == 0);
     if (!worthwhile) {
       const GarbageSampler sampler(*present, config_.options.tables[file->meta().table],
                                    state_.retention().oldest());

@@ -20,6 +20,7 @@
 #include "engine/db/scrubber.hpp"
 #include "engine/db/version_set.hpp"
 #include "engine/maintenance.hpp"
+#include "engine/partitioned_tables.hpp"
 #include "engine/reserve.hpp"
 #include "engine/table/table_store.hpp"
 #include "engine/version/manifest.hpp"
@@ -89,6 +90,8 @@ class DbImpl final : public Db, public Maintenance {
 
   Status enqueue(Batch batch, Durability durability, CommitDone done, ReserveAccess access);
   Reserve reserve() const { return {space_.reserve_bytes(), space_.full()}; }
+  void enable_partitioned_tables(std::size_t bytes) { store_.partition_bytes.store(bytes); }
+  IndexMemory index_memory() const;
 
  private:
   Status recover(ManifestState& state, const std::vector<std::uint64_t>* logs);

@@ -9,7 +9,7 @@ constexpr std::size_t least_cache_share = 8;
 
 }  // namespace
 
-DbState::DbState(const DbConfig& config, BlockCache& cache)
+DbState::DbState(const DbConfig& config, PartitionCache& cache)
     : config_(config),
       cache_(cache),
       pages_(std::make_shared<PagePool>(
@@ -39,13 +39,13 @@ void DbState::update(UniqueFunction<void(ReadState&)> change) {
   });
 }
 
-// The cache has what memtables, indexes and filters leave.
+// The caches have what memtables and open files leave.
 void DbState::share_memory(const ReadState& next) {
   std::size_t taken = config_.options.memtable_bytes + pages_->bytes_max() + next.version->memory();
   for (const auto& generation : next.waiting) taken += generation->memtable->bytes();
   taken += lent_memory_.load();
   const std::size_t budget = config_.options.memory_bytes;
-  cache_.set_capacity(std::max(budget / least_cache_share, budget - std::min(budget, taken)));
+  cache_.set_budget(std::max(budget / least_cache_share, budget - std::min(budget, taken)));
 }
 
 void DbState::lend_memory(std::size_t bytes) {

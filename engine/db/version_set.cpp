@@ -10,6 +10,12 @@
 #include <utility>
 
 namespace ouro::engine {
+namespace {
+
+/// Reads that hit the cache before a flush or merge should not have to load partitions after it.
+constexpr std::uint64_t install_preload_bytes = 64 << 20;
+
+}  // namespace
 
 Status VersionSet::open(ManifestState recovered) {
   const std::lock_guard lock(mutex_);
@@ -35,7 +41,7 @@ Status VersionSet::install(const VersionEdit& edit, const Generation* flushed) {
   if (!edit.added.empty())
     if (Status synced = store_.files.sync_directory(store_.directory); !synced)
       return give_up(synced.error());
-  const auto added = open_tables(store_, edit);
+  const auto added = open_tables(store_, edit, install_preload_bytes);
   const auto before = state_.share();
   if (!added) {
     // A file that only changes its level is opened again, and may have rotted since.

@@ -13,7 +13,7 @@ namespace ouro::engine {
 namespace {
 
 static_assert(log_format_version != encrypted_format_version &&
-                  table_format_version != encrypted_format_version,
+                  !is_table_version(encrypted_format_version),
               "this version number is taken by encrypted files");
 
 constexpr std::string_view key_block_magic = "OUROKEY\n";

@@ -53,11 +53,11 @@ Status take_header(const RandomFile& file, const std::string& path, TableFacts& 
   if (!bytes) return bytes.error();
   const auto header = decode_table_header(*bytes);
   if (!header) return {};
-  if (header->version > table_format_version)
+  if (header->version > table_format_version && !is_table_version(header->version))
     return Error{ErrorCode::unsupported,
                  path + ": format version " + std::to_string(header->version) +
-                     " is newer than this build's " + std::to_string(table_format_version) +
-                     "; use the newer ouro"};
+                     " is not one of this build's, " + std::to_string(table_format_version) +
+                     " and " + std::to_string(partitioned_format_version) + "; use the newer ouro"};
   facts.header_valid = true;
   facts.number = header->number;
   facts.database_id = header->database_id;

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 
+#include <algorithm>
 #include <cstring>
 #include <new>
 #include <utility>
@@ -107,6 +108,11 @@ void Block::prefetch_entry(std::size_t index) const noexcept {
   const char* const at = heap() + offsets()[index];
   __builtin_prefetch(at);
   __builtin_prefetch(at + 64);
+  asm volatile("");  // g++ removes calls to a function that only prefetches
+}
+
+void Block::prefetch_search(std::uint64_t prefix_of_key) const noexcept {
+  prefetch_entry(std::min(lower_bound_u64(prefixes(), prefix_of_key), count_ - 1));
 }
 
 std::size_t Block::lower_bound(std::uint64_t prefix_of_key, std::string_view key,
@@ -114,6 +120,7 @@ std::size_t Block::lower_bound(std::uint64_t prefix_of_key, std::string_view key
   const std::span<const std::uint64_t> all = prefixes();
   const std::size_t low = lower_bound_u64(all, prefix_of_key);
   if (low == count_ || all[low] != prefix_of_key) return low;
+  prefetch_entry(low);
   std::size_t high = low + 1;
   if (high < count_ && all[high] == prefix_of_key)
     high = prefix_of_key == UINT64_MAX

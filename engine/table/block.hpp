@@ -68,6 +68,8 @@ class Block {
   /// Asks the processor for the lines that a search reads first, resp. for an entry.
   void prefetch() const noexcept;
   void prefetch_entry(std::size_t index) const noexcept;
+  /// Prefetches the first entry that lower_bound() compares.
+  void prefetch_search(std::uint64_t prefix) const noexcept;
 
   /// For whoever fills a new block.
   std::span<std::uint64_t> writable_prefixes() noexcept { return {tail(), count_}; }

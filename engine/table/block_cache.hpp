@@ -15,7 +15,7 @@ class BlockCache;
 class BlockCacheShard;
 class BlockChunk;
 
-/// Where one block of an open file stands when it is cached: every file has one slot for each of
+/// Where one block of an open file stands when it is cached: a loaded index has a slot for each of
 /// its blocks, so a lookup needs no hash table (a "swizzled" cache, Graefe et al., VLDB 2014).
 class BlockSlot {
  public:

@@ -4,6 +4,7 @@
 #include "base/coding.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/table/filter.hpp"
+#include "engine/table/partition_map.hpp"
 #include "engine/table/table_properties.hpp"
 
 #include <lz4.h>
@@ -24,6 +25,7 @@ Result<std::unique_ptr<TableBuilder>> TableBuilder::create(const TableStore& sto
   if (!file) return file.error();
   std::unique_ptr<TableBuilder> builder(new TableBuilder(store, target, std::move(*file)));
   TableHeader header;
+  header.version = builder->version();
   header.number = target.number;
   header.database_id = store.database_id;
   const Status written = builder->append(encode(header));
@@ -63,9 +65,45 @@ Status TableBuilder::add(const Entry& entry) {
     const Status written = write_block();
     if (!written) return written;
   }
-  if (block_.empty()) index_.add(file_->size(), entry, last_key_);
+  if (block_.empty()) begin_block(entry);
   block_.add(entry);
   note(entry);
+  return {};
+}
+
+void TableBuilder::begin_block(const Entry& first) {
+  const std::size_t bytes = index_.size() + hashes_.size() * store_.options.filter_bits_per_key / 8;
+  if (partition_bytes_ > 0 && bytes >= partition_bytes_ && first.key != last_key_)
+    close_partition();
+  if (index_.count() == 0) ranges_.add(file_->size(), first, last_key_);
+  index_.add(file_->size(), first, last_key_);
+  ++blocks_;
+}
+
+void TableBuilder::close_partition() {
+  const unsigned bits = store_.options.filter_bits_per_key;
+  sections_.emplace_back(BlockType::filter, bits > 0 ? Filter::build(hashes_, bits).encode() : "");
+  sections_.emplace_back(BlockType::index, index_.finish(file_->size()));
+  index_ = {};
+  hashes_.clear();
+}
+
+Status TableBuilder::write_partitions(Footer& footer) {
+  const std::uint64_t data_end = file_->size();
+  std::vector<std::uint64_t> sizes;
+  for (const auto& [type, payload] : sections_) {
+    const Result<Section> section = payload.empty() ? Section() : write_section(type, payload);
+    if (!section) return section.error();
+    sizes.push_back(section->size);
+    footer.index = *section;
+  }
+  if (partition_bytes_ > 0) {
+    const auto top =
+        write_section(BlockType::top_index, PartitionMap::encode(ranges_.finish(data_end), sizes));
+    if (!top) return top.error();
+    footer.index = *top;
+  }
+  footer.filter = {data_end, footer.index.offset - data_end};
   return {};
 }
 
@@ -150,17 +188,10 @@ Result<FileMeta> TableBuilder::finish() {
   if (!status) return status.error();
 
   Footer footer;
-  footer.filter.offset = file_->size();
-  const std::string index = index_.finish(file_->size());
-  if (store_.options.filter_bits_per_key > 0) {
-    const Filter filter = Filter::build(hashes_, store_.options.filter_bits_per_key);
-    const auto section = write_section(BlockType::filter, filter.encode());
-    if (!section) return section.error();
-    footer.filter = *section;
-  }
-  const auto index_section = write_section(BlockType::index, index);
-  if (!index_section) return index_section.error();
-  footer.index = *index_section;
+  footer.version = version();
+  close_partition();
+  status = write_partitions(footer);
+  if (!status) return status.error();
   const auto properties_section = write_section(BlockType::properties, properties());
   if (!properties_section) return properties_section.error();
   footer.properties = *properties_section;
@@ -169,7 +200,7 @@ Result<FileMeta> TableBuilder::finish() {
   footer.database_id = store_.database_id;
   footer.entries = meta_.entries;
   footer.removes = removes_;
-  footer.blocks = index_.count();
+  footer.blocks = blocks_;
   footer.min_sequence = meta_.min_sequence;
   footer.max_sequence = meta_.max_sequence;
   status = append(encode(footer, seed_));

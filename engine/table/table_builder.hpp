@@ -56,6 +56,13 @@ class TableBuilder {
 
   Status append(std::string_view bytes);
   Status write_block();
+  void begin_block(const Entry& first);
+  void close_partition();
+  /// Writes the filters and indexes, and sets their sections in `footer`.
+  Status write_partitions(Footer& footer);
+  std::uint32_t version() const noexcept {
+    return partition_bytes_ > 0 ? partitioned_format_version : table_format_version;
+  }
   Result<Section> write_section(BlockType type, std::string_view payload);
   Status write_stored(const BlockTrailer& trailer, std::string_view payload);
   void note(const Entry& entry);
@@ -65,6 +72,7 @@ class TableBuilder {
   std::string path_;
   std::unique_ptr<WritableFile> file_;
   std::uint64_t seed_;
+  const std::size_t partition_bytes_ = store_.partition_bytes.load();
   StreamHash file_hash_;
   FileMeta meta_;
   std::vector<ReplacedPart> replaced_;
@@ -73,8 +81,11 @@ class TableBuilder {
   std::uint64_t value_bytes_ = 0;
   BlockBuilder block_;
   std::string compressed_;
-  IndexBuilder index_;
-  std::vector<std::uint64_t> hashes_;
+  std::uint64_t blocks_ = 0;
+  IndexBuilder ranges_;                                      // an entry for each partition
+  std::vector<std::pair<BlockType, std::string>> sections_;  // of closed partitions, encoded
+  IndexBuilder index_;                                       // of the open partition
+  std::vector<std::uint64_t> hashes_;                        // of the open partition
   std::string last_key_;
   Sequence last_sequence_ = 0;
 };

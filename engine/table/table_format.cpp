@@ -84,7 +84,7 @@ std::optional<BlockTrailer> decode_block_trailer(std::string_view stored, std::u
   const auto compression = reader.fixed<std::uint8_t>();
   const auto zero = reader.fixed<std::uint16_t>();
   const auto raw_size = reader.fixed<std::uint32_t>();
-  if (type < 1 || type > 4 || compression > 1 || zero != 0) return std::nullopt;
+  if (type < 1 || type > 5 || compression > 1 || zero != 0) return std::nullopt;
   BlockTrailer result{static_cast<BlockType>(type), static_cast<Compression>(compression),
                       raw_size};
   if (result.compression == Compression::none && raw_size != payload_size) return std::nullopt;
@@ -93,7 +93,7 @@ std::optional<BlockTrailer> decode_block_trailer(std::string_view stored, std::u
 
 std::string encode(const Footer& footer, std::uint64_t seed) {
   std::string out(footer_magic);
-  put_fixed<std::uint32_t>(out, table_format_version);
+  put_fixed<std::uint32_t>(out, footer.version);
   put_fixed<std::uint32_t>(out, 0);
   put_fixed(out, footer.number);
   put_fixed(out, footer.database_id);
@@ -112,9 +112,10 @@ std::optional<Footer> decode_footer(std::string_view bytes, std::uint64_t seed) 
   if (!body || bytes.size() != table_footer_size || !body->starts_with(footer_magic))
     return std::nullopt;
   Reader reader(body->substr(footer_magic.size()));
-  if (reader.fixed<std::uint32_t>() != table_format_version) return std::nullopt;
-  reader.fixed<std::uint32_t>();
   Footer footer;
+  footer.version = reader.fixed<std::uint32_t>();
+  if (!is_table_version(footer.version)) return std::nullopt;
+  reader.fixed<std::uint32_t>();
   footer.number = reader.fixed<std::uint64_t>();
   footer.database_id = reader.fixed<std::uint64_t>();
   footer.filter = read_section(reader);

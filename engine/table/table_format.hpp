@@ -15,6 +15,11 @@
 namespace ouro::engine {
 
 constexpr std::uint32_t table_format_version = 2;
+/// With a partitioned index and filter. Version 3 marks an encrypted file.
+constexpr std::uint32_t partitioned_format_version = 4;
+constexpr bool is_table_version(std::uint32_t version) {
+  return version == table_format_version || version == partitioned_format_version;
+}
 constexpr std::size_t table_header_size = 40;
 constexpr std::size_t table_footer_size = 128;
 constexpr std::size_t block_trailer_size = 16;
@@ -22,7 +27,13 @@ constexpr std::size_t block_trailer_size = 16;
 /// fits.
 constexpr std::size_t block_raw_size_max = std::size_t{128} << 20;
 
-enum class BlockType : std::uint8_t { data = 1, filter = 2, index = 3, properties = 4 };
+enum class BlockType : std::uint8_t {
+  data = 1,
+  filter = 2,
+  index = 3,
+  properties = 4,
+  top_index = 5
+};
 enum class Compression : std::uint8_t { none = 0, lz4 = 1 };
 
 /// Seeds the checksums of one file; a block's seed is this xor its offset, so that a block which is
@@ -60,9 +71,11 @@ struct Section {
 struct Footer {
   std::uint64_t number = 0;
   std::uint64_t database_id = 0;
+  /// In a partitioned file, `filter` spans all filters and indexes, and `index` is the top level.
   Section filter, index, properties;
   std::uint64_t entries = 0, removes = 0, blocks = 0;
   Sequence min_sequence = 0, max_sequence = 0;
+  std::uint32_t version = table_format_version;
 };
 std::string encode(const Footer& footer, std::uint64_t seed);
 std::optional<Footer> decode_footer(std::string_view bytes, std::uint64_t seed);

@@ -4,6 +4,7 @@
 #include "engine/table/block.hpp"
 #include "engine/table/table_format.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <limits>
 
@@ -24,6 +25,7 @@ void IndexBuilder::add(std::uint64_t offset, const Entry& first, std::string_vie
   }
   prefixes_.push_back(prefix);
   offsets_.push_back(offset);
+  size_ += sizeof prefix + 3 + separator.size();
   separators_.push_back(std::move(separator));
 }
 
@@ -77,7 +79,9 @@ bool Index::read_blocks(std::string_view bytes, std::uint64_t begin, std::uint64
 }
 
 void Index::make_directory() {
-  const std::uint64_t spread = prefixes_.back() - prefixes_.front();
+  first_prefix_ = prefixes_.front();
+  last_prefix_ = prefixes_.back();
+  const std::uint64_t spread = last_prefix_ - first_prefix_;
   const std::size_t buckets = std::bit_ceil(count() / blocks_per_bucket + 1);
   const auto bits = static_cast<unsigned>(std::bit_width(buckets) - 1);
   const auto width = static_cast<unsigned>(std::bit_width(spread));
@@ -91,25 +95,32 @@ void Index::make_directory() {
 
 /// For a prefix within the index's range.
 std::size_t Index::bucket_of(std::uint64_t prefix) const noexcept {
-  return static_cast<std::size_t>((prefix - prefixes_.front()) >> shift_);
+  return static_cast<std::size_t>((prefix - first_prefix_) >> shift_);
 }
 
 std::size_t Index::lower_bound(std::uint64_t prefix) const noexcept {
-  if (prefix <= prefixes_.front()) return 0;
-  if (prefix > prefixes_.back()) return count();
+  if (prefix <= first_prefix_) return 0;
+  if (prefix > last_prefix_) return count();
   const std::size_t bucket = bucket_of(prefix);
   const std::size_t low = directory_[bucket], high = directory_[bucket + 1];
   return low + lower_bound_u64({prefixes_.data() + low, high - low}, prefix);
 }
 
-void Index::prefetch(std::uint64_t prefix) const noexcept {
-  if (prefix <= prefixes_.front() || prefix > prefixes_.back()) return;
+std::size_t Index::prefetch(std::uint64_t prefix) const noexcept {
+  if (prefix <= first_prefix_) return 0;
+  if (prefix > last_prefix_) return count() - 1;
   __builtin_prefetch(&directory_[bucket_of(prefix)]);
   // Where the block would be if prefixes were spread evenly.
-  const double share = static_cast<double>(prefix - prefixes_.front()) /
-                       static_cast<double>(prefixes_.back() - prefixes_.front());
-  __builtin_prefetch(
-      &prefixes_[static_cast<std::size_t>(share * static_cast<double>(count() - 1))]);
+  const double share = static_cast<double>(prefix - first_prefix_) /
+                       static_cast<double>(last_prefix_ - first_prefix_);
+  const auto likely = static_cast<std::size_t>(share * static_cast<double>(count() - 1));
+  __builtin_prefetch(&prefixes_[likely]);
+  return likely;
+}
+
+std::size_t Index::block_at(std::uint64_t offset) const noexcept {
+  const auto second = offsets_.begin() + 1;
+  return static_cast<std::size_t>(std::upper_bound(second, offsets_.end() - 1, offset) - second);
 }
 
 std::size_t Index::memory() const noexcept {

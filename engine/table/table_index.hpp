@@ -18,12 +18,15 @@ class IndexBuilder {
   /// `previous_last` is the last key of the block before (empty for the first block).
   void add(std::uint64_t offset, const Entry& first, std::string_view previous_last);
   std::size_t count() const noexcept { return prefixes_.size(); }
+  /// About the size of finish().
+  std::size_t size() const noexcept { return size_; }
   /// `end` is where the last block ends.
   std::string finish(std::uint64_t end) const;
 
  private:
   std::vector<std::uint64_t> prefixes_, offsets_;
   std::vector<std::string> separators_;  // one for each block, mostly empty
+  std::size_t size_ = 0;
 };
 
 /// Stored as
@@ -46,13 +49,15 @@ class Index {
   std::uint64_t stored_size(std::size_t block) const noexcept {
     return offsets_[block + 1] - offsets_[block];
   }
+  /// The block that contains byte `offset` of the file, or the nearest one.
+  std::size_t block_at(std::uint64_t offset) const noexcept;
   /// The last block that does not begin after (key, sequence); 0 if all do.
   std::size_t find(std::uint64_t prefix, std::string_view key, Sequence sequence) const noexcept;
   /// True if `block` begins with `key` and the block before ends with a newer version of it or with
   /// a key of equal prefix.
   bool continues(std::size_t block, std::string_view key) const noexcept;
-  /// Asks the processor for what find() reads first.
-  void prefetch(std::uint64_t prefix) const noexcept;
+  /// Asks the processor for what find() reads first, and estimates its result.
+  std::size_t prefetch(std::uint64_t prefix) const noexcept;
   /// Bytes of memory.
   std::size_t memory() const noexcept;
 
@@ -65,13 +70,15 @@ class Index {
   std::string_view separator(std::size_t block) const noexcept;
   bool begins_after(std::size_t block, std::string_view key, Sequence sequence) const noexcept;
 
+  // What a search reads comes first, to share cache lines.
+  std::uint64_t first_prefix_ = 0, last_prefix_ = 0;
+  unsigned shift_ = 0;
   std::vector<std::uint64_t> prefixes_;
+  // directory_[b] is the first block whose prefix is not below bucket b.
+  std::vector<std::uint32_t> directory_;
   std::vector<std::uint64_t> offsets_;         // one more than blocks
   std::vector<std::uint32_t> separator_ends_;  // empty if there are no separators
   std::string separators_;
-  // directory_[b] is the first block whose prefix is not below bucket b.
-  std::vector<std::uint32_t> directory_;
-  unsigned shift_ = 0;
 };
 
 }  // namespace ouro::engine

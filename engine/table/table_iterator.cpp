@@ -19,37 +19,59 @@ Status TableIterator::status() const {
 
 void TableIterator::seek_to_first() {
   failed_.reset();
-  enter(0);
+  enter({});
 }
 
 void TableIterator::seek(std::string_view key, Sequence sequence) {
   failed_.reset();
   const std::uint64_t prefix = key_prefix(key);
-  const std::size_t number = table_->index_.find(prefix, key, sequence);
+  if (!enter_partition(table_->map_.find(prefix, key))) return;
+  const BlockId id{id_.partition, partition_->index.find(prefix, key, sequence)};
   // Neighbouring seeks often stay in one block.
-  if (!block_ || number != number_) enter(number);
+  if (!block_ || id != id_) enter(id);
   if (!block_) return;
   at_ = block_->lower_bound(prefix, key, sequence);
-  if (at_ == block_->count()) enter(number + 1);
+  if (at_ == block_->count()) enter(following());
 }
 
 void TableIterator::next() {
   check(valid());
-  if (++at_ == block_->count()) enter(number_ + 1);
+  if (++at_ == block_->count()) enter(following());
 }
 
 void TableIterator::skip_block() {
   failed_.reset();
-  enter(number_ + 1);
+  enter(following());
 }
 
-/// To the first entry of block `number`; past the end if there is none.
-void TableIterator::enter(std::size_t number) {
+BlockId TableIterator::following() const {
+  if (partition_ && id_.number + 1 < partition_->index.count())
+    return {id_.partition, id_.number + 1};
+  return {id_.partition + 1, 0};
+}
+
+/// False, and not valid, past the last partition or if its index cannot be read.
+bool TableIterator::enter_partition(std::size_t partition) {
+  if (partition_ && partition == id_.partition) return true;
+  block_.reset();
+  partition_.reset();
+  id_ = {partition, 0};
+  if (partition >= table_->map_.count()) return false;
+  auto pinned = table_->pin_index(partition, options_);
+  if (pinned)
+    partition_ = std::move(*pinned);
+  else
+    failed_ = pinned.error();
+  return partition_ != nullptr;
+}
+
+/// To the first entry of a block; past the end if there is none.
+void TableIterator::enter(BlockId id) {
   block_.reset();
   at_ = 0;
-  number_ = number;
-  if (number >= table_->index_.count()) return;
-  auto block = fetch(number);
+  if (!enter_partition(id.partition)) return;
+  id_ = id;
+  auto block = fetch(id.number);
   if (block)
     block_ = std::move(*block);
   else
@@ -57,9 +79,9 @@ void TableIterator::enter(std::size_t number) {
 }
 
 Result<std::shared_ptr<const Block>> TableIterator::fetch(std::size_t number) {
-  if (options_.fill_cache) return table_->block(number, options_.mode);
-  const std::uint64_t offset = table_->index_.offset(number);
-  const std::uint64_t size = table_->index_.stored_size(number);
+  if (options_.fill_cache) return table_->block(*partition_, number, options_.mode);
+  const std::uint64_t offset = partition_->index.offset(number);
+  const std::uint64_t size = partition_->index.stored_size(number);
   if (offset < ahead_begin_ || offset + size > ahead_end_) {
     const Status read = read_ahead(offset, size);
     if (!read) return read.error();
@@ -74,7 +96,7 @@ Result<std::shared_ptr<const Block>> TableIterator::fetch(std::size_t number) {
 }
 
 Status TableIterator::read_ahead(std::uint64_t offset, std::uint64_t size) {
-  const std::uint64_t data_end = table_->index_.offset(table_->index_.count());
+  const std::uint64_t data_end = table_->map_.ranges().offset(table_->map_.count());
   // In proportion to what was read so far, so that a short scan reads little that it does not use.
   const std::uint64_t ahead = std::min(read_bytes_ / 4, read_ahead_bytes);
   const std::uint64_t end = std::min(data_end, offset + (ahead < 2 * size ? size : ahead));

@@ -12,7 +12,8 @@
 
 namespace ouro::engine {
 
-/// Pins one block at a time. With fill_cache false it reads ahead in large pieces, past the cache.
+/// Pins one block and its index. With fill_cache false it reads ahead in large pieces, past the
+/// cache.
 class TableIterator final : public EntryIterator {
  public:
   TableIterator(std::shared_ptr<const TableReader> table, const IterateOptions& options)
@@ -26,18 +27,22 @@ class TableIterator final : public EntryIterator {
   Status status() const override;
 
   /// After an error: on to the first entry behind the block that could not be read, for repair.
+  /// An unreadable index takes all blocks of its partition with it.
   void skip_block();
 
  private:
-  void enter(std::size_t number);
+  bool enter_partition(std::size_t partition);
+  void enter(BlockId id);
+  BlockId following() const;
   Result<std::shared_ptr<const Block>> fetch(std::size_t number);
   Status read_ahead(std::uint64_t offset, std::uint64_t size);
 
   std::shared_ptr<const TableReader> table_;
   IterateOptions options_;
-  std::shared_ptr<const Block> block_;  ///< Null: not valid.
-  std::size_t number_ = 0;              ///< Of block_ in the file.
-  std::size_t at_ = 0;                  ///< In block_.
+  std::shared_ptr<const Block> block_;               ///< Null: not valid.
+  BlockId id_;                                       ///< Of block_.
+  std::shared_ptr<const IndexPartition> partition_;  ///< Of id_; null if it was not read.
+  std::size_t at_ = 0;                               ///< In block_.
   std::optional<Error> failed_;
   std::unique_ptr<char[]> ahead_;
   std::uint64_t ahead_begin_ = 0, ahead_end_ = 0;  ///< What part of the file is in ahead_.

@@ -37,7 +37,7 @@ TableReader::TableReader(const TableStore& store, FileMeta meta)
       largest_prefix_(key_prefix(meta_.largest)) {}
 
 TableReader::~TableReader() {
-  store_.cache.forget(slots_);
+  store_.partitions.forget(slots_);
   if (!obsolete_.load(std::memory_order_acquire)) return;
   file_.reset();
   // A file that cannot be removed now is found and removed when the database is opened again.
@@ -68,22 +68,63 @@ Status TableReader::load(Trust trust) {
   auto footer = read_footer();
   if (!footer) return footer.error();
 
-  auto index = read_section(footer->index, BlockType::index);
-  if (!index) return index.error();
-  auto decoded = Index::decode(*index, table_header_size, footer->filter.offset);
-  if (!decoded || decoded->count() != footer->blocks)
-    return damaged(footer->index.offset, "the index is malformed");
-  index_ = std::move(*decoded);
-  if (footer->filter.size > 0 && trust == Trust::everything) {
-    const auto bytes = read_section(footer->filter, BlockType::filter);
-    if (!bytes) return bytes.error();
-    filter_ = Filter::decode(*bytes);
-    if (!filter_) return damaged(footer->filter.offset, "the filter is malformed");
-  }
+  auto map = read_map(*footer);
+  if (!map) return map.error();
+  map_ = std::move(*map);
+  slots_ = std::vector<PartitionSlot>(2 * map_.count());
+  partitioned_ = footer->version == partitioned_format_version;
+  blocks_ = footer->blocks;
   removes_ = footer->removes;
   properties_ = footer->properties;
-  slots_ = std::vector<BlockSlot>(index_.count());
-  store_.cache.adopt(slots_);
+  return {};
+}
+
+Result<PartitionMap> TableReader::read_map(const Footer& footer) const {
+  std::optional<PartitionMap> map;
+  if (footer.version == partitioned_format_version) {
+    const auto bytes = read_section(footer.index, BlockType::top_index);
+    if (!bytes) return bytes.error();
+    map = PartitionMap::decode(*bytes, footer.filter);
+  } else {
+    map = PartitionMap::single(footer);
+  }
+  if (!map) return damaged(footer.index.offset, "the index is malformed");
+  return std::move(*map);
+}
+
+Result<Index> TableReader::read_index(std::size_t partition) const {
+  const auto bytes = read_section(map_.index(partition), BlockType::index);
+  if (!bytes) return bytes.error();
+  auto index =
+      Index::decode(*bytes, map_.ranges().offset(partition), map_.ranges().offset(partition + 1));
+  if (!index) return damaged(map_.index(partition).offset, "the index is malformed");
+  return std::move(*index);
+}
+
+Result<std::optional<Filter>> TableReader::read_filter(std::size_t partition) const {
+  const Section section = map_.filter(partition);
+  if (section.size == 0) return std::optional<Filter>();
+  const auto bytes = read_section(section, BlockType::filter);
+  if (!bytes) return bytes.error();
+  auto filter = Filter::decode(*bytes);
+  if (!filter) return damaged(section.offset, "the filter is malformed");
+  return filter;
+}
+
+Status TableReader::preload(std::uint64_t& bytes) const {
+  for (std::size_t partition = 0; partition < map_.count(); ++partition) {
+    const std::uint64_t size = map_.filter(partition).size + map_.index(partition).size;
+    if (size > bytes || !store_.partitions.has_room()) break;
+    bytes -= size;
+    auto index = read_index(partition);
+    if (!index) return index.error();
+    auto filter = read_filter(partition);
+    if (!filter) return filter.error();
+    store_.partitions.insert(index_slot(partition),
+                             std::make_shared<IndexPartition>(std::move(*index), store_.cache));
+    store_.partitions.insert(filter_slot(partition),
+                             std::make_shared<FilterPartition>(std::move(*filter)));
+  }
   return {};
 }
 
@@ -93,11 +134,11 @@ Status TableReader::check_header() const {
   if (!read) return read;
   const auto header = decode_table_header({bytes, sizeof bytes});
   if (!header) return damaged(0, "invalid table header");
-  if (header->version != table_format_version)
+  if (!is_table_version(header->version))
     return Error{ErrorCode::unsupported,
                  path_ + ": format version " + std::to_string(header->version) +
-                     "; this build reads " + std::to_string(table_format_version) +
-                     ", use the build that wrote it"};
+                     "; this build reads " + std::to_string(table_format_version) + " and " +
+                     std::to_string(partitioned_format_version) + ", use the build that wrote it"};
   if (header->number != meta_.number || header->database_id != store_.database_id)
     return damaged(0, "this is table file " + std::to_string(header->number) + " of database " +
                           std::to_string(header->database_id) + ", not number " +
@@ -141,7 +182,7 @@ Status TableReader::check_footer(const Footer& footer) const {
 
 Result<std::string> TableReader::read_section(const Section& section, BlockType type) const {
   std::string bytes(section.size, '\0');
-  const Status read = file_->read(section.offset, bytes, ReadMode::blocking);
+  const Status read = read_blocks(section.offset, bytes, ReadMode::blocking);
   if (!read) return read.error();
   const auto trailer = decode_block_trailer(bytes, seed_ ^ section.offset);
   if (!trailer || trailer->type != type || trailer->compression != Compression::none)
@@ -159,36 +200,121 @@ Result<std::vector<ReplacedPart>> TableReader::replaced() const {
   return decode_replaced_parts(found->second).value_or(std::vector<ReplacedPart>());
 }
 
-bool TableReader::may_contain(std::string_view key, std::uint64_t hash) const noexcept {
-  return covers(key_prefix(key)) && (!filter_ || filter_->may_contain(hash));
+Result<bool> TableReader::load_and_probe(std::size_t partition, std::uint64_t hash,
+                                         ReadMode mode) const {
+  if (map_.filter(partition).size == 0) return true;
+  if (mode == ReadMode::cached) return Error{ErrorCode::would_block, "a filter is not in memory"};
+  auto filter = read_filter(partition);
+  // The file is now marked as damaged, but its entries can be found without the filter.
+  if (!filter && filter.error().code != ErrorCode::corruption) return filter.error();
+  const auto loaded = std::make_shared<FilterPartition>(filter ? std::move(*filter) : std::nullopt);
+  loaded_bytes_.fetch_add(map_.filter(partition).size);
+  store_.partitions.insert(filter_slot(partition), loaded);
+  return loaded->may_contain(hash);
 }
 
-bool TableReader::may_have(const PointRead& read) const noexcept {
+Result<std::shared_ptr<const IndexPartition>> TableReader::pin_index(
+    std::size_t partition, const IterateOptions& options) const {
+  if (Guard guard(store_.partitions);
+      const auto* cached = guard.find<IndexPartition>(index_slot(partition)))
+    return std::static_pointer_cast<const IndexPartition>(cached->shared_from_this());
+  if (options.mode == ReadMode::cached)
+    return Error{ErrorCode::would_block, "an index is not in memory"};
+  auto index = read_index(partition);
+  if (!index) return index.error();
+  loaded_bytes_.fetch_add(map_.index(partition).size);
+  auto loaded = std::make_shared<IndexPartition>(std::move(*index), store_.cache);
+  if (!options.fill_cache && !store_.partitions.has_room())
+    return std::shared_ptr<const IndexPartition>(std::move(loaded));
+  return std::static_pointer_cast<const IndexPartition>(
+      store_.partitions.insert(index_slot(partition), std::move(loaded)));
+}
+
+bool TableReader::may_contain(std::string_view key, std::uint64_t hash) const {
+  const std::uint64_t prefix = key_prefix(key);
+  if (!covers(prefix)) return false;
+  const std::size_t partition = map_.find(prefix, key);
+  if (Guard guard(store_.partitions);
+      const auto* cached = guard.find<FilterPartition>(filter_slot(partition)))
+    return cached->may_contain(hash);
+  const Result<bool> passed = load_and_probe(partition, hash, ReadMode::blocking);
+  return !passed || *passed;
+}
+
+void TableReader::prefetch_filter(const PointRead& read, std::size_t partition,
+                                  Guard& guard) const {
+  const auto* const cached = guard.peek<FilterPartition>(filter_slot(partition));
+  if (cached != nullptr && cached->filter) cached->filter->prefetch(read.hash);
+  if (const auto* index = guard.peek<IndexPartition>(index_slot(partition)))
+    __builtin_prefetch(&index->index);
+}
+
+Result<bool> TableReader::find_block(const PointRead& read, BlockId& id, Guard& guard) const {
   if (read.at_most < meta_.min_sequence || !covers(read.prefix)) return false;
-  if (!filter_ || filter_->may_contain(read.hash)) return true;
-  store_.filter_skips.add();
-  return false;
+  bool passed = false;
+  if (const auto* cached = guard.find<FilterPartition>(filter_slot(id.partition))) {
+    passed = cached->may_contain(read.hash);
+  } else {
+    guard.release();
+    const Result<bool> probed = load_and_probe(id.partition, read.hash, read.mode);
+    if (!probed) return probed.error();
+    passed = *probed;
+  }
+  if (!passed) {
+    store_.filter_skips.add();
+    return false;
+  }
+  if (const auto* cached = guard.find<IndexPartition>(index_slot(id.partition))) {
+    // Within a partition the estimate is rarely off by more than a block or two.
+    cached->slots[cached->index.prefetch(read.prefix)].prefetch();
+    id.number = cached->index.find(read.prefix, read.key, read.at_most);
+    cached->slots[id.number].prefetch();
+    return true;
+  }
+  guard.release();
+  const auto loaded = pin_index(id.partition, {read.mode});
+  if (!loaded) return loaded.error();
+  id.number = (*loaded)->index.find(read.prefix, read.key, read.at_most);
+  return true;
 }
 
-void TableReader::prefetch(const PointRead& read) const noexcept {
-  if (filter_) filter_->prefetch(read.hash);
-  index_.prefetch(read.prefix);
+void TableReader::prefetch_block(BlockId id, ReadMode mode, Guard& guard) const {
+  const auto* const cached = guard.peek<IndexPartition>(index_slot(id.partition));
+  if (cached == nullptr || cached->slots[id.number].prefetch_block() || mode == ReadMode::cached)
+    return;
+  const Section block{cached->index.offset(id.number), cached->index.stored_size(id.number)};
+  guard.release();
+  file_->read_ahead(block.offset, block.size);
 }
 
 Status TableReader::get(const PointRead& read, Found& found) const {
-  if (!may_have(read)) return {};
-  const std::size_t number = find_block(read);
-  auto block = this->block(number, read.mode);
-  if (!block) return block.error();
-  const std::size_t at = (*block)->lower_bound(read.prefix, read.key, read.at_most);
-  return get_from({number, std::move(*block), at}, read, found);
+  Guard guard(store_.partitions);
+  return get(read, partition_of(read), found, guard);
 }
 
-Status TableReader::get_from(BlockPosition place, const PointRead& read, Found& found) const {
+Status TableReader::get(const PointRead& read, std::size_t partition, Found& found,
+                        Guard& guard) const {
+  BlockId id{partition};
+  const Result<bool> possible = find_block(read, id, guard);
+  if (!possible) return possible.error();
+  if (!*possible) return {};
+  auto block = this->block(id, read.mode, guard);
+  if (!block) return block.error();
+  const std::size_t at = (*block)->lower_bound(read.prefix, read.key, read.at_most);
+  return get_from({id, std::move(*block), at}, read, found, guard);
+}
+
+Status TableReader::get_from(BlockPosition place, const PointRead& read, Found& found,
+                             Guard& guard) const {
   // All of a block may come before the wanted version; the next may begin with an older one.
   while (place.at == place.block->count()) {
-    if (++place.number == index_.count() || !index_.continues(place.number, read.key)) return {};
-    auto next = block(place.number, read.mode);
+    guard.release();
+    const auto partition = pin_index(place.id.partition, {read.mode});
+    if (!partition) return partition.error();
+    const Index& index = (*partition)->index;
+    if (++place.id.number == index.count() || !index.continues(place.id.number, read.key))
+      return {};
+    auto next = block(**partition, place.id.number, read.mode);
     if (!next) return next.error();
     place.block = std::move(*next);
     place.at = place.block->lower_bound(read.prefix, read.key, read.at_most);
@@ -201,34 +327,50 @@ Status TableReader::get_from(BlockPosition place, const PointRead& read, Found& 
   return {};
 }
 
-Result<std::shared_ptr<const Block>> TableReader::block(std::size_t number, ReadMode mode) const {
-  if (auto cached = slots_[number].find()) {
+Result<std::shared_ptr<const Block>> TableReader::block(BlockId id, ReadMode mode,
+                                                        Guard& guard) const {
+  if (const auto* partition = guard.peek<IndexPartition>(index_slot(id.partition)))
+    if (auto cached = partition->slots[id.number].find()) {
+      store_.cache_hits.add();
+      return cached;
+    }
+  guard.release();
+  const auto partition = pin_index(id.partition, {mode});
+  if (!partition) return partition.error();
+  return block(**partition, id.number, mode);
+}
+
+Result<std::shared_ptr<const Block>> TableReader::block(const IndexPartition& partition,
+                                                        std::size_t number, ReadMode mode) const {
+  BlockSlot& slot = partition.slots[number];
+  if (auto cached = slot.find()) {
     store_.cache_hits.add();
     return cached;
   }
   store_.cache_misses.add();
-  BlockSlot& slot = slots_[number];
   // What must not wait for the disk must not wait for another reader either.
-  if (mode == ReadMode::cached) return load(number, mode);
+  if (mode == ReadMode::cached) return load(partition, number, mode);
   for (;;) {
     BlockCache::LoadTurn turn = store_.cache.begin_load(slot);
     if (turn.block) return std::move(turn.block);
     if (!turn.loads) continue;
-    auto loaded = load(number, mode);
+    auto loaded = load(partition, number, mode);
     store_.cache.end_load(slot);
     return loaded;
   }
 }
 
-Result<std::shared_ptr<const Block>> TableReader::load(std::size_t number, ReadMode mode) const {
-  const std::uint64_t offset = index_.offset(number);
-  const std::uint64_t size = index_.stored_size(number);
+Result<std::shared_ptr<const Block>> TableReader::load(const IndexPartition& partition,
+                                                       std::size_t number, ReadMode mode) const {
+  const std::uint64_t offset = partition.index.offset(number);
+  const std::uint64_t size = partition.index.stored_size(number);
   thread_local Scratch scratch;
   const std::span<char> stored = scratch.take(size);
   const Status read = read_blocks(offset, stored, mode);
   if (!read) return read.error();
-  auto block = decode_block({stored.data(), size}, offset, &store_.cache.home(slots_[number]));
-  if (block) store_.cache.insert(slots_[number], *block);
+  auto block =
+      decode_block({stored.data(), size}, offset, &store_.cache.home(partition.slots[number]));
+  if (block) store_.cache.insert(partition.slots[number], *block);
   return block;
 }
 
@@ -238,24 +380,21 @@ Status TableReader::read_blocks(std::uint64_t offset, std::span<char> into, Read
   return read;
 }
 
-std::size_t TableReader::block_at(std::uint64_t offset) const noexcept {
-  std::size_t low = 0, high = index_.count();
-  while (high - low > 1) {
-    const std::size_t middle = low + (high - low) / 2;
-    (index_.offset(middle) <= offset ? low : high) = middle;
-  }
-  return low;
+Result<Section> TableReader::block_at(std::uint64_t offset) const {
+  // The samples of an unpartitioned file all need the same large index.
+  const auto partition =
+      pin_index(map_.ranges().block_at(offset), {.fill_cache = map_.count() == 1});
+  if (!partition) return partition.error();
+  const Index& index = (*partition)->index;
+  const std::size_t number = index.block_at(offset);
+  return Section{index.offset(number), index.stored_size(number)};
 }
 
-Result<std::shared_ptr<const Block>> TableReader::read_uncached(std::size_t number) const {
-  std::string stored(index_.stored_size(number), '\0');
-  const Status read = read_blocks(index_.offset(number), stored, ReadMode::blocking);
+Result<std::shared_ptr<const Block>> TableReader::read_uncached(const Section& block) const {
+  std::string stored(block.size, '\0');
+  const Status read = read_blocks(block.offset, stored, ReadMode::blocking);
   if (!read) return read.error();
-  return decode_block(stored, index_.offset(number));
-}
-
-void TableReader::read_ahead(std::size_t number) const {
-  file_->read_ahead(index_.offset(number), index_.stored_size(number));
+  return decode_block(stored, block.offset);
 }
 
 Result<std::shared_ptr<const Block>> TableReader::decode_block(std::string_view stored,
@@ -286,11 +425,13 @@ std::unique_ptr<EntryIterator> TableReader::iterator(const IterateOptions& optio
 }
 
 Result<std::vector<std::shared_ptr<TableReader>>> open_tables(const TableStore& store,
-                                                              const VersionEdit& edit) {
+                                                              const VersionEdit& edit,
+                                                              std::uint64_t preload_bytes) {
   std::vector<std::shared_ptr<TableReader>> readers;
   for (const FileMeta& meta : edit.added) {
     auto reader = TableReader::open(store, meta);
     if (!reader) return reader.error();
+    if (Status loaded = (*reader)->preload(preload_bytes); !loaded) return loaded.error();
     readers.push_back(std::move(*reader));
   }
   return readers;

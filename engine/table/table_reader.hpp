@@ -10,6 +10,8 @@
 #include "engine/table/block.hpp"
 #include "engine/table/block_cache.hpp"
 #include "engine/table/filter.hpp"
+#include "engine/table/partition_cache.hpp"
+#include "engine/table/partition_map.hpp"
 #include "engine/table/replaced_part.hpp"
 #include "engine/table/table_format.hpp"
 #include "engine/table/table_index.hpp"
@@ -39,18 +41,28 @@ inline bool indicates_damage(const Error& error) {
   return error.code == ErrorCode::corruption || error.code == ErrorCode::io;
 }
 
+/// Names a data block of a file.
+struct BlockId {
+  std::size_t partition = 0;
+  std::size_t number = 0;  ///< Within the partition.
+  bool operator==(const BlockId&) const = default;
+};
+
 /// Where a search in a block ended.
 struct BlockPosition {
-  std::size_t number;  ///< Of the block in its file.
+  BlockId id;
   std::shared_ptr<const Block> block;
   std::size_t at;  ///< The first entry that is not before what was searched; may be the count.
 };
 
-/// An open SSTable: its index and filter are held in memory, its blocks are read through the cache.
+/// An open SSTable: its top-level index is held in memory; indexes, filters and blocks are cached.
+/// A read with ReadMode::cached never loads an index or a filter.
 /// Every byte is checked before it is believed: damage is Error corruption naming file and offset.
 /// Immutable and safe to use from any thread. Shared: versions, iterators and jobs each hold it.
 class TableReader : public std::enable_shared_from_this<TableReader> {
  public:
+  using Guard = PartitionCache::Guard;
+
   /// Opens the file of `meta` in the store's directory and checks that it is that file. Errors:
   /// corruption, unsupported (a newer format), io, not_found.
   static Result<std::shared_ptr<TableReader>> open(const TableStore& store, FileMeta meta);
@@ -63,11 +75,13 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   TableReader& operator=(const TableReader&) = delete;
 
   const FileMeta& meta() const noexcept { return meta_; }
-  /// Bytes of memory, without cached blocks.
+  /// Bytes of memory, without what the caches hold.
   std::size_t memory() const noexcept {
-    return index_.memory() + (filter_ ? filter_->memory() : 0) +
-           slots_.capacity() * sizeof(BlockSlot);
+    return sizeof(TableReader) + map_.memory() + slots_.capacity() * sizeof(PartitionSlot);
   }
+  /// Loads partitions while the cache has room and their stored size fits `bytes`, which it
+  /// reduces.
+  Status preload(std::uint64_t& bytes) const;
   const std::string& path() const noexcept { return path_; }
   /// How many of the entries are removes.
   std::uint64_t removes() const noexcept { return removes_; }
@@ -76,33 +90,35 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   Result<std::vector<ReplacedPart>> replaced() const;
 
   // A lookup in steps, so that lookups of many keys can wait for memory together: ask for the lines
-  // that the next step reads, do something else, take the step.
+  // that the next step reads, do something else, take the step. A step releases the guard before
+  // I/O.
 
   /// False if no key of the table begins with this prefix (see key_prefix()).
   bool covers(std::uint64_t prefix) const noexcept {
     return prefix >= smallest_prefix_ && prefix <= largest_prefix_;
   }
-  void prefetch(const PointRead& read) const noexcept;
-  /// False if the table certainly has no version that the read may see. Never reads.
-  bool may_have(const PointRead& read) const noexcept;
-  /// The block that has it if the table has it.
-  std::size_t find_block(const PointRead& read) const noexcept {
-    return index_.find(read.prefix, read.key, read.at_most);
+  std::size_t partition_of(const PointRead& read) const noexcept {
+    return map_.find(read.prefix, read.key);
   }
-  /// Where that block is or would be cached.
-  BlockSlot& slot(std::size_t number) const noexcept { return slots_[number]; }
-  /// Tells the operating system that the block is about to be read.
-  void read_ahead(std::size_t number) const;
-  /// Block `number` through the cache.
-  Result<std::shared_ptr<const Block>> block(std::size_t number, ReadMode mode) const;
+  void prefetch_filter(const PointRead& read, std::size_t partition, Guard& guard) const;
+  /// Sets `id.number` to the block of `id.partition` that would have the key. False if the table
+  /// certainly has no version that the read may see.
+  Result<bool> find_block(const PointRead& read, BlockId& id, Guard& guard) const;
+  /// Asks the processor for the block, or in a blocking read the operating system.
+  void prefetch_block(BlockId id, ReadMode mode, Guard& guard) const;
+  /// A block through the cache.
+  Result<std::shared_ptr<const Block>> block(BlockId id, ReadMode mode, Guard& guard) const;
   /// Sets `found` if the table has a version of the key that the read may see, else leaves it
   /// alone. `place` is in the block that find_block() named.
-  Status get_from(BlockPosition place, const PointRead& read, Found& found) const;
-  /// All steps at once. Error would_block with ReadMode::cached.
+  Status get_from(BlockPosition place, const PointRead& read, Found& found, Guard& guard) const;
+  /// All steps after prefetch_filter(). Error would_block with ReadMode::cached.
+  Status get(const PointRead& read, std::size_t partition, Found& found, Guard& guard) const;
+  /// All steps at once.
   Status get(const PointRead& read, Found& found) const;
 
-  /// False if the table certainly has no version of the key. Never reads.
-  bool may_contain(std::string_view key, std::uint64_t hash) const noexcept;
+  /// False if the table certainly has no version of the key. May wait for the disk; true if the
+  /// filter cannot be read.
+  bool may_contain(std::string_view key, std::uint64_t hash) const;
 
   /// All entries. The iterator keeps the reader alive.
   std::unique_ptr<EntryIterator> iterator(const IterateOptions& options) const;
@@ -112,9 +128,9 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   Status verify(VerifyReport& report) const;
 
   /// The data block that contains byte `offset` of the file, or the nearest one.
-  std::size_t block_at(std::uint64_t offset) const noexcept;
-  /// Block `number` from the disk, bypassing the cache.
-  Result<std::shared_ptr<const Block>> read_uncached(std::size_t number) const;
+  Result<Section> block_at(std::uint64_t offset) const;
+  /// That block from the disk, bypassing the cache.
+  Result<std::shared_ptr<const Block>> read_uncached(const Section& block) const;
 
   /// True once a read or a check of this file has failed.
   bool is_damaged() const noexcept { return damaged_.load(std::memory_order_relaxed); }
@@ -124,6 +140,12 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   void charge_scan(std::uint64_t entries) const noexcept { scan_waste_.fetch_add(entries); }
   /// True once those scans have cost about as much as rewriting the file would.
   bool slows_scans() const noexcept { return scan_waste_.load() > meta_.entries / 2; }
+
+  /// True if the file is not partitioned, a rewrite would be, and loading its index and filter
+  /// again and again has read more than the rewrite would.
+  bool needs_partitioning() const noexcept {
+    return !partitioned_ && store_.partition_bytes.load() > 0 && loaded_bytes_.load() > meta_.size;
+  }
 
   /// The file is no longer part of the database (durably so): it is removed when the last reference
   /// to this reader goes.
@@ -143,7 +165,22 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   Status check_footer(const Footer& footer) const;
   Result<std::string> read_section(const Section& section, BlockType type) const;
 
-  Result<std::shared_ptr<const Block>> load(std::size_t number, ReadMode mode) const;
+  Result<PartitionMap> read_map(const Footer& footer) const;
+  Result<Index> read_index(std::size_t partition) const;
+  Result<std::optional<Filter>> read_filter(std::size_t partition) const;
+
+  PartitionSlot& filter_slot(std::size_t partition) const { return slots_[2 * partition]; }
+  PartitionSlot& index_slot(std::size_t partition) const { return slots_[2 * partition + 1]; }
+  /// Loads a filter that is not cached, and probes it.
+  Result<bool> load_and_probe(std::size_t partition, std::uint64_t hash, ReadMode mode) const;
+  /// An index through the cache. Without `options.fill_cache`, it displaces nothing there.
+  Result<std::shared_ptr<const IndexPartition>> pin_index(std::size_t partition,
+                                                          const IterateOptions& options) const;
+
+  Result<std::shared_ptr<const Block>> block(const IndexPartition& partition, std::size_t number,
+                                             ReadMode mode) const;
+  Result<std::shared_ptr<const Block>> load(const IndexPartition& partition, std::size_t number,
+                                            ReadMode mode) const;
   Status read_blocks(std::uint64_t offset, std::span<char> into, ReadMode mode) const;
   /// Checks and decodes a stored block that was read from `offset`; see unpack_block().
   Result<std::shared_ptr<const Block>> decode_block(std::string_view stored, std::uint64_t offset,
@@ -158,16 +195,20 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   std::uint64_t removes_ = 0;
   Section properties_;
   std::unique_ptr<RandomFile> file_;
-  Index index_;
-  std::optional<Filter> filter_;
-  mutable std::vector<BlockSlot> slots_;  ///< One for each block.
+  std::uint64_t blocks_ = 0;
+  bool partitioned_ = false;
+  mutable std::vector<PartitionSlot> slots_;  ///< Two for each partition.
+  PartitionMap map_;
+  mutable std::atomic<std::uint64_t> loaded_bytes_{0};  ///< Of indexes and filters, on demand.
   std::atomic<bool> obsolete_{false};
   mutable std::atomic<bool> damaged_{false};
   mutable std::atomic<std::uint64_t> scan_waste_{0};
 };
 
-/// Opens the readers of all files that an edit adds, in its order.
+/// Opens the readers of all files that an edit adds, in its order, and preloads at most
+/// `preload_bytes` of their indexes and filters.
 Result<std::vector<std::shared_ptr<TableReader>>> open_tables(const TableStore& store,
-                                                              const VersionEdit& edit);
+                                                              const VersionEdit& edit,
+                                                              std::uint64_t preload_bytes = 0);
 
 }  // namespace ouro::engine

@@ -5,7 +5,9 @@
 #include "base/file_system.hpp"
 #include "engine/options.hpp"
 #include "engine/table/block_cache.hpp"
+#include "engine/table/partition_cache.hpp"
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -23,6 +25,9 @@ struct TableStore {
   FileSystem& files;
   std::uint64_t database_id;  ///< In every file, so that a file of another database is refused.
   mutable BlockCache cache;
+  mutable PartitionCache partitions{cache};
+  /// See enable_partitioned_tables(); 0: files are not partitioned. May change at any time.
+  std::atomic<std::size_t> partition_bytes{0};
   std::string directory;  ///< Where the table files lie; named as file_names.hpp says.
   std::function<std::uint64_t()> next_number;  ///< A file number never handed out before.
   /// Removes a file that nobody needs any more; called on whichever thread dropped it last. Null:

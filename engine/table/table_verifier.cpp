@@ -23,14 +23,14 @@ Result<bool> TableVerifier::step(std::size_t bytes, VerifyReport& report) {
   if (!std::exchange(begun_, true)) {
     ++report.files;
     if (Status checked = check_frame(report); !checked) return checked.error();
-    if (Status hashed = hash_up_to(table_.index_.offset(0), report); !hashed) return hashed.error();
+    if (Status hashed = hash_up_to(table_header_size, report); !hashed) return hashed.error();
   }
-  for (; next_block_ < table_.index_.count(); ++next_block_) {
+  while (partition_ < table_.map_.count()) {
     if (bytes_read_ - before >= bytes) {
       damaged_ = damaged_ || report.damage.size() > damage_before;
       return false;
     }
-    if (Status checked = check_block(report); !checked) return checked.error();
+    if (Status checked = check_next(report); !checked) return checked.error();
   }
   if (Status hashed = hash_up_to(table_.meta_.size, report); !hashed) return hashed.error();
   if (!block_lost_) check_totals(report);
@@ -53,13 +53,45 @@ Status TableVerifier::check_frame(VerifyReport& report) {
 Status TableVerifier::check_sections() const {
   const auto footer = table_.read_footer();
   if (!footer) return footer.error();
-  const auto index = table_.read_section(footer->index, BlockType::index);
+  const auto index = table_.read_map(*footer);
   if (!index) return index.error();
   const auto properties = table_.read_section(footer->properties, BlockType::properties);
   if (!properties) return properties.error();
-  if (footer->filter.size == 0) return {};
-  const auto filter = table_.read_section(footer->filter, BlockType::filter);
-  if (!filter) return filter.error();
+  return {};
+}
+
+// Checks one block, or passes a partition whose index is corrupt.
+Status TableVerifier::check_next(VerifyReport& report) {
+  if (!index_)
+    if (Status begun = begin_partition(report); !begun) return begun;
+  if (!index_) {
+    block_lost_ = true;
+    return hash_up_to(table_.map_.ranges().offset(++partition_), report);
+  }
+  if (Status checked = check_block(report); !checked) return checked;
+  ++blocks_;
+  if (++next_block_ == index_->count()) {
+    index_.reset();
+    ++partition_;
+  }
+  return {};
+}
+
+Status TableVerifier::begin_partition(VerifyReport& report) {
+  const auto note = [&report](const Error& error) -> Status {
+    if (error.code != ErrorCode::corruption) return error;
+    report.damage.push_back(error.message);
+    return {};
+  };
+  next_block_ = 0;
+  filter_.reset();
+  if (auto filter = table_.read_filter(partition_))
+    filter_ = std::move(*filter);
+  else if (Status noted = note(filter.error()); !noted)
+    return noted;
+  auto index = table_.read_index(partition_);
+  if (!index) return note(index.error());
+  index_ = std::move(*index);
   return {};
 }
 
@@ -84,8 +116,8 @@ Status TableVerifier::hash_up_to(std::uint64_t end, VerifyReport& report) {
 }
 
 Status TableVerifier::check_block(VerifyReport& report) {
-  const std::uint64_t offset = table_.index_.offset(next_block_);
-  const std::uint64_t size = table_.index_.stored_size(next_block_);
+  const std::uint64_t offset = index_->offset(next_block_);
+  const std::uint64_t size = index_->stored_size(next_block_);
   auto stored = std::make_unique_for_overwrite<char[]>(size);
   const Status read = table_.file_->read(offset, std::span(stored.get(), size), ReadMode::blocking);
   if (!read && read.error().code != ErrorCode::corruption) return read;
@@ -109,13 +141,15 @@ Status TableVerifier::check_block(VerifyReport& report) {
 }
 
 void TableVerifier::check_entry(const Entry& entry, VerifyReport& report) {
-  const std::uint64_t offset = table_.index_.offset(next_block_);
+  const std::uint64_t offset = index_->offset(next_block_);
+  const std::uint64_t prefix = key_prefix(entry.key);
   const Entry last{last_key_, last_sequence_, EntryKind::put, {}};
   if (!last_key_.empty() && !before(last, entry))
     report_damage(offset, "entries are out of order", report);
-  else if (table_.index_.find(key_prefix(entry.key), entry.key, entry.sequence) != next_block_)
+  else if (table_.map_.find(prefix, entry.key) != partition_ ||
+           index_->find(prefix, entry.key, entry.sequence) != next_block_)
     report_damage(offset, "the index does not point to an entry of this block", report);
-  else if (!table_.may_contain(entry.key, hash64(entry.key)))
+  else if (!table_.covers(prefix) || (filter_ && !filter_->may_contain(hash64(entry.key))))
     report_damage(offset, "the filter lacks a key of this block", report);
   if (entries_ == 0) first_key_.assign(entry.key);
   if (last_key_ != entry.key) last_key_.assign(entry.key);
@@ -128,9 +162,9 @@ void TableVerifier::check_entry(const Entry& entry, VerifyReport& report) {
 
 void TableVerifier::check_totals(VerifyReport& report) const {
   const FileMeta& meta = table_.meta_;
-  if (entries_ != meta.entries || removes_ != table_.removes_ || first_key_ != meta.smallest ||
-      last_key_ != meta.largest || min_sequence_ != meta.min_sequence ||
-      max_sequence_ != meta.max_sequence)
+  if (blocks_ != table_.blocks_ || entries_ != meta.entries || removes_ != table_.removes_ ||
+      first_key_ != meta.smallest || last_key_ != meta.largest ||
+      min_sequence_ != meta.min_sequence || max_sequence_ != meta.max_sequence)
     report_damage(meta.size, "the entries do not match the manifest and footer", report);
 }
 

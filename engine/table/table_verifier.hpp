@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -32,20 +33,26 @@ class TableVerifier {
   Status check_frame(VerifyReport& report);
   Status check_sections() const;
   Status hash_up_to(std::uint64_t end, VerifyReport& report);
+  Status check_next(VerifyReport& report);
+  Status begin_partition(VerifyReport& report);
   Status check_block(VerifyReport& report);
   void check_entry(const Entry& entry, VerifyReport& report);
   void check_totals(VerifyReport& report) const;
   void report_damage(std::uint64_t offset, std::string_view what, VerifyReport& report) const;
 
   const TableReader& table_;
-  std::size_t next_block_ = 0;
+  std::size_t partition_ = 0;
+  // Of partition_, read from the file and not from the cache.
+  std::optional<Index> index_;
+  std::optional<Filter> filter_;
+  std::size_t next_block_ = 0;  ///< In partition_.
   StreamHash hash_;
   std::uint64_t hashed_ = 0;  ///< Bytes of the file in hash_: it is read front to back.
   std::uint64_t bytes_read_ = 0;
   std::string first_key_, last_key_;
   Sequence last_sequence_ = 0;
   Sequence min_sequence_ = ~Sequence{0}, max_sequence_ = 0;
-  std::uint64_t entries_ = 0, removes_ = 0;
+  std::uint64_t entries_ = 0, removes_ = 0, blocks_ = 0;
   bool begun_ = false;
   bool block_lost_ = false;
   bool damaged_ = false;  ///< Anything was reported in an earlier step.

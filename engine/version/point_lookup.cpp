@@ -12,6 +12,12 @@ namespace {
 /// More at once do not help: a core waits for about this many cache lines at a time.
 constexpr std::size_t group_max = 16;
 
+void prefetch_files(const Candidates& candidates, const PointRead& read,
+                    TableReader::Guard& guard) {
+  for (std::size_t i = 0; i < candidates.count(); ++i)
+    candidates[i].prefetch_filter(read, candidates.partition(i), guard);
+}
+
 void prefetch_memtables(const ReadState& state, TableId table, const PointRead& read) {
   state.active->memtable->prefetch(table, read.prefix);
   for (const auto& generation : state.waiting) generation->memtable->prefetch(table, read.prefix);
@@ -33,8 +39,9 @@ bool find_in_memtables(const ReadState& state, TableId table, const PointRead& r
 /// One key on its way through the tables.
 class Walk {
  public:
-  Walk(const LookupView& view, Lookup& lookup)
+  Walk(const LookupView& view, Lookup& lookup, TableReader::Guard& guard)
       : view_(view),
+        guard_(guard),
         lookup_(lookup),
         table_(view.disk_ids[lookup.table]),
         read_(lookup.key, view.at_most, view.mode) {}
@@ -42,63 +49,63 @@ class Walk {
   void prefetch() {
     prefetch_memtables(view_.state, table_, read_);
     view_.state.version->find_candidates(table_, read_, candidates_);
+    prefetch_files(candidates_, read_, guard_);
   }
 
   /// True if the memtables know the key.
   bool try_memtables() { return find_in_memtables(view_.state, table_, read_, lookup_.value); }
 
   /// To the next file that may have the key; false if there is none.
-  bool next_file() {
-    for (; next_ < candidates_.count(); ++next_) {
-      if (!candidates_[next_].may_have(read_)) continue;
-      file_ = &candidates_[next_++];
-      number_ = file_->find_block(read_);
-      file_->slot(number_).prefetch();
-      return true;
+  Result<bool> next_file() {
+    while (next_ < candidates_.count()) {
+      file_ = &candidates_[next_];
+      id_.partition = candidates_.partition(next_++);
+      Result<bool> possible = file_->find_block(read_, id_, guard_);
+      if (!possible || *possible) return possible;
     }
     return false;
   }
 
-  void prefetch_block() {
-    if (!file_->slot(number_).prefetch_block() && view_.mode == ReadMode::blocking)
-      file_->read_ahead(number_);
-  }
+  void prefetch_block() { file_->prefetch_block(id_, view_.mode, guard_); }
 
   Status take_block() {
-    auto block = file_->block(number_, view_.mode);
+    auto block = file_->block(id_, view_.mode, guard_);
     if (!block) return block.error();
-    const std::size_t at = (*block)->lower_bound(read_.prefix, read_.key, read_.at_most);
-    if (at < (*block)->count()) (*block)->prefetch_entry(at);
-    place_ = {number_, std::move(*block), at};
+    (*block)->prefetch_search(read_.prefix);
+    place_ = {id_, std::move(*block), 0};
     return {};
   }
 
   /// True if the file knows the key.
   Result<bool> try_file() {
+    place_.at = place_.block->lower_bound(read_.prefix, read_.key, read_.at_most);
     Found found;
-    if (Status read = file_->get_from(std::move(place_), read_, found); !read) return read.error();
+    if (Status read = file_->get_from(std::move(place_), read_, found, guard_); !read)
+      return read.error();
     if (found.kind == Found::Kind::put) lookup_.value = std::move(found.value);
     return found.kind != Found::Kind::none;
   }
 
  private:
   const LookupView& view_;
+  TableReader::Guard& guard_;
   Lookup& lookup_;
   const TableId table_;
   const PointRead read_;
   Candidates candidates_;
   std::size_t next_ = 0;
   const TableReader* file_ = nullptr;
-  std::size_t number_ = 0;
+  BlockId id_;
   BlockPosition place_{};
 };
 
 /// The walks of a group that are still under way.
 class Group {
  public:
-  Group(const LookupView& view, std::span<Lookup> lookups) {
+  Group(const LookupView& view, std::span<Lookup> lookups)
+      : guard_(view.partitions, view.before_io) {
     for (Lookup& lookup : lookups) {
-      walks_[count_].emplace(view, lookup);
+      walks_[count_].emplace(view, lookup, guard_);
       going_[count_] = &*walks_[count_];
       ++count_;
     }
@@ -108,12 +115,16 @@ class Group {
     for (Walk* walk : going()) walk->prefetch();
     keep([](Walk& walk) { return !walk.try_memtables(); });
     for (;;) {
-      keep([](Walk& walk) { return walk.next_file(); });
-      if (count_ == 0) return {};
+      Status outcome;
+      keep([&](Walk& walk) {
+        const Result<bool> more = walk.next_file();
+        if (!more) outcome = more.error();
+        return more && *more;
+      });
+      if (!outcome || count_ == 0) return outcome;
       for (Walk* walk : going()) walk->prefetch_block();
       for (Walk* walk : going())
         if (Status taken = walk->take_block(); !taken) return taken;
-      Status outcome;
       keep([&](Walk& walk) {
         const Result<bool> found = walk.try_file();
         if (!found) outcome = found.error();
@@ -134,6 +145,7 @@ class Group {
     count_ = kept;
   }
 
+  TableReader::Guard guard_;
   std::array<std::optional<Walk>, group_max> walks_;
   std::array<Walk*, group_max> going_;
   std::size_t count_ = 0;
@@ -145,10 +157,13 @@ Status look_up_one(const LookupView& view, Lookup& lookup) {
   prefetch_memtables(view.state, table, read);
   Candidates candidates;
   view.state.version->find_candidates(table, read, candidates);
+  TableReader::Guard guard(view.partitions, view.before_io);
+  prefetch_files(candidates, read, guard);
   if (find_in_memtables(view.state, table, read, lookup.value)) return {};
   for (std::size_t i = 0; i < candidates.count(); ++i) {
     Found found;
-    if (Status status = candidates[i].get(read, found); !status) return status;
+    if (Status status = candidates[i].get(read, candidates.partition(i), found, guard); !status)
+      return status;
     if (found.kind == Found::Kind::none) continue;
     if (found.kind == Found::Kind::put) lookup.value = std::move(found.value);
     break;

@@ -4,6 +4,7 @@
 #include "engine/db.hpp"
 #include "engine/version/read_state.hpp"
 
+#include <functional>
 #include <span>
 
 namespace ouro::engine {
@@ -14,6 +15,8 @@ struct LookupView {
   std::span<const TableId> disk_ids;  ///< Position in Options::tables -> id on disk.
   Sequence at_most;
   ReadMode mode;
+  const PartitionCache& partitions;
+  const std::function<void()>* before_io;  ///< Called before each read from a file; may be null.
 };
 
 /// Sets the value of each lookup whose key has one. One key takes the straight way; of many the

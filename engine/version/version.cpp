@@ -103,10 +103,7 @@ Status Version::check_and_summarize() {
 }
 
 void Version::find_candidates(TableId table, const PointRead& read, Candidates& candidates) const {
-  const auto add = [&](const TableReader* file) {
-    file->prefetch(read);
-    candidates.add(file);
-  };
+  const auto add = [&](const TableReader* file) { candidates.add(file, file->partition_of(read)); };
   const Levels& levels = tables_[table];
   for (const TableFile& run : levels[0].files)
     if (run->covers(read.prefix)) add(run.get());

@@ -36,21 +36,29 @@ struct Level {
 /// Files whose key range holds a key, newest first. The version keeps them.
 class Candidates {
  public:
-  void add(const TableReader* file) {
+  void add(const TableReader* file, std::size_t partition) {
     if (count_ < near_.size())
-      near_[count_] = file;
+      near_[count_] = {file, partition};
     else
-      far_.push_back(file);
+      far_.push_back({file, partition});
     ++count_;
   }
   std::size_t count() const noexcept { return count_; }
-  const TableReader& operator[](std::size_t i) const noexcept {
-    return i < near_.size() ? *near_[i] : *far_[i - near_.size()];
-  }
+  const TableReader& operator[](std::size_t i) const noexcept { return *at(i).file; }
+  /// The key's partition in that file.
+  std::size_t partition(std::size_t i) const noexcept { return at(i).partition; }
 
  private:
-  std::array<const TableReader*, 24> near_;  // more only where compaction is far behind
-  std::vector<const TableReader*> far_;
+  struct Candidate {
+    const TableReader* file;
+    std::size_t partition;
+  };
+  const Candidate& at(std::size_t i) const noexcept {
+    return i < near_.size() ? near_[i] : far_[i - near_.size()];
+  }
+
+  std::array<Candidate, 24> near_;  // more only where compaction is far behind
+  std::vector<Candidate> far_;
   std::size_t count_ = 0;
 };
 
@@ -68,8 +76,7 @@ class Version {
   Result<std::shared_ptr<const Version>> apply(const VersionEdit& edit,
                                                const std::vector<TableFile>& added) const;
 
-  /// The files to ask for a key, in this order; also asks the processor for what their filters and
-  /// indexes will read.
+  /// The files to ask for a key, in this order.
   void find_candidates(TableId table, const PointRead& read, Candidates& candidates) const;
 
   /// The newest version of a key that `read` may see. `found` stays none if no file has one. Takes
@@ -84,7 +91,7 @@ class Version {
 
   std::size_t table_count() const noexcept { return tables_.size(); }
   const Level& level(TableId table, unsigned level) const { return tables_[table][level]; }
-  /// Bytes that indexes, filters and the cache's slots take.
+  /// Bytes that the open files take outside of the caches.
   std::size_t memory() const noexcept { return memory_; }
   /// Null if no such file is in this version.
   TableFile find(std::uint64_t number) const;

@@ -96,17 +96,20 @@ void flip_killed_database() {
 
 TEST_CASE("a flipped byte anywhere in a killed database never changes an answer",
           "[engine][flips]") {
+  const auto format = each_table_format();
   flip_killed_database();
 }
 
 TEST_CASE("a flipped byte anywhere in an encrypted database is corruption, never a key error",
           "[engine][flips][encryption]") {
+  const auto format = each_table_format();
   const EncryptedTestDbs encrypted;
   flip_killed_database();
 }
 
 TEST_CASE("a flipped byte anywhere in a closed database never changes an answer",
           "[engine][flips]") {
+  const auto format = each_table_format();
   sim::FileSystem files;
   State expected;
   {

@@ -47,6 +47,8 @@ class Stress {
     std::vector<std::thread> writers, others;
     for (unsigned writer = 0; writer < 2; ++writer)
       writers.emplace_back([this, writer] { write(writer); });
+    // In one of the two runs, and while the writers are at work.
+    if (options_.tables[0].token_order) enable_partitioned_tables(*db_, 30);
     for (unsigned reader = 0; reader < 4; ++reader)
       others.emplace_back([this, reader] { read(reader); });
     others.emplace_back([this] { scan(); });

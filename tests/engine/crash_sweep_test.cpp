@@ -123,11 +123,13 @@ void sweep(const Setting& setting, std::uint64_t seed, std::uint64_t first, std:
 
 TEST_CASE("a crash at any operation loses nothing acknowledged and invents nothing",
           "[engine][crash]") {
+  const auto format = each_table_format();
   sweep({}, torture::seed(1), 0, torture::step());
 }
 
 TEST_CASE("a crash at any operation of an encrypted database loses nothing acknowledged",
           "[engine][crash][encryption]") {
+  const auto format = each_table_format();
   const EncryptedTestDbs encrypted;
   sweep({}, torture::seed(1), 0, torture::step(3));
 }

@@ -3,8 +3,10 @@
 
 #include "base/random.hpp"
 #include "engine/db.hpp"
+#include "engine/partitioned_tables.hpp"
 #include "sim/file_system.hpp"
 #include "sim/lane.hpp"
+#include "tests/engine/test_formats.hpp"
 #include "tests/engine/test_keys.hpp"
 #include "tests/support/catch.hpp"
 
@@ -56,6 +58,8 @@ class TestDb {
     auto opened = Db::open(options_, files_, {lane, lane, compaction});
     if (!opened) return opened.error();
     db_ = std::move(*opened);
+    if (const std::size_t bytes = PartitionedTestTables::partition_bytes; bytes > 0)
+      enable_partitioned_tables(*db_, bytes);
     return {};
   }
   void close() {

@@ -137,6 +137,7 @@ class ReaderOfAll {
 
 TEST_CASE("a read that fails at any operation says so and is right the next time",
           "[engine][fault]") {
+  const auto format = each_table_format();
   sim::FileSystem prepared;
   Content expected;
   {

@@ -42,7 +42,7 @@ Options golden_options() {
 
 fs::path directory_of_this_version() {
   return fs::path(golden_root) / ("engine-log" + std::to_string(log_format_version) + "-table" +
-                                  std::to_string(table_format_version));
+                                  std::to_string(partitioned_format_version));
 }
 
 fs::path directory_of_encrypted() {
@@ -201,6 +201,7 @@ TEST_CASE("what would become golden files has every kind of file and reads back"
 TEST_CASE("write the golden files of this version", "[.golden-write]") {
   // A filter that only excludes runs hidden tests too.
   if (std::getenv("OURO_WRITE_GOLDEN") == nullptr) return;
+  const PartitionedTestTables partitioned;
   const fs::path directory = directory_of_this_version();
   INFO(directory.string());
   // What was released is kept as it was: only a new version gets new files.

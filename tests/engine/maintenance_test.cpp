@@ -183,6 +183,7 @@ TEST_CASE("a full disk takes deletes, and reclaiming their space lets writes in 
 
 TEST_CASE("reclaiming removes deleted, overwritten and expired values and nothing else",
           "[engine][maintenance]") {
+  const auto format = each_table_format();
   for (const std::string how : {"delete", "overwrite", "expire"}) {
     CAPTURE(how);
     std::atomic<bool> expired = false;
@@ -223,6 +224,7 @@ TEST_CASE("reclaiming removes deleted, overwritten and expired values and nothin
 }
 
 TEST_CASE("reclaiming at random moments never changes the content", "[engine][maintenance]") {
+  const auto format = each_table_format();
   Managed t;
   for (int i = 0; i < 1500; ++i) {
     const std::string key = Managed::key(static_cast<int>(t.random.below(80)));
@@ -262,6 +264,7 @@ TEST_CASE("a scan that skips many dead entries has them removed", "[engine][main
 }
 
 TEST_CASE("quarantine loses only keys in the range that it named before", "[engine][maintenance]") {
+  const auto format = each_table_format();
   Managed t;
   t.fill(100, 200);
   REQUIRE(t.db->compact_sync());
@@ -285,6 +288,7 @@ TEST_CASE("quarantine loses only keys in the range that it named before", "[engi
 }
 
 TEST_CASE("a damaged file that must stay does not stop writes", "[engine][maintenance]") {
+  const auto format = each_table_format();
   Managed t;
   t.fill(20, 200);
   REQUIRE(t.db->flush_sync());

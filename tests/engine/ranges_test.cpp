@@ -147,6 +147,7 @@ TEST_CASE("what a snapshot sees outside of a dropped range stays", "[ranges]") {
 }
 
 TEST_CASE("damage inside a dropped range is no hindrance", "[ranges]") {
+  const auto format = each_table_format();
   Fixture f;
   f.source.fill();
   REQUIRE(f.source.db->drop_range(1, {}));

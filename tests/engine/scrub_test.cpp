@@ -30,6 +30,7 @@ struct Fixture {
 };
 
 TEST_CASE("a scrub in pieces of any size reads every byte once a round", "[scrub]") {
+  const auto format = each_table_format();
   Fixture f;
   const std::uint64_t present = f.source.db->stats().table_bytes;
   std::uint64_t before = 0;
@@ -54,6 +55,7 @@ TEST_CASE("a call of scrub reads about as much as it was asked to", "[scrub]") {
 }
 
 TEST_CASE("a scrub finds a flipped byte in any table file", "[scrub]") {
+  const auto format = each_table_format();
   Fixture f;
   for (const std::string& path : files_in(f.files, "db", ".sst"))
     for (std::uint64_t offset = 0; offset < *f.files.file_size(path); offset += 37) {
@@ -69,6 +71,7 @@ TEST_CASE("a scrub finds a flipped byte in any table file", "[scrub]") {
 }
 
 TEST_CASE("a scrub goes past a file that cannot be read or has lost its end", "[scrub]") {
+  const auto format = each_table_format();
   Fixture f;
   const auto tables = files_in(f.files, "db", ".sst");
   REQUIRE(tables.size() > 2);

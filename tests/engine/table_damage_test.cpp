@@ -59,6 +59,7 @@ bool honest(Tables& tables, const FileMeta& meta, const std::vector<Item>& items
 }
 
 TEST_CASE("a flipped bit anywhere in a table never changes an answer, and verify finds it") {
+  const auto format = each_table_format();
   Tables tables(tiny());
   const auto items = sample();
   const FileMeta meta = tables.write(items);
@@ -91,6 +92,7 @@ TEST_CASE("damage is named by file and offset") {
 }
 
 TEST_CASE("a file cut at any length is refused") {
+  const auto format = each_table_format();
   Tables tables(tiny());
   const FileMeta meta = tables.write(sample());
   const std::string path = tables.path(meta.number);
@@ -108,6 +110,7 @@ TEST_CASE("a file cut at any length is refused") {
 }
 
 TEST_CASE("a file in another's place is refused") {
+  const auto format = each_table_format();
   Tables tables(tiny());
   const FileMeta first = tables.write(sample());
   const FileMeta second = tables.write(sample());
@@ -117,6 +120,7 @@ TEST_CASE("a file in another's place is refused") {
 }
 
 TEST_CASE("a file of another database is refused") {
+  const auto format = each_table_format();
   Tables tables(tiny());
   const FileMeta meta = tables.write(sample());
   tables.store.database_id ^= 1;
@@ -124,6 +128,7 @@ TEST_CASE("a file of another database is refused") {
 }
 
 TEST_CASE("a block from another place or file does not verify") {
+  const auto format = each_table_format();
   Tables tables(tiny());
   const FileMeta first = tables.write(sample());
   auto items = sample();
@@ -141,6 +146,7 @@ TEST_CASE("a block from another place or file does not verify") {
 }
 
 TEST_CASE("a manifest that tells other counts or sequences is contradicted") {
+  const auto format = each_table_format();
   Tables tables(tiny());
   const FileMeta meta = tables.write(sample());
   FileMeta other = meta;
@@ -162,7 +168,7 @@ TEST_CASE("a newer format version is refused by name") {
   const std::string path = tables.path(meta.number);
   std::string bytes = tables.files.bytes(path);
   TableHeader header;
-  header.version = table_format_version + 1;
+  header.version = partitioned_format_version + 1;
   header.number = meta.number;
   header.database_id = tables.store.database_id;
   bytes.replace(0, table_header_size, encode(header));

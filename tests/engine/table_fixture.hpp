@@ -10,6 +10,7 @@
 #include "engine/table/table_store.hpp"
 #include "engine/version/version.hpp"
 #include "sim/file_system.hpp"
+#include "tests/engine/test_formats.hpp"
 #include "tests/support/catch.hpp"
 
 #include <algorithm>
@@ -101,6 +102,7 @@ struct Tables {
       : options(std::move(options_)), store(options, files, 0x0123456789abcdef) {
     if (options.tables.empty()) options.tables = {{"data", true}, {"other", false}};
     store.directory = "/db";
+    store.partition_bytes = PartitionedTestTables::partition_bytes;
     store.next_number = [this] { return ++last_number; };
     REQUIRE(files.create_directory(store.directory));
   }

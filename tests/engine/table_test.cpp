@@ -36,6 +36,7 @@ Options small_blocks(std::size_t bytes, bool compress = true, unsigned filter_bi
 }
 
 TEST_CASE("a table gives back every entry in order, however it was written") {
+  const auto format = each_table_format();
   for (const std::size_t block_bytes : {1u, 200u, 4096u, 1u << 20})
     for (const bool compress : {false, true})
       for (const unsigned filter_bits : {0u, 10u}) {
@@ -71,6 +72,7 @@ TEST_CASE("a table's metadata tells what is in it") {
 }
 
 TEST_CASE("a lookup at any sequence finds the version that was newest then") {
+  const auto format = each_table_format();
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     CAPTURE(seed);
     SeededRandom random(seed);
@@ -89,6 +91,7 @@ TEST_CASE("a lookup at any sequence finds the version that was newest then") {
 }
 
 TEST_CASE("a key whose versions fill many blocks is found at each of its sequences") {
+  const auto format = each_table_format();
   Tables tables(small_blocks(100));
   std::vector<Item> items = {put("before", 1, "b"), put("hot!key!", 1, "too early")};
   for (Sequence sequence = 2; sequence <= 300; ++sequence)
@@ -104,6 +107,7 @@ TEST_CASE("a key whose versions fill many blocks is found at each of its sequenc
 }
 
 TEST_CASE("an iterator can be set anywhere") {
+  const auto format = each_table_format();
   for (std::uint64_t seed = 1; seed <= 6; ++seed) {
     CAPTURE(seed);
     SeededRandom random(seed);
@@ -129,6 +133,7 @@ TEST_CASE("an iterator can be set anywhere") {
 }
 
 TEST_CASE("large values are stored whole, compressed where it pays") {
+  const auto format = each_table_format();
   Tables tables;
   SeededRandom random(1);
   std::string noise(3 << 20, '\0');
@@ -152,6 +157,7 @@ TEST_CASE("a found value outlives table and cache") {
 }
 
 TEST_CASE("a cached read of a block that is not in memory says so, and never waits") {
+  const auto format = each_table_format();
   Tables tables;
   const auto table = tables.table({put("key", 1, "value")});
   tables.files.set_cache_misses(1000);
@@ -169,6 +175,7 @@ TEST_CASE("a cached read of a block that is not in memory says so, and never wai
 }
 
 TEST_CASE("reading everything once leaves the cache alone") {
+  const auto format = each_table_format();
   Tables tables(small_blocks(100));
   SeededRandom random(4);
   const auto items = random_items(random, 200);
@@ -180,6 +187,7 @@ TEST_CASE("reading everything once leaves the cache alone") {
 }
 
 TEST_CASE("the filter spares reads of keys that are not there") {
+  const auto format = each_table_format();
   Tables tables;
   std::vector<Item> items;
   for (int i = 1000; i < 3000; ++i) items.push_back(put("key " + std::to_string(i), 1, "v"));
@@ -219,6 +227,7 @@ TEST_CASE("an obsolete file is removed when its last reader goes, and not before
 }
 
 TEST_CASE("a failure of the disk anywhere in writing a table is reported") {
+  const auto format = each_table_format();
   const std::vector<Item> items = {put("a", 1, "x"), put("b", 2, "y"), put("c", 3, "z")};
   bool failed = true;
   for (std::uint64_t k = 1; failed; ++k) {

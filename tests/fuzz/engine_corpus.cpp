@@ -55,7 +55,7 @@ void add_log(Corpus& corpus, sim::FileSystem& files, const std::string& path, Lo
   corpus[target].emplace_back(frames);
 }
 
-void add_tables(Corpus& corpus) {
+void add_tables(Corpus& corpus, std::size_t partition_bytes) {
   for (const bool compress : {false, true}) {
     sim::FileSystem files;
     ouro::check(files.create_directory("db").has_value());
@@ -65,6 +65,7 @@ void add_tables(Corpus& corpus) {
     options.compress = compress;
     TableStore store(options, files, 0);
     store.directory = "db";
+    store.partition_bytes = partition_bytes;
     auto builder = TableBuilder::create(store, {1, 0, 1});
     ouro::check(builder.has_value());
     BlockBuilder block;
@@ -126,7 +127,8 @@ Corpus engine_corpus() {
         add_log(corpus, files, path, LogKind::manifest, parsed->number);
       if (parsed->kind == FileKind::current) corpus["engine_manifest"].push_back(files.bytes(path));
     }
-  add_tables(corpus);
+  add_tables(corpus, 0);
+  add_tables(corpus, 60);
   add_encrypted(corpus);
   return corpus;
 }

@@ -30,17 +30,26 @@ void seal_block(std::string& file, std::uint64_t offset, std::uint64_t size, std
   store_fixed(file.data() + offset + size - 8, hash64(trailer, hash64(payload, seed ^ offset)));
 }
 
-void seal_data_blocks(std::string& file, const Footer& footer, std::uint64_t seed) {
-  const Section& section = footer.index;
+std::string_view payload_of(std::string_view file, const Section& section) {
   if (section.size < block_trailer_size || section.offset > file.size() ||
       section.size > file.size() - section.offset)
-    return;
-  const auto index = Index::decode(
-      std::string_view(file).substr(section.offset, section.size - block_trailer_size),
-      table_header_size, footer.filter.offset);
-  if (!index) return;
-  for (std::size_t i = 0; i < index->count(); ++i)
-    seal_block(file, index->offset(i), index->stored_size(i), seed);
+    return {};
+  return file.substr(section.offset, section.size - block_trailer_size);
+}
+
+void seal_partitions(std::string& file, const Footer& footer, std::uint64_t seed) {
+  const auto map = footer.version == partitioned_format_version
+                       ? PartitionMap::decode(payload_of(file, footer.index), footer.filter)
+                       : PartitionMap::single(footer);
+  for (std::size_t partition = 0; map && partition < map->count(); ++partition) {
+    for (const Section& section : {map->filter(partition), map->index(partition)})
+      seal_block(file, section.offset, section.size, seed);
+    const auto index =
+        Index::decode(payload_of(file, map->index(partition)), map->ranges().offset(partition),
+                      map->ranges().offset(partition + 1));
+    for (std::size_t i = 0; index && i < index->count(); ++i)
+      seal_block(file, index->offset(i), index->stored_size(i), seed);
+  }
 }
 
 /// The footer if the file got as far as having one.
@@ -54,9 +63,9 @@ std::optional<Footer> seal(std::string& file) {
               hash64(std::string_view(file).substr(at, table_footer_size - 8), seed));
   const auto footer = decode_footer(std::string_view(file).substr(at), seed);
   if (!footer) return std::nullopt;
-  for (const Section& section : {footer->filter, footer->index, footer->properties})
+  for (const Section& section : {footer->index, footer->properties})
     seal_block(file, section.offset, section.size, seed);
-  seal_data_blocks(file, *footer, seed);
+  seal_partitions(file, *footer, seed);
   return footer;
 }
 

@@ -1,0 +1,27 @@
+// The switch for the partitioned table format, and the memory that indexes and filters use.
+// Thread-safe and without I/O. `db` must come from Db::open().
+#pragma once
+
+#include "engine/db.hpp"
+
+#include <cstddef>
+#include <cstdint>
+
+namespace ouro::engine {
+
+constexpr std::size_t default_partition_bytes = 8192;
+
+/// Table files begun from now on have a partitioned index and filter, with about `partition_bytes`
+/// (above 0) of both in a partition. Releases up to 0.3.0 cannot read such files. The setting is
+/// not stored: it is off after every Db::open().
+void enable_partitioned_tables(Db& db, std::size_t partition_bytes = default_partition_bytes);
+
+struct IndexMemory {
+  std::size_t pinned_bytes = 0;    ///< Open files and their top-level indexes.
+  std::size_t cached_bytes = 0;    ///< Index and filter partitions.
+  std::size_t capacity_bytes = 0;  ///< The limit of `cached_bytes`.
+  std::uint64_t evictions = 0;     ///< Partitions dropped for lack of memory.
+};
+IndexMemory index_memory(const Db& db);
+
+}  // namespace ouro::engine

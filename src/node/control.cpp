@@ -4,6 +4,7 @@
 #include "cluster/cluster_wire.hpp"
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/state_view.hpp"
+#include "engine/partitioned_tables.hpp"
 #include "kv/model/run_counters.hpp"
 #include "node/bootstrap/founding_record.hpp"
 #include "node/join.hpp"
@@ -184,6 +185,8 @@ Task<Status> Control::wait_for_view(const bool& closing) {
 void Control::adopt(const cluster::State& state) {
   adopt_founding(state.founding_id);
   parts_.world.set_feature_level(state.feature_level);
+  if (supports(state.feature_level, Feature::partitioned_tables))
+    engine::enable_partitioned_tables(*parts_.storage.data);
   if (cluster::becomes_guarded(std::exchange(level_, state.feature_level), state.feature_level))
     nursery_.spawn(commit_meta(cluster::identity_update(system_table, parts_.identity, level_)));
 }

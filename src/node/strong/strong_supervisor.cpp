@@ -1,5 +1,7 @@
 #include "node/strong/strong_supervisor.hpp"
 
+#include "base/feature.hpp"
+#include "engine/partitioned_tables.hpp"
 #include "kv/repair/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/strong/shard_faults.hpp"
@@ -131,6 +133,9 @@ Task<Status> StrongSupervisor::step() {
     const Status opened = co_await open_database();
     if (!opened) co_return opened;
   }
+  if (const auto state = parts_.metadata.state();
+      !closing_ && state && supports(state->feature_level, Feature::partitioned_tables))
+    engine::enable_partitioned_tables(*database_.db());
   if (!attached_) co_return co_await attach();
   co_return co_await repair_files();
 }

@@ -21,6 +21,7 @@ struct Cluster : Transfer {
     set_feature_level(level_of(Feature::range_streams));
     a().on_answer = [this](Message& message) {
       sent += message.meta.size() + message.attachment_size();
+      if (!j().running()) return;
       const auto& arcs = j().home().state().arcs;
       if (const auto arc = arcs.find(arc1); arc != arcs.end())
         intervals = std::max(intervals, arc->second.seen.interval_count());

@@ -12,4 +12,4 @@ images:
   # Set newName to the image in your registry.
   - name: ouro
     newName: ouro
-    newTag: 0.3.0
+    newTag: 0.4.0

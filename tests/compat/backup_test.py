@@ -10,7 +10,8 @@ import unittest
 import servers
 from golden_additions import access_of
 from golden_cluster import NAMES, copy_golden
-from releases import V0_2_0
+from golden_types import assert_every_type
+from releases import V0_2_0, V0_3_0
 from servers import CURRENT, output_of
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
@@ -48,6 +49,8 @@ class Backups:
         for bucket, keys in live.items():
             items = node.call("GET", f"/v1/kv/{bucket}")["items"]
             self.assertCountEqual([escape(bytes_of(item, "key")) for item in items], keys, bucket)
+        if self.release.has_types:
+            assert_every_type(self, node, ("table", "log"))
 
     def test_every_backup_is_listed_as_complete_and_passes_verification(self):
         for destination, encrypted in ((self.plain, [False, False]), (self.encrypted, [True])):
@@ -95,6 +98,10 @@ class Backups:
 
 class Backups020(Backups, unittest.TestCase):
     release = V0_2_0
+
+
+class Backups030(Backups, unittest.TestCase):
+    release = V0_3_0
 
 
 if __name__ == "__main__":

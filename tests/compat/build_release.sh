@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Prints the path of a release's binary, building it from git history if necessary.
 #
-# usage: tests/compat/build_release.sh 0.1.0|0.2.0
+# usage: tests/compat/build_release.sh 0.1.0|0.2.0|0.3.0
 #
-#   0.1.0                0.2.0
-#   OURO_RELEASE_BINARY  OURO_RELEASE_0_2_0_BINARY  use this binary and build nothing
-#   OURO_RELEASE_CACHE   OURO_RELEASE_0_2_0_CACHE   where to build [build-release-COMMIT in the repository]
+#   0.1.0                X.Y.Z
+#   OURO_RELEASE_BINARY  OURO_RELEASE_X_Y_Z_BINARY  use this binary and build nothing
+#   OURO_RELEASE_CACHE   OURO_RELEASE_X_Y_Z_CACHE   where to build [build-release-COMMIT in the repository]
 set -euo pipefail
 
 fail() {
@@ -13,10 +13,12 @@ fail() {
   exit 1
 }
 
+unity=(-Dunity=on -Dunity_size=8) # from 0.3.0 on, a release configures its own units
 case "${1:-}" in
   0.1.0) commit=12cd77fde7f6d49cf7e1bb65de5ff7d0e91aa925 prefix=OURO_RELEASE ;;
   0.2.0) commit=10838d4580201c888a69c2bc08c3521ed39b2766 prefix=OURO_RELEASE_0_2_0 ;;
-  *) fail "the argument must be a release, 0.1.0 or 0.2.0, and is '${1:-}'" ;;
+  0.3.0) commit=f813742980022db1e4b10c57dd0e57c6e6c6e12b prefix=OURO_RELEASE_0_3_0 unity=() ;;
+  *) fail "the argument must be a release, 0.1.0, 0.2.0 or 0.3.0, and is '${1:-}'" ;;
 esac
 binary_variable=${prefix}_BINARY
 cache_variable=${prefix}_CACHE
@@ -46,7 +48,7 @@ build() {
   fi
   # A released commit cannot be changed to satisfy a newer compiler's warnings.
   [ -f "$cache/build/build.ninja" ] ||
-    meson setup "$cache/build" "$cache/source" -Dunity=on -Dunity_size=8 -Dwerror=false
+    meson setup "$cache/build" "$cache/source" "${unity[@]}" -Dwerror=false
   ninja -C "$cache/build" -j "$(default_jobs)" ouro
   cp "$cache/build/ouro" "$cache/ouro.partial"
   mv "$cache/ouro.partial" "$cache/ouro"

@@ -7,6 +7,7 @@ import time
 
 import servers
 import strong_load
+import typed_load
 
 # The first has strict quorums, so every read must see the last acknowledged write. The second has
 # the default sloppy quorums, which promise that only once hints are delivered.
@@ -138,17 +139,22 @@ class Client:
 
 
 class CheckedLoad:
-    """Runs the clients in threads. With `strong`, those of strong_load.py run as well."""
+    """Runs the clients in threads. Those of strong_load.py and typed_load.py run if `release` has their buckets."""
 
-    def __init__(self, nodes, strong=False):
+    def __init__(self, nodes, release):
         self.nodes = list(nodes)  # clients are sent to these; replaced as a whole
         self.violations, self.stopping, self.threads = [], threading.Event(), []
         self.clients = [Client(index, self) for index in range(2)]
-        self.strong_clients = strong_load.strong_clients(self) if strong else []
-        self.all_clients = self.clients + self.strong_clients
+        self.strong_clients = strong_load.strong_clients(self) if release.has_strong_buckets else []
+        self.typed_clients = [typed_load.TypedClient(20, self)] if release.has_types else []
+        self.retrying_clients = self.strong_clients + self.typed_clients
+        self.all_clients = self.clients + self.retrying_clients
 
     def start(self):
         self.nodes[0].call("PUT", f"/v1/buckets/{STRICT}", {"sloppy": False})
+        if self.typed_clients:
+            for bucket, properties in typed_load.BUCKETS.items():
+                self.nodes[0].call("PUT", f"/v1/buckets/{bucket}", properties)
         if self.strong_clients:
             self.nodes[0].call("PUT", f"/v1/buckets/{strong_load.BANK}", strong_load.PROPERTIES)
             servers.wait_until_available(self.nodes, strong_load.BANK)
@@ -174,7 +180,7 @@ class CheckedLoad:
         self.stopping.set()
         for thread in self.threads:
             thread.join()
-        for client in self.strong_clients:
+        for client in self.retrying_clients:
             client.disconnect()
 
     def succeeded(self, node, kind):
@@ -207,7 +213,7 @@ class CheckedLoad:
                 for (client, name), result in zip(keys[first:first + 100], results, strict=True):
                     assert result["status"] in (200, 300, 404), (name, result)
                     client.check(node, name, result)
-            for client in self.strong_clients:
+            for client in self.retrying_clients:
                 client.verify(node)
                 client.disconnect()
         assert not self.violations, "\n".join(self.violations[:20])

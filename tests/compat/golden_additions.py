@@ -14,7 +14,7 @@ STRONG_CHANGES = {**{f"missed{number}": "put" for number in range(4)}, "table/em
 
 
 def with_relative_expiry(values, today):
-    """A TTL in a strong bucket stands still while the cluster is stopped, so its end moves."""
+    """A TTL in a strong bucket can stand still while the cluster is stopped, so its end moves."""
     return [{**value, "expires": "expires" in value and int(value["expires"][:4]) > today.year + 30}
             for value in values]
 
@@ -80,8 +80,10 @@ class StrongChecks:
                 for record in self.expected["strong_keys"] if record["bucket"] == bucket}
 
     def assert_stored(self, node, bucket, key):
-        self.assertEqual(with_relative_expiry(read_values(node, bucket, key), datetime.date.today()),
-                         with_relative_expiry(self.strong_keys(bucket)[key], datetime.date.fromtimestamp(WRITTEN_AT)))
+        written = datetime.date.fromtimestamp(WRITTEN_AT)
+        start = written if self.release.counts_downtime else datetime.date.today()
+        self.assertEqual(with_relative_expiry(read_values(node, bucket, key), start),
+                         with_relative_expiry(self.strong_keys(bucket)[key], written))
 
     def test_every_node_returns_every_strong_value_with_its_etag_type_and_metadata(self):
         for node in self.nodes:

@@ -6,25 +6,27 @@ import servers
 
 NAMES = ["n1", "n2", "n3"]
 WRITTEN_AT = 1_735_689_600  # 2025-01-01, by the clocks of the nodes that wrote it
+LONGEST_TTL = 999_999_999
 
 
-def copy_golden(release, add_cleanup):
+def copy_golden(release, add_cleanup, folder="."):
     """A private copy: git does not keep the permissions that a node requires."""
-    root = shutil.copytree(release.cluster, servers.temporary_directory(add_cleanup) / "cluster")
+    root = shutil.copytree(release.cluster / folder, servers.temporary_directory(add_cleanup) / "cluster")
     for path in (root, *root.rglob("*")):
         path.chmod(0o700 if path.is_dir() else 0o600)
     return root
 
 
-def golden_servers(release, add_cleanup):
-    """The stopped nodes of a private copy, on free ports."""
-    nodes = servers.new_servers(copy_golden(release, add_cleanup), NAMES)
+def golden_servers(release, add_cleanup, folder="."):
+    """The stopped nodes of a private copy, on free ports. `folder` selects another cluster than the main one."""
+    root = copy_golden(release, add_cleanup, folder)
+    nodes = servers.new_servers(root, sorted(path.stem for path in root.glob("n?.toml")))
     shift = nodes[0].port - release.expected["first_port"]
     for node in nodes:
         add_cleanup(node.kill)
         config = node.config.read_text().replace("127.0.0.1", node.host)
-        config = re.sub(r"(?<=_port = )\d+", lambda old: str(int(old[0]) + shift), config)
-        node.config.write_text((renew_certificate(node) if release.has_security else "") + config)
+        config = re.sub(r"(?<=_port = )\d+|(?<=\d:)\d+", lambda old: str(int(old[0]) + shift), config)
+        node.config.write_text((renew_certificate(node) if "security_dir" in config else "") + config)
     return nodes
 
 

@@ -9,7 +9,10 @@ import unittest
 import servers
 from golden_additions import AccessChecks, StrongChecks
 from golden_cluster import NAMES, copy_golden, follow_watch, golden_servers
-from releases import V0_1_0, V0_2_0
+from golden_regions import Regions
+from golden_transfer import Transfer
+from golden_types import TypeChecks
+from releases import V0_1_0, V0_2_0, V0_3_0
 from servers import CURRENT
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
@@ -228,6 +231,48 @@ class Cluster020(StrongChecks, AccessChecks, Cluster, unittest.TestCase):
 
 class Cluster020AtTheHighestLevel(AtTheHighestLevel, Cluster020):
     pass
+
+
+class Files030(Files, unittest.TestCase):
+    release = V0_3_0
+
+
+class Cluster030(TypeChecks, Cluster020):
+    release = V0_3_0
+
+    def test_a_revoked_certificate_stays_invalid(self):
+        for node in self.nodes:
+            files = node.root / "security" / "clients"
+            client = node.with_certificate(files / "worker.crt", files / "worker.key")
+            self.addCleanup(client.disconnect)
+            response = client.get("counter", "jobs")
+            self.assertEqual(response.status, 401)
+            self.assertIn("revoked", response.json()["detail"])
+
+    def test_the_last_backup_stays_recorded(self):
+        found = self.nodes[2].call("GET", "/v1/backup")["last_backup"]
+        for field in ("id", "destination", "keys", "bytes"):
+            self.assertEqual(found[field], self.expected["last_backup"][field])
+
+
+class Cluster030AtTheHighestLevel(AtTheHighestLevel, Cluster030):
+    pass
+
+
+class Regions030(Regions, unittest.TestCase):
+    release = V0_3_0
+
+
+class Regions030AtTheHighestLevel(Regions030):
+    raises_level = True
+
+
+class Transfer030(Transfer, unittest.TestCase):
+    release = V0_3_0
+
+
+class Transfer030AtTheHighestLevel(Transfer030):
+    raises_level = True
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ import servers
 from declared_interface import command_facts, setting_facts, source_error_facts
 from golden_cluster import copy_golden
 from observed_interface import UNPROVOKED_ERRORS, Observer
+from observed_regional_interface import RegionalObserver
 from observed_secure_interface import SecureObserver
 from releases import RELEASES
 
@@ -36,10 +37,10 @@ def collect(binary, sources, is_complete, settling_seconds=0):
                 stack.callback(node.kill)
             return scenario(binary, nodes, is_complete, settling_seconds).observe()
 
-    # Both scenarios spend most of their time waiting.
+    # The scenarios spend most of their time waiting.
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        plain, secure = pool.map(observe, (Observer, SecureObserver))
-    return {"declared": declared, **plain, **secure}
+        plain, secure, regional = pool.map(observe, (Observer, SecureObserver, RegionalObserver))
+    return {"declared": declared, **plain, **secure, **regional}
 
 
 def parse(text):

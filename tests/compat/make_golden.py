@@ -4,6 +4,7 @@
 usage: tests/compat/make_golden.py BINARY DIRECTORY
 
 BINARY is a release that releases.py lists. The cluster uses the features that this release has.
+From 0.3.0 on, the folders regions/ and transfer/ hold two more clusters.
 
 A node may flush its log by itself. golden_test.py then fails for want of an unflushed log: record again.
 
@@ -11,6 +12,7 @@ The nodes run with their clocks set to 2025-01-01, which needs a C compiler. Sho
 cursors are then already old wherever golden_test.py runs, so the date does not affect its result.
 """
 import base64
+import functools
 import json
 import os
 import pathlib
@@ -19,9 +21,12 @@ import sys
 import tempfile
 import time
 
+import golden_regions
+import golden_transfer
+import golden_types
 import make_golden_additions as additions
 import servers
-from golden_cluster import NAMES, WRITTEN_AT
+from golden_cluster import LONGEST_TTL, NAMES, WRITTEN_AT
 from releases import RELEASES
 from servers import output_of
 from stored_values import bytes_of, escape, read_values
@@ -29,7 +34,6 @@ from stored_values import bytes_of, escape, read_values
 # A restarted node dials its former addresses. These ports are above those that other tests choose
 # and those that Linux gives to clients.
 FIRST_PORT = 61770
-LONGEST_TTL = 999_999_999
 CERTIFICATE_DAYS = 36_500
 
 # A node that is started under libfaketime hangs.
@@ -157,11 +161,15 @@ def write_every_kind(writer, place):
         writer.put("events", f"{place}{number}", "watched")
 
 
+def has_tables(node):
+    return any((node.root / node.name / "data").glob("*.sst"))
+
+
 def flush(writer, nodes):
     """Fills the memtables with a compressible value until every node has written SSTables."""
     def flushed():
         writer.put("filler", "filler", bytes(16 << 10), w=3)
-        return all(any((node.root / node.name / "data").glob("*.sst")) for node in nodes)
+        return all(map(has_tables, nodes))
 
     servers.wait_until(flushed, "every node has flushed")
     writer.delete("filler", "filler")
@@ -184,6 +192,7 @@ def write_with_all_nodes_up(release, writer, nodes):
     writer.drop("dropped")
     writer.drop("emptied", "?keep=properties")
     if release.has_security:
+        servers.wait_until(lambda: all(map(has_tables, nodes)), "every node has swept and flushed")
         additions.rotate_master_key(nodes)
     else:
         flush(writer, nodes)
@@ -228,9 +237,8 @@ def clock_in_the_past(directory):
     return {"LD_PRELOAD": str(library)}
 
 
-def write_cluster(release, binary, nodes, output):
+def write_cluster(release, binary, nodes, output, clock):
     """Runs the cluster, ends it, and returns what golden_test.py must find."""
-    clock = clock_in_the_past(nodes[0].root)
     if release.has_security:
         servers.secure(nodes, binary, "--days", CERTIFICATE_DAYS, **clock)
     servers.write_founder_configs(nodes, "" if release.has_security else "memory_mib = 64\nmemtable_mib = 1\n")
@@ -243,7 +251,14 @@ def write_cluster(release, binary, nodes, output):
         additions.write_older_backup(first, output, clock)
     if release.has_strong_buckets:
         expected.update(additions.write_strong_tables(nodes, LONGEST_TTL, expected["tokens"]["worker"]))
+    if release.has_revocations:
+        additions.write_revocation(first, CERTIFICATE_DAYS, clock)
+    if release.has_types:
+        golden_types.create_buckets(nodes)
+        golden_types.write_every_type(nodes, "table")
     expected.update(write_with_all_nodes_up(release, writer, nodes))
+    if release.has_types:
+        golden_types.write_every_type(nodes, "log")
     if release.has_strong_buckets:
         expected.update(additions.write_strong_log(first, LONGEST_TTL))
     buckets = first.call("GET", "/v1/buckets")
@@ -255,6 +270,7 @@ def write_cluster(release, binary, nodes, output):
     if release.has_security:
         additions.write_backups(first, output, clock)
         expected["backup_keys"] = before + additions.record_strong_keys(first)
+        expected["last_backup"] = first.call("GET", "/v1/backup").get("last_backup")
 
     down.stop()
     servers.wait_until_unreachable(down, first)
@@ -264,6 +280,8 @@ def write_cluster(release, binary, nodes, output):
     expected["keys"] = list(keys.values())
     if release.has_strong_buckets:
         expected.update(additions.write_without_a_replica(nodes[:2]))
+    if release.has_types:
+        expected.update(golden_types.write_hints(nodes[:2], output, clock))
     (output / "export.ndjson").write_bytes(output_of(first.command("export", "plain", **clock)))
     servers.wait_until(lambda: first.metric("ouro_hints") + second.metric("ouro_hints")
                        >= 2 + len(expected["only_in_hints"]), "the hints are stored")
@@ -277,7 +295,8 @@ def write_configs(release, binary, output):
     """Returns the settings that the binary reads from each file. Together they set all."""
     (output / "sample.toml").write_bytes(output_of(servers.run(binary, "config", "sample")))
     expected = {}
-    for name, text in {"joiner": JOINER_CONFIG, **(additions.CONFIGS if release.has_security else {})}.items():
+    added = {name: text for (name, since), text in additions.CONFIGS.items() if since.level <= release.level}
+    for name, text in {"joiner": JOINER_CONFIG, **added}.items():
         (output / f"{name}.toml").write_text(text)
         shown = servers.run(binary, "config", "show", "--json", "--config", f"{name}.toml", cwd=output)
         settings = json.loads(output_of(shown))["settings"]
@@ -299,22 +318,31 @@ def format_expected(expected):
     return "{\n" + ",\n".join(fields) + "\n}\n"
 
 
-def main(binary, output):
-    version = json.loads(output_of(servers.run(binary, "version", "--json")))["version"]
-    [release] = [release for release in RELEASES if release.version == version]
+def record(write, binary, names, output):
+    """Lets `write` run a cluster, kills it, and copies its files to `output`. Returns the result of `write`."""
     output.mkdir()
     with tempfile.TemporaryDirectory(prefix="ouro-golden-") as root:
-        nodes = servers.new_servers(root, NAMES, "127.0.0.1", FIRST_PORT)
+        nodes = servers.new_servers(root, names, "127.0.0.1", FIRST_PORT)
         try:
-            expected = write_cluster(release, binary, nodes, output)
+            expected = write(binary, nodes, output, clock_in_the_past(nodes[0].root))
         finally:
             for node in nodes:
                 node.kill()
         for node in nodes:
             shutil.copytree(node.root / node.name, output / node.name)
             shutil.copy(node.config, output)
-        if release.has_security:
+        if nodes[0].tls:
             shutil.copytree(nodes[0].root / "security", output / "security")
+    return expected
+
+
+def main(binary, output):
+    version = json.loads(output_of(servers.run(binary, "version", "--json")))["version"]
+    [release] = [release for release in RELEASES if release.version == version]
+    expected = record(functools.partial(write_cluster, release), binary, NAMES, output)
+    if release.has_regions:
+        for folder, module in (("regions", golden_regions), ("transfer", golden_transfer)):
+            expected[folder] = record(module.write_cluster, binary, module.NAMES, output / folder)
     expected.update(write_configs(release, binary, output))
     (output / "expected.json").write_text(format_expected(expected))
 

@@ -3,6 +3,7 @@ import json
 import shutil
 
 import servers
+from releases import V0_2_0, V0_3_0
 from servers import output_of
 from stored_values import bytes_of, escape, read_values
 
@@ -21,9 +22,9 @@ TOKENS = {"permanent": {"user": "shop"}, "long": {"user": "shop", "ttl": CENTURY
           "expired": {"user": "shop", "ttl": 3600}, "revoked": {"user": "shop"},
           "of_deleted_user": {"user": "former"}, "worker": {"user": "worker"}}
 
-# Every setting that 0.1.0 lacks. Some exclude each other, so there are two files.
+# Every setting that 0.1.0 lacks, by file and the first release that reads it. Some exclude each other.
 CONFIGS = {
-    "secure": """\
+    ("secure", V0_2_0): """\
 security_dir = "security/nodes/n1"
 auth = "permissive"
 admin_token_file = "security/admin.token.digest"
@@ -46,13 +47,31 @@ trace_endpoint = "https://127.0.0.1:61779"
 trace_ca_file = "security/ca.crt"
 require_all_founders = true
 """,
-    "founder": """\
+    ("founder", V0_2_0): """\
 name = "n1"
 join = ["127.0.0.1:61771", "127.0.0.1:61773", "127.0.0.1:61775"]
 bootstrap_expect = 3
 encryption_key_command = "print-master-key"
 query_plus_literal = true
 background_priority = "recovery"
+""",
+    ("regional", V0_3_0): """\
+region = "eu"
+region_mib_per_second = 8
+dot_log_mib = 64
+peer_address_map = ["127.0.0.2:61771=127.0.0.1:61771"]
+security_dir = "security/nodes/n1"
+audit_output = "stdout"
+certificate_users = ["URI:spiffe://example.org/sa/*=*", "CN:admin=admin"]
+jwt_issuer = "https://127.0.0.1:61779"
+jwt_audience = "ouro"
+jwt_jwks = "https://127.0.0.1:61779/keys"
+jwt_jwks_ca_file = "security/ca.crt"
+jwt_jwks_token_file = "security/admin.token"
+jwt_user_claim = "email"
+jwt_users = ["*@example.com=sso-*"]
+jwt_role_claim = "/realm_access/roles"
+jwt_roles = ["team-*=tenant-*"]
 """,
 }
 
@@ -73,6 +92,14 @@ def write_access(server, certificate_days, clock):
     return {"tokens": {name: token["token"] for name, token in tokens.items()},
             "roles": [server.call("GET", f"/v1/auth/roles/{name}") for name in ROLES],
             "users": [server.call("GET", f"/v1/auth/users/{name}") for name in ("shop", "worker")]}
+
+
+def write_revocation(server, certificate_days, clock):
+    """Issues a certificate to the user `worker`, and revokes it."""
+    security = server.root / "security"
+    output_of(servers.run(server.binary, "security", "client", "worker", "--days", certificate_days,
+                          "--dir", security, **clock))
+    output_of(server.command("certificate", "revoke", security / "clients" / "worker.crt"))
 
 
 def rotate_master_key(nodes):

@@ -1,4 +1,4 @@
-# Compatibility with releases 0.1.0 and 0.2.0. upgrade_test.py and stored_test.py need their
+# Compatibility with the releases. upgrade_test.py and stored_test.py need their
 # binaries as well, so they are a stage of their own: scripts/test --stage upgrade.
 foreach name : ['backup', 'golden', 'interface', 'level', 'requests']
   test('compat_' + name + '_test', find_program('python3'),
@@ -11,10 +11,14 @@ test('compat_public_api', executable('public_api', 'public_api.cpp', include_dir
     dependencies: [client, engine, ring], override_options: ['optimization=0']),
   suite: 'compat')
 
-# Runs against a server, so clients_test.py starts it.
-public_api_0_2_0 = executable('public_api_0_2_0', 'public_api_0_2_0.cpp',
-  dependencies: [ouro_client_dep, ouro_engine_dep], override_options: ['optimization=0'])
+# These run against a server, so clients_test.py starts them.
+compat_programs = [ouro]
+compat_environment = ['OURO_BINARY=' + ouro.full_path()]
+foreach name : ['public_api_0_2_0', 'public_api_0_3_0']
+  compat_programs += executable(name, name + '.cpp',
+    dependencies: [ouro_client_dep, ouro_engine_dep], override_options: ['optimization=0'])
+  compat_environment += 'OURO_' + name.to_upper() + '=' + compat_programs[-1].full_path()
+endforeach
 test('compat_clients_test', find_program('python3'),
-  args: ['-B', files('clients_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_PUBLIC_API_0_2_0=' + public_api_0_2_0.full_path()],
-  depends: [ouro, public_api_0_2_0], suite: 'compat', timeout: 600)
+  args: ['-B', files('clients_test.py')], env: compat_environment,
+  depends: compat_programs, suite: 'compat', timeout: 600)

@@ -97,7 +97,9 @@ class SecureObserver(Observer):
         self.error("missing grant", "GET", "/v1/kv/b/k", None, brief)
         for _ in range(10):
             self.error("request above the rate limit", "GET", "/v1/auth/whoami", None, brief)
-        for line in ("token revoke BRIEF_ID", "user delete brief", "role delete brief"):
+        for line in ("token revoke BRIEF_ID", "user delete brief", "role delete brief",
+                     "certificate revoke other/clients/shop.crt", "certificate revoked",
+                     "certificate reinstate other/clients/shop.crt"):
             self.json_command(f"{line} --json")
 
         plain = servers.Server(self.node.root, self.node.name, self.node.host, self.node.port)

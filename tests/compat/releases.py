@@ -3,6 +3,7 @@ import dataclasses
 import functools
 import json
 import pathlib
+import subprocess
 
 GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "golden"
 
@@ -26,6 +27,30 @@ class Release:
         return self.level >= 2
 
     @property
+    def has_types(self):
+        """Documents, counters and sets."""
+        return self.level >= 3
+
+    @property
+    def has_regions(self):
+        return self.level >= 3
+
+    @property
+    def has_revocations(self):
+        return self.level >= 3
+
+    @property
+    def counts_downtime(self):
+        """Toward the TTLs of strong buckets."""
+        return self.level >= 3
+
+    @functools.cached_property
+    def binary(self):
+        """The path of its program, which is built on first use."""
+        script = pathlib.Path(__file__).with_name("build_release.sh")
+        return subprocess.run([script, self.version], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+
+    @property
     def cluster(self):
         """The directory that make_golden.py wrote."""
         return GOLDEN / f"cluster-{self.version}"
@@ -43,4 +68,5 @@ class Release:
 
 V0_1_0 = Release("0.1.0", level=1)
 V0_2_0 = Release("0.2.0", level=2)
-RELEASES = (V0_1_0, V0_2_0)
+V0_3_0 = Release("0.3.0", level=3)
+RELEASES = (V0_1_0, V0_2_0, V0_3_0)

@@ -1,7 +1,5 @@
 """The steps of moving a cluster between a release and the current build, under checked load."""
 import json
-import pathlib
-import subprocess
 
 import servers
 from checked_load import CheckedLoad
@@ -14,16 +12,14 @@ class RollingCluster:
 
     @classmethod
     def setUpClass(cls):
-        script = pathlib.Path(__file__).with_name("build_release.sh")
-        cls.old_binary = subprocess.run([script, cls.release.version], stdout=subprocess.PIPE, text=True,
-                                        check=True).stdout.strip()
+        cls.old_binary = cls.release.binary
         cls.old_level, cls.new_level = cls.release.level, servers.highest_level()
 
     def setUp(self):
         self.nodes = servers.start_cluster(self.addCleanup, ["n1", "n2", "n3"], self.old_binary,
                                            self.release.has_security)
         self.root = self.nodes[0].root
-        self.load = CheckedLoad(self.nodes, self.release.has_strong_buckets)
+        self.load = CheckedLoad(self.nodes, self.release)
         self.addCleanup(self.load.stop)
         self.load.start()
         self.load.wait_for_progress(20)
@@ -97,14 +93,25 @@ class RollingCluster:
         servers.wait_until(committed, lambda: f"the plan is committed: {attempts[-1]}")
 
     def finish_join(self, node):
-        def joined():
-            states = [each.call("GET", "/v1/cluster") for each in self.nodes]
-            return all(state["change"] is None and not state["staged"] for state in states)
-
-        servers.wait_until(joined,
-                           lambda: f"{node.name} has joined: {node.call('GET', '/v1/cluster')}")
+        servers.wait_until_settled(self.nodes)
         self.assertIn(node.name, node.call("GET", "/v1/ring")["owners"])
         self.settle(node)
+
+    def join(self, name, binary):
+        node = self.stage_join(name, binary)
+        self.commit(through=self.nodes[0])
+        self.finish_join(node)
+        return node
+
+    def leave(self, node):
+        self.nodes.remove(node)
+        self.load.nodes = list(self.nodes)
+        member = self.nodes[0]
+        member.call("POST", "/v1/cluster/stage", {"action": "leave", "node": node.name})
+        self.commit(through=member)
+        servers.wait_until_settled(self.nodes)
+        self.assertNotIn(node.name, member.call("GET", "/v1/ring")["owners"])
+        self.settle(member)
 
     def assert_raise_is_rejected(self, old):
         """Through every node, whichever version it and the leader run."""

@@ -165,16 +165,18 @@ def secure(servers, binary, *options, **environment):
                               "OURO_TOKEN_FILE": str(security / "admin.token")}
 
 
-def write_founder_configs(founders, settings=""):
+def write_founder_configs(founders, settings="", *, arcs=64, n=3, regions=None):
+    """`regions` has the region of each founder, by its name."""
     members = "".join(
         f'\n[[node]]\nid = {i + 1}\nname = "{server.name}"\nhost = "{server.host}"\n'
         f"http_port = {server.port}\npeer_port = {server.peer_port}\n"
+        + (f'region = "{regions[server.name]}"\n' if regions else "")
         for i, server in enumerate(founders))
     for server in founders:
         server.config.write_text(
             f'self = "{server.name}"\ndata_dir = "{server.name}"\nloops = 1\n'
             f"{server.security_setting()}{settings}\n"
-            f'[cluster]\nid = "c0ffee"\nseed = "5eed"\narcs = 64\nn = 3\nr = 0\nw = 0\n{members}')
+            f'[cluster]\nid = "c0ffee"\nseed = "5eed"\narcs = {arcs}\nn = {n}\nr = 0\nw = 0\n{members}')
 
 
 def write_joiner_config(server, member):
@@ -191,11 +193,16 @@ def write_single_config(server, settings=""):
 
 def start(servers, binary, **environment):
     """Starts the servers together and waits until each is ready."""
-    for server in servers:
+    start_each(dict.fromkeys(servers, binary), **environment)
+
+
+def start_each(binaries, **environment):
+    """As start(), with a binary for each server."""
+    for server, binary in binaries.items():
         server.launch(binary, **environment)
-    for server in servers:
+    for server in binaries:
         server.wait_until_ready()
-    for server in servers:
+    for server in binaries:
         if server.token:
             wait_until_accepted(server)
 
@@ -241,6 +248,22 @@ def wait_until_connected(servers):
             for state in states)
 
     wait_until(connected, lambda: "the nodes reach each other\n" + servers[0].log_tail())
+
+
+def wait_until_settled(servers):
+    """Waits until no server knows of a topology change that runs or is staged."""
+    def states():
+        return [server.call("GET", "/v1/cluster") for server in servers]
+
+    wait_until(lambda: all(state["change"] is None and not state["staged"] for state in states()),
+               lambda: f"the change ends: {states()[-1]}\n{servers[-1].log_tail()}")
+
+
+def set_bucket(servers, bucket, properties):
+    """Sets a bucket's properties, and waits for the topology change that this may start."""
+    servers[0].call("PUT", f"/v1/buckets/{bucket}", properties)
+    wait_until_settled(servers)
+    wait_until_connected(servers)
 
 
 def wait_until_unreachable(server, seen_from):

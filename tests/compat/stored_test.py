@@ -5,12 +5,10 @@ The current build is OURO_BINARY. The releases come from build_release.sh, which
 """
 import base64
 import json
-import pathlib
-import subprocess
 import unittest
 
 import servers
-from releases import V0_1_0, V0_2_0
+from releases import V0_1_0, V0_2_0, V0_3_0
 from servers import CURRENT, output_of
 
 BUCKET = "stored"
@@ -47,10 +45,7 @@ class Stored:
 
     @classmethod
     def setUpClass(cls):
-        script = pathlib.Path(__file__).with_name("build_release.sh")
-        old = subprocess.run([script, cls.release.version], stdout=subprocess.PIPE, text=True,
-                             check=True).stdout.strip()
-        [cls.node] = servers.start_cluster(cls.addClassCleanup, ["n1"], old)
+        [cls.node] = servers.start_cluster(cls.addClassCleanup, ["n1"], cls.release.binary)
         cls.keys = cls.fill(cls.node)
         cls.old_export = output_of(cls.node.command("export", BUCKET))
         cls.node.stop()
@@ -118,6 +113,10 @@ class Stored010(Stored, unittest.TestCase):
 class Stored020(Stored, unittest.TestCase):
     release = V0_2_0
     rejections = {"bad_meta"}
+
+
+class Stored030(Stored020):
+    release = V0_3_0
 
 
 if __name__ == "__main__":

@@ -47,3 +47,14 @@ def read_values(server, bucket, escaped_key, query=""):
     value = {field: headers[header] for header, field in HEADERS.items() if header in headers}
     meta = {name[len(META):]: text for name, text in headers.items() if name.startswith(META)}
     return [{**value, **({"meta": meta} if meta else {}), **value_field(response.body)}]
+
+
+def scan_values(server, bucket):
+    """The text of every key of a bucket."""
+    values, cursor = {}, ""
+    while True:
+        page = server.call("GET", f"/v1/kv/{bucket}?values=1&limit=1000{cursor}")
+        values.update((item["key"], item["value"]) for item in page["items"])
+        if not page["more"]:
+            return values
+        cursor = f"&cursor={page['cursor']}"

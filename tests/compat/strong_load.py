@@ -17,7 +17,7 @@ def numbers_in(transaction):
     return [int(result.get("value", 0)) for result in transaction["results"]]
 
 
-class StrongClient:
+class RetryingClient:
     """Repeats each request until its outcome is known, so it knows exactly what was applied."""
 
     def __init__(self, index, load):
@@ -25,17 +25,21 @@ class StrongClient:
         self.succeeded = collections.Counter()  # by node name and kind of request
         self.requests, self.connections = 0, {}  # by node name
 
+    def is_retryable(self, response):
+        return response.status in (503, 504)
+
     def send(self, node, method, target, document=None):
-        """Returns the first response other than 503 or 504, the node that gave it, and whether it took a retry."""
+        """Returns the first final response, the node that gave it, and whether it took a retry."""
         self.requests += 1
-        headers = {"Idempotency-Key": f"{self.index}-{self.requests}"} if "/txn/" in target else {}
+        takes_key = method != "GET" and target.startswith(("/v1/txn/", "/v1/kv/"))
+        headers = {"Idempotency-Key": f"{self.index}-{self.requests}"} if takes_key else {}
         end, retried = time.monotonic() + servers.WAIT_SECONDS, False
         while True:
             connection = self.connections.setdefault(node.name, node.clone())
             kept = connection.connection
             try:
                 response = connection.ask(method, target, document and json.dumps(document), headers)
-                if response.status not in (503, 504):
+                if not self.is_retryable(response):
                     # ask() repeats a request by itself if a kept connection has broken.
                     return response, node, retried or kept not in (None, connection.connection)
             except servers.TRANSPORT_ERRORS as error:
@@ -62,7 +66,7 @@ class StrongClient:
             self.load.violations.append(f"client {self.index}: {violation}")
 
 
-class TransferClient(StrongClient):
+class TransferClient(RetryingClient):
     """Moves amounts between accounts in any shards, and counts its transfers in the same transaction."""
 
     kinds = ("transaction",)
@@ -97,7 +101,7 @@ class Mutex:
         self.holder, self.token, self.entries = None, "", 0
 
 
-class LockClient(StrongClient):
+class LockClient(RetryingClient):
     """Increments a key under a lock, with a separate read and a fenced write."""
 
     kinds = ("lock",)

@@ -2,15 +2,18 @@
 """Clusters move between each release and the current build under checked load.
 
 The current build is OURO_BINARY. The releases come from build_release.sh, which builds them on first use.
+The option `-k 030` selects the cases of release 0.3.0, and builds no other.
 """
 import pathlib
-import subprocess
 import unittest
 
 import servers
 import key_update_test
 from checked_load import STRICT, value_of
-from releases import V0_1_0, V0_2_0
+from golden_regions import Regions
+from golden_transfer import Transfer
+from golden_types import update
+from releases import V0_1_0, V0_2_0, V0_3_0
 from rolling_cluster import FAILED, RollingCluster
 from servers import CURRENT
 from strong_load import ACCOUNTS, BANK, LOCK
@@ -53,9 +56,7 @@ class Upgrade(RollingCluster):
         self.assert_level(self.old_level)
 
         # An old node receives its arcs from new ones.
-        n5 = self.stage_join("n5", self.old_binary)
-        self.commit(through=n1)
-        self.finish_join(n5)
+        n5 = self.join("n5", self.old_binary)
         self.assert_raise_is_rejected(old=n5)
         self.restart(n5, CURRENT)
 
@@ -167,9 +168,7 @@ class Upgrade010(Upgrade, unittest.TestCase):
 class KeyUpdates020(key_update_test.PeerKeyUpdates):
     @classmethod
     def setUpClass(cls):
-        script = pathlib.Path(__file__).with_name("build_release.sh")
-        cls.second_binary = subprocess.run([script, V0_2_0.version], stdout=subprocess.PIPE, text=True,
-                                           check=True).stdout.strip()
+        cls.second_binary = V0_2_0.binary
 
 
 class Upgrade020(Upgrade, unittest.TestCase):
@@ -207,6 +206,53 @@ class Upgrade020(Upgrade, unittest.TestCase):
         for violation in ("the sum is not 0", "transfers are stored", "the balances", "holds the lock too",
                           "is not above", "fenced writes are stored"):
             self.assertIn(violation, "\n".join(self.load.violations))
+
+
+class Upgrade030(Upgrade020):
+    release = V0_3_0
+
+    def test_nodes_join_and_leave_while_versions_are_mixed_and_after_the_raise(self):
+        n1, n2, n3 = self.nodes
+        self.restart(n1, CURRENT)
+        n4 = self.join("n4", self.old_binary)
+        self.leave(n1)  # from the current build to the release
+        for node in (n3, n4):
+            self.restart(node, CURRENT)
+        self.join("n5", CURRENT)
+        self.leave(n2)  # from the release to the current build
+        self.assert_nothing_is_lost()
+
+        self.load.resume()
+        servers.raise_feature_level(self.nodes, self.new_level)
+        self.join("n6", CURRENT)
+        self.leave(n3)
+        self.assert_level(self.new_level)
+        self.assert_nothing_is_lost()
+
+    def test_the_load_notices_a_lost_update_of_each_type(self):
+        self.load.stop()
+        [client] = self.load.typed_clients
+        key, name = next((key, names[0]) for key, names in client.names.items() if names)
+        for bucket, change in (("document", {name: None}), ("counter", -1), ("set", {"remove": [name]})):
+            update(self.nodes[0], bucket, key, change)
+        with self.assertRaisesRegex(AssertionError, f"(?s)document {key} .*counter {key} .*set {key} "):
+            self.load.verify()
+
+
+class Regions030WithTheFirstUpgraded(Regions, unittest.TestCase):
+    release, old_nodes = V0_3_0, ("n3", "n4")
+
+
+class Regions030WithTheSecondUpgraded(Regions, unittest.TestCase):
+    release, old_nodes = V0_3_0, ("n1", "n2")
+
+
+class Transfer030WithTheSourceUpgraded(Transfer, unittest.TestCase):
+    release, old_nodes = V0_3_0, ("n2",)
+
+
+class Transfer030WithTheReceiverUpgraded(Transfer, unittest.TestCase):
+    release, old_nodes = V0_3_0, ("n1",)
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ sys.dont_write_bytecode = True
 
 import check_coroutines  # noqa: E402
 import check_docs  # noqa: E402
+import check_features  # noqa: E402
 import check_layers  # noqa: E402
 import check_mutants  # noqa: E402
 import check_references  # noqa: E402
@@ -65,6 +66,29 @@ class Runbook(Lint):
 
     def test_a_different_severity_is_rejected(self):
         self.rejects(check_runbook, self.project(self.ROW.replace("critical", "info")), "OuroFull is critical")
+
+
+class Features(Lint):
+    ROWS = "| 2 | `locks`, `users` | Neither exists |\n| 3 | `relay` | No call is forwarded |\n"
+
+    def project(self, rows=ROWS, source=""):
+        table = "case Feature::locks:\ncase Feature::users:\n  return 2;\ncase Feature::relay:\n  return 3;\n"
+        return {check_features.TABLE: table, check_features.PAGE: rows, "src/a.cpp": source}
+
+    def test_named_features_and_other_levels_are_accepted(self):
+        for source in ("supports(feature_level, Feature::relay);  // feature_level >= 3", "if (level > 1) merge();",
+                       "unsigned feature_level = 1;", "feature_level > feature_level_max"):
+            self.accepts(check_features, self.project(source=source))
+
+    def test_a_missing_unknown_or_misplaced_feature_is_rejected(self):
+        self.rejects(check_features, self.project(self.ROWS.replace("users", "roles")),
+                     "users has no row", "no feature roles")
+        self.rejects(check_features, self.project(self.ROWS.replace("3", "4")), "relay has level 3, not 4")
+
+    def test_a_comparison_with_a_number_is_rejected(self):
+        for source in ("view->feature_level() >= 3", "state.feature_level <\n 2", "4u == a.view()->feature_level()",
+                       "auto level = feature_level(); return level != 3;"):
+            self.rejects(check_features, self.project(source="\n" + source), "src/a.cpp:2: a feature level")
 
 
 class Unity(Lint):

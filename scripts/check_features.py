@@ -1,0 +1,50 @@
+#!/usr/bin/env python3
+"""Fails unless the manual lists each feature at its level, and no source compares a feature level with a number."""
+import pathlib
+import re
+import sys
+from collections.abc import Iterator
+
+import cpp_source
+
+TABLE = "base/feature.hpp"
+PAGE = "docs/operating/upgrading.md"
+CASES = re.compile(r"((?:case Feature::\w+:\s*)+)return (\d+);")
+ROW = re.compile(r"^\| (\d+) \| ((?:`\w+`(?:, )?)+) \| [^|\s][^|]* \|$", re.M)
+# Tests may assert which level a cluster has.
+FOLDERS = [folder for folder in cpp_source.FOLDERS if folder != "tests"]
+OPERATOR = r"\s*(?:[<>=!]=|<|>)\s*"
+
+
+def documentation_problems(levels: dict[str, str], page: str) -> Iterator[str]:
+    listed = [(name, level) for level, names in ROW.findall(page) for name in re.findall(r"\w+", names)]
+    for name in sorted(levels.keys() - dict(listed).keys()):
+        yield f"{PAGE}: the feature {name} has no row"
+    for name, level in listed:
+        if name not in levels:
+            yield f"{PAGE}: there is no feature {name} in {TABLE}"
+        elif level != levels[name]:
+            yield f"{PAGE}: {name} has level {levels[name]}, not {level}"
+
+
+def bare_comparisons(path: pathlib.Path, text: str) -> Iterator[str]:
+    """In a file of src/ that deals with features, any name that ends in `level` counts as a feature level."""
+    any_level = path.parts[0] == "src" and re.search(r"feature_level|Feature::", text)
+    level = rf"\b\w*{'level' if any_level else 'feature_level'}(?:_|_min|_max)?\b(?:\(\))?"
+    code = cpp_source.code(text) if "level" in text else ""
+    for match in re.finditer(rf"{level}{OPERATOR}[1-9]|\b[1-9]\w*{OPERATOR}(?:[\w.:]|\(\)|->)*{level}", code):
+        line = code.count("\n", 0, match.start()) + 1
+        yield f"{path}:{line}: a feature level is compared with a number; use supports() of {TABLE}"
+
+
+def main(root: pathlib.Path) -> int:
+    levels = {name: level for cases, level in CASES.findall(cpp_source.code((root / TABLE).read_text()))
+              for name in re.findall(r"::(\w+)", cases)}
+    problems = list(documentation_problems(levels, (root / PAGE).read_text()))
+    for path in cpp_source.files(root, *FOLDERS):
+        problems += bare_comparisons(path.relative_to(root), path.read_text())
+    return cpp_source.report(problems, f"{len(levels)} features, each in the manual")
+
+
+if __name__ == "__main__":
+    sys.exit(main(pathlib.Path(sys.argv[1])))

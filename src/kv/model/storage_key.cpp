@@ -16,7 +16,7 @@ constexpr char stream_tag = 't';
 constexpr char drop_tag = 'd';
 constexpr char stamp_tag = 'h';
 constexpr char halved_tag = 'w';
-constexpr char inherited_tag = 'i';
+constexpr char inherited_tag = 'p';
 constexpr char unverified_tag = 'u';
 
 void put_arc(std::string& out, ArcId arc) {

@@ -107,7 +107,7 @@ std::string halved_key(ArcId arc);
 std::string halved_prefix();
 Result<ArcId> parse_halved_key(std::string_view bytes);
 
-/// Table `clocks`, 'i': marks the arc of a group that has split from another, and has not copied
+/// Table `clocks`, 'p': marks the arc of a group that has split from another, and has not copied
 /// all of that group's dot log yet. Its value is encode_clock() of the dots that are left.
 std::string inherited_key(ArcId arc);
 std::string inherited_prefix();

@@ -74,7 +74,7 @@ Scenario draw_scenario(Random& random) {
     options.repair.log_bytes = 1024;
     options.repair.log_interval = 1s;
   }
-  vary_chunks(options, SeededRandom(random).next());
+  vary_chunks(options, random.next());
   scenario.strong = random.one_in(5);
   scenario.loses_power = random.one_in(3);
   scenario.loses_region = !scenario.strong && random.one_in(4);

@@ -40,6 +40,13 @@ TEST_CASE("as many arcs are started as every node may have coming in") {
   CHECK(arcs_to_start(state, ArcLists(state), 3).size() == 1);
 }
 
+TEST_CASE("arcs that start together lie in both halves of the ring") {
+  State state = joining(3);
+  const std::vector<ring::Arc> arcs = arcs_to_start(state, ArcLists(state), 4);
+  CHECK(arcs.front() < state.arc_count() / 2);
+  CHECK(arcs.back() >= state.arc_count() / 2);
+}
+
 // What moved while the rest cannot could not be taken back without its old owners.
 TEST_CASE("no arc is started while one of them has nobody left to go to") {
   State state = founded(3);

@@ -1,6 +1,7 @@
 #include "cluster/planning/steward_plan.hpp"
 
 #include "cluster/apply/apply.hpp"
+#include "cluster/planning/move_order.hpp"
 #include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
@@ -38,13 +39,16 @@ std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
     for (const NodeId node : uncovered(state, lists, arc)) ++coming[node];
   });
   std::vector<ring::Arc> start;
-  for_each_arc(state, ArcPhase::before, [&](ring::Arc arc) {
+  for (std::uint32_t position = 0; state.change && position < state.arc_count(); ++position) {
+    const ring::Arc arc = arc_in_move_order(position, state.arc_count());
+    if (state.change->arcs[arc].phase != ArcPhase::before) continue;
     const std::set<NodeId> receivers = lists.receivers(arc);
     const auto is_full = [&](NodeId node) { return coming[node] >= per_node; };
-    if (std::ranges::any_of(receivers, is_full)) return;
+    if (std::ranges::any_of(receivers, is_full)) continue;
     for (const NodeId node : receivers) ++coming[node];
     start.push_back(arc);
-  });
+  }
+  std::ranges::sort(start);
   return start;
 }
 

@@ -1,6 +1,7 @@
 #include "kv/transfer/mover.hpp"
 
 #include "base/check.hpp"
+#include "cluster/planning/move_order.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "kv/transfer/regional_source.hpp"
 #include "runtime/coroutine.hpp"
@@ -82,7 +83,8 @@ void Mover::begin_fetches() {
     return silent_.clear();
   }
   const cluster::ArcLists lists(*state);
-  for (ring::Arc arc = 0; arc < state->arc_count(); ++arc) {
+  for (std::uint32_t position = 0; position < state->arc_count(); ++position) {
+    const ring::Arc arc = cluster::arc_in_move_order(position, state->arc_count());
     const cluster::ArcMove& move = state->change->arcs[arc];
     if (move.phase != cluster::ArcPhase::write_both) continue;
     if (under_way_.size() >= fetches_max + extra_fetches_) return;

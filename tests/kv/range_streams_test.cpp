@@ -249,7 +249,8 @@ TEST_CASE("a frame that is still being synced when a range is scanned is merged 
   StreamPart part;
   part.arc = arc1;
   part.passed = Stretch{"", "", t.a().clock()};
-  REQUIRE(t.j().run(t.j().home().streams().merge_part(std::move(part), &watch)));
+  const Status merged = t.j().run(t.j().home().streams().merge_part(std::move(part), &watch));
+  REQUIRE(merged);
   CHECK(t.j().values(1).empty());
 }
 

@@ -397,7 +397,10 @@ struct IdleCall {
     loop.run(accept());
   }
   static PeerOptions options(Duration silence_max = 1min) {
-    return {.kept = PeerLane::bulk, .silence_max = silence_max};
+    PeerOptions options;
+    options.kept = PeerLane::bulk;
+    options.silence_max = silence_max;
+    return options;
   }
 
   Task<void> accept() {

@@ -21,6 +21,8 @@ struct IndexMemory {
   std::size_t cached_bytes = 0;    ///< Index and filter partitions.
   std::size_t capacity_bytes = 0;  ///< The limit of `cached_bytes`.
   std::uint64_t evictions = 0;     ///< Partitions dropped for lack of memory.
+  /// The capacity below which lookups read more than one filter, or whole indexes, from the disk.
+  std::size_t needed_bytes = 0;
 };
 IndexMemory index_memory(const Db& db);
 

@@ -345,7 +345,8 @@ Stats DbImpl::stats() const {
 
 IndexMemory DbImpl::index_memory() const {
   const PartitionCache::Usage usage = store_.partitions.usage();
-  return {state_.version()->memory(), usage.bytes, usage.capacity, usage.evictions};
+  const auto version = state_.version();
+  return {version->memory(), usage.bytes, usage.capacity, usage.evictions, version->cache_need()};
 }
 
 // Flushing and compacting on the caller's thread.

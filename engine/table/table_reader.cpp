@@ -111,6 +111,12 @@ Result<std::optional<Filter>> TableReader::read_filter(std::size_t partition) co
   return filter;
 }
 
+std::size_t TableReader::cache_need() const noexcept {
+  constexpr std::size_t bits_per_key = 10, upper_levels_share = 4;
+  if (partitioned_) return meta_.entries * bits_per_key / 8 / upper_levels_share;
+  return map_.filter(0).size + map_.index(0).size + blocks_ * sizeof(BlockSlot);
+}
+
 Status TableReader::preload(std::uint64_t& bytes) const {
   for (std::size_t partition = 0; partition < map_.count(); ++partition) {
     const std::uint64_t size = map_.filter(partition).size + map_.index(partition).size;

@@ -79,6 +79,10 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   std::size_t memory() const noexcept {
     return sizeof(TableReader) + map_.memory() + slots_.capacity() * sizeof(PartitionSlot);
   }
+  /// The share of the cache that keeps lookups cheap. An unpartitioned index and filter are too
+  /// large to load for a lookup. Of the partitioned ones, the filters above the last level suffice,
+  /// which are at most a quarter of all filters.
+  std::size_t cache_need() const noexcept;
   /// Loads partitions while the cache has room and their stored size fits `bytes`, which it
   /// reduces.
   Status preload(std::uint64_t& bytes) const;

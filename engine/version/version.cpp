@@ -79,7 +79,7 @@ Status Version::add(const TableFile& file) {
 }
 
 Status Version::check_and_summarize() {
-  memory_ = 0;
+  memory_ = cache_need_ = 0;
   for (Levels& levels : tables_)
     for (Level& level : levels) {
       level.bytes = 0;
@@ -88,6 +88,7 @@ Status Version::check_and_summarize() {
         const FileMeta& meta = level.files[i]->meta();
         level.bytes += meta.size;
         memory_ += level.files[i]->memory();
+        cache_need_ += level.files[i]->cache_need();
         level.largest_prefixes.push_back(key_prefix(meta.largest));
         if (i == 0) continue;
         const FileMeta& previous = level.files[i - 1]->meta();

@@ -93,6 +93,8 @@ class Version {
   const Level& level(TableId table, unsigned level) const { return tables_[table][level]; }
   /// Bytes that the open files take outside of the caches.
   std::size_t memory() const noexcept { return memory_; }
+  /// The sum of TableReader::cache_need().
+  std::size_t cache_need() const noexcept { return cache_need_; }
   /// Null if no such file is in this version.
   TableFile find(std::uint64_t number) const;
   /// All files, table by table, level by level.
@@ -107,7 +109,7 @@ class Version {
   static const TableReader* file_for(const Level& level, const PointRead& read);
 
   std::vector<Levels> tables_;
-  std::size_t memory_ = 0;
+  std::size_t memory_ = 0, cache_need_ = 0;
 };
 
 }  // namespace ouro::engine

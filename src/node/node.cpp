@@ -367,7 +367,8 @@ class Node::Impl {
 
   SelfSigns self_signs() {
     const raft::GroupStatus group = control_->metadata().group().status();
-    SelfSigns signs{standing_conditions(*control_, config_, access_->control(), shards_)};
+    SelfSigns signs{
+        standing_conditions(*control_, config_, *storage_.data, access_->control(), shards_)};
     if (group.stopped) signs.metadata_stopped = group.problem;
     signs.foreign_peer = control_->monitor().foreign_peer().value_or("");
     signs.forgot = group.forgot;

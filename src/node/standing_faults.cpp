@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -126,13 +127,34 @@ std::vector<Condition> setup_conditions(const SetupSigns& signs) {
   return found;
 }
 
+std::optional<Condition> memory_condition(const engine::IndexMemory& indexes,
+                                          std::size_t memory_bytes, bool partitions_tables) {
+  if (indexes.needed_bytes <= indexes.capacity_bytes) return std::nullopt;
+  // Rounded, so that the advice leaves room to grow and does not change with every flush.
+  const std::size_t missing = indexes.needed_bytes - indexes.capacity_bytes;
+  const std::size_t advised_mib = std::bit_ceil(((memory_bytes + 2 * missing) >> 20) + 1);
+  return Condition{{.code = "memory_low",
+                    .text = fmt::format(
+                        "has too little memory for the indexes and filters of its data, so reads "
+                        "and writes wait for the disk more often: {}restart it with memory_mib "
+                        "= {}, or add nodes",
+                        partitions_tables ? "" : "raise the feature level, ", advised_mib),
+                    .fix = "ouro node config"},
+                   Condition::Report::if_lasting};
+}
+
 std::vector<Condition> standing_conditions(const Control& control, const NodeConfig& config,
+                                           const engine::Db& data,
                                            const security::AccessControl& access,
                                            const std::vector<std::unique_ptr<Shard>>& shards) {
   const std::shared_ptr<const cluster::State> state = control.metadata().state();
   const security::AccessSettings settings = *access.settings();
   Conditions found = setup_conditions(
       {*state, control.self(), config, settings, control.peer_key(), control.turns_away_members()});
+  if (std::optional<Condition> low =
+          memory_condition(engine::index_memory(data), config.memory_bytes,
+                           supports(state->feature_level, Feature::partitioned_tables)))
+    found.push_back(std::move(*low));
   if (config.faults)
     for (api::NodeFault& fault : config.faults()) found.push_back({std::move(fault)});
   for (const auto& shard : shards)

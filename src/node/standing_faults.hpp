@@ -3,11 +3,14 @@
 #pragma once
 
 #include "cluster/state/state.hpp"
+#include "engine/partitioned_tables.hpp"
 #include "node/node.hpp"
 #include "node/self_check.hpp"
 #include "security/settings.hpp"
 
+#include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,8 +35,14 @@ struct SetupSigns {
 /// Pure.
 std::vector<Condition> setup_conditions(const SetupSigns& signs);
 
+/// The fault `memory_low`, if a database with a budget of `memory_bytes` cannot cache what its
+/// lookups need. Pure.
+std::optional<Condition> memory_condition(const engine::IndexMemory& indexes,
+                                          std::size_t memory_bytes, bool partitions_tables);
+
 /// Adds the faults of the process and of the data loops. For the control loop.
 std::vector<Condition> standing_conditions(const Control& control, const NodeConfig& config,
+                                           const engine::Db& data,
                                            const security::AccessControl& access,
                                            const std::vector<std::unique_ptr<Shard>>& shards);
 

@@ -174,6 +174,23 @@ TEST_CASE("a start loads a bounded part of the indexes and filters", "[partition
   CHECK(db.get(0, key_of(19'999)) == key_of(19'999));
 }
 
+TEST_CASE("partitioned files need a fraction of the cache that others need", "[partitions]") {
+  sim::FileSystem files;
+  Options options = large_files();
+  options.memory_bytes = 64 << 20;
+  TestDb db(files, options);
+  REQUIRE(db.open());
+  CHECK(index_memory(*db).needed_bytes == 0);
+  fill(db, 20'000);
+  const IndexMemory whole = index_memory(*db);
+  CHECK(whole.needed_bytes > whole.cached_bytes / 2);
+  CHECK(whole.needed_bytes < whole.cached_bytes * 2);
+  enable_partitioned_tables(*db);
+  fill(db, 20'000);
+  CHECK(index_memory(*db).needed_bytes > 0);
+  CHECK(index_memory(*db).needed_bytes < whole.needed_bytes / 4);
+}
+
 TEST_CASE("unpartitioned files that are loaded again and again are rewritten", "[partitions]") {
   sim::FileSystem files;
   TestDb db(files, large_files());

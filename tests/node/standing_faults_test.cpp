@@ -106,5 +106,20 @@ TEST_CASE("replicas differ until a full round of comparisons finds no difference
   CHECK(codes_of(faults.current()) == "keys_retained");
 }
 
+TEST_CASE("a node whose cache cannot hold what lookups need advises enough memory") {
+  constexpr std::size_t mebibyte = 1 << 20;
+  engine::IndexMemory indexes{.capacity_bytes = 370 * mebibyte, .needed_bytes = 370 * mebibyte};
+  CHECK_FALSE(memory_condition(indexes, 512 * mebibyte, true));
+  indexes.needed_bytes = 1000 * mebibyte;
+  const auto low = memory_condition(indexes, 512 * mebibyte, true);
+  REQUIRE(low);
+  CHECK(low->fault.code == "memory_low");
+  CHECK(low->fault.text.find("memory_mib = 2048") != std::string::npos);
+  CHECK(low->fault.text.find("feature level") == std::string::npos);
+  const auto unpartitioned = memory_condition(indexes, 512 * mebibyte, false);
+  REQUIRE(unpartitioned);
+  CHECK(unpartitioned->fault.text.find("raise the feature level") != std::string::npos);
+}
+
 }  // namespace
 }  // namespace ouro::node::standing_faults_test

@@ -1,5 +1,6 @@
 #include "api/monitoring/metrics/metrics_parts.hpp"
 #include "engine/maintenance.hpp"
+#include "engine/partitioned_tables.hpp"
 
 #include <string>
 #include <utility>
@@ -53,6 +54,18 @@ void write_encryption(Exposition& out, const EncryptionStatus& status) {
                {{"key", key.id}, {"active", key.active ? "true" : "false"}});
 }
 
+void write_index_memory(Exposition& out, const std::vector<Instruments::Database>& databases) {
+  const auto samples = [&](auto engine::IndexMemory::*value) {
+    for (const Instruments::Database& database : databases)
+      out.sample(number(engine::index_memory(database.db).*value), {{"db", database.name}});
+  };
+  out.gauge("ouro_storage_index_cache_bytes", "Memory of the cached indexes and filters.");
+  samples(&engine::IndexMemory::cached_bytes);
+  out.counter("ouro_storage_index_cache_evictions",
+              "Index and filter partitions that were dropped for lack of memory.");
+  samples(&engine::IndexMemory::evictions);
+}
+
 }  // namespace
 
 void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases) {
@@ -70,8 +83,9 @@ void write_storage(Exposition& out, const std::vector<Instruments::Database>& da
     out.counter(counter.name, counter.help);
     samples(counter.value);
   }
+  write_index_memory(out, databases);
   out.gauge("ouro_storage_pressure_ratio",
-            "Write pressure on the storage engine; writes are rejected at 1.");
+            "Write pressure on the storage engine; writes are slowed above 0.5 and rejected at 1.");
   for (const Instruments::Database& database : databases)
     out.sample(database.db.pressure().permille / 1000.0, {{"db", database.name}});
 }

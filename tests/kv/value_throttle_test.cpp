@@ -9,11 +9,13 @@
 namespace ouro::kv::value_throttle_test {
 namespace {
 
+constexpr std::size_t mebibyte = 1 << 20;
+
 struct ThrottledEngine : VirtualTime {
   /// Keeps the permit for a second, as a slow commit does.
   Task<bool> write(std::size_t bytes) {
-    const Instant deadline = clock.now() + std::chrono::seconds(4);
-    const Semaphore::Permit permit = co_await throttle.admit_write(clock, bytes, deadline);
+    const WriteDemand demand{1, bytes, bytes, clock.now() + std::chrono::seconds(4)};
+    const Semaphore::Permit permit = co_await throttle.admit_write(clock, demand);
     ++admitted;
     co_await sleep_until(clock, clock.now() + std::chrono::seconds(1));
     co_return permit.granted();
@@ -25,13 +27,14 @@ struct ThrottledEngine : VirtualTime {
   }
 
   engine::Pressure pressure;
-  ValueThrottle throttle{{.committing = 100, .reading = 10}, [this] { return pressure; }};
+  ValueThrottle throttle{{.committing = 100 * mebibyte, .reading = 10},
+                         [this] { return pressure; }};
   int admitted = 0;
 };
 
 TEST_CASE("large writes beyond the commit budget wait for earlier ones") {
   ThrottledEngine node;
-  for (int i = 0; i < 5; ++i) node.begin(50);
+  for (int i = 0; i < 5; ++i) node.begin(50 * mebibyte);
   CHECK(node.admitted_after(500) == 2);
   CHECK(node.admitted_after(1000) == 4);
   CHECK(node.admitted_after(3000) == 5);
@@ -40,7 +43,7 @@ TEST_CASE("large writes beyond the commit budget wait for earlier ones") {
 TEST_CASE("a large write waits for a flush backlog, at most until its deadline") {
   ThrottledEngine node;
   node.pressure = {1000, "memtables"};
-  node.begin(10);
+  node.begin(mebibyte);
   CHECK(node.admitted_after(3000) == 0);
   SECTION("the backlog clears") {
     node.pressure = {};
@@ -50,12 +53,45 @@ TEST_CASE("a large write waits for a flush backlog, at most until its deadline")
   node.admitted_after(2000);
 }
 
-TEST_CASE("a large write leaves headroom to small ones for half of its time") {
+TEST_CASE("the write rate falls steadily with the backlog, and outlasts a long merge") {
+  constexpr unsigned runs_max = 24;
+  CHECK(pacing_delay(500, 64 * mebibyte) == Duration());
+  Duration total{}, last{};
+  for (unsigned runs = runs_max / 2 + 1; runs < runs_max; ++runs) {
+    const Duration filling = pacing_delay(1000 * runs / runs_max, 64 * mebibyte);
+    CHECK(filling > last);
+    CHECK((last == Duration() || filling < 3 * last));
+    total += last = filling;
+  }
+  CHECK(total > std::chrono::minutes(2));
+}
+
+TEST_CASE("small writes are paced only while a backlog grows") {
   ThrottledEngine node;
-  node.pressure = {750, "level 0"};
-  node.begin(10);
-  CHECK(node.admitted_after(1900) == 0);
-  CHECK(node.admitted_after(200) == 1);
+  const auto is_paced = [&node](unsigned permille, const char* reason) {
+    node.pressure = {permille, reason};
+    return node.throttle.applies_to({1, 100, 100});
+  };
+  CHECK_FALSE(is_paced(500, "level 0"));
+  CHECK_FALSE(is_paced(1000, "level 0"));
+  CHECK_FALSE(is_paced(750, "disk space"));
+  CHECK(is_paced(750, "level 0"));
+  for (int i = 0; i < 1000; ++i) node.begin(12 * 1024 - 256);  // a second's worth
+  CHECK(node.admitted_after(250) == 256);
+  CHECK(node.admitted_after(250) == 512);
+  CHECK(node.admitted_after(2000) == 1000);
+}
+
+TEST_CASE("a large write is paced for at most half of its time, and delays no small one") {
+  ThrottledEngine node;
+  node.pressure = {950, "level 0"};
+  node.begin(16 * mebibyte);
+  node.begin(100);
+  CHECK(node.admitted_after(10) == 1);
+  CHECK(node.admitted_after(1900) == 1);
+  CHECK(node.admitted_after(200) == 2);
+  node.begin(mebibyte / 8);  // does not pay for the excess of the first
+  CHECK(node.admitted_after(200) == 3);
   node.admitted_after(2000);
 }
 
@@ -83,7 +119,7 @@ TEST_CASE("a large read waits for the memory of earlier reads, at most until its
 TEST_CASE("a large write does not wait for a full disk") {
   ThrottledEngine node;
   node.pressure = {1000, "disk space"};
-  node.begin(10);
+  node.begin(mebibyte);
   CHECK(node.admitted_after(1) == 1);
   node.admitted_after(2000);
 }

@@ -1,5 +1,5 @@
-// Makes operations on large values wait for their turn, so that they neither fail nor exhaust
-// memory.
+// Makes writes wait while storage is behind, and operations on large values wait for their turn, so
+// that they neither fail nor exhaust memory.
 #pragma once
 
 #include "engine/db.hpp"
@@ -7,20 +7,34 @@
 #include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <utility>
 
 namespace ouro::kv {
 
-/// The engine rejects a commit when its queue is full or when flushing or compaction is behind. A
-/// few large values are enough for that, so they pass through here first, on coordinators and
-/// replicas alike. A write's permit covers only the local commit, and replicas serve reads without
-/// a permit, so nodes cannot deadlock on each other's permits. One per node; usable from every
-/// loop.
+/// Writes that are committed together.
+struct WriteDemand {
+  std::size_t writes = 1;
+  std::size_t bytes = 0;    ///< Of all their values.
+  std::size_t largest = 0;  ///< Of the largest value.
+  Instant deadline = Instant::max();
+};
+
+/// The time that `bytes` of memtable take at the write rate that a backlog of `permille` allows.
+/// Zero up to half of the engine's limit. From there the rate falls steadily, so that the rest of
+/// the limit outlasts the largest merge. `permille` is below 1000.
+Duration pacing_delay(unsigned permille, std::size_t bytes);
+
+/// The engine rejects a commit when its queue is full or when flushing or compaction is behind. So
+/// large values always pass through here first, and all writes do while a backlog grows, on
+/// coordinators and replicas alike. A write's permit covers only the local commit, and replicas
+/// serve reads without a permit, so nodes cannot deadlock on each other's permits. One per node;
+/// usable from every loop.
 class ValueThrottle {
  public:
-  /// Values up to this size are not throttled.
+  /// Values up to this size need no permit.
   static constexpr std::size_t small_value = std::size_t{16} << 10;
 
   /// In bytes of large values.
@@ -32,25 +46,27 @@ class ValueThrottle {
   ValueThrottle(Limits limits, std::function<engine::Pressure()> pressure)
       : committing_(limits.committing), reading_(limits.reading), pressure_(std::move(pressure)) {}
 
-  /// Waits until the engine can take `bytes` more, but not beyond `deadline` (ten
-  /// seconds if there is none). The caller then attempts the write either way, and keeps the permit
-  /// until it is done. `clock` is that of the calling loop.
-  Task<Semaphore::Permit> admit_write(Clock& clock, std::size_t bytes, Instant deadline) const;
+  /// Waits until the engine can take the writes, but not beyond their deadline (ten seconds if
+  /// there is none). The caller then attempts them either way, and keeps the permit until they are
+  /// done. `clock` is that of the calling loop.
+  Task<Semaphore::Permit> admit_write(Clock& clock, WriteDemand demand) const;
 
-  /// Whether a group of writes with `bytes` in all, the largest with `largest`, must pass
-  /// admit_write(). Small values in a group stay ahead of large ones, unless they are very many or
-  /// the engine would reject them.
-  bool applies_to(std::size_t bytes, std::size_t largest) const;
+  /// Whether the writes must pass admit_write().
+  bool applies_to(const WriteDemand& demand) const;
 
   /// Bytes of the values that reads keep in memory.
   const Semaphore& reading() const { return reading_; }
 
  private:
-  bool is_behind(unsigned permille) const;
+  /// The engine's pressure in thousandths if waiting lowers it, else 0.
+  unsigned backlog() const;
 
   Semaphore committing_;
   Semaphore reading_;
   std::function<engine::Pressure()> pressure_;
+  // When the paced writes admitted so far have had their time. Large ones queue separately, so that
+  // one of them does not delay all small ones.
+  mutable std::atomic<Instant> small_turn_{}, large_turn_{};
 };
 
 }  // namespace ouro::kv

@@ -15,31 +15,25 @@ std::size_t written_bytes(const LocalWrite& write) {
 
 std::size_t written_bytes(const AddressedFrame& told) { return bytes_of(told.frame); }
 
-/// What ValueThrottle needs to know of writes that are committed together.
-struct WriteDemand {
-  template <class Write>
-  explicit WriteDemand(std::span<const Write> writes) : deadline(writes.front().deadline) {
-    for (const Write& write : writes) {
-      const std::size_t size = written_bytes(write);
-      bytes += size;
-      largest = std::max(largest, size);
-    }
+template <class Write>
+WriteDemand demand_of(std::span<const Write> writes) {
+  WriteDemand demand{.writes = writes.size(), .deadline = writes.front().deadline};
+  for (const Write& write : writes) {
+    const std::size_t size = written_bytes(write);
+    demand.bytes += size;
+    demand.largest = std::max(demand.largest, size);
   }
-
-  std::size_t bytes = 0;
-  std::size_t largest = 0;
-  Instant deadline;
-};
+  return demand;
+}
 
 template <class T>
 Task<T> write_when_admitted(Homes::Home home, WriteDemand demand, Task<T> write) {
-  const Semaphore::Permit permit =
-      co_await home.throttle->admit_write(home.loop->clock(), demand.bytes, demand.deadline);
+  const Semaphore::Permit permit = co_await home.throttle->admit_write(home.loop->clock(), demand);
   co_return co_await std::move(write);
 }
 
 bool is_throttled(const Homes::Home& home, const WriteDemand& demand) {
-  return home.throttle != nullptr && home.throttle->applies_to(demand.bytes, demand.largest);
+  return home.throttle != nullptr && home.throttle->applies_to(demand);
 }
 
 template <class T>
@@ -62,7 +56,7 @@ Task<bool> covered_in(const RemoteOwners* remote, ArcId arc, cluster::RegionId r
 
 Task<Result<Coordinated>> Homes::coordinate(LocalWrite write) {
   const ArcId arc = write.arc;
-  const WriteDemand demand(std::span<const LocalWrite>(&write, 1));
+  const WriteDemand demand = demand_of(std::span<const LocalWrite>(&write, 1));
   return at_home(
       arc, throttled(home(arc), demand, home(arc).store->writer().coordinate(std::move(write))));
 }
@@ -70,7 +64,7 @@ Task<Result<Coordinated>> Homes::coordinate(LocalWrite write) {
 void Homes::start_writes(std::vector<LocalWrite> writes, const Nursery::Ticket& work,
                          ProgressHandler progress) {
   const ArcId arc = writes.front().arc;
-  const WriteDemand demand{std::span<const LocalWrite>(writes)};
+  const WriteDemand demand = demand_of(std::span<const LocalWrite>(writes));
   KeyWriter& writer = home(arc).store->writer();
   const asio::any_io_executor caller = home(here_).loop->executor();
   if (loop_of(arc) == here_ && !is_throttled(home(arc), demand))
@@ -88,7 +82,7 @@ void Homes::start_writes(std::vector<LocalWrite> writes, const Nursery::Ticket& 
 void Homes::start_frames(std::vector<AddressedFrame> frames, engine::Durability durability,
                          const Nursery::Ticket& work, FramesHandler done) {
   const ArcId arc = frames.front().arc;
-  const WriteDemand demand{std::span<const AddressedFrame>(frames)};
+  const WriteDemand demand = demand_of(std::span<const AddressedFrame>(frames));
   if (loop_of(arc) != here_ || is_throttled(home(arc), demand))
     return work.spawn(report_frames(apply_all(std::move(frames), durability), std::move(done)));
   home(arc).store->writer().start_frames(
@@ -101,7 +95,7 @@ void Homes::start_frames(std::vector<AddressedFrame> frames, engine::Durability 
 Task<std::vector<FrameResult>> Homes::apply_all(std::vector<AddressedFrame> frames,
                                                 engine::Durability durability) {
   const ArcId arc = frames.front().arc;
-  const WriteDemand demand{std::span<const AddressedFrame>(frames)};
+  const WriteDemand demand = demand_of(std::span<const AddressedFrame>(frames));
   auto task = home(arc).store->writer().apply_all(std::move(frames), durability);
   return at_home(arc, throttled(home(arc), demand, std::move(task)));
 }
@@ -113,7 +107,7 @@ Task<Status> Homes::sync(std::vector<ArcId> arcs) {
 
 Task<Status> Homes::apply(AddressedFrame told, engine::Durability durability) {
   const ArcId arc = told.arc;
-  const WriteDemand demand(std::span<const AddressedFrame>(&told, 1));
+  const WriteDemand demand = demand_of(std::span<const AddressedFrame>(&told, 1));
   auto task = home(arc).store->writer().apply(std::move(told), durability);
   return at_home(arc, throttled(home(arc), demand, std::move(task)));
 }

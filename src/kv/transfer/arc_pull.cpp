@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/coding.hpp"
+#include "kv/flow/value_throttle.hpp"
 #include "kv/storage/range_reconciler.hpp"
 #include "kv/transfer/transfer_cost.hpp"
 #include "runtime/bulk_call.hpp"
@@ -22,6 +23,8 @@ constexpr std::chrono::seconds response_timeout{20};
 constexpr Duration retry_pause = 200ms;
 /// A pull fails once its source has been silent for so long, so that the caller can try another.
 constexpr Duration source_silence_max = 3s;
+/// The longest that a chunk waits for this node's storage to catch up.
+constexpr Duration backlog_wait_max = 4s;
 constexpr unsigned chunk_attempts = 3;
 constexpr unsigned rounds_max = 16;
 /// Unreadable local ranges that one pull skips. The next pull continues after them.
@@ -496,6 +499,13 @@ Task<Result<Chunk>> ArcPull::fetch(bool streams, bool filtered) {
       count_received(chunk->entries.size(), payload_bytes(*chunk));
       ++pulled_.chunks;
       co_await parts_.governor.admit(throttle_cost(*chunk, streams) + std::exchange(owed_, 0));
+      if (parts_.throttle != nullptr) {
+        // As one large value, so that it does not delay the small writes of clients.
+        const std::size_t bytes = payload_bytes(*chunk);
+        const WriteDemand demand{chunk->entries.size(), bytes, bytes,
+                                 parts_.clock.now() + backlog_wait_max};
+        co_await parts_.throttle->admit_write(parts_.clock, demand);
+      }
       chunk_bytes_ = next_chunk_bytes(chunk_bytes_, parts_.clock.now() - asked);
       co_return chunk;
     }

@@ -21,6 +21,8 @@
 
 namespace ouro::kv {
 
+class ValueThrottle;
+
 /// Written by pulls on the arc's home loop, and read from any loop.
 struct PullProgress {
   std::atomic<std::uint64_t> keys{0}, bytes{0};
@@ -69,6 +71,7 @@ class TransferReceiver {
     Governor& governor;
     ScanLimits limits = {};  ///< Of drop().
     ScanLimits pull_limits = limits;
+    const ValueThrottle* throttle = nullptr;  ///< Null: chunks do not wait for compaction.
   };
   /// What the receiver shares with its pulls.
   struct State {

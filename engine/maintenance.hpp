@@ -26,6 +26,9 @@ struct MaintenancePolicy {
   /// Whether this put may be written to the disk reserve. A batch may use the reserve if all of its
   /// puts may; removes always may. Null: no put may. Called on the thread that commits.
   std::function<bool(TableId table, std::string_view value)> may_use_reserve = {};
+  /// Compacts instead of Lanes::compaction while compaction keeps up. For a thread of low priority,
+  /// which a busy machine may starve. Outlives the database. Null: the first of those lanes does.
+  Lane* idle_compaction = nullptr;
 };
 
 enum class WriteState : std::uint8_t {

@@ -14,7 +14,7 @@ CompactionScheduler::CompactionScheduler(const DbConfig& config, const Parts& pa
       errors_(parts.errors),
       versions_(parts.versions),
       space_(parts.space),
-      scheduled_(config.lanes.compaction.size()) {}
+      scheduled_(config.lanes.compaction.size() + 1) {}
 
 CompactionScheduler::Pause::Pause(CompactionScheduler& scheduler)
     : scheduler_(scheduler), lock_(scheduler.mutex_) {
@@ -37,16 +37,12 @@ Status CompactionScheduler::Pause::drain() {
   return errors.is_unusable(LogKind::manifest) ? Status(errors.closed()) : Status();
 }
 
-// One lane while it keeps up; with level 0 half way from its limit to the stop, all of them.
-std::size_t CompactionScheduler::wanted_lanes() const {
+// Level 0 is a quarter of the way from its limit to the stop, or writes are already rejected.
+bool CompactionScheduler::is_behind() const {
   const Options& options = config_.options;
-  const std::size_t lanes = config_.lanes.compaction.size();
-  if (pauses_.load() > 0) return lanes;  // a caller waits
-  if (state_.waiting_memtables() >= options.memtables_max) return lanes;
-  const std::size_t runs = state_.level0_runs();
-  if (runs <= options.level0_runs_max) return 1;
-  const std::size_t span = std::max(1u, (options.level0_runs_stop - options.level0_runs_max) / 2);
-  return std::min(lanes, 1 + (runs - options.level0_runs_max) * lanes / span);
+  const std::size_t slack = std::max(1u, (options.level0_runs_stop - options.level0_runs_max) / 4);
+  return state_.level0_runs() >= options.level0_runs_max + slack ||
+         state_.waiting_memtables() >= options.memtables_max;
 }
 
 void CompactionScheduler::schedule() {
@@ -56,10 +52,18 @@ void CompactionScheduler::schedule() {
 
 void CompactionScheduler::wake_lanes() {
   if (errors_.is_unusable(LogKind::manifest)) return;
-  const std::size_t lanes = wanted_lanes();
-  for (std::size_t lane = 0; lane < lanes; ++lane)
-    if (!scheduled_[lane].exchange(true))
-      config_.post(*config_.lanes.compaction[lane], [this, lane] { compaction_job(lane); });
+  const std::vector<Lane*>& lanes = config_.lanes.compaction;
+  const auto wake = [this](Lane& lane, std::size_t number) {
+    if (!scheduled_[number].exchange(true))
+      config_.post(lane, [this, number] { compaction_job(number); });
+  };
+  if (pauses_.load() > 0 || is_behind()) {
+    for (std::size_t number = 0; number < lanes.size(); ++number) wake(*lanes[number], number);
+  } else if (config_.managed.load() && config_.policy.idle_compaction != nullptr) {
+    wake(*config_.policy.idle_compaction, lanes.size());
+  } else {
+    wake(*lanes.front(), 0);
+  }
 }
 
 void CompactionScheduler::compaction_job(std::size_t lane) {

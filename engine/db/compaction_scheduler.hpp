@@ -73,8 +73,8 @@ class CompactionScheduler {
   void add_to(Stats& stats) const;
 
  private:
-  std::size_t wanted_lanes() const;
-  /// Keeps as many lanes at work as the backlog requires.
+  bool is_behind() const;
+  /// Keeps one lane at work, or all of them while compaction is behind or a caller waits.
   void wake_lanes();
   void compaction_job(std::size_t lane);
 
@@ -99,7 +99,7 @@ class CompactionScheduler {
   std::shared_ptr<RunningCompaction> running_;  // guarded by mutex_; null if none runs
   std::atomic<unsigned> pauses_{0};             // written under mutex_
   std::atomic<bool> resting_{false};
-  std::vector<std::atomic<bool>> scheduled_;  // by lane
+  std::vector<std::atomic<bool>> scheduled_;  // by lane; the last is the idle lane
   Counter compactions_, bytes_read_, bytes_written_;
 };
 

@@ -34,6 +34,7 @@ struct Manners {
 // may otherwise wait until that one's is over (Linux 6.12 and later: EEVDF, PREEMPT_SHORT). Threads
 // that ask for nothing have a few milliseconds.
 Manners manners_of(LaneClass lane_class) {
+  if (lane_class == LaneClass::urgent) return {PRIO_MIN, 20'000'000};
   return lane_class == LaneClass::bulk ? Manners{15, 100'000'000} : Manners{5, 20'000'000};
 }
 
@@ -49,8 +50,9 @@ void yield_to_foreground(LaneClass lane_class) {
 }  // namespace
 
 LaneClass lane_class(const std::string& name) {
-  for (const char* const background : {"flush", "list", "transfer", "scrub", "plan"})
+  for (const char* const background : {"flush", "list", "transfer", "scrub", "plan", "reclaim"})
     if (name.starts_with(background)) return LaneClass::background;
+  if (name.starts_with("merge")) return LaneClass::urgent;
   return name.starts_with("compact") ? LaneClass::bulk : LaneClass::foreground;
 }
 

@@ -16,11 +16,13 @@ enum class LaneClass : std::uint8_t {
   foreground,
   background,  ///< Yields to the others: SCHED_BATCH, a nice value of 5, slices of 20 ms.
   bulk,        ///< Yields to those too, as nothing waits for it by itself: nice 15, 100 ms.
+  urgent,      ///< Batch work that requests wait for: the process's nice value, slices of 20 ms.
 };
 
 /// By what its name begins with. "compact": bulk. "flush", "list", "transfer", "scrub" and "plan":
 /// background, for writes stop for want of flushes long before they stop for want of compactions,
-/// and who asks for a list or a plan waits for it.
+/// and who asks for a list or a plan waits for it. "reclaim" holds up compaction, and is background
+/// too. "merge": urgent.
 LaneClass lane_class(const std::string& name);
 
 /// One thread and its queue. The queue itself has no bound: whoever posts limits what is under way.

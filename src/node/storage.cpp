@@ -19,14 +19,10 @@ namespace {
 // Metadata is small: a few kilobytes and a change now and then.
 constexpr std::size_t meta_memtable_bytes = std::size_t{4} << 20;
 constexpr std::size_t meta_memory_bytes = std::size_t{32} << 20;
-// The second one works only while compaction falls behind.
-constexpr std::size_t compaction_lanes_max = 2;
-// A read that the disk answers late has clients waiting behind it, and disks do several at once.
-constexpr std::size_t read_lanes_count = 8;
 
-std::unique_ptr<Lane> make_read_lanes(World& world) {
+std::unique_ptr<Lane> make_read_lanes(World& world, std::size_t count) {
   std::vector<std::unique_ptr<Lane>> lanes;
-  for (std::size_t lane = 0; lane < read_lanes_count; ++lane)
+  for (std::size_t lane = 0; lane < count; ++lane)
     lanes.push_back(world.make_lane("read-" + std::to_string(lane)));
   return std::make_unique<LanePool>(std::move(lanes));
 }
@@ -95,18 +91,19 @@ Result<Storage> Storage::open(World& world, const NodeConfig& config) {
   storage.commit_lane = world.make_lane("commit");
   storage.flush_lane = world.make_lane("flush");
   std::vector<Lane*> compaction;
-  for (std::size_t lane = 0; lane < compaction_lanes_max; ++lane) {
-    storage.compaction_lanes.push_back(world.make_lane("compact-" + std::to_string(lane)));
+  for (std::size_t lane = 0; lane < config.compaction_threads; ++lane) {
+    storage.compaction_lanes.push_back(world.make_lane("merge-" + std::to_string(lane)));
     compaction.push_back(storage.compaction_lanes.back().get());
   }
-  storage.read_lanes = make_read_lanes(world);
+  storage.idle_compaction_lane = world.make_lane("compact");
+  storage.read_lanes = make_read_lanes(world, config.read_threads);
   storage.meta_lane = world.make_lane("meta-commit");
   storage.meta_background = world.make_lane("meta-compact");
   storage.scrub_lane = world.make_lane("scrub");
   storage.transfer_lane = world.make_lane("transfer");
   storage.plan_lane = world.make_lane("plan");
   storage.list_lane = world.make_lane("list");
-  storage.upkeep_lane = world.make_lane("compact-upkeep");
+  storage.upkeep_lane = world.make_lane("reclaim");
 
   DatabaseOpeners open;
   open.meta = [&, identity = world.loop(0).random().next()] {
@@ -127,7 +124,8 @@ Result<Storage> Storage::open(World& world, const NodeConfig& config) {
   // Raft repeats a failed commit and lets another node lead. The home loops count on every commit
   // that was queued.
   engine::maintenance(*storage.meta).manage({});
-  engine::maintenance(*storage.data).manage({true, is_written_by_deletes});
+  engine::maintenance(*storage.data)
+      .manage({true, is_written_by_deletes, storage.idle_compaction_lane.get()});
   return storage;
 }
 

@@ -53,7 +53,7 @@ struct Storage {
 
   // Lanes outlive the databases that work on them: declared before.
   std::unique_ptr<Lane> commit_lane, flush_lane, read_lanes, meta_lane, meta_background, scrub_lane,
-      transfer_lane, plan_lane, list_lane, upkeep_lane;
+      transfer_lane, plan_lane, list_lane, upkeep_lane, idle_compaction_lane;
   std::vector<std::unique_ptr<Lane>> compaction_lanes;
   std::unique_ptr<kv::ExpiryHorizon> horizon = std::make_unique<kv::ExpiryHorizon>();
   std::unique_ptr<engine::Db> meta;

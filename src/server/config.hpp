@@ -73,6 +73,8 @@ struct Config {
   std::string log_level = "info";
   std::size_t memory_mib = 512;
   std::size_t memtable_mib = 64;
+  std::optional<std::size_t> read_threads;        ///< Default: see storage_threads().
+  std::optional<std::size_t> compaction_threads;  ///< Likewise.
   std::string encryption_key_file;     ///< At most one of the two; neither: no encryption at rest.
   std::string encryption_key_command;  ///< Prints what the key file would contain.
   std::size_t scrub_mib_per_second = 8;      ///< 0: what is on disk is not read over for damage.

@@ -19,6 +19,7 @@ server = declare_dependency(
     'serve_config.cpp',
     'service_manager.cpp',
     'settings.cpp',
+    'settings_text.cpp',
     'span_export.cpp',
     'startup_server.cpp',
     'tls/security_directory.cpp',

@@ -24,6 +24,11 @@ std::size_t loop_count(const Config& config, const net::CgroupLimits& limits) {
   return config.loops.value_or(std::min(net::usable_cpus(limits), loops_max));
 }
 
+StorageThreads storage_threads(const Config& config, std::size_t loops) {
+  return {config.read_threads.value_or(std::clamp<std::size_t>(4 * loops, 8, 64)),
+          config.compaction_threads.value_or(std::clamp<std::size_t>(loops / 2, 2, 16))};
+}
+
 void fit_default_memory(Config& config, const net::CgroupLimits& limits) {
   if (!limits.memory_bytes || config.origins.contains("memory_mib")) return;
   config.memory_mib =
@@ -48,11 +53,12 @@ ProcessBudget::ProcessBudget(const Config& config, const net::CgroupLimits& limi
       watches_max_(watch_limit(net::raise_open_files_limit())),
       waiting_(waiting_limit(net::open_files_limit())) {
   const std::uint64_t files = net::open_files_limit();
+  const StorageThreads threads = storage_threads(config, loops_);
   spdlog::info(
       R"(msg="process limits" loops={} memory_mib={} memory_bound_mib={} open_files_max={} )"
-      "open_files_reserved={} watches_max={}",
+      "open_files_reserved={} watches_max={} read_threads={} compaction_threads={}",
       loops_, config.memory_mib, memory_.process >> 20, files, net::reserved_descriptors(files),
-      watches_max_);
+      watches_max_, threads.reads, threads.compaction);
   if (!limits.memory_bytes || memory_.process <= *limits.memory_bytes) return;
   exceeded_memory_limit_ = limits.memory_bytes;
   spdlog::warn(

@@ -21,6 +21,12 @@ namespace ouro::server {
 /// The setting `loops`, or one per usable CPU.
 std::size_t loop_count(const Config& config, const net::CgroupLimits& limits);
 
+struct StorageThreads {
+  std::size_t reads = 0, compaction = 0;
+};
+/// The settings read_threads and compaction_threads, or what suits a node with `loops` event loops.
+StorageThreads storage_threads(const Config& config, std::size_t loops);
+
 /// Lowers memory_mib to fit the cgroup's memory limit, unless it was set explicitly.
 void fit_default_memory(Config& config, const net::CgroupLimits& limits);
 

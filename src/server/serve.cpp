@@ -415,6 +415,9 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
     post_to(world.loop(0).executor(), [&running, why = std::move(why)] { running->must_end(why); });
   };
   node::NodeConfig told = node_config(config);
+  const StorageThreads threads = storage_threads(config, world.loop_count());
+  told.read_threads = threads.reads;
+  told.compaction_threads = threads.compaction;
   told.refilling = [&startup, &world](double remaining) {
     post_to(world.loop(0).executor(), [&startup, remaining] { startup.report_refill(remaining); });
   };

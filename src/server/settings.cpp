@@ -1,12 +1,10 @@
 #include "server/settings.hpp"
 
 #include "server/identity_config.hpp"
-#include "server/secret_command.hpp"
 #include "server/span_export.hpp"
 #include "server/tls/tls_settings.hpp"
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
@@ -252,6 +250,20 @@ constexpr std::array table{
          .least = 1,
          .most = 1 << 12,
          .help = "Size in MiB at which a memtable is flushed; counts toward memory_mib."}),
+    plain<&Config::read_threads>(
+        {.name = "read_threads",
+         .kind = Kind::number,
+         .least = 1,
+         .most = 256,
+         .help = "Threads for reads that wait for the disk. If not set, four per event loop, from "
+                 "8 to 64."}),
+    plain<&Config::compaction_threads>(
+        {.name = "compaction_threads",
+         .kind = Kind::number,
+         .least = 1,
+         .most = 64,
+         .help = "Threads that compact while compaction is behind. If not set, one per two event "
+                 "loops, from 2 to 16."}),
     plain<&Config::encryption_key_file>(
         {.name = "encryption_key_file",
          .value = "FILE",
@@ -437,58 +449,6 @@ std::string flag_name(const Setting& setting) {
   std::string name = "--" + std::string(setting.name);
   std::ranges::replace(name, '_', '-');
   return name;
-}
-
-std::string displayed(const Setting& setting, const std::string& text) {
-  return setting.value == "COMMAND" ? redacted_command(text) : text;
-}
-
-std::string toml_line(const Setting& setting, const std::string& text) {
-  std::string value = text;
-  if (setting.kind == Kind::number && text.empty()) value = std::to_string(setting.least);
-  if (setting.kind == Kind::text || setting.kind == Kind::collector) value = toml_quoted(text);
-  if (setting.kind == Kind::list || setting.kind == Kind::places) {
-    value = "[";
-    for (std::size_t at = 0; at < text.size(); at = std::min(text.find(',', at), text.size()) + 1)
-      value += (at == 0 ? "" : ", ") + toml_quoted(text.substr(at, text.find(',', at) - at));
-    value += "]";
-  }
-  return fmt::format("{} = {}\n", setting.name, value);
-}
-
-std::string settings_json(const Config& config) {
-  nlohmann::ordered_json all = nlohmann::ordered_json::array();
-  for (const Setting& setting : settings()) {
-    const auto origin = config.origins.find(setting.name);
-    all.push_back(
-        {{"name", setting.name},
-         {"value", displayed(setting, setting.show(config))},
-         {"origin", name(origin != config.origins.end() ? origin->second : Origin::standard)},
-         {"live", setting.live}});
-  }
-  return nlohmann::ordered_json{{"settings", all}}.dump();
-}
-
-std::string sample_file() {
-  const Config standard;
-  std::string text =
-      "# Ouro node configuration. Flags override the environment, which overrides this file.\n"
-      "# All settings are listed with their defaults. Validate with `ouro config check FILE`.\n";
-  for (const Setting& setting : settings())
-    text += fmt::format("\n# {}\n#{}", setting.help, toml_line(setting, setting.show(standard)));
-  return text;
-}
-
-std::string settings_table() {
-  const Config standard;
-  std::string text = "| setting | environment | default | meaning |\n|---|---|---|---|\n";
-  for (const Setting& setting : settings()) {
-    const std::string shown = setting.show(standard);
-    text += fmt::format("| `{}` | `{}` | {} | {}{} |\n", setting.name, environment_name(setting),
-                        shown.empty() ? "" : "`" + shown + "`", setting.help,
-                        setting.live ? " Reloadable." : "");
-  }
-  return text;
 }
 
 }  // namespace ouro::server

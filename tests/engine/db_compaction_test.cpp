@@ -1,4 +1,5 @@
 // Compaction under a database: who works on it, and what happens when a part fails.
+#include "engine/maintenance.hpp"
 #include "tests/engine/db_fixture.hpp"
 
 #include <optional>
@@ -64,6 +65,26 @@ struct Lively {
   sim::QueueLane commit, flush, compaction[3];
   std::unique_ptr<Db> db;
 };
+
+TEST_CASE("a starved idle lane does not hold up compaction once level 0 grows", "[engine]") {
+  sim::QueueLane idle;
+  Lively f;
+  maintenance(*f.db).manage({.idle_compaction = &idle});
+  f.run_lanes();
+  f.add_run(1);
+  f.add_run(2);
+  CHECK(f.busy_lanes() == 0);
+  REQUIRE(idle.waiting() == 1);
+  idle.run_one();  // begins the merge, and never gets the processor again
+  for (std::uint64_t run = 3; run <= 6; ++run) f.add_run(run);
+  CHECK(f.busy_lanes() == 3);
+  const Content before = f.content();
+  f.run_lanes();
+  CHECK(f.db->stats().files_per_level[0] < 3);
+  CHECK(f.content() == before);
+  f.db.reset();
+  idle.drop_all();
+}
 
 TEST_CASE("one lane compacts while it keeps up, all when level 0 grows", "[engine]") {
   Lively f;

@@ -85,6 +85,8 @@ TEST_CASE("flush and lists run behind the others, and compaction behind flush") 
   CHECK(lane_class("list") == LaneClass::background);
   CHECK(lane_class("plan") == LaneClass::background);
   CHECK(lane_class("compact-2") == LaneClass::bulk);
+  CHECK(lane_class("reclaim") == LaneClass::background);
+  CHECK(lane_class("merge-1") == LaneClass::urgent);
   CHECK(lane_class("commit") == LaneClass::foreground);
 }
 
@@ -98,6 +100,7 @@ TEST_CASE("a lane's thread yields as its class says") {
   const int usual = nice_of(LaneClass::foreground);
   CHECK(nice_of(LaneClass::background) == std::max(usual, 5));
   CHECK(nice_of(LaneClass::bulk) == std::max(usual, 15));
+  CHECK(nice_of(LaneClass::urgent) == usual);
 }
 
 }  // namespace

@@ -60,5 +60,19 @@ TEST_CASE("equal client and peer ports are rejected") {
   }
 }
 
+TEST_CASE("storage threads follow the event loops unless they are set") {
+  Config config;
+  CHECK(storage_threads(config, 1).reads == 8);
+  CHECK(storage_threads(config, 1).compaction == 2);
+  CHECK(storage_threads(config, 12).reads == 48);
+  CHECK(storage_threads(config, 12).compaction == 6);
+  CHECK(storage_threads(config, 256).reads == 64);
+  CHECK(storage_threads(config, 256).compaction == 16);
+  config.read_threads = 3;
+  config.compaction_threads = 1;
+  CHECK(storage_threads(config, 12).reads == 3);
+  CHECK(storage_threads(config, 12).compaction == 1);
+}
+
 }  // namespace
 }  // namespace ouro::server::process_budget_test

@@ -18,7 +18,8 @@ void StrongDatabase::prepare(World& world) {
   if (upkeep_) return;
   commit_ = world.make_lane("strong-commit");
   flush_ = world.make_lane("flush-strong");
-  compaction_ = world.make_lane("compact-strong");
+  compaction_ = world.make_lane("merge-strong");
+  idle_compaction_ = world.make_lane("compact-strong");
   upkeep_ = world.make_lane("strong-upkeep");
 }
 
@@ -47,7 +48,8 @@ Status StrongDatabase::open(FileSystem& files, const Options& options) {
   if (!opened) return opened.error();
   db_ = std::move(*opened);
   // The hosts count on every commit that was queued, and limit their use of the reserve.
-  engine::maintenance(*db_).manage({true, [](engine::TableId, std::string_view) { return true; }});
+  engine::maintenance(*db_).manage(
+      {true, [](engine::TableId, std::string_view) { return true; }, idle_compaction_.get()});
   open_.store(db_.get());
   return {};
 }

@@ -48,7 +48,7 @@ class StrongDatabase {
 
  private:
   // Lanes outlive the database that works on them.
-  std::unique_ptr<Lane> commit_, flush_, compaction_;
+  std::unique_ptr<Lane> commit_, flush_, compaction_, idle_compaction_;
   std::unique_ptr<engine::Db> db_;
   std::unique_ptr<Lane> upkeep_;
   std::atomic<engine::Db*> open_ = nullptr;

@@ -32,6 +32,9 @@ struct OpenOptions {
   bool tokens = false;
   /// log_bytes() will be asked. Costs some engines a little, so only where it is the question.
   bool count_log = false;
+  /// Not 0: replaces cache_bytes with one budget for memtables, indexes, filters and blocks. A
+  /// memtable is an eighth of it. LevelDB has no such budget.
+  std::size_t memory_bytes = 0;
 };
 
 /// Pairs for writers that run at the same time. Safe to use from any thread.

@@ -2,6 +2,7 @@
 #include "bench/engine/engine.hpp"
 #include "bench/engine/process.hpp"
 #include "engine/db.hpp"
+#include "engine/partitioned_tables.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/thread_lane.hpp"
 
@@ -27,6 +28,7 @@ engine::Options options_for(const OpenOptions& open) {
   options.memtables_max = memtables_max;
   options.block_bytes = block_bytes;
   options.memory_bytes = open.cache_bytes + options.memtables_max * options.memtable_bytes;
+  if (open.memory_bytes != 0) options.memory_bytes = open.memory_bytes;
   options.table_file_bytes = table_file_bytes;
   options.filter_bits_per_key = filter_bits;
   options.compress = true;
@@ -60,6 +62,7 @@ class Ouro final : public Engine {
     auto db = engine::Db::open(options_for(open), files_, {commit_, flush_, compaction_});
     if (!db) fail("ouro: " + to_string(db.error()));
     db_ = std::move(*db);
+    engine::enable_partitioned_tables(*db_);
   }
 
   void put(std::string_view key, std::string_view value) override {

@@ -1,5 +1,8 @@
 #include "bench/engine/process.hpp"
 
+#include "bench/engine/measure.hpp"
+
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -53,6 +56,16 @@ std::uint64_t disk_bytes(const std::string& directory) {
 }
 
 void write_back() { ::sync(); }
+
+void evict_files(const std::string& directory) {
+  write_back();  // dirty pages would stay
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory)) {
+    const int file = ::open(entry.path().c_str(), O_RDONLY | O_CLOEXEC);
+    if (file < 0 || ::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED) != 0)
+      fail(entry.path().string() + " cannot be removed from the page cache");
+    ::close(file);
+  }
+}
 
 void pause_milliseconds(int milliseconds) { ::poll(nullptr, 0, milliseconds); }
 

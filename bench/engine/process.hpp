@@ -20,6 +20,8 @@ double machine_load();
 std::uint64_t disk_bytes(const std::string& directory);
 /// Waits until the disks have all that was written so far, by anybody.
 void write_back();
+/// Removes the files under `directory` from the page cache.
+void evict_files(const std::string& directory);
 /// Waits without using the CPU.
 void pause_milliseconds(int milliseconds);
 

@@ -59,6 +59,8 @@ std::optional<double> Report::overwrite_ratio() const {
 }
 
 std::optional<double> Report::share_of_budget(const std::string& workload) const {
+  // The benchmark's own order of keys is nearly as large as that budget.
+  if (workload.starts_with("cold_")) return std::nullopt;
   const Shape shape = workload == "seed_shape" ? seed_shape(settings) : small_shape(settings);
   return quotient(median(workload, "ouro", "peak_memory"),
                   static_cast<double>(settings.cache_for(shape) + memtables_max * memtable_bytes));

@@ -91,6 +91,10 @@ std::string to_json(const Report& report) {
       report.ratio_to_rocksdb("disk_bytes", "disk_bytes"));
   add(json, report, "write_amplification", "write_amplification", "total",
       report.ratio_to_rocksdb("write_amplification", "total"));
+  rate("cold_fill");
+  rate("cold_get");
+  add(json, report, "cold_written", "cold_fill", "written",
+      report.ratio_to_rocksdb("cold_fill", "written"));
   add(json, report, "get_instructions", "callgrind", "get_instructions",
       report.ratio("callgrind", "get_instructions", false));
   add(json, report, "put_instructions", "callgrind", "put_instructions",

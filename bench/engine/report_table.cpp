@@ -159,6 +159,10 @@ std::string to_table(const Report& report) {
   table.figures("write amplification", "write_amplification", "total",
                 report.ratio_to_rocksdb("write_amplification", "total"), "<= 0.8", two_places);
   table.details("  logs / tables", "write_amplification", {"log", "tables"});
+  rate("cold: fill, writes/s", "cold_fill", ">= 2");
+  table.figures("  bytes written per byte", "cold_fill", "written",
+                report.ratio_to_rocksdb("cold_fill", "written"), "<= 1", two_places);
+  rate("cold: get, reads/s", "cold_get", ">= 1.2");
   table.figures("instructions per get", "callgrind", "get_instructions",
                 report.ratio("callgrind", "get_instructions", false), "");
   table.figures("instructions per put", "callgrind", "put_instructions",

@@ -9,6 +9,7 @@
 #include <rocksdb/statistics.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
+#include <rocksdb/write_buffer_manager.h>
 
 #include <algorithm>
 #include <memory>
@@ -25,7 +26,7 @@ void expect(const rocksdb::Status& status) {
   if (!status.ok()) fail("rocksdb: " + status.ToString());
 }
 
-std::shared_ptr<rocksdb::TableFactory> table_factory(std::size_t cache_bytes) {
+rocksdb::BlockBasedTableOptions table_options(std::size_t cache_bytes) {
   constexpr std::uint32_t format_version_min = 5;
   rocksdb::BlockBasedTableOptions table;
   table.block_size = block_bytes;
@@ -34,7 +35,23 @@ std::shared_ptr<rocksdb::TableFactory> table_factory(std::size_t cache_bytes) {
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(filter_bits));
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   table.block_cache = rocksdb::HyperClockCacheOptions(cache_bytes, block_bytes).MakeSharedCache();
-  return std::shared_ptr<rocksdb::TableFactory>(rocksdb::NewBlockBasedTableFactory(table));
+  return table;
+}
+
+// Charges everything to the block cache, and keeps the default proportions of the levels.
+void fit_budget(std::size_t bytes, rocksdb::Options& options,
+                rocksdb::BlockBasedTableOptions& table) {
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.cache_index_and_filter_blocks = true;
+  table.cache_index_and_filter_blocks_with_high_priority = true;
+  table.pin_top_level_index_and_filter = true;
+  table.pin_l0_filter_and_index_blocks_in_cache = true;
+  options.write_buffer_size = bytes / 8;
+  options.max_bytes_for_level_base = memtables_max * options.write_buffer_size;
+  options.target_file_size_base = options.write_buffer_size;
+  options.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(
+      memtables_max * options.write_buffer_size, table.block_cache);
 }
 
 rocksdb::Options options_for(const OpenOptions& open) {
@@ -48,7 +65,9 @@ rocksdb::Options options_for(const OpenOptions& open) {
   options.max_open_files = -1;
   options.bytes_per_sync = 1 << 20;
   options.level_compaction_dynamic_level_bytes = true;
-  options.table_factory = table_factory(open.cache_bytes);
+  auto table = table_options(open.memory_bytes != 0 ? open.memory_bytes : open.cache_bytes);
+  if (open.memory_bytes != 0) fit_budget(open.memory_bytes, options, table);
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   if (open.count_log) options.statistics = rocksdb::CreateDBStatistics();
   return options;
 }

@@ -26,6 +26,7 @@ struct Stage {
   std::vector<Workload> workloads;
   bool tokens = false;  ///< Peers store tokens as Ouro does.
   bool extra = false;   ///< Left out when a quick run on a busy machine is late.
+  bool cold = false;    ///< The data is 20 times the memory, and not in the page cache.
 };
 
 std::vector<Stage> stages_for(const Settings& settings) {
@@ -41,7 +42,12 @@ std::vector<Stage> stages_for(const Settings& settings) {
           {.name = "seed",
            .shape = seed,
            .workloads = {{"seed_fill", load, true}, {"seed_shape", get_uniform_and_hot}}},
-          {.name = "space", .shape = small, .workloads = space, .tokens = true, .extra = true}};
+          {.name = "space", .shape = small, .workloads = space, .tokens = true, .extra = true},
+          {.name = "cold",
+           .shape = cold_shape(settings),
+           .workloads = {{"cold_fill", fill_and_rest, true}, {"cold_get", get_cold}},
+           .tokens = true,
+           .cold = true}};
 }
 
 /// One round's work on one stage.
@@ -76,14 +82,19 @@ class StageRun {
     const std::string what = std::string(workload.name) + " of " + contestant.kind.name +
                              ", round " + std::to_string(round_ + 1);
     if (interrupted() || lost_.count(contestant.kind.name + stage.name) != 0) return;
+    if (stage.cold && contestant.kind.name == "leveldb") return;
     const std::string directory = directory_of(stage, contestant);
+    if (stage.cold && !workload.loads) evict_files(directory);
+    constexpr std::size_t data_per_memory = 20;
+    const std::size_t memory = stage.cold ? stage.shape.raw_bytes() / data_per_memory : 0;
     auto metrics = in_child([&] {
       const std::uint64_t seed = settings_.seed + round_;
       const Data data(stage.shape, settings_.seed);
       const auto engine = contestant.kind.open({.directory = directory,
                                                 .cache_bytes = settings_.cache_for(stage.shape),
                                                 .tokens = stage.tokens,
-                                                .count_log = workload.run == write_amplification});
+                                                .count_log = workload.run == write_amplification,
+                                                .memory_bytes = memory});
       return workload.run({*engine, data, settings_.effort, seed});
     });
     if (!metrics) {

@@ -43,6 +43,8 @@ inline Shape seed_shape(const Settings& settings) {
   return {settings.seed_shape_keys, 500, 500, true};
 }
 
+inline Shape cold_shape(const Settings& settings) { return {.keys = 10 * settings.keys}; }
+
 /// What --only takes.
 const std::vector<std::string>& workload_names();
 

@@ -137,15 +137,13 @@ void wait_until_idle() {
   }
 }
 
-}  // namespace
-
-Metrics load(const Run& run) {
+Metrics fill(const Run& run) {
   const std::vector<std::uint32_t> order = run.data.permutation(run.seed);
   BlockPlan plan = plan_for(run, order.size());
   plan.seconds_max = BlockPlan().seconds_max;
   KeyBlock keys(run.data, plan.block);
   std::size_t next = 0, first = 0;
-  Metrics metrics = run_blocks(
+  return run_blocks(
       plan,
       [&](std::size_t count) {
         first = next;
@@ -154,6 +152,12 @@ Metrics load(const Run& run) {
       [&](std::size_t i) {
         run.engine.put(keys[i], value_for(run.data, keys[i], order[first + i]));
       });
+}
+
+}  // namespace
+
+Metrics load(const Run& run) {
+  Metrics metrics = fill(run);
   const Instant begin = now();
   run.engine.settle();
   metrics["settle_s"] = seconds_since(begin);
@@ -164,6 +168,24 @@ Metrics load_and_rest(const Run& run) {
   const Metrics metrics = load(run);
   wait_until_idle();
   return metrics;
+}
+
+Metrics fill_and_rest(const Run& run) {
+  const std::uint64_t before = bytes_written();
+  Metrics metrics = fill(run);
+  run.engine.flush();
+  wait_until_idle();
+  const Shape& shape = run.data.shape();
+  metrics["written"] = static_cast<double>(bytes_written() - before) /
+                       static_cast<double>(shape.raw_bytes() + shape.keys * token_bytes);
+  return metrics;
+}
+
+Metrics get_cold(const Run& run) {
+  constexpr std::uint64_t keys_per_read = 250;
+  Effort effort = run.effort;
+  effort.reads = std::max<std::uint64_t>(run.data.shape().keys / keys_per_read, 1);
+  return measure_gets({run.engine, run.data, effort, run.seed}, run.data.shape().keys, 1, false);
 }
 
 Metrics get(const Run& run) {

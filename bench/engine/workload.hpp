@@ -30,6 +30,11 @@ struct Run {
 Metrics load(const Run& run);
 /// The same, and then waits until nothing is written any more.
 Metrics load_and_rest(const Run& run);
+/// Puts every key once, and waits for the compactions that the engine itself chooses. "written" is
+/// the bytes written per byte of keys (with their tokens) and values.
+Metrics fill_and_rest(const Run& run);
+/// Gets without a warm-up, so few that most of them read a block for the first time.
+Metrics get_cold(const Run& run);
 /// Gets of keys that are there, uniformly chosen, after every block was read once.
 Metrics get(const Run& run);
 /// The same of keys that are not there.

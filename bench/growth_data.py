@@ -60,7 +60,8 @@ class Dataset:
         batch, slot = divmod(number, BATCH)
         return self.patterns[slot].replace(b"#", scrambled(batch)), self.pool[self.pool_offset(batch) + slot]
 
-    def load(self, server: Server, progress: Callable[[int], None] = lambda keys: None) -> None:
+    def load(self, server: Server, progress: Callable[[int], None] = lambda keys: None, first: int = 0) -> None:
+        """Writes the keys from number `first` on, a multiple of BATCH."""
         template = b",".join(PUT % (pattern, b"%b") for pattern in self.patterns)
 
         def send(batch: int) -> None:
@@ -68,7 +69,7 @@ class Dataset:
 
         writers = concurrent.futures.ThreadPoolExecutor(WRITERS)
         try:
-            for done, _ in enumerate(writers.map(send, range(self.count // BATCH)), 1):
+            for done, _ in enumerate(writers.map(send, range(first // BATCH, self.count // BATCH)), 1):
                 progress(done * BATCH)
         finally:
             writers.shutdown(cancel_futures=True)

@@ -1,5 +1,6 @@
-"""The performance targets of transfers and repairs. Each function measures one round."""
+"""The performance targets of transfers, repairs and storage. Each function measures one round."""
 import concurrent.futures
+import contextlib
 import dataclasses
 import os
 import pathlib
@@ -10,10 +11,11 @@ from collections.abc import Callable, Sequence
 
 from growth_clients import client_load
 from growth_data import BATCH, KEY_BYTES, VALUE_BYTES, Dataset
-from growth_lifecycle import BASELINE_SECONDS
+from growth_lifecycle import BASELINE_SECONDS, start_alone
 from growth_meter import Meter
 from growth_nodes import Failure, temporary_cluster
-from growth_operations import ARCS, MISSED_ONE_IN, OPERATIONS, UNTHROTTLED, fill, measure_staged
+from growth_operations import ARCS, MISSED_ONE_IN, OPERATIONS, SIZE_RATIO, UNTHROTTLED, fill, measure_staged
+from growth_storage import WINDOW_SECONDS, busy_neighbors, measure_load, measure_start, usual_start
 
 
 @dataclasses.dataclass(frozen=True)
@@ -136,8 +138,42 @@ def estimate(settings: Settings) -> list[Figure]:
             Figure("largest factor between estimated and actual time left", error, at_most=2)]
 
 
+def storage(settings: Settings) -> list[Figure]:
+    """Small memtables stand in for a node that is 32 times as large."""
+    figures, starts, keys = [], [], settings.keys(3_000_000)
+    for size in max(keys // SIZE_RATIO // BATCH, 1) * BATCH, keys:
+        with temporary_cluster(["--memory-mib", "16", *settings.flags]) as cluster:
+            server = cluster.create()
+            start_alone(cluster, server)
+            load = measure_load(cluster, server, Dataset(size))
+            measure_start(server)
+            starts.append(usual_start(server))
+        figures += [Figure(f"bytes written per byte, with {size:,} keys",
+                           load.written / size / (KEY_BYTES + VALUE_BYTES), at_most=25),
+                    Figure("  seconds to start", starts[-1].seconds),
+                    Figure("  MiB of heap after a start", starts[-1].heap / 2**20)]
+    small, large = starts
+    return [*figures, Figure("factor between the start times", large.seconds / small.seconds, at_most=1.5),
+            Figure("factor between the heaps", large.heap / small.heap, at_most=1.5)]
+
+
+def stalls(settings: Settings) -> list[Figure]:
+    figures = []
+    for name, neighbors in ("alone", contextlib.nullcontext()), ("beside busy processes", busy_neighbors()):
+        with temporary_cluster(["--memory-mib", "128", *settings.flags]) as cluster:
+            server = cluster.create()
+            start_alone(cluster, server)
+            with neighbors:
+                load = measure_load(cluster, server, Dataset(settings.keys(3_000_000)))
+        figures += [Figure(f"keys per second of a bulk load {name}", load.keys_per_second),
+                    Figure(f"  in its slowest {WINDOW_SECONDS} s", load.slowest_window),
+                    Figure("  longest pause, s", load.longest_pause, at_most=2)]
+    return figures
+
+
 TARGETS: dict[str, Callable[[Settings], list[Figure]]] = {
-    "cpu": cpu, "throughput": throughput, "latency": latency, "catch-up": catch_up, "estimate": estimate}
+    "cpu": cpu, "throughput": throughput, "latency": latency, "catch-up": catch_up, "estimate": estimate,
+    "storage": storage, "stalls": stalls}
 
 
 def check_target(name: str, rounds: int, settings: Settings) -> bool:

@@ -83,14 +83,14 @@ bool NameMap::has_only(std::span<const std::string_view> prefixes) const {
   });
 }
 
-std::string NameMap::apply(const Rule& rule, std::string_view text) {
+std::optional<std::string> NameMap::apply(const Rule& rule, std::string_view text) {
   const auto matches = match_stars(rule.pattern, text);
-  if (!matches) return {};
+  if (!matches) return std::nullopt;
   std::string name = rule.name.front();
   for (std::size_t i = 1; i < rule.name.size(); ++i) {
     const std::string_view match = (*matches)[i - 1];
     if (i + 1 < rule.name.size() && match.find(rule.name[i].front()) != std::string_view::npos)
-      return {};
+      return std::string();
     name.append(match).append(rule.name[i]);
   }
   return cluster::check_access_name("user", name) ? name : std::string();
@@ -98,14 +98,16 @@ std::string NameMap::apply(const Rule& rule, std::string_view text) {
 
 std::string NameMap::map(std::span<const std::string> texts) const {
   for (const Rule& rule : rules_) {
+    bool matched = false;
     std::string found;
     for (const std::string& text : texts) {
-      std::string name = apply(rule, text);
-      if (name.empty()) continue;
-      if (!found.empty() && found != name) return {};
-      found = std::move(name);
+      std::optional<std::string> name = apply(rule, text);
+      matched = matched || name.has_value();
+      if (!name || name->empty()) continue;
+      if (!found.empty() && found != *name) return {};
+      found = std::move(*name);
     }
-    if (!found.empty()) return found;
+    if (matched) return found;
   }
   return {};
 }

@@ -4,6 +4,7 @@
 #include "base/result.hpp"
 
 #include <cstddef>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,8 +28,8 @@ class NameMap {
   /// Whether every pattern begins with one of `prefixes`.
   bool has_only(std::span<const std::string_view> prefixes) const;
 
-  /// The name from the first rule that maps any of `texts` to a valid name. Empty if no rule does,
-  /// or if that rule maps them to different names.
+  /// The name from the first rule whose pattern matches any of `texts`. Empty if there is no such
+  /// rule, or if it gives no valid name or several: a later rule may grant more.
   std::string map(std::span<const std::string> texts) const;
   std::string map(const std::string& text) const { return map(std::span(&text, 1)); }
 
@@ -42,7 +43,8 @@ class NameMap {
 
     bool operator==(const Rule&) const = default;
   };
-  static std::string apply(const Rule& rule, std::string_view text);
+  /// Nothing if the pattern does not match; empty if it gives no valid name.
+  static std::optional<std::string> apply(const Rule& rule, std::string_view text);
 
   std::vector<Rule> rules_;
 };

@@ -41,6 +41,16 @@ TEST_CASE("the first rule that applies decides, unless it is ambiguous") {
   CHECK(mapped("a-*=*,a-one=one", {"a-one", "a-two"}).empty());
 }
 
+TEST_CASE("a text for which its rule gives no valid name does not reach a wider rule") {
+  const char* const rules = "*@partner=partner-*,*/*=*-*,*=staff";
+  CHECK(mapped(rules, {"kim@partner"}) == "partner-kim");
+  CHECK(mapped(rules, {"kim"}) == "staff");
+  CHECK(mapped(rules, {"kim+db@partner"}).empty());
+  CHECK(mapped(rules, {std::string(64, 'a') + "@partner", "kim"}).empty());
+  CHECK(mapped("*/*=*-*,*/*=staff", {"a-b/c"}).empty());
+  CHECK(mapped(rules, {"kim+db@partner", "kim@partner"}) == "partner-kim");
+}
+
 TEST_CASE("a malformed rule is an error") {
   for (const char* const rules : {"a", "=a", "a=", "a=b,", "a=b, c=d", "a=*", "*/*=*", "**=a",
                                   "*/*=**", "a=b c", "DNS:*.Example=*"}) {

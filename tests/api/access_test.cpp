@@ -358,6 +358,13 @@ TEST_CASE("diagnostics name only the keys that the caller may see") {
   hide_key_names("hot-keys", hot, caller);
   CHECK(has(hot.text, "t1/own"));
   CHECK_FALSE((has(hot.text, "planted") || has(hot.text, "/w==")));
+  NodeDocument slow{"n1", 0, R"({"requests":[{"bucket":"b","key":"t1/set\u0000member"}]})", ""};
+  const Caller reader =
+      *node.gate.authenticate(node.head_of("reader", HttpMethod::get, target, 0), nullptr, {});
+  hide_key_names("slow", slow, reader);
+  CHECK(has(slow.text, "member"));
+  hide_key_names("slow", slow, caller);
+  CHECK_FALSE(has(slow.text, "member"));
   NodeDocument repair{"n1", 0, R"({"scrub":{"findings":["b/planted is not the same"]}})", ""};
   hide_key_names("anti-entropy", repair, caller);
   CHECK_FALSE(has(repair.text, "planted"));

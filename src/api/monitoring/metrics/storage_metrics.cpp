@@ -57,7 +57,8 @@ void write_encryption(Exposition& out, const EncryptionStatus& status) {
 void write_index_memory(Exposition& out, const std::vector<Instruments::Database>& databases) {
   const auto samples = [&](auto engine::IndexMemory::*value) {
     for (const Instruments::Database& database : databases)
-      out.sample(number(engine::index_memory(database.db).*value), {{"db", database.name}});
+      out.sample(static_cast<double>(engine::index_memory(database.db).*value),
+                 {{"db", database.name}});
   };
   out.gauge("ouro_storage_index_cache_bytes", "Memory of the cached indexes and filters.");
   samples(&engine::IndexMemory::cached_bytes);

@@ -280,16 +280,16 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_joining(std::vector<Seed> members)
     co_return admit(identity, welcome->members);
   }
   const Error& error = welcome.error();
-  if (error.code == ErrorCode::exists)
-    co_return Error{error.code, error.message + " (ouro cluster replace)"};
   if (is_refusal(error.code)) co_return error;
   // A member that has received the request holds it until there is a leader.
   const bool member_exists = record_.cluster_seen || error.code == ErrorCode::timeout;
   const char* const advice =
-      member_exists ? ". The cluster may have no metadata leader: start a majority of its voters, "
-                      "or, if they are lost, see `ouro cluster recover --help`"
-                    : ". If no cluster exists yet, bootstrap a cluster: start all of its N nodes "
-                      "with --bootstrap-expect N, or one of them without --join";
+      member_exists
+          ? ". The cluster may have no metadata leader: start a majority of its voters, "
+            "or, if they are lost, see `ouro cluster recover --help`"
+          : ". Check that --join names a peer port, not an HTTP port. If no cluster exists "
+            "yet, bootstrap a cluster: start all of its N nodes with --bootstrap-expect "
+            "N, or one of them without --join";
   log_waiting("no member has admitted this node: " + error.message + advice);
   co_return Outcome();
 }

@@ -130,5 +130,95 @@ TEST_CASE("a page of a small bucket reads past the others", "[places]") {
   CHECK(page->arcs.at(0).end.empty());
 }
 
+/// 200 keys of "bucket" in one place, and generation 0 of other buckets, which is always past.
+struct Swept : Transfer {
+  Swept() {
+    fill(a(), 200);
+    index_all(a());
+  }
+  std::string add(std::string_view bucket, ring::Token token, bool with_place = true) {
+    std::string key = data_key({token, bucket, 0, "k"});
+    engine::Batch batch;
+    batch.put(data_table, key, "record");
+    if (with_place) batch.put(clocks_table, place_row(key), std::string_view());
+    REQUIRE(a().db().commit_sync(std::move(batch), engine::Durability::disk));
+    return key;
+  }
+  bool has(const std::string& key) { return a().db().get(data_table, key)->has_value(); }
+  /// Starts a sweep and commits up to `pieces` of it. Returns the bytes that it read.
+  std::size_t sweep(const ScanLimits& limits = {}, std::size_t pieces = 100'000) {
+    const Result<DroppedPlaces> dropped = dropped_places(a().db(), view());
+    REQUIRE(dropped);
+    std::size_t visited = 0;
+    std::string start;
+    do {
+      Result<SweepPiece> piece = sweep_piece(a().db(), view(), *dropped, start, limits);
+      REQUIRE(piece);
+      visited += piece->visited;
+      start = piece->next;
+      if (!piece->batch.empty())
+        REQUIRE(a().db().commit_sync(std::move(piece->batch), engine::Durability::disk));
+    } while (!start.empty() && --pieces > 0);
+    return visited;
+  }
+};
+
+TEST_CASE("a sweep reads only the places of dropped buckets", "[places]") {
+  Swept t;
+  CHECK(t.sweep() == 0);
+  const std::string first = t.add("one", 1), last = t.add("two", ~ring::Token{0});
+  CHECK(t.sweep() < 2 * 4096 + 100);
+  CHECK_FALSE((t.has(first) || t.has(last)));
+  CHECK_FALSE((*has_places(t.a().db(), "one") || *has_places(t.a().db(), "two")));
+  CHECK(contains(places(t.a(), "bucket"), key_of(0)));
+}
+
+TEST_CASE("a sweep that is interrupted leaves the places of the remaining keys", "[places]") {
+  for (std::size_t pieces = 1; pieces <= 6; ++pieces) {
+    CAPTURE(pieces);
+    Swept t;
+    const ring::Token shared = parse_data_key(key_of(0))->token;
+    std::vector<std::string> keys;
+    for (const ring::Token token : {ring::Token{0}, ring::Token{1}, shared, shared + 150})
+      keys.push_back(t.add("gone", token));
+    t.sweep({.keys = 1}, pieces);
+    t.sweep();
+    CHECK(std::ranges::none_of(keys, [&t](const std::string& key) { return t.has(key); }));
+    CHECK_FALSE(*has_places(t.a().db(), "gone"));
+    CHECK(t.has(key_of(0)));
+  }
+}
+
+TEST_CASE("a key that arrives after the sweep of its place is found by the next one", "[places]") {
+  Swept t;
+  for (const char* const name : {"early", "late"}) {
+    CAPTURE(name);
+    LocalWrite write = t.a().write_of(0, "v");
+    const std::string key = data_key({parse_data_key(key_of(0))->token, "gone", 0, name});
+    write.data_key = key;
+    REQUIRE(t.a().run(t.a().home().writer().coordinate(std::move(write))));
+    REQUIRE(t.has(key));
+    t.sweep();
+    CHECK_FALSE(t.has(key));
+  }
+}
+
+TEST_CASE("a sweep reads everything while places may be missing", "[places]") {
+  Swept t;
+  const std::string key = t.add("gone", 1, false);
+  engine::Batch loss;
+  forget_index(loss);
+  REQUIRE(t.a().db().commit_sync(std::move(loss), engine::Durability::disk));
+  t.sweep();
+  CHECK_FALSE(t.has(key));
+}
+
+TEST_CASE("dropped generations beyond the limit wait for another sweep", "[places]") {
+  Swept t;
+  for (const char* const bucket : {"a", "b", "c"}) t.add(bucket, 1);
+  CHECK(dropped_places(t.a().db(), t.view(), 2)->more);
+  CHECK_FALSE(dropped_places(t.a().db(), t.view(), 3)->more);
+}
+
 }  // namespace
 }  // namespace ouro::kv::bucket_places_test

@@ -1,10 +1,10 @@
 #include "kv/repair/bucket_sweep.hpp"
 
 #include "base/coding.hpp"
+#include "base/feature.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/repair/in_pieces.hpp"
 #include "kv/storage/bucket_places.hpp"
-#include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -37,14 +37,12 @@ Task<Status> index_all(const BucketSweep::Parts& parts, const bool& closing) {
   co_return Status();
 }
 
-Task<Status> forget_places(const BucketSweep::Parts& parts,
-                           std::shared_ptr<const cluster::View> view) {
-  auto work = [&db = parts.db, view] { return without_dropped(db, *view); };
-  auto looking = on_lane<engine::Batch>(parts.lane, std::move(work));
-  Result<engine::Batch> batch = co_await std::move(looking);
-  if (!batch) co_return batch.error();
-  if (batch->empty()) co_return Status();
-  co_return co_await committed(parts.db, std::move(*batch), engine::Durability::disk);
+Task<Status> record_swept(engine::Db& db, std::uint64_t generation) {
+  engine::Batch batch;
+  std::string value;
+  put_varint(value, generation);
+  batch.put(clocks_table, swept_key, value);
+  return committed(db, std::move(batch), engine::Durability::disk);
 }
 
 }  // namespace
@@ -56,25 +54,6 @@ Result<std::uint64_t> swept_up_to(engine::Db& db) {
   Reader reader((*row)->view());
   const std::uint64_t generation = reader.varint();
   return reader.finished() ? generation : 1;  // only costs another sweep
-}
-
-Result<FoundKeys> left_keys(engine::Db& db, const cluster::View& view, const std::string& start,
-                            const ScanLimits& limits) {
-  FoundKeys found;
-  std::size_t visited = 0;
-  const auto rows = db.scan(data_table, {start, {}});
-  for (rows->seek_to_first(); rows->valid(); rows->next()) {
-    if (found.keys.size() >= limits.keys || visited >= limits.visited_bytes) {
-      found.end = rows->key();
-      break;
-    }
-    visited += rows->key().size() + rows->value().size();
-    const Result<DataKey> key = parse_data_key(rows->key());
-    if (!key) return key.error();
-    if (view.is_past(key->bucket, key->generation)) found.keys.emplace_back(rows->key());
-  }
-  if (const Status status = rows->status(); !status) return status.error();
-  return found;
 }
 
 BucketSweep::BucketSweep(Parts parts)
@@ -91,50 +70,64 @@ Task<void> BucketSweep::close() {
 }
 
 Task<void> BucketSweep::run() {
+  // Releases up to 0.3.0 remove all rows of dropped places when they shut down during a sweep.
+  bool may_lack_places = !parts_.metadata.view()->supports(Feature::identity_v5);
   while (!closing_) {
     // At once, for lists need it. What fails shows in reads and writes too, and is begun anew at
     // the next look.
     static_cast<void>(co_await index_all(parts_, closing_));
-    if (!closing_) co_await timer_->wait_until(parts_.loop.clock().now() + parts_.interval);
+    // Writes that were under way at the drop get the last fifth of the interval to arrive.
+    const Duration grace = parts_.interval / 5;
+    if (!closing_) co_await timer_->wait_until(parts_.loop.clock().now() + parts_.interval - grace);
     const std::uint64_t newest = parts_.administration.state()->next_generation - 1;
     auto reading =
         on_lane<std::uint64_t>(parts_.lane, [&db = parts_.db] { return swept_up_to(db); });
     const Result<std::uint64_t> swept = co_await std::move(reading);
-    if (closing_ || !swept || *swept >= newest) continue;
-    const Status done = co_await sweep(parts_.metadata.view());  // as new, or newer
-    if (!done || closing_) continue;                             // begun anew at the next look
-    engine::Batch batch;
-    std::string generation;
-    put_varint(generation, newest);
-    batch.put(clocks_table, swept_key, generation);
-    static_cast<void>(co_await committed(parts_.db, std::move(batch), engine::Durability::disk));
+    if (closing_ || !swept) continue;
+    if (*swept >= newest) {
+      may_lack_places = false;
+      continue;
+    }
+    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();  // as new, or newer
+    co_await timer_->wait_until(parts_.loop.clock().now() + grace);
+    if (closing_) break;
+    // Commits are ordered, so this one makes the writes that are queued before it visible.
+    Status done = co_await record_swept(parts_.db, *swept);
+    if (done) done = co_await sweep(view, may_lack_places);
+    if (!done || closing_) continue;  // begun anew at the next look
+    may_lack_places = false;
+    static_cast<void>(co_await record_swept(parts_.db, newest));
   }
 }
 
-Task<Status> BucketSweep::sweep(std::shared_ptr<const cluster::View> view) {
-  std::string start;
-  do {
-    auto work = [&db = parts_.db, view, start] {
-      return left_keys(db, *view, start, ScanLimits());
-    };
-    auto looking = on_lane<FoundKeys>(parts_.lane, std::move(work));
-    Result<FoundKeys> found = co_await std::move(looking);
+Task<Status> BucketSweep::sweep(std::shared_ptr<const cluster::View> view, bool whole_table) {
+  for (bool more = true; more && !closing_;) {
+    auto find = [&db = parts_.db, view] { return dropped_places(db, *view); };
+    auto finding = on_lane<DroppedPlaces>(parts_.lane, std::move(find));
+    Result<DroppedPlaces> found = co_await std::move(finding);
     if (!found) co_return found.error();
-    engine::Batch batch;
-    for (const std::string& key : found->keys) {
-      batch.remove(data_table, key);
-      remove_name(batch, key);
-    }
-    const std::size_t bytes = ScanLimits().visited_bytes;
-    if (!batch.empty()) {
-      const Status gone = co_await committed(parts_.db, std::move(batch), engine::Durability::disk);
-      if (!gone) co_return gone;
-      removed_ += found->keys.size();
-    }
-    start = std::move(found->end);
-    if (!start.empty()) co_await admit_in_pieces(parts_.governor, bytes);
-  } while (!start.empty() && !closing_);
-  co_return co_await forget_places(parts_, std::move(view));
+    if (std::exchange(whole_table, false)) found->to_read.set();
+    more = found->more;
+    const auto dropped = std::make_shared<const DroppedPlaces>(std::move(*found));
+    std::string start;
+    do {
+      auto work = [&db = parts_.db, view, dropped, start] {
+        return sweep_piece(db, *view, *dropped, start, ScanLimits());
+      };
+      auto reading = on_lane<SweepPiece>(parts_.lane, std::move(work));
+      Result<SweepPiece> piece = co_await std::move(reading);
+      if (!piece) co_return piece.error();
+      if (!piece->batch.empty()) {
+        const Status gone =
+            co_await committed(parts_.db, std::move(piece->batch), engine::Durability::disk);
+        if (!gone) co_return gone;
+        removed_ += piece->keys;
+      }
+      start = std::move(piece->next);
+      if (!start.empty()) co_await admit_in_pieces(parts_.governor, piece->visited);
+    } while (!start.empty() && !closing_);
+  }
+  co_return Status();
 }
 
 }  // namespace ouro::kv

@@ -1,8 +1,8 @@
 // How the data of dropped buckets leaves the disk.
 //
 // A dropped bucket, or one that was made anew, has another generation in its storage keys, so
-// nobody sees what it held. Those keys lie all over the arcs: once after every such change the
-// table is read through at the governor's pace, and they are removed.
+// nobody sees what it held. After such a change, one pass at the governor's pace reads the places
+// of all dropped generations (kv/storage/bucket_places.hpp) and removes their keys.
 #pragma once
 
 #include "base/lane.hpp"
@@ -10,7 +10,6 @@
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/flow/governor.hpp"
-#include "kv/storage/transfer_scan.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 
@@ -32,7 +31,7 @@ class BucketSweep {
     const cluster::Metadata& metadata;
     const cluster::Administration& administration;
     Governor& governor;
-    /// After a change; what was begun before it is fenced off by then.
+    /// The longest time from a drop to the start of its sweep, unless another sweep is running.
     Duration interval = std::chrono::seconds(10);
   };
   explicit BucketSweep(Parts parts);
@@ -44,7 +43,8 @@ class BucketSweep {
 
  private:
   Task<void> run();
-  Task<Status> sweep(std::shared_ptr<const cluster::View> view);
+  /// `whole_table`: also reads where no place is recorded.
+  Task<Status> sweep(std::shared_ptr<const cluster::View> view, bool whole_table);
 
   Parts parts_;
   std::unique_ptr<Timer> timer_;
@@ -55,10 +55,5 @@ class BucketSweep {
 
 /// All keys of buckets that were dropped up to this generation are gone.
 Result<std::uint64_t> swept_up_to(engine::Db& db);
-
-/// Keys of generations that the view has left behind, from `start` on; `end` is where to go on, or
-/// empty.
-Result<FoundKeys> left_keys(engine::Db& db, const cluster::View& view, const std::string& start,
-                            const ScanLimits& limits);
 
 }  // namespace ouro::kv

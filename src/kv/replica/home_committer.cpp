@@ -53,6 +53,12 @@ bool all_may_use_reserve(const HomeState::Changes& changes) {
   });
 }
 
+bool is_of_dropped_bucket(const HomeParts& parts, std::string_view data_key) {
+  const Result<DataKey> key = parse_data_key(data_key);
+  return key && parts.metadata != nullptr &&
+         parts.metadata->view()->is_past(key->bucket, key->generation);
+}
+
 }  // namespace
 
 /// A batch between submit() and the engine's acknowledgment.
@@ -211,7 +217,8 @@ void HomeCommitter::put_key(engine::Batch& batch, ArcId arc, HeldKey key, const 
   put_object(batch, arc, key, object, record_head);
   if (object.empty() || !key->second.object.empty()) return;
   const std::string place = place_row(key->first);
-  if (!place.empty() && !places_.contains(place))
+  // The sweep may have removed the row of a dropped bucket, and needs it to find a late key.
+  if (!place.empty() && (!places_.contains(place) || is_of_dropped_bucket(parts_, key->first)))
     batch.put(clocks_table, place, std::string_view());
 }
 

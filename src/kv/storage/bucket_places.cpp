@@ -12,6 +12,9 @@ namespace {
 
 constexpr char place_tag = 'b';
 constexpr int place_bits = 14;
+static_assert(DroppedPlaces::Set().size() == 1u << place_bits);
+/// A seek reads about one block.
+constexpr std::size_t sweep_seek_bytes = 4096;
 
 /// The row that says that all are there. Those of buckets are longer.
 std::string all_indexed() { return std::string(1, place_tag); }
@@ -159,18 +162,79 @@ Result<std::vector<std::string>> buckets_here(engine::Db& db, const cluster::Vie
   return names;
 }
 
-Result<engine::Batch> without_dropped(engine::Db& db, const cluster::View& view) {
-  engine::Batch batch;
+Result<DroppedPlaces> dropped_places(engine::Db& db, const cluster::View& view,
+                                     std::size_t generations_max) {
+  DroppedPlaces dropped;
   const std::string all = all_indexed();
   const auto rows = db.scan(clocks_table, {all, prefix_end(all)});
-  for (rows->seek_to_first(); rows->valid(); rows->next()) {
+  for (rows->seek_to_first(); rows->valid() && !dropped.more;) {
     Reader reader(rows->key().substr(1));
     const std::string_view bucket = reader.sized();
     const std::uint64_t generation = reader.varint();
-    if (reader.ok() && view.is_past(bucket, generation)) batch.remove(clocks_table, rows->key());
+    const std::string prefix = prefix_of(bucket, generation);
+    if (!reader.ok() || !rows->key().starts_with(prefix)) {
+      rows->next();
+    } else if (!view.is_past(bucket, generation)) {
+      rows->seek(prefix_end(prefix));
+    } else if (dropped.generations.size() == generations_max) {
+      dropped.more = true;
+    } else {
+      DroppedPlaces::Set places;
+      for (; rows->valid() && rows->key().starts_with(prefix); rows->next())
+        if (rows->key().size() == prefix.size() + place_size)
+          places.set(place_in(rows->key()) % places.size());
+      dropped.to_read |= places;
+      if (places.any()) dropped.generations.push_back({prefix, places});
+    }
   }
   if (const Status status = rows->status(); !status) return status.error();
-  return batch;
+  const Result<bool> indexed = is_indexed(db);
+  if (!indexed) return indexed.error();
+  if (!*indexed) dropped.to_read.set();
+  return dropped;
+}
+
+Result<SweepPiece> sweep_piece(engine::Db& db, const cluster::View& view,
+                               const DroppedPlaces& dropped, const std::string& start,
+                               const ScanLimits& limits) {
+  SweepPiece piece;
+  const auto is_full = [&] {
+    return piece.batch.count() >= 2 * limits.keys || piece.visited >= limits.visited_bytes;
+  };
+  const auto rows = db.scan(data_table, {start, {}});
+  bool positioned = false;
+  const auto first = static_cast<std::uint32_t>(Reader(start).big64() >> (64 - place_bits));
+  for (std::uint32_t place = first; place < dropped.to_read.size(); ++place) {
+    if (!dropped.to_read[place]) continue;
+    const engine::Range range = range_of(place);
+    if (is_full()) {
+      piece.next = range.start;
+      return piece;
+    }
+    const bool seeks =
+        !std::exchange(positioned, true) || (rows->valid() && rows->key() < range.start);
+    if (seeks) rows->seek(std::max(start, range.start));
+    for (; rows->valid() && (range.end.empty() || rows->key() < range.end); rows->next()) {
+      if (is_full()) {
+        piece.next = rows->key();
+        return piece;
+      }
+      piece.visited += rows->key().size() + rows->value().size();
+      const Result<DataKey> key = parse_data_key(rows->key());
+      if (!key) return key.error();
+      if (!view.is_past(key->bucket, key->generation)) continue;
+      piece.batch.remove(data_table, rows->key());
+      remove_name(piece.batch, rows->key());
+      ++piece.keys;
+    }
+    if (const Status status = rows->status(); !status) return status.error();
+    if (seeks) piece.visited += sweep_seek_bytes;
+    const ring::Token token = ring::Token{place} << (64 - place_bits);
+    for (const DroppedPlaces::Generation& generation : dropped.generations)
+      if (generation.places[place])
+        piece.batch.remove(clocks_table, row_of(generation.row_prefix, token));
+  }
+  return piece;
 }
 
 }  // namespace ouro::kv

@@ -12,6 +12,7 @@
 #include "engine/db.hpp"
 #include "kv/storage/transfer_scan.hpp"
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -58,7 +59,32 @@ Result<std::vector<std::string>> buckets_here(engine::Db& db, const cluster::Vie
 /// A key that sorts as buckets_here() does: shorter names first, then by their bytes.
 std::string bucket_order(std::string_view bucket);
 
-/// Removes the rows of buckets that were dropped.
-Result<engine::Batch> without_dropped(engine::Db& db, const cluster::View& view);
+/// The places of the generations that a view has left behind.
+struct DroppedPlaces {
+  using Set = std::bitset<std::size_t{1} << 14>;
+  struct Generation {
+    std::string row_prefix;
+    Set places;
+  };
+  std::vector<Generation> generations;
+  Set to_read;        ///< Their union, or every place while is_indexed() is false.
+  bool more = false;  ///< Further generations did not fit, and need another sweep.
+};
+/// Blocking: a seek for each bucket, and the rows of at most `generations_max` dropped generations.
+Result<DroppedPlaces> dropped_places(engine::Db& db, const cluster::View& view,
+                                     std::size_t generations_max = 4096);
+
+struct SweepPiece {
+  /// Removes dropped keys, and the rows of the places that have none left. An interrupted sweep
+  /// therefore still finds every remaining key.
+  engine::Batch batch;
+  std::size_t keys = 0;
+  std::size_t visited = 0;  ///< Bytes that were read, with an estimate for each seek.
+  std::string next;         ///< The data key to continue at; empty after the last piece.
+};
+/// Reads `dropped.to_read` from the data key `start` on. Blocking, of bounded work.
+Result<SweepPiece> sweep_piece(engine::Db& db, const cluster::View& view,
+                               const DroppedPlaces& dropped, const std::string& start,
+                               const ScanLimits& limits);
 
 }  // namespace ouro::kv

@@ -17,6 +17,8 @@ using namespace std::chrono_literals;
 constexpr Duration sums_within = 10min;
 /// Writes come in between the two looks; after so many tries the arc waits for its next turn.
 constexpr unsigned tries_max = 5;
+/// The most tries that get past the comparison of clocks and read keys.
+constexpr unsigned reads_max = 2;
 constexpr std::size_t findings_max = 20;
 /// In one comparison: a disk that lost much would fill the log with the names of its keys.
 constexpr std::size_t keys_named = 100;
@@ -195,18 +197,34 @@ Task<void> ArcScrub::compare_keys(SumsOrder order, NodeId other, Differences& fo
 }
 
 Task<std::optional<ArcScrub::Pair>> ArcScrub::look_at_both(SumsOrder order, NodeId other) {
-  for (unsigned attempt = 0; attempt < tries_max && !closing_; ++attempt) {
-    order.as_of = parts_.latest_time ? parts_.latest_time() : parts_.loop.clock().wall();
-    const std::shared_ptr<const engine::Snapshot> snapshot = parts_.db.snapshot();
-    Result<Sums> theirs = co_await ask(other, order);
-    if (!theirs) break;
-    SumsOrder same = order;
-    if (!theirs->next.empty()) same.keys->end = theirs->next;
-    Result<Sums> mine = co_await look(std::move(same), snapshot);
-    if (!mine) break;
-    if (mine->comparable(*theirs)) co_return Pair{std::move(*mine), std::move(*theirs)};
+  // The sums of an empty range of keys have the clock, and cost no scan.
+  SumsOrder clock_only;
+  clock_only.arc = order.arc;
+  clock_only.keys = engine::Range{"-", "-"};
+  unsigned reads = 0;
+  for (unsigned attempt = 0; attempt < tries_max && reads < reads_max && !closing_; ++attempt) {
+    const Result<std::optional<Pair>> clocks = co_await try_both(clock_only, other);
+    if (!clocks) break;
+    if (!*clocks) continue;
+    ++reads;
+    Result<std::optional<Pair>> sums = co_await try_both(order, other);
+    if (!sums) break;
+    if (*sums) co_return std::move(*sums);
   }
   co_return std::nullopt;
+}
+
+Task<Result<std::optional<ArcScrub::Pair>>> ArcScrub::try_both(SumsOrder order, NodeId other) {
+  order.as_of = parts_.latest_time ? parts_.latest_time() : parts_.loop.clock().wall();
+  const std::shared_ptr<const engine::Snapshot> snapshot = parts_.db.snapshot();
+  Result<Sums> theirs = co_await ask(other, order);
+  if (!theirs) co_return theirs.error();
+  if (order.keys && !theirs->next.empty()) order.keys->end = theirs->next;
+  Result<Sums> mine = co_await look(std::move(order), snapshot, &*theirs);
+  if (!mine) co_return mine.error();
+  std::optional<Pair> pair;
+  if (mine->comparable(*theirs)) pair = Pair{std::move(*mine), std::move(*theirs)};
+  co_return pair;
 }
 
 Task<Result<Sums>> ArcScrub::ask(NodeId other, SumsOrder order) {
@@ -223,8 +241,8 @@ Task<Result<Sums>> ArcScrub::sums(SumsOrder order) {
   co_return co_await look(order, parts_.db.snapshot());
 }
 
-Task<Result<Sums>> ArcScrub::look(SumsOrder order,
-                                  std::shared_ptr<const engine::Snapshot> snapshot) {
+Task<Result<Sums>> ArcScrub::look(SumsOrder order, std::shared_ptr<const engine::Snapshot> snapshot,
+                                  const Sums* theirs) {
   const ArcSnapshot at{&parts_.db, std::move(snapshot), parts_.metadata.view(), order.arc};
   SumsStep step;
   auto beginning = [at] { return begin_sums(at); };
@@ -233,6 +251,8 @@ Task<Result<Sums>> ArcScrub::look(SumsOrder order,
   if (!begun) co_return begun.error();
   step.sums = std::move(*begun);
   do {
+    if (theirs != nullptr && !step.sums.comparable(*theirs)) break;
+    if (!order.keys && !step.sums.settled) break;  // the sums of such an arc are never used
     auto work = [at, order, step = std::move(step)]() mutable {
       return add_sums(at, order, std::move(step), ScanLimits());
     };
@@ -240,7 +260,7 @@ Task<Result<Sums>> ArcScrub::look(SumsOrder order,
     Result<SumsStep> next = co_await std::move(adding);
     if (!next) co_return next.error();
     if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
-    co_await admit_in_pieces(parts_.governor, next->bytes);
+    if (next->bytes > 0) co_await admit_in_pieces(parts_.governor, next->bytes);
     step = std::move(*next);
   } while (!step.next.empty());
   if (lacks_clock(step.sums)) step.sums.settled = false;

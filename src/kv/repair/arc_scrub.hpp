@@ -100,7 +100,11 @@ class ArcScrub {
   Task<void> compare_keys(SumsOrder order, NodeId other, Differences& found);
   /// Of two states as near to each other as can be. Nothing: there was no moment of equal clocks.
   Task<std::optional<Pair>> look_at_both(SumsOrder order, NodeId other);
-  Task<Result<Sums>> look(SumsOrder order, std::shared_ptr<const engine::Snapshot> snapshot);
+  /// One attempt. Nothing: the two states are not comparable.
+  Task<Result<std::optional<Pair>>> try_both(SumsOrder order, NodeId other);
+  /// Stops reading as soon as the result cannot be compared with `theirs`, if that is given.
+  Task<Result<Sums>> look(SumsOrder order, std::shared_ptr<const engine::Snapshot> snapshot,
+                          const Sums* theirs = nullptr);
   Task<Result<Sums>> ask(NodeId other, SumsOrder order);
   void report(ArcId arc, NodeId other, const Differences& differences);
   void tell(std::string finding);

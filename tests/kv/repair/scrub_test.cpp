@@ -229,6 +229,21 @@ TEST_CASE("an arc that is written to all the time counts as compared only once i
   CHECK(t.findings().empty());
 }
 
+TEST_CASE("the scrub reads no arc whose clocks differ", "[repair]") {
+  Scrubbed t;
+  for (const NodeId id : Scrubbed::all) t.host(id).repair().pause(true);
+  std::size_t requests = 0, scans = 0;
+  const auto count = [&](const Message& request) {
+    const Result<SumsOrder> order = decode_sums(request);
+    requests += order ? 1U : 0U;
+    scans += order && !order->keys ? 1U : 0U;
+  };
+  t.a().on_request = count;  // only it has the new writes
+  t.run_busy(1min);
+  CHECK(requests > 0);
+  CHECK(scans == 0);
+}
+
 // Its clock may be that of a copy which still has the value.
 TEST_CASE("a copy with a rest is compared with nobody, also if the rest is over by now",
           "[repair]") {

@@ -844,6 +844,25 @@ paths:
                   expired: { type: integer }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/scan:
+    post:
+      operationId: post_backup_scan
+      tags: [backup]
+      summary: Read a page of a token range from several buckets
+      description: >-
+        Reads like `GET /v1/backup/records/{bucket}`, but passes over the range once for all listed buckets. A bucket that no longer has the
+        listed generation is reported in the page. Strong buckets are rejected. More than one bucket needs feature level 4. Changes nothing.
+      parameters:
+        - { name: first, in: query, schema: { type: string, default: "0" }, description: The first token in hexadecimal. }
+        - { name: last, in: query, schema: { type: string, default: ffffffffffffffff }, description: The last token. }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
+        - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
+        - { name: scope, in: query, schema: { enum: [each, local], default: each }, description: "each: an arc needs a read quorum in every region of each bucket. local: in one of them, and the page names the others." }
+      requestBody: { required: true, content: { application/octet-stream: {} }, description: "A bucket list of up to 65,536 names and generations, as described in docs/formats.md." }
+      responses:
+        "200": { description: "A record page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
 
   /v1/ring:
     get:

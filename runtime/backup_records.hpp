@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,9 @@ constexpr std::size_t restore_body_max = std::size_t{50} << 20;
 /// The most buckets in one POST /v1/backup/check, and its size.
 constexpr std::size_t restore_check_buckets_max = 10'000;
 constexpr std::size_t restore_check_body_max = std::size_t{16} << 20;
+/// The most buckets in one POST /v1/backup/scan, and its size.
+constexpr std::size_t scan_buckets_max = 65'536;
+constexpr std::size_t scan_body_max = std::size_t{17} << 20;
 
 /// The views point into bytes that the caller owns.
 struct RecordValue {
@@ -58,6 +62,23 @@ class RecordIterator {
   bool malformed_ = false;
 };
 
+struct BucketGeneration {
+  std::string name{};
+  std::uint64_t generation = 0;
+};
+
+/// The body of POST /v1/backup/scan: 1 to scan_buckets_max buckets whose names ascend strictly.
+std::string encode_bucket_list(std::span<const BucketGeneration> buckets);
+/// Error invalid_argument.
+Result<std::vector<BucketGeneration>> decode_bucket_list(std::string_view bytes);
+
+/// One bucket's part of a page of several buckets.
+struct BucketRecords {
+  std::size_t index = 0;  ///< In the request's list.
+  bool dropped = false;   ///< Its generation has ended, so it is no longer read.
+  std::string records{};
+};
+
 /// The response to one read of a token range.
 struct RecordPage {
   std::string cursor{};  ///< Continues the read. Empty: this is the last page.
@@ -68,6 +89,9 @@ struct RecordPage {
   std::string records{};
   /// Regions that had no read quorum. Only in the response to a read with the scope `local`.
   std::vector<std::string> missed_regions{};
+  /// Replaces `records` if the request has a list of buckets. It omits those with nothing to
+  /// report.
+  std::vector<BucketRecords> buckets{};
 };
 
 std::string encode_record_page(const RecordPage& page);

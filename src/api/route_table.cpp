@@ -97,6 +97,8 @@ constexpr std::array table{
           "generation first last limit cursor leased scope"},
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
           "generation repeated append remove restore", restore_body_max},
+    Route{post, "/v1/backup/scan", backup_users.as_data_access(), post_backup_scan,
+          "first last limit cursor scope", scan_body_max},
     Route{post, "/v1/backup/check", backup_users, post_backup_check, "", restore_check_body_max},
     Route{post, "/v1/backup/era", backup_users, post_backup_era, "", operator_body_max},
     Route{put, "/v1/backup/last", backup_users, put_last_backup, "", operator_body_max},

@@ -66,6 +66,9 @@ struct PageRequest {
   std::string cursor{};
   bool leased = false;  ///< Include the keys that are attached to leases. Needs feature level 3.
   bool local = false;   ///< One region with a read quorum is enough. Needs a cluster with regions.
+  /// If not empty, these ordinary buckets are read in one pass instead of `bucket`, and the page
+  /// has RecordPage::buckets with valid indexes. Their names ascend. Needs feature level 4.
+  std::vector<BucketGeneration> buckets{};
 };
 
 struct RecordBatch {

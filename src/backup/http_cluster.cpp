@@ -15,6 +15,7 @@ namespace {
 
 /// Longer than the routes' own deadlines.
 constexpr std::chrono::seconds cluster_request_timeout{70};
+constexpr std::string_view scan_path = "/v1/backup/scan";
 
 Error error_of(const client::Answer& answer) {
   if (answer.code == "no_such_route")
@@ -111,15 +112,29 @@ class HttpCluster final : public Cluster {
   }
 
   Result<RecordPage> read(const PageRequest& request) override {
-    std::string target = fmt::format("{}?generation={}&first={:016x}&last={:016x}&limit={}",
-                                     bucket_path("records", request.bucket), request.generation,
-                                     request.range.first, request.range.last, request.limit);
+    const bool single = request.buckets.empty();
+    std::string target =
+        single ? fmt::format("{}?generation={}&", bucket_path("records", request.bucket),
+                             request.generation)
+               : std::string(scan_path) + "?";
+    target += fmt::format("first={:016x}&last={:016x}&limit={}", request.range.first,
+                          request.range.last, request.limit);
     if (!request.cursor.empty()) target += "&cursor=" + percent_encode(request.cursor, false);
     if (request.leased) target += "&leased=1";
     if (request.local) target += "&scope=local";
-    Result<std::string> response = send("GET", target);
+    Result<std::string> response =
+        single
+            ? send("GET", target)
+            : send("POST", target, encode_bucket_list(request.buckets), "application/octet-stream");
     if (!response) return response.error();
-    return decode_record_page(*std::move(response));
+    Result<RecordPage> page = decode_record_page(*std::move(response));
+    const auto was_requested = [&request](const BucketRecords& bucket) {
+      return bucket.index < request.buckets.size();
+    };
+    if (page &&
+        (!std::ranges::all_of(page->buckets, was_requested) || (!single && !page->records.empty())))
+      return Error{ErrorCode::io, "the node returned records of a bucket that was not requested"};
+    return page;
   }
 
   Result<std::string> export_access() override { return send("GET", "/v1/auth/export"); }
@@ -194,6 +209,7 @@ class HttpCluster final : public Cluster {
     sdk::Request request{.method = method,
                          .target = target,
                          .body = std::string(body),
+                         .only_reads = target.starts_with(scan_path),
                          .sends_timeout = false,
                          .timeout = cluster_request_timeout};
     if (!body.empty()) request.headers.emplace_back("Content-Type", content_type);

@@ -8,7 +8,8 @@ backup = declare_dependency(
     'http_cluster.cpp', 'operations/restore_plan.cpp', 'format/patch.cpp', 'operations/restore_access.cpp',
     'operations/restore_target.cpp', 'operations/segment_writer.cpp', 'operations/journals.cpp',
     'operations/cluster_time.cpp', 'operations/restore_checks.cpp', 'operations/bucket_types.cpp',
-    'operations/bucket_regions.cpp', 'operations/segment_plan.cpp',
+    'operations/bucket_regions.cpp', 'operations/segment_plan.cpp', 'operations/pass_writer.cpp',
+    'operations/small_buckets.cpp', 'operations/restore_comparison.cpp', 'operations/pass_runner.cpp',
     override_options: light_optimization + no_unity.get('backup', []),
     dependencies: [client, json, fmt, libcrypto, zstd, expat]),
   dependencies: client)

@@ -151,6 +151,7 @@ kv_units = {
   'kv_scan': files(
     'backup/backup_path.cpp',
     'backup/bucket_names.cpp',
+    'backup/bucket_selection.cpp',
     'backup/range_walk.cpp',
     'scan/arc_reader.cpp',
     'scan/coverage.cpp',

@@ -6,6 +6,7 @@
 #include "backup/operations/prune.hpp"
 #include "backup/operations/restore.hpp"
 #include "backup/operations/verify.hpp"
+#include "base/check.hpp"
 #include "base/hash.hpp"
 
 #include <algorithm>
@@ -161,7 +162,47 @@ struct MemoryCluster final : Cluster {
                          found.records.empty()};
     });
   }
+  /// The tokens in a range, of all buckets.
+  std::multimap<std::uint64_t, std::string> tokens_in(std::uint64_t first, std::uint64_t last,
+                                                      std::size_t most) const {
+    std::multimap<std::uint64_t, std::string> tokens;
+    for (const auto& [name, bucket] : buckets) {
+      auto at = bucket.records.lower_bound(first);
+      for (std::size_t i = 0; i < most && at != bucket.records.end() && at->first <= last;
+           ++i, ++at)
+        tokens.emplace(at->first, name);
+    }
+    return tokens;
+  }
+  Result<RecordPage> scan(const PageRequest& request) {
+    if (level < 4) return Error{ErrorCode::unsupported, "no such route"};
+    check(decode_bucket_list(encode_bucket_list(request.buckets)).has_value());
+    RecordPage page{"", 0, down, "", without_quorum};
+    std::map<std::string, std::size_t> indexes;
+    for (std::size_t i = 0; i < request.buckets.size(); ++i) {
+      if (buckets[request.buckets[i].name].generation == request.buckets[i].generation)
+        indexes[request.buckets[i].name] = i;
+      else
+        page.buckets.push_back({i, true});
+    }
+    const std::uint64_t first =
+        request.cursor.empty() ? request.range.first : std::stoull(request.cursor);
+    std::size_t count = 0;
+    for (const auto& [token, name] : tokens_in(first, request.range.last, page_keys + 1)) {
+      const bool next_token = std::exchange(page.token, token) != token;
+      if (next_token && count >= page_keys) {
+        page.cursor = std::to_string(token);
+        break;
+      }
+      ++count;
+      if (indexes.contains(name))
+        page.buckets.push_back({indexes[name], false, buckets[name].records[token]});
+    }
+    keys_read += count;
+    return page;
+  }
   Result<RecordPage> read(const PageRequest& request) override {
+    if (!request.buckets.empty()) return environment.step("scan", [&] { return scan(request); });
     return environment.step("read " + request.bucket, [&]() -> Result<RecordPage> {
       const Bucket& live = buckets[request.bucket];
       if (live.generation != request.generation) return Error{ErrorCode::stale_epoch, "truncated"};

@@ -7,6 +7,7 @@ suites += {'backup': [
     'lock_test.cpp',
     'mishap_test.cpp',
     'operations_test.cpp',
+    'passes_test.cpp',
     'regions_test.cpp',
     'retention_test.cpp',
     's3_test.cpp',

@@ -206,7 +206,7 @@ TEST_CASE(
   world.source.down = {"n3"};
   world.environment.fault = [&world](const std::string&) {
     MemoryCluster::Bucket& large = world.source.buckets["large"];
-    if (world.source.keys_read > 60 && large.generation == 1) {
+    if (world.source.keys_read > 40 && large.generation == 1) {
       large = {{}, large.properties, 2};
       world.source.fill("large", 20, "after");
     }

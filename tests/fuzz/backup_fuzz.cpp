@@ -62,6 +62,7 @@ void try_records(std::string_view input) {
     const Result<RecordPage> again = decode_record_page(encode_record_page(*page));
     check(again.has_value() && again->records == page->records && again->cursor == page->cursor);
   }
+  static_cast<void>(decode_bucket_list(input));
   const std::string_view earlier = input.substr(input.size() / 2);
   static_cast<void>(apply_patch(earlier, input));
   const Result<std::vector<std::string_view>> batches = split_batches(input);

@@ -165,6 +165,22 @@ class OnlineBackupTest(BackupTest):
         self.assertEqual(bench.returncode, 0, bench.stderr)
         self.assertGreater(json.loads(bench.stdout)["all"]["count"], 0)
 
+    def test_a_scan_reads_several_buckets_and_reports_a_dropped_one(self):
+        node, _ = self.single_node("n1")
+        for bucket in "abc":
+            node.put("k", f"value of {bucket}", bucket=bucket)
+        both = b"\x02\x01a\x01\x01c\x01"
+        page = node.ask("POST", "/v1/backup/scan", both).body
+        self.assertEqual([f"value of {bucket}".encode() in page for bucket in "abc"], [True, False, True])
+        self.assertEqual(node.ask("DELETE", "/v1/buckets/a").status, 204)
+        page = node.ask("POST", "/v1/backup/scan", both).body
+        self.assertEqual(page[12:16], b"\x02\x00\x01\x00")
+        self.assertIn(b"value of c", page)
+        self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong"}').status, 201)
+        strong = b"\x01\x01s" + bytes([node.ask("GET", "/v1/backup/buckets/s").json()["generation"]])
+        for body in (b"", b"\x00", both[:-1], b"\x02\x01c\x01\x01a\x01", b"\x01\x01/\x01", strong):
+            self.assertEqual(node.ask("POST", "/v1/backup/scan", body).status, 400, body)
+
     def test_the_routes_reject_bad_requests_and_repeated_records_add_no_siblings(self):
         node, _ = self.single_node("n1")
         record = b"\x01k\x02\x03a/b\x00\x00\x03new\x03a/b\x00\x00\x03old"

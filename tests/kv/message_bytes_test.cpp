@@ -119,6 +119,15 @@ TEST_CASE("scan messages keep their bytes") {
   order.backwards = false;
   order.kept = order.whole = true;
   request(order, decode_page_order, "65 ac024003016204020507017301650170016601670605/ 0 2");
+  order.all_buckets = true;
+  order.kept = false;
+  order.groups = {{5, 1, 64}, {5, 3, 64}, {7, 3, 64}};
+  order.youngest = 2;
+  request(order, decode_page_order,
+          "65 ac024003016204020507017301650170016601670641020331050000003305000000"
+          "3307000000/ 0 2");
+  order.groups.pop_back();
+  CHECK_FALSE(decode_page_order(encode(order)));
   request(LookOrder{300, 64, 3, 5, {"a", "b"}}, decode_look_order, "61 ac024003050201610162/ 0 2");
   Passed passed;
   passed.add({"", "m", dots(7)});

@@ -156,6 +156,100 @@ TEST_CASE("a range read returns all siblings, and fails without a read quorum") 
   CHECK(failed.error().code == kv::FailureCode::quorum_not_met);
 }
 
+/// The buckets "b", "five" and "one" in three families, and "other" beside "b".
+struct Families : Fixture {
+  Families() {
+    set_replicas("one", 1);
+    set_replicas("five", 5);
+  }
+  void set_replicas(const std::string& bucket, unsigned n,
+                    cluster::BucketContent content = cluster::BucketContent::nothing) {
+    cluster::SetBucket set{bucket, {}, content};
+    set.properties.n = n;
+    REQUIRE(cluster.carry_out(any(), set, 10s).has_value());
+    wait(1s);
+  }
+  void write(const std::string& bucket, int keys, const std::string& value) {
+    for (int i = 0; i < keys; ++i) {
+      const std::string key = "k" + std::to_string(i);
+      REQUIRE(run(cluster.put(any(), {bucket, key}, bucket + value, std::nullopt, 5s)).has_value());
+      written[bucket][key] = {bucket + value};
+    }
+  }
+  kv::Outcome<std::map<std::string, Contents>> scan(
+      const std::vector<std::string>& buckets, std::size_t limit,
+      const std::function<void()>& between_pages = [] {}) {
+    kv::RangeRead request{.limit = limit};
+    for (const std::string& name : buckets)
+      request.buckets.push_back(
+          {name, cluster.node(any()).metadata().view()->bucket(name).generation});
+    std::map<std::string, Contents> found;
+    do {
+      const kv::Outcome<RecordPage> page = run(cluster.read_range(any(), request, 30s));
+      if (!page) return page.error();
+      for (const BucketRecords& part : page->buckets) {
+        Contents& contents = found[buckets.at(part.index)];
+        REQUIRE(!part.dropped);
+        for (RecordIterator each(part.records); each.next();)
+          for (const RecordValue& value : each.record().values)
+            contents[std::string(each.record().key)].emplace_back(value.bytes);
+      }
+      request.cursor = page->cursor;
+      between_pages();
+    } while (!request.cursor.empty());
+    return found;
+  }
+
+  std::map<std::string, Contents> written;
+};
+
+TEST_CASE("one range read returns the requested buckets of all families") {
+  Families f;
+  for (const char* const bucket : {"b", "five", "one", "other"}) f.write(bucket, 40, "");
+  f.written.erase("other");
+  for (const std::size_t limit : {1U, 7U, 1000U}) {
+    CAPTURE(limit);
+    const auto found = f.scan({"b", "five", "one"}, limit);
+    REQUIRE(found.has_value());
+    CHECK(*found == f.written);
+  }
+}
+
+TEST_CASE("a range read of several families merges hints and stale replicas") {
+  Families f;
+  for (const char* const bucket : {"b", "five"}) f.write(bucket, 40, " old");
+  const std::vector<NodeId> away{f.cluster.serving()[0], f.cluster.serving()[1]};
+  f.stop(away);
+  for (const char* const bucket : {"b", "five"}) f.write(bucket, 20, " new");
+  f.start_without_hints(away);
+  const auto together = f.scan({"b", "five"}, 9);
+  REQUIRE(together.has_value());
+  CHECK(together->at("five") == f.written["five"]);
+  CHECK(together->at("b") == *f.read_all(9));
+}
+
+TEST_CASE("a range read of several buckets needs the quorum of each") {
+  Families f;
+  f.stop({f.cluster.serving().back()});
+  CHECK(f.scan({"b", "five"}, 100).has_value());
+  const auto failed = f.scan({"b", "five", "one"}, 100);
+  REQUIRE(!failed);
+  CHECK(failed.error().code == kv::FailureCode::quorum_not_met);
+  CHECK(failed.error().detail.starts_with("bucket one: "));
+}
+
+TEST_CASE("a range read of several buckets continues while one changes its replicas") {
+  Families f;
+  for (const char* const bucket : {"b", "five", "other"}) f.write(bucket, 40, "");
+  int pages = 0;
+  const auto found = f.scan({"b", "five", "other"}, 3, [&] {
+    if (++pages == 5) f.set_replicas("other", 4, cluster::BucketContent::some);
+    f.wait(200ms);
+  });
+  REQUIRE(found.has_value());
+  CHECK(*found == f.written);
+}
+
 TEST_CASE("no acknowledged write is missed while hints are delivered during a range read") {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     CAPTURE(seed);

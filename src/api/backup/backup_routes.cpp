@@ -87,13 +87,38 @@ std::optional<Problem> problem_with_generation(const Services& with, const kv::R
 }
 
 /// Records hold absolute expiry times, so a wrong time would drop or misdate keys for good.
-std::optional<Problem> problem_with_transfer(const Services& with, const kv::RangeRead& range) {
-  if (with.time_state() != TimeState::stepped) return problem_with_generation(with, range);
+std::optional<Problem> problem_with_time(const Services& with) {
+  if (with.time_state() != TimeState::stepped) return std::nullopt;
   Problem problem(503, "clock_unsteady",
                   "the cluster's time has jumped; correct the clocks, or wait two minutes if the "
                   "new time is right");
   problem.retryable = true;
   return problem;
+}
+
+std::optional<Problem> problem_with_transfer(const Services& with, const kv::RangeRead& range) {
+  if (std::optional<Problem> problem = problem_with_time(with)) return problem;
+  return problem_with_generation(with, range);
+}
+
+Checked<std::vector<BucketGeneration>> read_scan_body(const Call& call) {
+  Result<std::vector<BucketGeneration>> buckets = decode_bucket_list(call.request.body.view());
+  if (!buckets) return Problem(400, "bad_body", buckets.error().message);
+  const auto view = call.services.metadata.view();
+  for (const auto& [name, generation] : *buckets)
+    if (const cluster::BucketProperties& bucket = view->bucket(name);
+        bucket.generation == generation && bucket.conflicts == cluster::Conflicts::strong)
+      return Problem(400, "bad_body",
+                     "bucket " + name + " is strong; read it with GET /v1/backup/records/" + name);
+  return *std::move(buckets);
+}
+
+HttpResponse record_page_response(const Call& call, const RecordPage& page) {
+  HttpResponse response = new_response(200, call.asked);
+  response.set("Content-Type", "application/octet-stream");
+  set_body(response, call.asked, SharedBytes(encode_record_page(page)));
+  call.unsent.count(response, call.asked);
+  return response;
 }
 
 bool is_storable(const RecordValue& value) {
@@ -241,11 +266,27 @@ Task<HttpResponse> get_backup_records(Call call) {
   outdated = problem_with_transfer(with, query->range);
   if (outdated) co_return problem_response(*outdated, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
-  HttpResponse response = new_response(200, call.asked);
-  response.set("Content-Type", "application/octet-stream");
-  set_body(response, call.asked, SharedBytes(encode_record_page(*page)));
-  call.unsent.count(response, call.asked);
-  co_return response;
+  co_return record_page_response(call, *page);
+}
+
+Task<HttpResponse> post_backup_scan(Call call) {
+  const Services& with = call.services;
+  if (with.backup == nullptr) co_return no_backups(call);
+  Checked<BackupQuery> query = read_backup_query(call);
+  if (!query) co_return problem_response(query.error(), call.asked);
+  Checked<std::vector<BucketGeneration>> buckets = read_scan_body(call);
+  if (!buckets) co_return problem_response(buckets.error(), call.asked);
+  call.caller.describe_change("buckets " + buckets->front().name.substr(0, kv::bucket_size_max) +
+                              " to " + buckets->back().name.substr(0, kv::bucket_size_max) + ", " +
+                              std::to_string(buckets->size()) + " in all");
+  query->range.buckets = *std::move(buckets);
+  if (const auto problem = problem_with_time(with))
+    co_return problem_response(*problem, call.asked);
+  const Checked<RecordPage> page = co_await read_ordinary(with, std::move(query->range));
+  if (const auto problem = problem_with_time(with))
+    co_return problem_response(*problem, call.asked);
+  if (!page) co_return problem_response(page.error(), call.asked);
+  co_return record_page_response(call, *page);
 }
 
 Task<HttpResponse> post_backup_records(Call call) {

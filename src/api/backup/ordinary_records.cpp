@@ -130,13 +130,14 @@ Task<Checked<bool>> is_ordinary_empty(const Services& with, std::string bucket, 
   kv::RangeRead request;
   request.generation = with.metadata.view()->bucket(bucket).generation;
   request.bucket = std::move(bucket);
-  request.limit = 100;  // deleted keys count towards it on the replicas
+  request.limit = 1;  // each further key of a sparse bucket costs a scan of other buckets' keys
   request.deadline = deadline;
   do {
     const kv::Outcome<RecordPage> page = co_await with.backup->read(request);
     if (!page) co_return problem_of(page.error());
     if (!page->records.empty()) co_return false;
     request.cursor = page->cursor;
+    request.limit = 100;  // deleted keys count towards it on the replicas
   } while (!request.cursor.empty());
   co_return true;
 }

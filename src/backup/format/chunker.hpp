@@ -34,6 +34,7 @@ class Chunker {
   }
 
   bool empty() const { return chunk_.empty(); }
+  std::size_t size() const { return chunk_.size(); }
   std::string take() { return std::exchange(chunk_, {}); }
 
  private:

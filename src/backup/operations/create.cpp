@@ -6,6 +6,7 @@
 #include "backup/operations/cluster_time.hpp"
 #include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
+#include "backup/operations/pass_runner.hpp"
 #include "backup/operations/segment_plan.hpp"
 #include "backup/operations/segment_writer.hpp"
 #include "base/feature.hpp"
@@ -14,6 +15,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <set>
@@ -24,16 +26,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t small_bucket_size = std::size_t{2} << 20;
 constexpr int bucket_attempts_max = 5;
 constexpr Duration checkpoint_interval = 10s;
-
-/// A segment that is still to be read.
-struct SegmentTask {
-  BucketInfo bucket;
-  TokenRange range;
-  std::uint64_t estimate = 0;  ///< Bytes.
-};
 
 Error about_bucket(const std::string& bucket, const Error& error) {
   if (error.code == ErrorCode::closed) return error;
@@ -198,15 +192,10 @@ class BackupRun {
       if (attempt > bucket_attempts_max)
         return about_bucket(names.front(),
                             {ErrorCode::busy, "it changed or lost its cut in every attempt"});
-      tasks_.clear();
       Status status = run_parallel(names.size(), options_.workers, [&](std::size_t i, const auto&) {
         return note_outcome(names[i], plan_bucket(names[i]));
       });
-      if (!status) return status;
-      status =
-          run_parallel(tasks_.size(), options_.workers, [&](std::size_t i, const auto& cancelled) {
-            return note_outcome(tasks_[i].bucket.name, read_segment(tasks_[i], cancelled));
-          });
+      if (status) status = read_planned(names, attempt == 1);
       if (!status) return status;
       names.assign(restarts_.begin(), restarts_.end());
       for (const std::string& name : std::exchange(restarts_, {})) buckets_.erase(name);
@@ -223,7 +212,7 @@ class BackupRun {
     return {};
   }
 
-  /// Reads a small bucket at once, and adds the tasks for any other.
+  /// Enters the bucket with the segments that need not be read again.
   Status plan_bucket(const std::string& name) {
     const Result<BucketState> state =
         with_retries(environment_, [&] { return cluster_.bucket(name, false); });
@@ -232,20 +221,31 @@ class BackupRun {
       return leave_out(name, regions);
     BucketBackup bucket{state->info};
     if (Status kept = keep_finished(bucket); !kept) return kept;
-    update([&] { buckets_[name] = bucket; });
-    std::uint64_t estimate = state->size_estimate;
-    if (!bucket.info.strong && !ranges_left(bucket).empty()) {
-      const Result<RecordPage> sample = read_sample(bucket.info);
-      if (!sample) return sample.error();
-      if (sample->cursor.empty()) return store_small_bucket(bucket.info, sample->records);
-      estimate = extrapolate(sample->records.size(), {}, sample->token) / segments_per_bucket;
-    }
     const std::lock_guard lock(mutex_);
-    for (const TokenRange range : ranges_left(bucket)) {
-      tasks_.push_back({bucket.info, range, estimate});
-      total_ += estimate;
-    }
+    buckets_[name] = bucket;
+    if (bucket.info.strong) strong_sizes_[name] = state->size_estimate;
     return {};
+  }
+
+  Status read_planned(const std::vector<std::string>& names, bool whole_cluster) {
+    std::vector<BucketBackup> planned;
+    for (const std::string& name : names)
+      if (buckets_.contains(name) && !restarts_.contains(name)) planned.push_back(buckets_[name]);
+    const auto read = [this](PageRequest& request) {
+      request.local = is_local();
+      return read_patiently([&] { return cluster_.read(request); });
+    };
+    const PassContext context{repository_,
+                              options_,
+                              sizes_,
+                              previous_,
+                              strong_sizes_,
+                              read,
+                              std::bind_front(&BackupRun::add_segment, this),
+                              std::bind_front(&BackupRun::note_outcome, this),
+                              [this] { save_checkpoint_if_due(); }};
+    const bool shared = supports(info_.feature_level, Feature::range_streams);
+    return run_passes(context, planned, {shared ? scan_buckets_max : 1, whole_cluster});
   }
 
   /// An empty entry in its place would make a restore delete the bucket's keys.
@@ -296,62 +296,13 @@ class BackupRun {
     return {};
   }
 
-  /// The first keys of a bucket. The cursor is empty if there are no others.
-  Result<RecordPage> read_sample(const BucketInfo& bucket) {
-    PageRequest request{bucket.name, bucket.generation, {}, options_.small_bucket_keys};
-    request.local = is_local();
-    std::string records;
-    while (true) {
-      Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
-      if (!page) return page;
-      for (RecordIterator each(page->records); each.next() && request.limit > 0;) --request.limit;
-      records += page->records;
-      request.cursor = page->cursor;
-      if (!page->cursor.empty() && request.limit > 0 && records.size() < small_bucket_size)
-        continue;
-      page->records = std::move(records);
-      return page;
-    }
-  }
-
-  Status store_small_bucket(const BucketInfo& bucket, std::string_view records) {
-    SegmentWriter writer = writer_for(bucket.name, {});
-    if (Status added = writer.add(records); !added) return added;
-    update([&] {
-      done_ += records.size();
-      total_ += records.size();
-      buckets_[bucket.name].segments.clear();
-    });
-    return finish_segment(bucket.name, writer);
-  }
-
-  Status read_segment(SegmentTask& task, const std::atomic<bool>& cancelled) {
-    PageRequest request{task.bucket.name, task.bucket.generation, task.range};
-    request.local = is_local();
-    SegmentWriter writer = writer_for(task.bucket.name, task.range);
-    do {
-      if (cancelled) return interruption();
-      const Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
-      if (!page) return page.error();
-      if (Status added = writer.add(page->records); !added) return added;
-      request.cursor = page->cursor;
-      std::uint64_t estimate = extrapolate(writer.bytes(), task.range, page->token);
-      if (estimate == 0) estimate = task.estimate;
-      estimate = page->cursor.empty() ? writer.bytes() : std::max(estimate, writer.bytes());
-      update([&] {
-        done_ += page->records.size();
-        total_ += estimate - std::exchange(task.estimate, estimate);
-        environment_.progress("backing up", done_, total_);
-      });
-    } while (!request.cursor.empty());
-    if (Status stored = finish_segment(task.bucket.name, writer); !stored) return stored;
+  void save_checkpoint_if_due() {
     bool due = false;
     update([&] {
       due = environment_.elapsed() - saved_ >= checkpoint_interval;
       if (due) saved_ = environment_.elapsed();
     });
     if (due) save_checkpoint();
-    return {};
   }
 
   /// Reads a page with retries. If it misses a node for the first time, it is read twice more,
@@ -374,19 +325,12 @@ class BackupRun {
     }
   }
 
-  SegmentWriter writer_for(const std::string& bucket, TokenRange range) {
-    return {repository_, sizes_, range, find_segment(previous_, bucket, range)};
-  }
-
-  Status finish_segment(const std::string& bucket, SegmentWriter& writer) {
-    Result<WrittenSegment> written = writer.finish();
-    if (!written) return written.error();
+  void add_segment(const std::string& bucket, WrittenSegment written) {
     const std::lock_guard lock(mutex_);
-    buckets_[bucket].segments.push_back(std::move(written->segment));
-    report_.chunks_written += written->chunks_written;
-    report_.chunks_reused += written->chunks_reused;
-    report_.bytes_written += written->bytes_written;
-    return {};
+    buckets_[bucket].segments.push_back(std::move(written.segment));
+    report_.chunks_written += written.chunks_written;
+    report_.chunks_reused += written.chunks_reused;
+    report_.bytes_written += written.bytes_written;
   }
 
   Manifest manifest_so_far() {
@@ -471,12 +415,11 @@ class BackupRun {
 
   std::mutex mutex_;  // guards the rest while workers run
   std::map<std::string, BucketBackup> buckets_;
-  std::vector<SegmentTask> tasks_;
+  std::map<std::string, std::uint64_t> strong_sizes_;
   std::set<std::string> restarts_;
   std::set<std::string> missed_;
   std::set<std::string> missed_regions_;
   CreateReport report_;
-  std::uint64_t done_ = 0, total_ = 0;
   Duration saved_{};
 };
 

@@ -16,10 +16,12 @@ struct CreateOptions {
   /// Keep the token ranges that an interrupted run finished. The backup then dates from that run.
   bool resume = false;
   ChunkSizes chunks{};
-  std::size_t small_bucket_keys = 1000;  ///< A bucket with more keys is read in parallel.
+  std::size_t small_bucket_keys = 1000;  ///< A bucket with more keys has several segments.
   /// Succeed without the regions that have no read quorum, and without the buckets that need an
   /// unreachable region. Summary::missed_regions names those regions.
   bool local = false;
+  /// Bounds the unfinished chunks of each worker, and the records of small buckets.
+  std::size_t buffer_bytes = std::size_t{128} << 20;
 };
 
 struct CreateReport {

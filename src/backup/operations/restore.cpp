@@ -7,6 +7,7 @@
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_access.hpp"
 #include "backup/operations/restore_checks.hpp"
+#include "backup/operations/restore_comparison.hpp"
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/verify.hpp"
@@ -137,25 +138,19 @@ class RestoreRun {
   /// The journal alone proves nothing: clients may have written or deleted keys since.
   Result<bool> matches_progress(const RestoreJournal& journal,
                                 const std::vector<BucketState>& states) {
-    std::vector<BucketProgress> progress;
+    std::vector<RestoredBucket> buckets;
     std::uint64_t before = 0;  // chunks of earlier buckets
-    for (const BucketBackup& bucket : manifest_.buckets) {
-      progress.push_back(
-          {std::max(journal.done, before) - before, std::max(journal.started, before) - before});
+    for (std::size_t i = 0; i < states.size(); ++i) {
+      const BucketBackup& bucket = manifest_.buckets[i];
+      const BucketProgress progress{std::max(journal.done, before) - before,
+                                    std::max(journal.started, before) - before};
+      buckets.push_back(
+          {&bucket, &states[i].info, progress, stored_prefix(states[i].info, options_)});
       for (const Segment& segment : bucket.segments) before += segment.chunks.size();
     }
-    std::atomic<bool> matches = true;
-    const Status compared =
-        run_parallel(states.size(), options_.workers, [&](std::size_t i, const auto&) -> Status {
-          if (!matches) return {};
-          const Result<bool> same =
-              keys_of(states[i]).matches(manifest_.buckets[i], key_, progress[i], cluster_time());
-          if (!same) return cannot_restore(states[i].info.name, same.error());
-          if (!*same) matches = false;
-          return {};
-        });
-    if (!compared) return compared.error();
-    return matches.load();
+    return matches_restored(
+        cluster_, repository_, buckets,
+        {key_, info_.feature_level, options_.workers, [this] { return cluster_time(); }});
   }
 
   Status open_backup(const std::string& id) {

@@ -1,50 +1,13 @@
 #include "backup/operations/restore_target.hpp"
 
 #include "backup/operations/restore_plan.hpp"
-#include "base/hash.hpp"
 #include "runtime/record_parts.hpp"
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
 namespace ouro::backup {
 namespace {
-
-constexpr std::size_t values_in_progress_max = 4'000'000;
-
-/// A strong bucket rounds expiry times, and counts them from a little after the request.
-constexpr WallTime expiry_shift_max = 30'000'000;
-
-struct Fingerprint {
-  std::uint64_t hash = 0;     ///< Of the key and the value, without its expiry time.
-  bool near_horizon = false;  ///< Its restored copy may expire on the other side of the horizon.
-};
-
-/// Of each value that outlives `horizon`.
-std::vector<Fingerprint> fingerprints(std::string_view records, WallTime horizon) {
-  std::vector<Fingerprint> hashes;
-  for (RecordIterator each(records); each.next();) {
-    for (const RecordValue& value : each.record().values) {
-      if (value.expires != 0 && value.expires <= horizon) continue;
-      std::uint64_t hash = hash64(each.record().key);
-      for (const std::string_view part : {value.content_type, value.meta, value.bytes})
-        hash = hash64(part, hash);
-      hashes.push_back(
-          {hash, value.expires != 0 && value.expires <= horizon + 2 * expiry_shift_max});
-    }
-  }
-  return hashes;
-}
-
-/// When the comparison of a bucket has ended, if it takes a minute and then runs at 5 MB/s.
-WallTime comparison_horizon(const BucketBackup& bucket, WallTime now) {
-  constexpr WallTime minute = 60'000'000;
-  constexpr std::uint64_t bytes_per_microsecond = 5;
-  WallTime horizon = now + minute;
-  for (const Segment& segment : bucket.segments) horizon += segment.bytes / bytes_per_microsecond;
-  return horizon;
-}
 
 Result<std::uint64_t> write_in_parts(Cluster& cluster, RecordBatch batch, unsigned feature_level) {
   RecordIterator first(batch.records);
@@ -140,45 +103,6 @@ Status RestoreTarget::remove_keys() {
     }
     return true;
   });
-}
-
-// The two clusters order their keys differently, so the values are compared by a sum of hashes.
-Result<bool> RestoreTarget::matches(const BucketBackup& source, const MasterKey* key,
-                                    BucketProgress progress, WallTime now) {
-  // Nothing can have been restored into a bucket that was not begun, so every value counts.
-  const WallTime horizon = progress.started == 0 ? 0 : comparison_horizon(source, now);
-  std::uint64_t difference = 0;
-  std::vector<std::uint64_t> in_progress;  // each may or may not have been written
-  std::size_t index = 0;
-  for (const Segment& segment : source.segments) {
-    for (const Chunk& chunk : segment.chunks) {
-      if (index >= std::max(progress.done, progress.started)) break;
-      if (repository_.environment().interrupted()) return interruption();
-      const bool done = index++ < progress.done;
-      Result<Repository::ChainContent> chain = repository_.read_chain(chunk, key);
-      if (!chain && !is_damage(chain.error())) return chain.error();
-      if (!chain && done) return false;
-      if (!chain) continue;
-      const Result<std::string> records = select_records(std::move(chain->records), prefix_);
-      if (!records) return records.error();
-      for (const auto [hash, near_horizon] :
-           fingerprints(*records, horizon - std::min(horizon, expiry_shift_max))) {
-        if (done && !near_horizon)
-          difference += hash;
-        else
-          in_progress.push_back(hash);
-      }
-      if (in_progress.size() > values_in_progress_max) return false;
-    }
-  }
-  std::ranges::sort(in_progress);
-  const Status scanned = scan([&](std::string_view records) -> Result<bool> {
-    for (const Fingerprint& value : fingerprints(records, horizon))
-      if (!std::ranges::binary_search(in_progress, value.hash)) difference -= value.hash;
-    return true;
-  });
-  if (!scanned) return scanned.error();
-  return difference == 0;
 }
 
 }  // namespace ouro::backup

@@ -4,19 +4,12 @@
 #include "backup/cluster.hpp"
 #include "backup/repository.hpp"
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
 
 namespace ouro::backup {
-
-/// How far an interrupted restore got in the chunks of one bucket.
-struct BucketProgress {
-  std::size_t done = 0;     ///< The chunks before this one were restored.
-  std::size_t started = 0;  ///< No chunk from this one on was begun.
-};
 
 /// The error of a restore whose cluster was rebuilt while it ran.
 Error cluster_replaced();
@@ -47,16 +40,10 @@ class RestoreTarget {
   Result<bool> has_keys();
   Status remove_keys();
 
-  /// Whether the keys are what the interrupted restore of `source` left, so that continuing it
-  /// neither overwrites nor misses anything. Values that may expire during the comparison are left
-  /// out. False also if more than 4 million values were in progress. `now` is the cluster's time.
-  Result<bool> matches(const BucketBackup& source, const MasterKey* key, BucketProgress progress,
-                       WallTime now);
-
- private:
   /// Visits the records of each page that has any, until `visit` returns false or an error.
   Status scan(const std::function<Result<bool>(std::string_view)>& visit);
 
+ private:
   Cluster& cluster_;
   Repository& repository_;
   const BucketInfo& bucket_;

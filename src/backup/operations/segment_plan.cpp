@@ -1,8 +1,23 @@
 #include "backup/operations/segment_plan.hpp"
 
+#include "base/check.hpp"
+
 #include <algorithm>
+#include <utility>
 
 namespace ouro::backup {
+namespace {
+
+/// A small bucket alone costs up to a sixteenth of a shared pass.
+constexpr std::size_t separate_passes_max = 16;
+
+bool is_finished(const BucketBackup& bucket, TokenRange range) {
+  return std::ranges::any_of(bucket.segments, [range](const Segment& segment) {
+    return segment.range == range || segment.range == TokenRange();
+  });
+}
+
+}  // namespace
 
 std::uint64_t extrapolate(std::uint64_t bytes, TokenRange range, std::uint64_t token) {
   constexpr double least_share = 1e-6;  // one partition can hold a whole page
@@ -11,18 +26,36 @@ std::uint64_t extrapolate(std::uint64_t bytes, TokenRange range, std::uint64_t t
   return share < least_share ? 0 : static_cast<std::uint64_t>(static_cast<double>(bytes) / share);
 }
 
-std::vector<TokenRange> ranges_left(const BucketBackup& bucket) {
+TokenRange segment_range(std::size_t index) {
   constexpr std::uint64_t width = TokenRange().last / segments_per_bucket + 1;
-  const auto is_finished = [&](TokenRange range) {
-    return std::ranges::count(bucket.segments, range, &Segment::range) > 0;
-  };
-  if (is_finished(TokenRange())) return {};
-  if (bucket.info.strong) return {TokenRange()};
-  std::vector<TokenRange> ranges;
-  for (std::uint64_t i = 0; i < segments_per_bucket; ++i)
-    if (const TokenRange range{i * width, i * width + width - 1}; !is_finished(range))
-      ranges.push_back(range);
-  return ranges;
+  check(index < segments_per_bucket);
+  return {index * width, index * width + width - 1};
+}
+
+std::vector<Pass> plan_passes(std::span<const BucketBackup> buckets, PassOptions options) {
+  check(options.buckets_max > 0);
+  std::vector<Pass> passes;
+  std::vector<std::size_t> ordinary;
+  for (std::size_t i = 0; i < buckets.size(); ++i) {
+    if (!buckets[i].info.strong)
+      ordinary.push_back(i);
+    else if (!is_finished(buckets[i], {}))
+      passes.push_back({{i}, {}});
+  }
+  for (std::size_t first = 0; first < ordinary.size(); first += options.buckets_max) {
+    const std::size_t end = std::min(first + options.buckets_max, ordinary.size());
+    for (std::size_t segment = 0; segment < segments_per_bucket; ++segment) {
+      Pass pass{{}, segment_range(segment)};
+      for (std::size_t i = first; i < end; ++i)
+        if (!is_finished(buckets[ordinary[i]], pass.range)) pass.buckets.push_back(ordinary[i]);
+      if (pass.buckets.size() > separate_passes_max ||
+          (options.whole_cluster && pass.buckets.size() == ordinary.size()))
+        passes.push_back(std::move(pass));
+      else
+        for (const std::size_t bucket : pass.buckets) passes.push_back({{bucket}, pass.range});
+    }
+  }
+  return passes;
 }
 
 const Segment* find_segment(const Manifest& backup, const std::string& name, TokenRange range) {

@@ -55,10 +55,13 @@ Status SegmentWriter::add(std::string_view records) {
   return each.status();
 }
 
+Status SegmentWriter::flush() {
+  const Status settled = settle(nullptr);
+  return settled ? flush_chunker() : settled;
+}
+
 Result<WrittenSegment> SegmentWriter::finish() {
-  Status status = settle(nullptr);
-  if (status) status = flush_chunker();
-  if (!status) return status.error();
+  if (const Status flushed = flush(); !flushed) return flushed.error();
   return std::move(written_);
 }
 

@@ -30,10 +30,12 @@ class SegmentWriter {
 
   /// Appends a sequence of records.
   Status add(std::string_view records);
+  /// Ends the current chunk early, so that no records remain in memory.
+  Status flush();
   Result<WrittenSegment> finish();
 
-  /// Of the records that were added.
-  std::uint64_t bytes() const { return written_.segment.bytes; }
+  /// Bytes of the records that are not stored yet.
+  std::size_t buffered() const { return pending_.size() + chunker_.size(); }
 
  private:
   /// Stores the pending records, and goes on to collect those of `next`, which may be null.

@@ -2,7 +2,9 @@
 
 #include "base/base64.hpp"
 #include "base/coding.hpp"
+#include "base/feature.hpp"
 #include "kv/backup/bucket_names.hpp"
+#include "kv/backup/bucket_selection.hpp"
 #include "kv/backup/range_walk.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/model/failure.hpp"
@@ -94,12 +96,16 @@ Failure backup_failure(FailureCode code, std::string detail) {
 /// Reads one window of arcs under one view.
 class WindowRead {
  public:
-  WindowRead(const BackupPath::Parts& parts, const cluster::View& view, const RangeRead& request,
-             MissedNodes& missed)
-      : parts_(parts), view_(view), request_(request), missed_(missed) {}
+  WindowRead(const BackupPath::Parts& parts, const BucketSelection& selection,
+             const RangeRead& request, MissedNodes& missed)
+      : parts_(parts),
+        selection_(selection),
+        view_(selection.view()),
+        request_(request),
+        missed_(missed) {}
 
   Task<std::optional<Failure>> run(RangeWalk& walk, RangeWalk::Output& output) {
-    window_ = walk.next_window(view_.ring().arc_count());
+    window_ = walk.next_window(selection_);
     // A write moves in this order: a leaving node passes its hints on, and a hint reaches a
     // replica. The replica that returns the values goes last, so that it is the most recent.
     static constexpr std::array rounds{Round::leaving, Round::hints, Round::versions,
@@ -110,34 +116,48 @@ class WindowRead {
       std::optional<Failure> failure = co_await ask(plan, order);
       if (failure) co_return failure;
     }
-    for (const ring::Arc arc : window_.arcs) {
-      const cluster::BucketProperties& terms = view_.terms(request_.bucket, arc).now;
-      const auto was_read = [&](NodeId node) { return read_.contains({node, arc}); };
-      if (window_.reaches(arc) &&
-          !missed_.suffice(view_, backup_quorums(view_, terms, replicas(arc)), request_.scope,
-                           was_read))
-        co_return missed_.no_quorum(view_, terms);
-    }
-    const Status merged = walk.advance(std::move(window_), output);
+    if (std::optional<Failure> failure = check_quorums()) co_return failure;
+    const Status merged = walk.advance(std::move(window_), selection_, output);
     if (!merged) co_return local_failure(merged.error());
     co_return std::nullopt;
   }
 
  private:
   enum class Round : std::uint8_t { leaving, hints, versions, values };
-  using Plan = std::map<NodeId, std::vector<ring::Arc>>;
+  using Plan = std::map<NodeId, std::vector<ArcId>>;
 
-  std::span<const NodeId> replicas(ring::Arc arc) const {
-    return view_.replicas(arc, view_.bucket(request_.bucket).family()).reads;
+  std::optional<Failure> check_quorums() {
+    for (const ring::Arc arc : window_.arcs) {
+      if (!window_.reaches(arc)) break;
+      const auto was_read = [&](NodeId node) { return read_.contains({node, arc}); };
+      for (const BucketSelection::Bucket& bucket : selection_.quorum_classes()) {
+        const cluster::BucketProperties& terms = view_.terms(bucket.name, arc).now;
+        const auto replicas = view_.replicas(arc, bucket.properties->family()).reads;
+        if (missed_.suffice(view_, backup_quorums(view_, terms, replicas), request_.scope,
+                            was_read))
+          continue;
+        Failure failure = missed_.no_quorum(view_, terms);
+        if (!request_.buckets.empty())
+          failure.detail = "bucket " + std::string(bucket.name) + ": " + failure.detail;
+        return failure;
+      }
+    }
+    return std::nullopt;
   }
 
   PageOrder order_of(Round round, const RangeWalk& walk, std::size_t keys_left) const {
     PageOrder order;
     order.epoch = view_.epoch();
     order.arc_count = window_.arc_count;
-    order.n = view_.bucket(request_.bucket).family();
-    order.bucket = request_.bucket;
-    order.generation = request_.generation;
+    order.all_buckets = selection_.current().size() > 1;
+    if (order.all_buckets) {
+      order.youngest = view_.youngest();
+    } else {
+      const BucketSelection::Bucket& bucket = selection_.current().front();
+      order.n = bucket.properties->family();
+      order.bucket = bucket.name;
+      order.generation = bucket.properties->generation;
+    }
     order.start = walk.position();
     order.end = window_.end;
     order.keys = static_cast<std::uint32_t>(std::min(walk.keys(), keys_left));
@@ -152,46 +172,59 @@ class WindowRead {
     for (const ring::Arc arc : window_.arcs) {
       if (!window_.reaches(arc)) break;
       if (round == Round::versions) plan_versions(arc, plan);
-      if (round == Round::values && bearers_.contains(arc) && missed_.usable(bearers_[arc]))
-        plan[bearers_[arc]].push_back(arc);
+      if (round == Round::values)
+        for (const auto& [node, groups] : bearers_[arc])
+          if (missed_.usable(node))
+            plan[node].insert(plan[node].end(), groups.begin(), groups.end());
       if (round != Round::leaving && round != Round::hints) continue;
       for (const cluster::Node& node : view_.nodes())
         if (view_.may_hold(node) && view_.leaves(node.id) == (round == Round::leaving) &&
             missed_.usable(node.id))
-          plan[node.id].push_back(arc);
+          plan[node.id].emplace_back(arc, 0, window_.arc_count);
     }
     return plan;
   }
 
-  /// Chooses the replica that returns the arc's values, and plans the others.
+  /// Chooses a replica of each family to return the arc's values, and plans the others. A node
+  /// reads an arc once, so one that is chosen returns the values of all its families.
   void plan_versions(ring::Arc arc, Plan& plan) {
-    std::vector<NodeId> nodes;
-    for (const NodeId node : replicas(arc))
-      if (missed_.usable(node)) nodes.push_back(node);
-    if (nodes.empty()) return;
     const NodeId self = parts_.with.self;
-    const auto distance = [&](NodeId node) {
-      return node == self ? 0 : view_.same_region(node, self) ? 1 : 2;
+    std::set<NodeId> chosen;
+    const auto cost = [&](NodeId node) {
+      const int distance = node == self ? 0 : view_.same_region(node, self) ? 1 : 2;
+      return std::pair(distance, !chosen.contains(node));
     };
-    const NodeId bearer = bearers_[arc] = *std::ranges::min_element(nodes, {}, distance);
-    for (const NodeId node : nodes)
-      if (node != bearer) plan[node].push_back(arc);
+    Plan replicas;
+    for (const unsigned family : selection_.families()) {
+      std::vector<NodeId> nodes;
+      for (const NodeId node : view_.replicas(arc, family).reads)
+        if (missed_.usable(node)) nodes.push_back(node);
+      for (const NodeId node : nodes) replicas[node].emplace_back(arc, family, window_.arc_count);
+      if (!nodes.empty()) chosen.insert(*std::ranges::min_element(nodes, {}, cost));
+    }
+    for (const auto& [node, groups] : replicas) {
+      std::vector<ArcId>& planned = chosen.contains(node) ? bearers_[arc][node] : plan[node];
+      planned.insert(planned.end(), groups.begin(), groups.end());
+    }
   }
 
   Task<std::optional<Failure>> ask(Plan plan, PageOrder order) {
     const std::array abort_on{ErrorCode::stale_epoch};
     FanOut<PageOrder> fan_out(parts_.with, parts_.source, request_.deadline, backup_peer_timeout);
-    for (const auto& [node, arcs] : plan) {
-      order.arcs = arcs;
+    for (const auto& [node, groups] : plan) {
+      order.arcs.clear();
+      for (const ArcId group : groups)
+        if (order.arcs.empty() || order.arcs.back() != group.arc) order.arcs.push_back(group.arc);
+      if (order.all_buckets && !order.kept) order.groups = groups;
       fan_out.send(node, order);
     }
     auto responses = co_await fan_out.collect(abort_on);
     for (auto& [node, page] : responses.pages) {
       const std::size_t arcs = page.arcs.size();
-      if (!window_.add(plan[node], std::move(page), !order.kept))
+      if (!window_.add(plan[node], std::move(page), !order.kept, selection_))
         missed_.add(node);
       else if (!order.kept)
-        for (std::size_t i = 0; i < arcs; ++i) read_.emplace(node, plan[node][i]);
+        for (std::size_t i = 0; i < arcs; ++i) read_.emplace(node, plan[node][i].arc);
     }
     for (const auto& [node, error] : responses.failed) missed_.add(node);
     if (responses.aborted)
@@ -203,11 +236,12 @@ class WindowRead {
   }
 
   const BackupPath::Parts& parts_;
+  const BucketSelection& selection_;
   const cluster::View& view_;
   const RangeRead& request_;
   MissedNodes& missed_;
   RangeWindow window_;
-  std::map<ring::Arc, NodeId> bearers_;
+  std::map<ring::Arc, Plan> bearers_;
   std::set<std::pair<NodeId, ring::Arc>> read_;  // the replicas that have returned a page
 };
 
@@ -257,13 +291,41 @@ bool defaults_have_quorum(const cluster::View& view, MissedNodes& missed) {
   return true;
 }
 
+std::optional<Failure> check_range_read(const RangeRead& request,
+                                        std::span<const BucketGeneration> buckets,
+                                        const cluster::View& view) {
+  for (const BucketGeneration& bucket : buckets)
+    if (auto wrong = check_name({bucket.name, "key"})) return wrong;
+  if (request.limit < 1 || request.limit > list_limit_max || request.first > request.last)
+    return invalid_request("limit must be from 1 to " + std::to_string(list_limit_max) +
+                           ", and first must not be above last");
+  if (buckets.size() > 1 && !view.supports(Feature::range_streams))
+    return invalid_request(
+        feature_error(Feature::range_streams, "a scan of several buckets").message);
+  return std::nullopt;
+}
+
+std::vector<BucketRecords> records_by_bucket(std::map<std::size_t, std::string> records,
+                                             const BucketSelection& selection) {
+  std::vector<BucketRecords> buckets;
+  for (const std::size_t index : selection.dropped()) {
+    buckets.push_back({index, true});
+    records.erase(index);
+  }
+  for (auto& [index, bytes] : records)
+    if (!bytes.empty()) buckets.push_back({index, false, std::move(bytes)});
+  return buckets;
+}
+
 }  // namespace
 
 Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
-  if (auto wrong = check_name({request.bucket, "key"})) co_return std::move(*wrong);
-  if (request.limit < 1 || request.limit > list_limit_max || request.first > request.last)
-    co_return invalid_request("limit must be from 1 to " + std::to_string(list_limit_max) +
-                              ", and first must not be above last");
+  const bool single = request.buckets.empty();
+  const BucketGeneration only{request.bucket, request.generation};
+  std::span<const BucketGeneration> requested = request.buckets;
+  if (single) requested = std::span(&only, 1);
+  if (auto wrong = check_range_read(request, requested, *parts_.with.metadata.view()))
+    co_return std::move(*wrong);
   Result<RangeWalk> walk = RangeWalk::resume(request);
   if (!walk) co_return invalid_request(walk.error().message);
   const Collaborators& with = parts_.with;
@@ -277,21 +339,27 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
   MissedNodes missed(with);
   RangeWalk::Output output;
   output.keys_left = request.limit;
+  std::optional<BucketSelection> selection;
   while (true) {
     const std::shared_ptr<const cluster::View> view = with.metadata.view();
-    const cluster::BucketProperties& bucket = view->bucket(request.bucket);
-    if (bucket.generation < request.generation)
+    if (!selection || &selection->view() != view.get()) selection.emplace(view, requested);
+    if (selection->is_behind())
       co_return backup_failure(FailureCode::stale_epoch, "this node's metadata is behind");
-    if (bucket.generation > request.generation)
+    const bool all_dropped = selection->current().empty();
+    if (single && all_dropped)
       co_return backup_failure(FailureCode::cursor_too_old, "the bucket was dropped or truncated");
-    if (walk->done() || output.keys_left == 0 || output.records.size() >= record_page_size / 2 ||
-        clock.now() >= enough)
-      co_return RecordPage{walk->cursor(), walk->token(), missed.names(*view),
-                           std::move(output.records), missed.region_names()};
-    output.conflicts = bucket.conflicts;
-    output.type = bucket.type;
+    if (all_dropped || walk->done() || output.keys_left == 0 ||
+        output.bytes >= record_page_size / 2 || clock.now() >= enough) {
+      RecordPage page{{}, walk->token(), missed.names(*view), {}, missed.region_names()};
+      if (!all_dropped) page.cursor = walk->cursor();
+      if (single)
+        page.records = std::move(output.records[0]);
+      else
+        page.buckets = records_by_bucket(std::move(output.records), *selection);
+      co_return page;
+    }
     output.now = with.time();
-    WindowRead window(parts_, *view, request, missed);
+    WindowRead window(parts_, *selection, request, missed);
     std::optional<Failure> failure = co_await window.run(*walk, output);
     if (!failure) continue;
     if (failure->code != FailureCode::stale_epoch) co_return std::move(*failure);

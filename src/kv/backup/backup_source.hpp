@@ -26,6 +26,9 @@ struct RangeRead {
   /// `each` needs a read quorum in every region of the bucket, and `local` in one of them. Both
   /// read all nodes that respond.
   cluster::Scope scope = cluster::Scope::each;
+  /// If not empty, these buckets are read in one pass instead of `bucket`. Their names ascend. The
+  /// page has RecordPage::buckets, which also reports those that were dropped or truncated.
+  std::vector<BucketGeneration> buckets{};
 };
 
 struct BucketNames {

@@ -1,6 +1,7 @@
 #include "kv/backup/range_walk.hpp"
 
 #include "base/base64.hpp"
+#include "base/check.hpp"
 #include "base/coding.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/storage_key.hpp"
@@ -10,12 +11,15 @@
 #include "kv/scan/merge_pages.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace ouro::kv {
 namespace {
 
 constexpr std::size_t walk_width_max = 512;
+/// The most clocks in one step, unless a single arc has more.
+constexpr std::size_t walk_groups_max = 2048;
 constexpr std::size_t walk_keys_min = 16;
 
 std::string token_bytes(ring::Token token) {
@@ -35,7 +39,8 @@ void lower_end(std::string& end, const std::string& other) {
 }
 
 /// Appends the key as a GET would show it. False if it is deleted or expired.
-Result<bool> append_shown(const MergedKey& key, RangeWalk::Output& output) {
+Result<bool> append_shown(const MergedKey& key, const cluster::BucketProperties& bucket,
+                          WallTime now, std::string& records) {
   const Result<DataKey> name = parse_data_key(key.data_key);
   if (!name) return name.error();
   std::vector<Sibling> live;
@@ -44,18 +49,44 @@ Result<bool> append_shown(const MergedKey& key, RangeWalk::Output& output) {
     if (!object) return object.error();
     for (Sibling& sibling : object->live) live.push_back(std::move(sibling));
   }
-  if (output.type != cluster::BucketType::value) {
-    const std::optional<FoundValue> value = rendered(live, output.now);
+  if (bucket.type != cluster::BucketType::value) {
+    const std::optional<FoundValue> value = rendered(live, now);
     if (!value) return false;
     const RecordValue saved{value->content_type, value->meta, value->expires, value->value.view()};
-    append_record(output.records, {name->key, {saved}});
+    append_record(records, {name->key, {saved}});
     return true;
   }
   BackupRecord record{name->key, {}};
-  for (const Sibling* const value : shown(live, output.conflicts, output.now))
+  for (const Sibling* const value : shown(live, bucket.conflicts, now))
     record.values.push_back({value->content_type, value->meta, value->expires, value->value});
-  if (!record.values.empty()) append_record(output.records, record);
+  if (!record.values.empty()) append_record(records, record);
   return !record.values.empty();
+}
+
+Status append_key(const MergedKey& key, const BucketSelection& selection,
+                  RangeWalk::Output& output) {
+  const BucketSelection::Bucket* const bucket = selection.find(key.data_key);
+  check(bucket != nullptr);
+  std::string& records = output.records[bucket->index];
+  const std::size_t before = records.size();
+  const Result<bool> appended = append_shown(key, *bucket->properties, output.now, records);
+  if (!appended) return appended.error();
+  output.keys_left -= *appended ? 1 : 0;
+  output.bytes += records.size() - before;
+  return {};
+}
+
+/// Merges the pages of each family, and returns the keys of all in order.
+std::vector<MergedKey> merge_families(RangeWindow& window, ring::Arc arc,
+                                      const BucketSelection& selection) {
+  std::vector<MergedKey> keys;
+  for (const unsigned family : selection.families()) {
+    MergedArc merged = merge_pages(std::move(window.pages[{arc, family, window.arc_count}]), false);
+    const auto added = keys.insert(keys.end(), std::make_move_iterator(merged.keys.begin()),
+                                   std::make_move_iterator(merged.keys.end()));
+    std::ranges::inplace_merge(keys, added, {}, &MergedKey::data_key);
+  }
+  return keys;
 }
 
 }  // namespace
@@ -78,15 +109,35 @@ bool RangeWindow::reaches(ring::Arc arc) const {
   return end.empty() || token_bytes(ring::first_token(arc, arc_count)) < end;
 }
 
-bool RangeWindow::add(const std::vector<ring::Arc>& asked, Page page, bool from_replica) {
+bool RangeWindow::add(const std::vector<ArcId>& asked, Page page, bool from_replica,
+                      const BucketSelection& selection) {
   const std::size_t count = page.arcs.size();
   if (count == 0 || count > asked.size()) return false;
-  for (std::size_t i = 0; i < count; ++i)
-    if (page.arcs[i].arc != asked[i]) return false;
-  if (count < asked.size()) lower_end(end, token_bytes(ring::first_token(asked[count], arc_count)));
-  for (ArcPage& arc : page.arcs) {
-    lower_end(end, arc.end);
-    if (from_replica || !arc.keys.empty()) pages[arc.arc].push_back(std::move(arc));
+  for (std::size_t i = 0; i < count; ++i) {
+    const bool only_clock = i > 0 && asked[i].arc == asked[i - 1].arc;
+    if (page.arcs[i].arc != asked[i].arc || (only_clock && !page.arcs[i].keys.empty()))
+      return false;
+  }
+  if (count < asked.size()) {
+    if (asked[count].arc == asked[count - 1].arc) return false;
+    lower_end(end, token_bytes(ring::first_token(asked[count].arc, arc_count)));
+  }
+  for (std::size_t i = 0; i < count;) {
+    const ring::Arc arc = asked[i].arc;
+    lower_end(end, page.arcs[i].end);
+    std::vector<PageKey> keys = std::exchange(page.arcs[i].keys, {});
+    std::map<unsigned, ArcPage> families;
+    for (; i < count && asked[i].arc == arc; ++i)
+      if (from_replica) families[asked[i].n] = std::move(page.arcs[i]);
+    for (PageKey& key : keys) {
+      const BucketSelection::Bucket* const bucket = selection.find(key.data_key);
+      if (bucket != nullptr && (!from_replica || families.contains(bucket->properties->family())))
+        families[bucket->properties->family()].keys.push_back(std::move(key));
+      else
+        skipped.insert(std::move(key.data_key));
+    }
+    for (auto& [family, part] : families)
+      pages[{arc, family, arc_count}].push_back(std::move(part));
   }
   return true;
 }
@@ -122,16 +173,19 @@ std::string RangeWalk::cursor() const {
 
 ring::Token RangeWalk::token() const { return load_big64(position_.data()); }
 
-RangeWindow RangeWalk::next_window(std::uint32_t arc_count) const {
+RangeWindow RangeWalk::next_window(const BucketSelection& selection) const {
+  const std::uint32_t arc_count = selection.view().ring().arc_count();
+  const std::size_t width =
+      std::clamp<std::size_t>(walk_groups_max / selection.families().size(), 1, width_);
   RangeWindow window{{}, arc_count, end_};
   for (ring::Arc arc = ring::arc_of(token(), arc_count);
-       arc < arc_count && window.arcs.size() < width_ && window.reaches(arc); ++arc)
+       arc < arc_count && window.arcs.size() < width && window.reaches(arc); ++arc)
     window.arcs.push_back(arc);
   lower_end(window.end, after_arc(window.arcs.back(), arc_count));
   return window;
 }
 
-Status RangeWalk::advance(RangeWindow window, Output& output) {
+Status RangeWalk::advance(RangeWindow window, const BucketSelection& selection, Output& output) {
   std::string planned_end = end_;
   lower_end(planned_end, after_arc(window.arcs.back(), window.arc_count));
   const bool had_all_values = std::exchange(all_values_, false);
@@ -140,25 +194,28 @@ Status RangeWalk::advance(RangeWindow window, Output& output) {
   for (const ring::Arc arc : window.arcs) {
     if (!window.reaches(arc)) break;
     ++arcs;
-    for (const MergedKey& key : merge_pages(std::move(window.pages[arc]), false).keys) {
+    for (const MergedKey& key : merge_families(window, arc, selection)) {
       if (!window.end.empty() && key.data_key >= window.end) break;
       all_values_ = std::ranges::any_of(key.live, lacks_bytes);
       if (all_values_ && had_all_values)
         return Error{ErrorCode::corruption, "a node left a value out of its response"};
-      if (all_values_ || output.keys_left == 0 || output.records.size() >= record_page_size) {
+      if (all_values_ || output.keys_left == 0 || output.bytes >= record_page_size) {
         window.end = key.data_key;
         break;
       }
-      const Result<bool> appended = append_shown(key, output);
-      if (!appended) return appended.error();
-      output.keys_left -= *appended ? 1 : 0;
+      if (Status appended = append_key(key, selection, output); !appended) return appended;
       ++keys;
     }
   }
+  // The nodes count the keys of other buckets towards their limit.
+  const auto passed =
+      window.end.empty() ? window.skipped.end() : window.skipped.lower_bound(window.end);
+  keys += static_cast<std::size_t>(std::distance(window.skipped.begin(), passed));
   // Size the next step so that little is read beyond the point where some response stops.
   if (!all_values_) {
     const bool whole = window.end == planned_end;
-    width_ = std::min(whole ? 4 * width_ : arcs + (keys >= keys_ ? arcs : 0), walk_width_max);
+    width_ = std::min(whole ? 4 * width_ : arcs + (arcs > 1 && keys >= keys_ ? arcs : 0),
+                      walk_width_max);
     if (!whole) keys_ = std::clamp(keys + keys / 2, walk_keys_min, list_limit_max);
   }
   move_to(std::move(window.end));

@@ -3,12 +3,14 @@
 
 #include "cluster/state/view.hpp"
 #include "kv/backup/backup_source.hpp"
+#include "kv/backup/bucket_selection.hpp"
 #include "kv/scan/coverage.hpp"
 #include "kv/scan/page.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -28,12 +30,15 @@ struct RangeWindow {
   std::vector<ring::Arc> arcs;
   std::uint32_t arc_count = 0;
   std::string end;  ///< Every response is complete before this data key. Empty: no bound.
-  std::map<ring::Arc, std::vector<ArcPage>> pages{};
+  std::map<ArcId, std::vector<ArcPage>> pages{};  ///< Each family has its own clocks.
+  std::set<std::string> skipped{};                ///< Returned data keys of other buckets.
 
   /// Whether some of the arc lies before `end`.
   bool reaches(ring::Arc arc) const;
   /// Adds a response, and lowers `end` if it stops early. False if it does not fit `asked`.
-  bool add(const std::vector<ring::Arc>& asked, Page page, bool from_replica);
+  /// A request for hints names each arc once, in any family.
+  bool add(const std::vector<ArcId>& asked, Page page, bool from_replica,
+           const BucketSelection& selection);
 };
 
 /// The position of a range read, and the size of its next step. It travels in the cursor.
@@ -53,18 +58,17 @@ class RangeWalk {
   std::string cursor() const;
   ring::Token token() const;
 
-  RangeWindow next_window(std::uint32_t arc_count) const;
+  RangeWindow next_window(const BucketSelection& selection) const;
 
   struct Output {
-    cluster::Conflicts conflicts = cluster::Conflicts::siblings;
     WallTime now = 0;
     std::size_t keys_left = 0;
-    std::string records{};
-    cluster::BucketType type = cluster::BucketType::value;
+    std::map<std::size_t, std::string> records{};  ///< By BucketSelection::Bucket::index.
+    std::size_t bytes = 0;                         ///< Of all records.
   };
   /// Merges the window into records and moves behind them. It stops at a key whose value no
   /// response included, and the next step then asks all nodes for values. Error corruption.
-  Status advance(RangeWindow window, Output& output);
+  Status advance(RangeWindow window, const BucketSelection& selection, Output& output);
 
  private:
   void move_to(std::string position);

@@ -6,6 +6,7 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/model/passed.hpp"
 #include "kv/model/stamp.hpp"
+#include "kv/model/storage_key.hpp"
 #include "ring/token.hpp"
 
 #include <cstddef>
@@ -50,6 +51,12 @@ struct PageOrder {
   bool records = false;
   bool first_members = false;  ///< Only the first key of each set (kv/scan/set_rows.hpp).
   bool global = false;         ///< The response counts in a quorum over several regions.
+  /// With `whole`: the keys of every bucket. `n`, `bucket` and `generation` are not set.
+  bool all_buckets = false;
+  /// With `all_buckets` and without `kept`: each of `arcs` in one or more families, ascending. The
+  /// response has an ArcPage for each, and the first of an arc has all its keys.
+  std::vector<ArcId> groups{};
+  std::uint32_t youngest = 0;  ///< With `all_buckets`: View::youngest() at `epoch`.
 };
 
 /// A live value without, or with, its bytes.

@@ -1,5 +1,6 @@
 #include "kv/scan/page_scan.hpp"
 
+#include "base/check.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/set_rows.hpp"
@@ -56,6 +57,28 @@ std::unique_ptr<engine::Iterator> scan(const ArcSnapshot& at, engine::Range rang
   return first_members(std::move(rows), SetRows::in_data(order.bucket, order.generation));
 }
 
+/// Appends the arc's clock in each family that the order names.
+Status begin_groups(const ArcSnapshot& at, const PageOrder& order, Page& page) {
+  std::vector<ArcId> groups{at.arc};
+  if (order.all_buckets) {
+    const auto named = std::ranges::equal_range(order.groups, at.arc.arc, {}, &ArcId::arc);
+    groups.assign(named.begin(), named.end());
+  }
+  check(!groups.empty());
+  for (const ArcId group : groups) {
+    Result<ArcPage> begun = begin_arc({at.db, at.snapshot, at.view, group});
+    if (!begun) return begun.error();
+    page.arcs.push_back(std::move(*begun));
+  }
+  return {};
+}
+
+Result<std::vector<engine::Range>> ranges_to_read(const ArcSnapshot& at, const PageOrder& order,
+                                                  engine::Range range) {
+  if (order.all_buckets) return std::vector{std::move(range)};
+  return places_of(at, order.bucket, order.generation, std::move(range));
+}
+
 }  // namespace
 
 Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits& limits) {
@@ -70,9 +93,10 @@ Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits&
     if (full()) break;
     ArcSnapshot here = at;
     here.arc.arc = arc;
-    Result<ArcPage> told = begin_arc(here);
-    if (!told) return told.error();
-    const auto places = places_of(here, order.bucket, order.generation, wanted.range(arc));
+    const std::size_t first = page.arcs.size();
+    if (const Status begun = begin_groups(here, order, page); !begun) return begun.error();
+    ArcPage* const told = &page.arcs[first];
+    const auto places = ranges_to_read(here, order, wanted.range(arc));
     if (!places) return places.error();
     for (auto place = places->begin(); place != places->end() && told->end.empty(); ++place) {
       const auto rows = scan(here, *place, order);
@@ -86,12 +110,12 @@ Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits&
         Result<PageKey> key = page_key_of(rows->key(), rows->value(), order);
         if (!key) return key.error();
         ++keys;
-        bytes += size_of(*key);
+        // All replicas of a backup's read stop at the same key, whether or not they return values.
+        bytes += order.whole ? rows->key().size() + rows->value().size() : size_of(*key);
         told->keys.push_back(std::move(*key));
       }
       if (const Status status = rows->status(); !status) return status.error();
     }
-    page.arcs.push_back(std::move(*told));
   }
   page.visited = visited;
   return page;

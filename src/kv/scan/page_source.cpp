@@ -60,8 +60,7 @@ Task<Result<Page>> PageSource::read(PageOrder order, Instant deadline) {
   static_cast<void>(co_await std::move(catch_up));  // check_replica() says what is wrong
   const auto shared = std::make_shared<const PageOrder>(std::move(order));
   if (shared->kept) co_return co_await read_kept(shared, deadline);
-  const AskedArcs asked{shared->epoch, shared->arc_count, shared->n, shared->arcs, shared->global};
-  if (const Status ours = check(*parts_.metadata.view(), asked); !ours) co_return ours.error();
+  if (const Status ours = check(*shared); !ours) co_return ours.error();
   auto work = [&db = parts_.db, shared, limits = parts_.limits] {
     return shared->backwards ? read_last(db, *shared, limits) : read_page(db, *shared, limits);
   };
@@ -69,7 +68,7 @@ Task<Result<Page>> PageSource::read(PageOrder order, Instant deadline) {
   Result<Page> page = co_await std::move(reading);
   if (page) co_await give_way(page->visited, deadline);
   // What was removed from this node meanwhile must not look like absence.
-  if (const Status ours = check(*parts_.metadata.view(), asked); !ours) co_return ours.error();
+  if (const Status ours = check(*shared); !ours) co_return ours.error();
   co_return page;
 }
 
@@ -90,8 +89,9 @@ Task<Result<Page>> PageSource::read_kept(std::shared_ptr<const PageOrder> order,
   Result<Page> page = co_await std::move(reading);
   // Hints of a halved arc or a parted bucket have dots that the order's clocks do not count.
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  if (order->whole && (view->ring().arc_count() != order->arc_count ||
-                       view->bucket(order->bucket).family() != order->n))
+  const bool parted = order->all_buckets ? view->youngest() != order->youngest
+                                         : view->bucket(order->bucket).family() != order->n;
+  if (order->whole && (view->ring().arc_count() != order->arc_count || parted))
     co_return Error{ErrorCode::stale_epoch, "the nodes do not agree on the ring yet"};
   co_return page;
 }
@@ -121,6 +121,18 @@ Status PageSource::check(const cluster::View& view, const AskedArcs& asked) cons
   for (std::size_t i = 0; usable && i < asked.arcs.size(); ++i)
     usable = parts_.rebuilding->check({asked.arcs[i], asked.n, asked.arc_count});
   return usable;
+}
+
+Status PageSource::check(const PageOrder& order) const {
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  if (!order.all_buckets)
+    return check(*view, {order.epoch, order.arc_count, order.n, order.arcs, order.global});
+  for (const ArcId& group : order.groups) {
+    const AskedArcs asked{order.epoch, order.arc_count, group.n, std::span(&group.arc, 1),
+                          order.global};
+    if (Status ours = check(*view, asked); !ours) return ours;
+  }
+  return {};
 }
 
 Status PageSource::check(const NameOrder& order) {

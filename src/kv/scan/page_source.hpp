@@ -60,6 +60,7 @@ class PageSource {
   Task<Result<Page>> read_kept(std::shared_ptr<const PageOrder> order, Instant deadline);
   Task<void> give_way(std::size_t visited, Instant deadline);
   Deadline until(Instant deadline) const { return {&parts_.clock, deadline}; }
+  Status check(const PageOrder& order) const;
   Status check(const NameOrder& order);
   Status check(const cluster::View& view, const AskedArcs& asked) const;
 

@@ -14,13 +14,25 @@ using namespace wire_parts;
 
 constexpr std::uint64_t arcs_max = ring::arc_count_max;
 
+/// Whether the groups ascend and name exactly the order's arcs.
+bool has_matching_groups(const PageOrder& order) {
+  if (order.kept) return order.groups.empty();
+  std::vector<ring::Arc> arcs;
+  for (const ArcId group : order.groups) {
+    if (group.n == 0 || group.arc_count() != order.arc_count) return false;
+    if (arcs.empty() || arcs.back() != group.arc) arcs.push_back(group.arc);
+  }
+  return arcs == order.arcs && std::ranges::is_sorted(order.groups, std::ranges::less_equal{});
+}
+
 }  // namespace
 
 void fields(auto& io, PageOrder& v) {
   io(v.epoch, at_most(v.arc_count, arcs_max), at_most(v.n, family_max), v.bucket, v.generation,
      sequence_of(v.arcs, arcs_max, at_most(arcs_max - 1)), v.start, v.end, v.filter.prefix,
      v.filter.start, v.filter.end, at_most(v.keys, page_keys_max),
-     bit_flags(v.values, v.backwards, v.kept, v.records, v.first_members, v.global));
+     bit_flags(v.values, v.backwards, v.kept, v.records, v.first_members, v.global, v.all_buckets));
+  if (v.all_buckets) io(at_most(v.youngest, cluster::births_max), at_most(v.groups, arcs_max));
   io.require(v.keys > 0 && !v.arcs.empty() && (!v.backwards || v.arcs.size() == 1));
   if (io.decoding) io.require(std::ranges::is_sorted(v.arcs, std::ranges::less_equal{}));
 }
@@ -51,6 +63,8 @@ Result<PageOrder> decode_page_order(const Message& message) {
   auto order = from_wire<PageOrder, Syntax::extensible>(
       whole ? ScanKind::whole_page : ScanKind::page, message);
   if (!order || (whole && order->backwards)) return malformed(message);
+  if (order->all_buckets && (!whole || order->first_members || !has_matching_groups(*order)))
+    return malformed(message);
   order->whole = whole;
   return order;
 }

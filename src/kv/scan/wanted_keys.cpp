@@ -40,7 +40,9 @@ PageValue whole_value(Sibling sibling, bool values) {
 
 WantedKeys::WantedKeys(const PageOrder& order)
     : order_(order),
-      bucket_(data_key_prefix(0, order.bucket, order.generation).substr(token_size)) {}
+      bucket_(order.all_buckets
+                  ? std::string()
+                  : data_key_prefix(0, order.bucket, order.generation).substr(token_size)) {}
 
 bool WantedKeys::operator()(std::string_view data_key) const {
   const std::string_view named = data_key.substr(std::min(token_size, data_key.size()));

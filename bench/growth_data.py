@@ -1,6 +1,7 @@
 """The keys of bench/growth. Loading and verifying run no Python statement per key, so the client needs little CPU."""
 import base64
 import concurrent.futures
+import itertools
 import json
 import operator
 import random
@@ -60,9 +61,12 @@ class Dataset:
         batch, slot = divmod(number, BATCH)
         return self.patterns[slot].replace(b"#", scrambled(batch)), self.pool[self.pool_offset(batch) + slot]
 
-    def load(self, server: Server, progress: Callable[[int], None] = lambda keys: None, first: int = 0) -> None:
-        """Writes the keys from number `first` on, a multiple of BATCH."""
-        template = b",".join(PUT % (pattern, b"%b") for pattern in self.patterns)
+    def load(self, server: Server, progress: Callable[[int], None] = lambda keys: None, first: int = 0,
+             buckets: Sequence[str] = (BUCKET,)) -> None:
+        """Writes the keys from number `first` on, a multiple of BATCH. The buckets take turns; change() and verify()
+        need all keys in BUCKET."""
+        puts = itertools.cycle([PUT.replace(BUCKET.encode(), bucket.encode()) for bucket in buckets])
+        template = b",".join(put % (pattern, b"%b") for put, pattern in zip(puts, self.patterns))
 
         def send(batch: int) -> None:
             send_batch(server, template.replace(b"#", scrambled(batch)) % tuple(self.values(batch)), BATCH)

@@ -63,7 +63,7 @@ class Meter:
         pairs = [(self.first[server], self.last[server]) for server in servers]
         return Usage(sum(last.cpu - first.cpu for first, last in pairs),
                      sum(last.read - first.read for first, last in pairs),
-                     max(last.peak - first.peak for first, last in pairs))
+                     max((last.peak - first.peak for first, last in pairs), default=0))
 
     def sent(self) -> int:
         return sum(self.last_traffic.values()) - sum(self.first_traffic.values())

@@ -1,14 +1,15 @@
-"""The operations that copy keys. To add one, write a function that returns measure(), and list it in OPERATIONS."""
+"""The operations on many keys. To add one, write a function that returns measure(), and list it in OPERATIONS."""
 import dataclasses
 import functools
 import itertools
+import json
 import statistics
 import time
 from collections.abc import Callable, Sequence
 
 from growth_data import BUCKET, Dataset, send_batch
 from growth_meter import Meter
-from growth_nodes import STEP_SECONDS_MAX, Cluster, Server, temporary_cluster
+from growth_nodes import STEP_SECONDS_MAX, Cluster, Failure, Server, temporary_cluster
 
 ARCS = 4  # the fewest for four nodes
 UNTHROTTLED = ("--loops", "1", "--scrub-mib-per-second", "0", "--transfer-mib-per-second", "0",
@@ -18,6 +19,8 @@ MISSED_ONE_IN = 50
 DOT_LOG_MIB = 1
 DOT_LOG_TRIM_SECONDS = 16  # until entries have left the journal and the trimmer has seen them
 LONG_KEY_BYTES = 4000
+BACKUP_BUCKETS = 20
+SMALL_BUCKET, SMALL_BUCKET_KEYS = "small", 10
 WAL_BYTES = 'ouro_storage_log_bytes_total{db="data"}'
 KEYS_FETCHED = "ouro_anti_entropy_repaired_keys_total"
 DOTS_TRIMMED = "ouro_dots_trimmed_total"
@@ -36,9 +39,9 @@ class Cost:
     memory: float  # the largest rise of a node's resident memory
 
 
-def fill(cluster: Cluster, data: Dataset) -> None:
+def fill(cluster: Cluster, data: Dataset, buckets: Sequence[str] = (BUCKET,)) -> None:
     """Loads the keys, and waits until every replica has them in table files."""
-    data.load(cluster.contact())
+    data.load(cluster.contact(), buckets=buckets)
     for server in cluster.running():
         server.command("hints", "sync", server.name)
     cluster.contact().command("node", "compact")
@@ -157,6 +160,65 @@ def add_region(cluster: Cluster, data: Dataset) -> Cost:
                    cluster.is_stable)
 
 
+def expect(what: str, found: int, expected: int) -> None:
+    if found != expected:
+        raise Failure(f"{what}: {found:,} instead of {expected:,}")
+
+
+def backup(cluster: Cluster, data: Dataset) -> Cost:
+    """The keys are spread over buckets with one, two and three replicas."""
+    server, = cluster.bootstrap(1, ARCS)
+    buckets = [f"{BUCKET}{number}" for number in range(BACKUP_BUCKETS)]
+    for n in (1, 2):
+        server.command("bucket", "set", buckets[n], f"n={n}")
+    fill(cluster, data, buckets)
+
+    def create() -> None:
+        report = json.loads(server.command("backup", "create", cluster.root / "backups", "--json"))
+        expect("keys in the backup", report["keys"], data.count)
+
+    return measure(cluster, data, [], create, lambda: True)
+
+
+def fill_with_small_bucket(cluster: Cluster, data: Dataset) -> Server:
+    """One node with the dataset, and a bucket whose size does not depend on it."""
+    server, = cluster.bootstrap(1, ARCS)
+    puts = (b'{"op":"put","bucket":"%b","key":"%d"}' % (SMALL_BUCKET.encode(), key) for key in range(SMALL_BUCKET_KEYS))
+    send_batch(server, b",".join(puts), SMALL_BUCKET_KEYS)
+    fill(cluster, data)
+    return server
+
+
+def remove_bucket(cluster: Cluster, data: Dataset, command: str) -> Cost:
+    server = fill_with_small_bucket(cluster, data)
+    cost = measure(cluster, data, [], lambda: server.command("bucket", command, SMALL_BUCKET, "--yes"),
+                   lambda: int(server.repair_status()["swept_keys_total"]) == SMALL_BUCKET_KEYS)
+    data.verify(server)
+    return cost
+
+
+def export(cluster: Cluster, data: Dataset) -> Cost:
+    server = fill_with_small_bucket(cluster, data)
+
+    def run() -> None:
+        expect("exported keys", server.command("export", SMALL_BUCKET).count(b"\n"), SMALL_BUCKET_KEYS)
+
+    return measure(cluster, data, [], run, lambda: True)
+
+
+def restore(cluster: Cluster, data: Dataset) -> Cost:
+    """Replaces the keys of the small bucket. `truncate` measures the removal of the old ones."""
+    server, backups = fill_with_small_bucket(cluster, data), cluster.root / "backups"
+    server.command("backup", "create", backups)
+    server.command("node", "compact")  # new files, of which nothing is cached
+
+    def run() -> None:
+        report = json.loads(server.command("backup", "restore", backups, "--bucket", SMALL_BUCKET, "--yes", "--json"))
+        expect("restored keys", report["keys"], SMALL_BUCKET_KEYS)
+
+    return measure(cluster, data, [], run, lambda: True)
+
+
 @dataclasses.dataclass(frozen=True)
 class Operation:
     """An operation and what it needs, as multiples of the dataset."""
@@ -171,6 +233,8 @@ class Operation:
 
 
 SMALL_DOT_LOG = ("--dot-log-mib", str(DOT_LOG_MIB))
+SMALL_CACHE = ("--memory-mib", "4")  # so that a second pass reads the files again
+FEW_PLACES = 0.02
 OPERATIONS = {
     "join": Operation(join, moved=0.75, scanned=1.5),
     "leave": Operation(leave, moved=0.75, scanned=1.5),
@@ -180,6 +244,11 @@ OPERATIONS = {
     "missed-deletes": Operation(functools.partial(catch_up, delete=True), 1 / MISSED_ONE_IN, 2, SMALL_DOT_LOG),
     "raise-n": Operation(raise_n, moved=1, scanned=2),
     "add-region": Operation(add_region, moved=1, scanned=2),
+    "backup": Operation(backup, moved=0, scanned=0.75, flags=SMALL_CACHE),  # a limit of 1.5 passes
+    "drop": Operation(functools.partial(remove_bucket, command="drop"), 0, FEW_PLACES),
+    "truncate": Operation(functools.partial(remove_bucket, command="truncate"), 0, FEW_PLACES),
+    "export": Operation(export, 0, FEW_PLACES),
+    "restore": Operation(restore, 0, FEW_PLACES),
 }
 
 STORED_BYTES = 230  # of a key with its value, metadata and index entry

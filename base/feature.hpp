@@ -83,6 +83,8 @@ enum class Feature : std::uint8_t {
 
   // Level 4: release 0.4.0.
 
+  /// One range read of a backup covers several buckets.
+  backup_scans,
   /// The identity row has a format that release 0.3.0 rejects.
   identity_v5,
   /// Table files have partitioned indexes and filters.
@@ -124,6 +126,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::vote_contexts:
     case Feature::watch_values:
       return 3;
+    case Feature::backup_scans:
     case Feature::identity_v5:
     case Feature::partitioned_tables:
     case Feature::range_streams:

@@ -244,7 +244,7 @@ class BackupRun {
                               std::bind_front(&BackupRun::add_segment, this),
                               std::bind_front(&BackupRun::note_outcome, this),
                               [this] { save_checkpoint_if_due(); }};
-    const bool shared = supports(info_.feature_level, Feature::range_streams);
+    const bool shared = supports(info_.feature_level, Feature::backup_scans);
     return run_passes(context, planned, {shared ? scan_buckets_max : 1, whole_cluster});
   }
 

@@ -203,7 +203,7 @@ Result<bool> matches_restored(Cluster& cluster, Repository& repository,
   for (std::span<const RestoredBucket> rest = ordinary; !rest.empty();) {
     const auto group = rest.first(std::min(rest.size(), scan_buckets_max));
     rest = rest.subspan(group.size());
-    if (!supports(options.feature_level, Feature::range_streams) || !is_worth_one_pass(group)) {
+    if (!supports(options.feature_level, Feature::backup_scans) || !is_worth_one_pass(group)) {
       alone.insert(alone.end(), group.begin(), group.end());
       continue;
     }

@@ -299,9 +299,9 @@ std::optional<Failure> check_range_read(const RangeRead& request,
   if (request.limit < 1 || request.limit > list_limit_max || request.first > request.last)
     return invalid_request("limit must be from 1 to " + std::to_string(list_limit_max) +
                            ", and first must not be above last");
-  if (buckets.size() > 1 && !view.supports(Feature::range_streams))
+  if (buckets.size() > 1 && !view.supports(Feature::backup_scans))
     return invalid_request(
-        feature_error(Feature::range_streams, "a scan of several buckets").message);
+        feature_error(Feature::backup_scans, "a scan of several buckets").message);
   return std::nullopt;
 }
 

@@ -3,6 +3,7 @@
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -77,6 +78,42 @@ TEST_CASE("a change whose only source is down is reported as stalled") {
   join.nodes.scheduler().run_for(90s);
   CHECK(join.left(join.joiner).stalled);
   CHECK_FALSE(join.left(join.joiner).seconds);
+}
+
+TEST_CASE("an abort ends although the full disk of the new node keeps it from learning of it") {
+  SimCluster nodes(1, {.nodes = 3, .arcs = 16, .transfer_bytes_per_second = 128 << 10});
+  REQUIRE(nodes.wait(30s, [&] { return nodes.ready(founder); }));
+  for (int i = 0; i < 300; ++i) {
+    auto put = nodes.put(founder, {"b", std::to_string(i)}, std::string(value_size, 'v'),
+                         std::nullopt, 5s);
+    const auto outcome = sim::run(nodes.scheduler(), sim::outside, std::move(put), 10s);
+    REQUIRE((outcome && *outcome && (**outcome).has_value()));
+  }
+  const NodeId joiner = nodes.add();
+  REQUIRE(nodes.wait(30s, [&] { return nodes.ready(joiner); }));
+  const auto plan = nodes.plan(founder, 10s);
+  REQUIRE((plan && nodes.commit(founder, plan->hash, 10s)));
+  const auto has_served_an_arc = [&] {
+    const auto state = nodes.state(founder);
+    return state->change && std::ranges::any_of(state->change->arcs, [&](const auto& move) {
+             return move.phase == cluster::ArcPhase::after && move.session != 0;
+           });
+  };
+  REQUIRE(nodes.wait(120s, has_served_an_arc));
+  constexpr std::uint64_t large = 1 << 30;
+  sim::FileSystem& disk = nodes.machine(joiner).disk();
+  disk.set_capacity(large);
+  disk.set_capacity(large - *disk.free_space("/") + 20'000);
+  nodes.scheduler().run_for(5s);
+  REQUIRE(nodes.carry_out(founder, cluster::Abort{nodes.state(founder)->change->id}, 5s));
+
+  nodes.scheduler().run_for(30s);
+  const auto incoming = sim::run(nodes.scheduler(), nodes.machine(joiner).world().life(),
+                                 nodes.node(joiner).administration().incoming(), 5s);
+  REQUIRE(incoming);
+  for (const auto& arc : *incoming) CHECK(arc.problem.find("cluster lost") == std::string::npos);
+  CHECK(nodes.wait(600s, [&] { return !nodes.state(founder)->change; }));
+  CHECK(nodes.state(joiner)->epoch < nodes.state(founder)->epoch);
 }
 
 }  // namespace

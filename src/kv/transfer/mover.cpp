@@ -22,6 +22,8 @@ constexpr Duration try_again = 500ms;
 constexpr Duration telling_time = 5s;
 /// For a source that responds and is busy. A change of plan ends the pull sooner.
 constexpr Duration busy_source_time = 1h;
+/// For one that has not applied the change. Its disk may be full, which waiting does not repair.
+constexpr Duration lagging_source_time = 10s;
 constexpr std::size_t fetches_max = 4;
 /// With regions, a small arc takes only round trips. Each fetch that ends within `quick_fetch` lets
 /// one more run at once. Large arcs do not, because they already fill a slow link.
@@ -30,6 +32,13 @@ constexpr Duration quick_fetch = 3s;
 constexpr Duration witness_time = 3s;
 /// A source that is there and does not answer is done without only after this, as a dead one is.
 constexpr Duration silence_max = 60s;
+
+/// The epoch of the metadata that `node` was last heard to have.
+Epoch epoch_of(const cluster::Liveness& liveness, NodeId node) {
+  const std::shared_ptr<const cluster::LivenessView> view = liveness.view();
+  const cluster::MemberLiveness* const seen = view->find(node);
+  return seen != nullptr ? seen->epoch : 0;
+}
 
 }  // namespace
 
@@ -207,6 +216,10 @@ Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
       owners.told(source);
       silent_.erase(source);
       told.insert(source);
+    } else if (pulled.error().code == ErrorCode::stale_epoch &&
+               epoch_of(parts_.liveness, source) > parts_.metadata.view()->epoch()) {
+      co_return Error{ErrorCode::stale_epoch,
+                      "this node has not applied the latest metadata: see ouro doctor"};
     } else if (source_failed && may_tell_later(source, pulled.error())) {
       owners.silent(source, pulled.error());
     } else if (source_failed) {
@@ -222,12 +235,16 @@ Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
 
 Task<Status> Mover::pull(ArcId arc, NodeId source, Epoch session, bool& source_failed) {
   PullOrder order{arc, source, session};
-  order.retry_time = busy_source_time;
   order.progress = under_way_[arc.arc].families.at(arc.n);
-  const Result<Pulled> pulled = co_await parts_.homes.pull(std::move(order), &source_failed);
-  if (!pulled) co_return pulled.error();
-  check(!pulled->stream_needed);  // R13: this node now covers the source
-  co_return Status();
+  const auto lags = [&] { return epoch_of(parts_.liveness, source) < session; };
+  while (true) {
+    const bool lagged = lags();
+    order.retry_time = lagged ? lagging_source_time : busy_source_time;
+    const Result<Pulled> pulled = co_await parts_.homes.pull(order, &source_failed);
+    check(!pulled || !pulled->stream_needed);  // R13: this node now covers the source
+    if (pulled) co_return Status();
+    if (pulled.error().code != ErrorCode::timeout || !lagged || lags()) co_return pulled.error();
+  }
 }
 
 // Its disk may be damaged, which time does not mend. Or the road to it is bad, or it is very busy.

@@ -106,6 +106,15 @@ TEST_CASE("what a restarted receiver had before does not count towards its rate"
   CHECK(scene.error(2 * mib) < 0.2);
 }
 
+TEST_CASE("the first chunk of an arc counts towards the rate of a node that did not restart") {
+  Scene scene(2);
+  scene.meter = TransferMeter();
+  scene.meter.sample(scene.now, founded(1, 2), joiner, {});
+  for (int second = 0; second < 9; ++second) scene.tick({{0, 0, 0}});
+  scene.run(1, 512 * mib);
+  CHECK(scene.error(512 * mib / 10) < 0.1);
+}
+
 TEST_CASE("a stalled change promises no time, and its estimate recovers with it") {
   Scene scene(2);
   scene.run(60, 10 * mib);

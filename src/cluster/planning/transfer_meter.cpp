@@ -23,6 +23,7 @@ void TransferMeter::sample(Instant now, const State& state, NodeId self,
                            const std::vector<Fetch>& fetches) {
   if (!state.change) {
     if (change_ != 0) *this = TransferMeter();
+    sampled_ = now;
     return;
   }
   const Change& change = *state.change;
@@ -49,10 +50,13 @@ void TransferMeter::sample(Instant now, const State& state, NodeId self,
 }
 
 void TransferMeter::start(Instant now, const Change& change) {
+  // A node that has seen the change begin has nothing of it from an earlier boot.
+  const bool restarted = sampled_ == Instant{};
   *this = TransferMeter();
   change_ = change.id;
   sampled_ = stepped_ = now;
-  for (const ArcMove& move : change.arcs) arcs_.push_back({.may_resume = move.session != 0});
+  for (const ArcMove& move : change.arcs)
+    arcs_.push_back({.may_resume = restarted && move.session != 0});
 }
 
 void TransferMeter::advance(ring::Arc arc, double fraction, ArcFractions& gained) {

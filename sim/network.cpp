@@ -196,8 +196,11 @@ void Network::send(ConnectionId id, EndpointId from, std::string bytes) {
   const Instant begin = std::max(way.last_arrival, scheduler_.now());
   const Instant leaves =
       scheduler_.now() + queueing_time(source, target, connection.lane, bytes.size());
-  way.last_arrival =
-      std::max(way.last_arrival + Duration(1), leaves + delay(source, target, bytes.size()));
+  // The frames of a connection cross one after the other.
+  const Duration crossing(
+      link.bytes_per_second == 0 ? 0 : bytes.size() * 1'000'000'000 / link.bytes_per_second);
+  way.last_arrival = std::max(way.last_arrival + std::max(crossing, Duration(1)),
+                              leaves + delay(source, target, bytes.size()));
   way.sent += bytes.size();
   if (!bytes.empty()) way.crossing.push_back({begin, way.last_arrival, bytes.size()});
   at(way.last_arrival,

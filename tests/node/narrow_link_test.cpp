@@ -39,7 +39,8 @@ TEST_CASE("a hint is delivered over a narrow link", "[narrow]") {
   for (const NodeId from : s.world.nodes())
     s.world.network().set_quality(from, target, {.bytes_per_second = link_rate});
   s.world.start(target);
-  s.pass(85s);
+  // The target's ended boot is sealed during the first crossing, which is then rejected as stale.
+  s.pass(2 * 70s + 15s);
   CHECK(s.hints()["eu for eu"] == 0);
   CHECK((s.held(target, "k") == RegionStage::Values{large_value()}));
 }

@@ -308,6 +308,8 @@ TEST_CASE("a follower behind a narrow link is sent its entries or its snapshot o
   for (const bool by_snapshot : {false, true}) {
     CAPTURE(by_snapshot);
     GroupOptions options;
+    // One packet: the simulator permutes those of one turn, and a gap is rightly sent again.
+    options.append_bytes_max = 2 * count * size;
     if (by_snapshot) options.log_bytes_kept = size;
     SimGroups groups(15, 3, 3, options);
     const NodeId leader = groups.wait_for_leader();

@@ -37,6 +37,11 @@ Duration time_to_catch_up(std::optional<BackgroundPriority> priority) {
   };
   const NodeId away = s.nodes()[2];
   for (const NodeId node : s.nodes()) set_priority(node);
+  // A node coordinates no writes until it has compared its arcs, and periodic comparisons are off.
+  for (const NodeId node : s.nodes())
+    REQUIRE(sim::run(s.world.scheduler(), s.world.machine(node).world().life(),
+                     s.world.node(node).repair().run(std::nullopt), 1s));
+  s.pass(1s);
   s.world.kill(away);
   write_for(downtime);
   const std::uint64_t kept = s.hints();

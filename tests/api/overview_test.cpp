@@ -3,6 +3,7 @@
 #include "api/monitoring/overview/arc_health.hpp"
 #include "api/monitoring/vitals/vitals_json.hpp"
 #include "cluster/state/state_view.hpp"
+#include "cluster/swim/serving.hpp"
 #include "tests/api/fake_administration.hpp"
 
 #include <nlohmann/json.hpp>
@@ -103,6 +104,20 @@ TEST_CASE("a dead node leaves its arcs with a quorum, and is named with how long
         "/readyz says why it does not serve");
   CHECK(seen["advice"][0]["fix"] ==
         "ouro api GET /readyz --node " + seen["nodes"][1]["http"].get<std::string>());
+}
+
+TEST_CASE("a node that rebuilds its arcs does not count as a replica") {
+  Scene scene;
+  cluster::LivenessView view;
+  view.members.emplace_back().id = NodeId(2);
+  view.members.back().health = cluster::swim::health_not_serving;
+  scene.parts.liveness = std::make_shared<const cluster::LivenessView>(view);
+  const json seen = scene.document();
+  CHECK(seen["arcs"]["full"] == 0);
+  CHECK(seen["health"]["status"] == "degraded");
+  CHECK(seen["advice"][0]["code"] == "node_not_serving");
+  scene.silent = {NodeId(3)};
+  CHECK(scene.document()["health"]["status"] == "critical");
 }
 
 TEST_CASE("without a majority of an arc's replicas the cluster is critical") {

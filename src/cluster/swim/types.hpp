@@ -28,8 +28,9 @@ constexpr Boot boot_of(Incarnation incarnation) { return static_cast<Boot>(incar
 /// are passed on and count as trouble.
 using Health = std::uint8_t;
 constexpr Health health_good = 0;
-constexpr Health health_loop_lag = 1;    ///< Its control loop ran late: it is paused or starved.
-constexpr Health health_disk_stall = 2;  ///< Its disk takes very long.
+constexpr Health health_loop_lag = 1;     ///< Its control loop ran late: it is paused or starved.
+constexpr Health health_disk_stall = 2;   ///< Its disk takes very long.
+constexpr Health health_not_serving = 4;  ///< It has not loaded or rebuilt its arcs yet.
 
 /// What a node says of itself. A greater version replaces a lesser one of the same boot.
 struct SelfReport {

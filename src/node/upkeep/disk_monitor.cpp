@@ -1,5 +1,6 @@
 #include "node/upkeep/disk_monitor.hpp"
 
+#include "cluster/swim/serving.hpp"
 #include "node/control.hpp"
 #include "node/upkeep/run_marker.hpp"
 #include "runtime/coroutine.hpp"
@@ -121,8 +122,10 @@ void DiskMonitor::report_health() {
                         parts_.storage.meta->pressure().permille >= pressure_of_stall;
   impaired_looks_ = impaired ? impaired_looks_ + 1 : 0;
   const bool reported = stalled_ || !remedy_.empty() || impaired_looks_ >= impaired_looks_min;
-  parts_.control.liveness().set_health(reported ? cluster::swim::health_disk_stall
-                                                : cluster::swim::health_good);
+  cluster::swim::Health health = cluster::swim::health_good;
+  if (reported) health |= cluster::swim::health_disk_stall;
+  if (reported && !parts_.is_serving()) health |= cluster::swim::health_not_serving;
+  parts_.control.liveness().set_health(health);
 }
 
 Survivors DiskMonitor::survivors() const {

@@ -33,6 +33,7 @@ class DiskMonitor {
     NodeId self;
     std::string directory;                ///< The node's.
     std::function<bool()> is_incomplete;  ///< Whether arcs are still to be loaded or rebuilt.
+    std::function<bool()> is_serving;     ///< False until it has all its arcs after the start.
     std::function<void(Error)> exit;      ///< Called at most once, with code io.
     std::function<void()> stall_changed;  ///< Called when stalled() changes.
   };

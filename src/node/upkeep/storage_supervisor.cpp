@@ -78,7 +78,8 @@ void StorageSupervisor::start() { nursery_.spawn(run()); }
 void StorageSupervisor::monitor(Control& control, NodeId self, std::function<void(Error)> exit) {
   const auto is_incomplete = [this] { return !serving_ || (repair_ && repair_->rebuilding() > 0); };
   monitor_.emplace(DiskMonitor::Parts{loop_, storage_, control, self, directory_, is_incomplete,
-                                      std::move(exit), [this] { publish(); }});
+                                      [this] { return serving_; }, std::move(exit),
+                                      [this] { publish(); }});
   monitor_->start();
 }
 

@@ -1,6 +1,7 @@
 #include "api/http/region_names.hpp"
 #include "api/monitoring/metrics/metrics_parts.hpp"
 #include "api/monitoring/overview/arc_health.hpp"
+#include "cluster/swim/serving.hpp"
 
 #include <chrono>
 #include <map>
@@ -49,7 +50,8 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
 
   const ArcHealth arcs = arc_health(*view, view->defaults().n, [&](NodeId node) {
     const cluster::MemberLiveness* const member = liveness->find(node);
-    return member == nullptr || member->state != State::dead;
+    return (member == nullptr || member->state != State::dead) &&
+           cluster::is_serving(*liveness, node);
   });
   out.gauge("ouro_cluster_arcs",
             "Arcs (partitions) by replica availability, as seen by this node.");

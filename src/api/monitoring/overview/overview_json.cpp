@@ -10,6 +10,7 @@
 #include "base/shell_words.hpp"
 #include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/swim/serving.hpp"
 
 #include <algorithm>
 #include <array>
@@ -88,7 +89,9 @@ class Overview {
   std::string build() && {
     Json nodes = Json::array();
     for (const cluster::Node& node : parts_.view->nodes()) nodes.push_back(entry(node));
-    const auto up = [this](NodeId node) { return is_up(node); };
+    const auto up = [this](NodeId node) {
+      return is_up(node) && cluster::is_serving(*parts_.liveness, node);
+    };
     now_.replicas = parts_.view->defaults().n;
     now_.arcs = arc_health(*parts_.view, now_.replicas, up);
     now_.staged = parts_.state->staged.size();
@@ -209,6 +212,13 @@ class Overview {
                {"arcs", arcs}};
     if (shows_regions(*parts_.view)) entry["region"] = parts_.view->region_name(region);
     add_vitals(node.id, entry, situation);
+    if (!situation.silent_for && !cluster::is_serving(*parts_.liveness, node.id)) {
+      situation.slow = false;
+      situation.faults.push_back(
+          {.code = "node_not_serving",
+           .text = "is still loading or rebuilding its arcs, so its replicas count as missing",
+           .fix = shell_command({"ouro", "api", "GET", "/readyz", "--node", situation.url})});
+    }
     if (situation.silent_for && !situation.lost) look_for_successor(node, situation);
     now_.nodes.push_back(std::move(situation));
     return entry;

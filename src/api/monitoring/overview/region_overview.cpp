@@ -3,6 +3,7 @@
 #include "api/http/region_names.hpp"
 #include "api/monitoring/overview/arc_health.hpp"
 #include "cluster/state/layouts.hpp"
+#include "cluster/swim/serving.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -123,7 +124,9 @@ void RegionOverview::add_to(Json& document) const {
   Json regions = Json::array();
   Json links = Json::array();
   for (const RegionStatus& region : regions_) {
-    const ArcHealth arcs = region_arc_health(*parts_.view, region.id, is_up_);
+    const ArcHealth arcs = region_arc_health(*parts_.view, region.id, [this](NodeId node) {
+      return is_up_(node) && cluster::is_serving(*parts_.liveness, node);
+    });
     regions.push_back(region_entry(region));
     regions.back()["arcs"] = {{"total", arcs.total},
                               {"full", arcs.full},

@@ -344,8 +344,8 @@ Task<Status> HintCourier::sync(NodeId target, Instant deadline, std::stop_token 
       const std::uint64_t hints = tally == parts_.shelf.tallies().end() ? 0 : tally->second.hints;
       co_return Error{
           ErrorCode::timeout,
-          std::to_string(hints) + (hints == 1 ? " hint is" : " hints are") +
-              " pending: " + (why.empty() ? "it is down, or hint delivery is paused" : why)};
+          std::to_string(hints) + (hints == 1 ? " hint is" : " hints are") + " pending: " +
+              (why.empty() ? "it is down, or delivery is paused or still running" : why)};
     }
     co_await sleep_until(clock, clock.now() + check_again);
   }

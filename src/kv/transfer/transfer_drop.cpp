@@ -38,18 +38,21 @@ Task<Status> TransferReceiver::clear_arc(ArcId arc) {
 Task<Status> TransferReceiver::clear_objects(ArcId arc) {
   const StreamMerger::Alone alone(parts_.home.streams(), arc);
   engine::Range objects = arc_range(arc);
+  const bool shared = !alone.holds();
   const Status nameless = co_await clear_names(arc, objects);
-  if (!nameless) co_return nameless;
+  if (!nameless || shared) co_return nameless;
   co_return co_await clear(arc, data_table, std::move(objects), alone.holds());
 }
 
 // They lie among those of other arcs, so they go one by one, before the objects that tell them.
+// Objects that share their range also go one by one, in the same pass.
 Task<Status> TransferReceiver::clear_names(ArcId arc, engine::Range objects) {
+  const bool shared = !parts_.home.state().alone.contains(arc);
   std::string start = objects.start;
   while (true) {
     Result<FoundKeys> found = co_await find_rows(arc, data_table, objects, start);
     // What cannot be read is no reason to keep the objects: names without a key are passed over.
-    if (!found && found.error().code == ErrorCode::corruption) co_return Status();
+    if (!found && found.error().code == ErrorCode::corruption && !shared) co_return Status();
     if (!found) co_return found.error();
     const bool last = found->end == objects.end;
     std::size_t bytes = 0;
@@ -58,8 +61,10 @@ Task<Status> TransferReceiver::clear_names(ArcId arc, engine::Range objects) {
       bytes += key.size();
       if (std::string row = name_row(key); !row.empty()) names.push_back(std::move(row));
     }
-    const Status removed =
-        co_await parts_.home.streams().remove_rows(arc, names_table, std::move(names));
+    Status removed = co_await parts_.home.streams().remove_rows(arc, names_table, std::move(names));
+    if (removed && shared) {
+      removed = co_await parts_.home.streams().remove_rows(arc, data_table, std::move(found->keys));
+    }
     if (!removed || last) co_return removed;
     start = std::move(found->end);
     co_await parts_.governor.admit(bytes);

@@ -105,11 +105,14 @@ Checked<std::vector<BucketGeneration>> read_scan_body(const Call& call) {
   Result<std::vector<BucketGeneration>> buckets = decode_bucket_list(call.request.body.view());
   if (!buckets) return Problem(400, "bad_body", buckets.error().message);
   const auto view = call.services.metadata.view();
-  for (const auto& [name, generation] : *buckets)
-    if (const cluster::BucketProperties& bucket = view->bucket(name);
-        bucket.generation == generation && bucket.conflicts == cluster::Conflicts::strong)
-      return Problem(400, "bad_body",
-                     "bucket " + name + " is strong; read it with GET /v1/backup/records/" + name);
+  const auto strong = std::ranges::find_if(*buckets, [&view](const BucketGeneration& listed) {
+    const cluster::BucketProperties& bucket = view->bucket(listed.name);
+    return bucket.generation == listed.generation && bucket.conflicts == cluster::Conflicts::strong;
+  });
+  if (strong != buckets->end())
+    return Problem(400, "bad_body",
+                   "bucket " + strong->name + " is strong; read it with GET /v1/backup/records/" +
+                       strong->name);
   return *std::move(buckets);
 }
 

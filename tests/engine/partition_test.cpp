@@ -48,7 +48,8 @@ Options large_files() {
 void fill(TestDb& db, std::size_t count) {
   Batch batch;
   for (std::size_t i = 0; i < count; ++i) batch.put(0, key_of(i), key_of(i));
-  REQUIRE(db->commit_sync(std::move(batch), Durability::disk));
+  const auto committed = db->commit_sync(std::move(batch), Durability::disk);
+  REQUIRE(committed);
   REQUIRE(db->compact_sync());
   db.lane.run_all();
 }

@@ -45,7 +45,8 @@ struct Cluster : Transfer {
       batch.put(changes_table, change_key(arc1, dot), key);
     }
     batch.put(clocks_table, clock_key(arc1), encode_clock(seen));
-    REQUIRE(host.db().commit_sync(std::move(batch), engine::Durability::disk));
+    const auto stored = host.db().commit_sync(std::move(batch), engine::Durability::disk);
+    REQUIRE(stored);
     restart(host);
   }
 
@@ -230,7 +231,8 @@ TEST_CASE("a clock that is discarded during a filtered round voids the filter", 
   t.a().cut_log();
   engine::Batch lost;
   lost.remove(data_table, key_of(10));
-  REQUIRE(t.j().db().commit_sync(std::move(lost), engine::Durability::disk));
+  const auto stored = t.j().db().commit_sync(std::move(lost), engine::Durability::disk);
+  REQUIRE(stored);
   const auto pulled = t.j().begin(t.j().receiver().pull(t.j().order(source_a)));
   run_until_chunk(t, source_a, t.a().requests[kind(TransferKind::chunk)] + 1);
   REQUIRE(t.j().run(t.j().home().streams().forget_clock(arc1)));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -105,11 +106,16 @@ class Group {
   Group(const LookupView& view, std::span<Lookup> lookups)
       : guard_(view.partitions, view.before_io) {
     for (Lookup& lookup : lookups) {
-      walks_[count_].emplace(view, lookup, guard_);
-      going_[count_] = &*walks_[count_];
-      ++count_;
+      going_[made_] = std::construct_at(&walks_[made_].walk, view, lookup, guard_);
+      ++made_;
     }
+    count_ = made_;
   }
+  ~Group() {
+    for (std::size_t i = 0; i < made_; ++i) std::destroy_at(&walks_[i].walk);
+  }
+  Group(const Group&) = delete;
+  Group& operator=(const Group&) = delete;
 
   Status run() {
     for (Walk* walk : going()) walk->prefetch();
@@ -145,8 +151,16 @@ class Group {
     count_ = kept;
   }
 
+  /// Room for a walk. g++ would fill an array of std::optional with zeros, 9 kB for each lookup.
+  union Slot {
+    Slot() {}
+    ~Slot() {}
+    Walk walk;
+  };
+
   TableReader::Guard guard_;
-  std::array<std::optional<Walk>, group_max> walks_;
+  std::array<Slot, group_max> walks_;
+  std::size_t made_ = 0;
   std::array<Walk*, group_max> going_;
   std::size_t count_ = 0;
 };

@@ -85,12 +85,18 @@ enum class Feature : std::uint8_t {
 
   /// One range read of a backup covers several buckets.
   backup_scans,
+  /// One metadata change replaces a bucket with a new one.
+  bucket_replacement,
+  /// Contexts and cursors name the founding of their cluster.
+  founded_tokens,
   /// The identity row has a format that release 0.3.0 rejects.
   identity_v5,
   /// Table files have partitioned indexes and filters.
   partitioned_tables,
   /// Arc streams keep their dots out of the arc clock, are filtered and carry the dot log.
   range_streams,
+  /// The record of a keyed write holds its client's session, and an entry holds a horizon.
+  write_sessions,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -127,9 +133,12 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::watch_values:
       return 3;
     case Feature::backup_scans:
+    case Feature::bucket_replacement:
+    case Feature::founded_tokens:
     case Feature::identity_v5:
     case Feature::partitioned_tables:
     case Feature::range_streams:
+    case Feature::write_sessions:
       return 4;
   }
   __builtin_unreachable();

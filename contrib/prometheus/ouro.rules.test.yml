@@ -69,7 +69,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: ouro}
             exp_annotations:
-              summary: "3 arcs (partitions) have lost a majority of their replicas; quorum reads and writes can fail"
+              summary: "3 arcs (partitions) have too few replicas for the quorums of a bucket; requests for its keys fail"
               fix: Run ouro cluster status to find the nodes that are down or behind
 
   - name: a filling disk alerts before it is full

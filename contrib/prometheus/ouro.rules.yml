@@ -15,7 +15,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} arcs (partitions) have lost a majority of their replicas; quorum reads and writes can fail"
+          summary: "{{ $value }} arcs (partitions) have too few replicas for the quorums of a bucket; requests for its keys fail"
           fix: "Run ouro cluster status to find the nodes that are down or behind"
       - alert: OuroArcsDegraded
         expr: max by (job) (ouro_cluster_arcs{state="quorum"}) > 0

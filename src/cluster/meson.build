@@ -12,6 +12,7 @@ cluster_units = {
     'state/identity.cpp',
     'state/layouts.cpp',
     'state/next_owners.cpp',
+    'state/quorum.cpp',
     'state/quorum_needs.cpp',
     'state/rules.cpp',
     'state/shard_placement.cpp',

@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "base/shared_bytes.hpp"
+#include "cluster/state/quorum.hpp"
 #include "cluster/state/view.hpp"
 #include "runtime/clock.hpp"
 
@@ -23,9 +24,9 @@ constexpr std::size_t content_type_size_max = 256;
 constexpr std::size_t siblings_max = 64;
 constexpr std::size_t siblings_size_max = std::size_t{32} << 20;
 
-/// As a request's `r`, `w`, `pr` or `pw`: a majority of each list in which it counts. Used only in
-/// a cluster with regions, where those lists differ in size.
-constexpr unsigned majority_of_each = 100;
+/// As a request's `r`, `w`, `pr` or `pw`: a majority, or all, of each list in which it counts.
+constexpr unsigned majority_of_each = cluster::quorum_majority;
+constexpr unsigned all_of_each = cluster::quorum_all;
 
 /// A key in its bucket. Both are 1 byte or more, of any bytes for the key; bucket names have
 /// letters, digits, '.', '_' and '-' only.

@@ -128,14 +128,14 @@ Task<ManyWritten> write_one_by_one(Coordinator& coordinator, std::vector<Write> 
   co_return outcomes;
 }
 
-/// Stops after the first group of writes that has a failure.
+/// Stops after the first group of writes that has a failure. `pw` is the request's or the bucket's.
 Task<Outcome<Written>> write_members(Coordinator& coordinator, Together* together,
-                                     SetUpdate request, Journey* journey) {
+                                     SetUpdate request, unsigned pw, Journey* journey) {
   const std::size_t adds = request.add.size();
   const std::size_t count = adds + request.remove.size();
   const WriteTerms& terms = request.terms;
   const bool read_first =
-      count > adds || !terms.idempotency_key.empty() || terms.keep_ttl || terms.pw.value_or(0) > 0;
+      count > adds || !terms.idempotency_key.empty() || terms.keep_ttl || pw > 0;
   const std::size_t at_once = read_first ? reading_writes_at_once : count;
   const TraceContext trace = journey != nullptr ? journey->trace : TraceContext();
   MemberWrites all;
@@ -176,8 +176,10 @@ std::vector<std::string> members_in(Listing& page) {
 // Not a coroutine, so that an update of one member costs no more than a put.
 Task<Outcome<Written>> Sets::update(SetUpdate request, Journey* journey) {
   if (auto wrong = check_and_sort(request)) return rejected<Written>(*std::move(wrong));
-  if (request.add.size() + request.remove.size() != 1)
-    return write_members(coordinator_, together_, std::move(request), journey);
+  if (request.add.size() + request.remove.size() != 1) {
+    const unsigned pw = request.terms.pw.value_or(metadata_.view()->bucket(request.name.bucket).pw);
+    return write_members(coordinator_, together_, std::move(request), pw, journey);
+  }
   if (request.add.empty())
     return coordinator_.remove(removal_of(request, request.remove.front()), journey);
   return coordinator_.put(addition_of(request, request.add.front()), journey);
@@ -199,6 +201,7 @@ Task<Outcome<Members>> Sets::list(MemberList request) {
   list.limit = request.limit;
   list.cursor = std::move(request.cursor);
   list.r = request.r;
+  list.pr = request.pr;
   list.scope = request.scope;
   Members found;
   do {
@@ -218,9 +221,10 @@ Task<Outcome<Written>> Sets::remove(Remove request) {
   if (request.context) co_return set_failure(FailureCode::bad_context, "a set takes no context");
   List list = scan_of_members(request.name, request.deadline);
   list.limit = set_update_members_max;
-  list.r = 0;  // a majority
+  const unsigned w = request.w.value_or(metadata_.view()->bucket(request.name.bucket).w);
+  const unsigned pw = request.terms.pw.value_or(metadata_.view()->bucket(request.name.bucket).pw);
+  list.r = w == 1 && pw <= 1 ? 1 : majority_of_each;
   list.scope = request.terms.scope;
-  list.partial = request.w == 1U;
   SetUpdate removal{request.name, {}, {}, request.w, request.deadline, std::move(request.terms)};
   // A repeat removes whatever it finds, and a record for each member would slow down later scans.
   removal.terms.idempotency_key.clear();
@@ -237,7 +241,8 @@ Task<Outcome<Written>> Sets::remove(Remove request) {
     removal.remove = members_in(*page);
     if (removal.remove.empty()) continue;
     existed = true;
-    Outcome<Written> removed = co_await write_members(coordinator_, together_, removal, nullptr);
+    Outcome<Written> removed =
+        co_await write_members(coordinator_, together_, removal, pw, nullptr);
     all.add(std::move(removed));
   }
   Outcome<Written> outcome = all.outcome();

@@ -36,6 +36,7 @@ struct MemberList {
   std::optional<unsigned> r;
   Instant deadline;
   std::optional<cluster::Scope> scope{};
+  unsigned pr = 0;  ///< As List::pr.
 };
 
 /// In byte order. A first page without members and without `more` means that there is no such set.
@@ -50,8 +51,9 @@ struct Members {
 class Sets {
  public:
   /// `together` may be null.
-  Sets(Coordinator& coordinator, Together* together, Lister& lister)
-      : coordinator_(coordinator), together_(together), lister_(lister) {}
+  Sets(Coordinator& coordinator, Together* together, Lister& lister,
+       const cluster::Metadata& metadata)
+      : coordinator_(coordinator), together_(together), lister_(lister), metadata_(metadata) {}
 
   /// Atomic for each member only. Nothing is written after bad_body (a member is not UTF-8, or is
   /// in both lists) or too_large. Any other failure is indeterminate if a member may have changed.
@@ -66,6 +68,7 @@ class Sets {
   Coordinator& coordinator_;
   Together* together_;
   Lister& lister_;
+  const cluster::Metadata& metadata_;
 };
 
 }  // namespace ouro::kv

@@ -27,13 +27,13 @@ WritePipeline::Done deliver_to(const std::shared_ptr<WriteResults>& inbox) {
 }
 
 bool waits_for_other_region(const cluster::View& view, const WriteOrder& order, NodeId self) {
-  const cluster::BucketProperties& bucket = view.bucket(order.name.bucket);
   const auto is_remote = [&](NodeId node) { return !view.same_region(node, self); };
-  const cluster::ListParts lists =
-      view.quorum_lists(view.replicas(0, bucket.family()).writes,
-                        order.terms.scope.value_or(bucket.scope), view.region_of(self));
-  return std::ranges::any_of(lists,
-                             [&](auto list) { return std::ranges::any_of(list, is_remote); });
+  const cluster::Quorums quorums = cluster::resolve_quorums(
+      view, cluster::placement_of(view, order.name.bucket, 0),
+      {cluster::Access::write, {}, {}, order.terms.scope, view.region_of(self)});
+  return std::ranges::any_of(quorums.current(), [&](const cluster::QuorumList& list) {
+    return std::ranges::any_of(list.replicas, is_remote);
+  });
 }
 
 template <class Answer>

@@ -1,6 +1,8 @@
 #include "api/data/kv_terms.hpp"
 
+#include "kv/request.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/fixed_metadata.hpp"
 
 namespace kv_terms_test {
 
@@ -9,10 +11,16 @@ using namespace ouro::api;
 
 namespace {
 
-constexpr unsigned three = 3;
+Checked<KvTerms> parse(const std::vector<std::pair<std::string, std::string>>& query) {
+  cluster::Settings settings;
+  settings.cluster = 1;
+  for (std::uint32_t i = 1; i <= 3; ++i)
+    settings.nodes.push_back({NodeId(i), "n" + std::to_string(i), "h", 1, 2, "", 1});
+  return read_terms(query, cluster::first_view(settings), "b", NodeId(1));
+}
 
 std::string code_of(const std::vector<std::pair<std::string, std::string>>& query) {
-  const Checked<KvTerms> terms = read_terms(query, three);
+  const Checked<KvTerms> terms = parse(query);
   REQUIRE(!terms.has_value());
   return terms.error().detail;
 }
@@ -20,7 +28,7 @@ std::string code_of(const std::vector<std::pair<std::string, std::string>>& quer
 }  // namespace
 
 TEST_CASE("without a query the bucket decides and five seconds are allowed") {
-  const Checked<KvTerms> terms = read_terms({}, three);
+  const Checked<KvTerms> terms = parse({});
   REQUIRE(terms.has_value());
   CHECK(!terms->r);
   CHECK(!terms->w);
@@ -28,30 +36,29 @@ TEST_CASE("without a query the bucket decides and five seconds are allowed") {
 }
 
 TEST_CASE("quorums are named by number or by preset, and the number wins") {
-  const Checked<KvTerms> terms =
-      read_terms({{"consistency", "all"}, {"r", "1"}, {"timeout", "60000"}}, three);
+  const Checked<KvTerms> terms = parse({{"consistency", "all"}, {"r", "1"}, {"timeout", "60000"}});
   REQUIRE(terms.has_value());
   CHECK(*terms->r == 1);
-  CHECK(*terms->w == 3);
+  CHECK(*terms->w == kv::all_of_each);
   CHECK(terms->timeout == std::chrono::seconds(60));
-  CHECK(*read_terms({{"consistency", "quorum"}}, three)->r == 2);
-  CHECK(*read_terms({{"consistency", "one"}}, three)->w == 1);
-  CHECK(!read_terms({{"consistency", "quorum"}}, three)->pr);
+  CHECK(*parse({{"consistency", "quorum"}})->r == kv::majority_of_each);
+  CHECK(*parse({{"consistency", "one"}})->w == 1);
+  CHECK(!parse({{"consistency", "quorum"}})->pr);
 }
 
 TEST_CASE("strict counts primaries, and wants a majority of them") {
-  const Checked<KvTerms> strict = read_terms({{"consistency", "strict"}}, three);
+  const Checked<KvTerms> strict = parse({{"consistency", "strict"}});
   REQUIRE(strict.has_value());
-  CHECK(*strict->r == 2);
-  CHECK(*strict->pr == 2);
-  CHECK(*strict->pw == 2);
-  CHECK(*read_terms({{"r", "3"}, {"consistency", "strict"}}, three)->pr == 2);
+  CHECK(*strict->r == kv::majority_of_each);
+  CHECK(*strict->pr == kv::majority_of_each);
+  CHECK(*strict->pw == kv::majority_of_each);
+  CHECK(*parse({{"r", "3"}, {"consistency", "strict"}})->pr == kv::majority_of_each);
   CHECK(code_of({{"r", "1"}, {"consistency", "strict"}})
             .find("consistency=strict requires a majority") == 0);
 }
 
 TEST_CASE("a write may say how durable it must be, and who may stand in") {
-  const Checked<KvTerms> terms = read_terms({{"durability", "os"}, {"sloppy", "false"}}, three);
+  const Checked<KvTerms> terms = parse({{"durability", "os"}, {"sloppy", "false"}});
   REQUIRE(terms.has_value());
   CHECK(terms->durability == cluster::Durability::os);
   CHECK(terms->sloppy == false);

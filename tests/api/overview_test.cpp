@@ -131,12 +131,41 @@ TEST_CASE("without a majority of an arc's replicas the cluster is critical") {
 TEST_CASE("arcs are judged by the nodes in their lists") {
   const Scene scene;
   const auto with = [&](std::set<NodeId> down) {
-    return arc_health(*scene.parts.view, 3, [&](NodeId node) { return !down.contains(node); });
+    return arc_health(*scene.parts.view, [&](NodeId node) { return !down.contains(node); });
   };
   const std::size_t all = scene.parts.view->ring().arc_count();
   CHECK(with({}) == ArcHealth{all, all, 0, 0});
   CHECK(with({NodeId(3)}) == ArcHealth{all, 0, all, 0});
-  CHECK(with({NodeId(1), NodeId(3)}) == ArcHealth{all, 0, 0, all});
+  CHECK(with({NodeId(1), NodeId(3)}) == ArcHealth{all, 0, 0, all, true});
+}
+
+TEST_CASE("an arc is unavailable if requests with any bucket's quorums fail") {
+  const auto without_n3 = [](const cluster::BucketProperties& bucket) {
+    cluster::ViewParts parts = Scene().parts.view->parts();
+    parts.buckets["b"] = bucket;
+    return arc_health(cluster::View(std::move(parts)),
+                      [](NodeId node) { return node != NodeId(3); });
+  };
+  cluster::BucketProperties bucket;
+  CHECK(without_n3(bucket).unavailable == 0);
+  SECTION("one replica") {
+    bucket.n = 1;
+    const ArcHealth health = without_n3(bucket);
+    CHECK(health.unavailable > 0);
+    CHECK(health.unavailable < health.total / 2);
+    CHECK_FALSE(health.majority_lost);
+  }
+  SECTION("a write needs all replicas, and no node can stand in") {
+    bucket.w = 3;
+    CHECK(without_n3(bucket).quorum == 0);
+  }
+  SECTION("a fallback node stands in") {
+    bucket.n = bucket.w = 2;
+    bucket.r = 1;
+    CHECK(without_n3(bucket).unavailable == 0);
+    bucket.sloppy = false;
+    CHECK(without_n3(bucket).unavailable > 0);
+  }
 }
 
 TEST_CASE("the history shows the series that are asked for") {

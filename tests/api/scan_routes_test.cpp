@@ -65,7 +65,7 @@ TEST_CASE("the parameters of a list reach the lister") {
   CHECK(list.cursor == "x");
   CHECK((list.values && list.reverse && list.partial));
   CHECK(list.order == kv::ListOrder::key);
-  CHECK(list.r == 3u);
+  CHECK(list.r == kv::all_of_each);
   CHECK(list.deadline == bench.clock.now() + 100ms);
 }
 

@@ -316,25 +316,24 @@ TEST_CASE("a page of a set reads as many primaries as its bucket demands") {
   node.set_quorum(&cluster::BucketProperties::pr, 3);
   node.list_next({"a"});
   CHECK(header(node.ask(HttpMethod::get, path), "Ouro-Replicas") == "3/3");
-  CHECK(node.lister.asked.back().r == 3U);
+  CHECK(node.lister.asked.back().pr == 3U);
 }
 
 TEST_CASE("the delete of a set needs no majority if its bucket has w=1") {
   Typed node(Type::set);
   node.set_quorum(&cluster::BucketProperties::w, 1);
   node.ask(HttpMethod::del, path);
-  CHECK(node.lister.asked.back().partial);
+  CHECK(node.lister.asked.back().r == 1U);
+  CHECK_FALSE(node.lister.asked.back().partial);  // that would remove nothing without a primary
   node.ask(HttpMethod::del, path + "?w=2");
-  CHECK_FALSE(node.lister.asked.back().partial);
+  CHECK(node.lister.asked.back().r == kv::majority_of_each);
 }
 
-TEST_CASE("the update of a set knows the pw of its bucket, which raises w") {
+TEST_CASE("the delete of a set reads a majority if its bucket's pw raises w") {
   Typed node(Type::set);
   node.set_quorum(&cluster::BucketProperties::pw, 2);
-  CHECK(node.outcome(HttpMethod::patch, "?w=1", R"({"add":["a","b"]})") == "204");
-  REQUIRE(node.coordinator.had_put);
-  CHECK(node.coordinator.had_put->terms.pw == 2U);
-  CHECK(node.coordinator.had_put->w == 2U);
+  node.ask(HttpMethod::del, path + "?w=1");
+  CHECK(node.lister.asked.back().r == kv::majority_of_each);
 }
 
 TEST_CASE("a set is located where its members are") {

@@ -11,6 +11,7 @@ suites += {'cluster': [
     'identity_test.cpp',
     'liveness_test.cpp',
     'metadata_codec_test.cpp',
+    'quorum_test.cpp',
     'relay_test.cpp',
     'route_table_test.cpp',
     'sightings_test.cpp',

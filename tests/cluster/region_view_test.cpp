@@ -2,6 +2,7 @@
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "cluster/state/command_codec.hpp"
+#include "cluster/state/quorum.hpp"
 #include "cluster/state/state_view.hpp"
 #include "tests/cluster/region_fixture.hpp"
 
@@ -78,8 +79,9 @@ TEST_CASE("a preference list follows the order of the layout, and scopes count i
   CHECK(regions_of(view, list) == Regions{us, us, eu, eu, eu});
   const auto counted = [&](Scope scope, RegionId origin) {
     std::vector<Regions> all;
-    for (const auto part : view.quorum_lists(list, scope, origin))
-      all.push_back(regions_of(view, part));
+    const Quorums quorums =
+        resolve_quorums(view, placement_of(view, "b", 5), {Access::write, {}, {}, scope, origin});
+    for (const QuorumList& part : quorums.lists) all.push_back(regions_of(view, part.replicas));
     return all;
   };
   CHECK(counted(Scope::local, eu) == std::vector<Regions>{Regions(3, eu)});

@@ -165,7 +165,9 @@ TEST_CASE("what a node keeps for others is a vote only while it is a member") {
   placed.replicas = placed.view->replicas(0, 3);
   const NodeId replica = placed.replicas.writes.front();
   const auto voted = [&](NodeId coordinator) {
-    writing::Tally tally(placed, {}, WriteDemands{.w = 1}, coordinator);
+    WriteDemands demands;
+    demands.quorums.lists.push_back({placed.replicas.writes, 1});
+    writing::Tally tally(placed, demands, coordinator);
     tally.take({replica, Error{ErrorCode::unreachable, ""}, coordinator});
     return tally.quorum().state() == WriteState::met;
   };

@@ -60,25 +60,21 @@ std::shared_ptr<const cluster::View> three_regions() {
 
 struct Regions {
   [[nodiscard]] std::span<const NodeId> all() const { return view->replicas(0, family).reads; }
-  [[nodiscard]] cluster::ListParts lists(Scope scope, NodeId self) const {
-    return read_lists(*view, all(), scope, self);
+  [[nodiscard]] ScanQuorums scan(ring::Arc arc, Scope scope, NodeId self) const {
+    return scan_quorums(*view, view->replicas(arc, family).reads, bucket, {.scope = scope}, self);
   }
-  [[nodiscard]] std::vector<Nodes> nodes(Scope scope, NodeId self) const {
-    std::vector<Nodes> parts;
-    for (const auto list : lists(scope, self)) parts.emplace_back(list.begin(), list.end());
-    return parts;
-  }
-  /// r, pr and holders of each list. Empty if the request is invalid.
-  [[nodiscard]] Numbers needs(Scope scope, NodeId self) const {
+  /// r, pr and holders of each list.
+  [[nodiscard]] Numbers needs(const cluster::QuorumRequest& request) const {
+    const cluster::Quorums quorums =
+        cluster::resolve_quorums(*view, cluster::placement_of(*view, "b", 0), request);
     Numbers numbers;
-    if (const Outcome<ReadNeeds> found = read_needs(get, bucket, lists(scope, self)))
-      for (const auto& [r, pr, holders] : *found) numbers.insert(numbers.end(), {r, pr, holders});
+    for (const auto& [r, pr, holders] : read_needs(quorums))
+      numbers.insert(numbers.end(), {r, pr, holders});
     return numbers;
   }
 
   std::shared_ptr<const cluster::View> view = three_regions();
   cluster::BucketProperties bucket = view->bucket("b");
-  Get get{};
 };
 
 bool everybody(NodeId) { return true; }
@@ -97,48 +93,13 @@ void respond(ReadQuorum& read, const Nodes& nodes, const Dot& live = old_dot) {
   for (const NodeId node : nodes) read.add_data(node, object({live}), DotSet{old_dot, live});
 }
 
-TEST_CASE("a read counts in the lists of its scope, the node's own region first") {
+TEST_CASE("only a majority of primaries must hold a read's result") {
   const Regions t;
-  const Nodes in_eu{e1, e2, e3}, in_us{u1, u2};
-  CHECK(t.nodes(Scope::local, u2) == std::vector<Nodes>{in_us});
-  CHECK(t.nodes(Scope::local, a1) == std::vector<Nodes>{in_eu});
-  CHECK(t.nodes(Scope::each, u1) == std::vector{in_us, in_eu});
-  CHECK(t.nodes(Scope::global, u1) == std::vector<Nodes>{{e1, e2, e3, u1, u2}});
-}
-
-TEST_CASE("a majority is counted in each list") {
-  Regions t;
-  CHECK(t.needs(Scope::global, e1) == Numbers{3, 0, 0});
-  CHECK(t.needs(Scope::each, e1) == Numbers{2, 0, 0, 2, 0, 0});
-  t.get.r = t.get.pr = majority_of_each;
-  CHECK(t.needs(Scope::global, e1) == Numbers{3, 3, 3});
-  CHECK(t.needs(Scope::each, e1) == Numbers{2, 2, 2, 2, 2, 2});
-}
-
-TEST_CASE("a majority of primaries goes with any r, and a number only up to a majority") {
-  Regions t;
-  t.get.r = 3;
-  t.get.pr = majority_of_each;
-  CHECK(t.needs(Scope::local, e1) == Numbers{3, 2, 2});
-  std::swap(t.get.r, t.get.pr);
-  CHECK(t.needs(Scope::local, e1).empty());
-}
-
-TEST_CASE("a request's r is capped at a smaller list, and invalid beyond the largest") {
-  Regions t;
-  t.get.r = 3;
-  CHECK(t.needs(Scope::each, e1) == Numbers{3, 0, 0, 2, 0, 0});
-  CHECK(t.needs(Scope::local, u1).empty());
-  t.get.r = 1;
-  t.get.pr = 2;
-  CHECK(t.needs(Scope::local, e1).empty());
-}
-
-TEST_CASE("a bucket's quorums are capped at the serving region") {
-  Regions t;
-  t.bucket.r = 4;
-  t.bucket.pr = 3;
-  CHECK(t.needs(Scope::local, u1) == Numbers{2, 2, 2});
+  CHECK(t.needs({.scope = Scope::global}) == Numbers{3, 0, 0});
+  CHECK(t.needs({.primaries = 2U, .scope = Scope::global}) == Numbers{3, 2, 0});
+  CHECK(t.needs({.primaries = majority_of_each, .scope = Scope::global}) == Numbers{3, 3, 3});
+  CHECK(t.needs({.primaries = majority_of_each, .scope = Scope::each}) ==
+        Numbers{2, 2, 2, 2, 2, 2});
 }
 
 TEST_CASE("the replicas that are asked at once make up every quorum") {
@@ -190,7 +151,7 @@ TEST_CASE("an unconfirmed replica needs the witnesses of its own list only") {
 
 TEST_CASE("a global scan prefers the replicas of its own region, unless they are down") {
   const Regions t;
-  const ScanQuorums quorums = scan_quorums(t.lists(Scope::global, u2), 0);
+  const ScanQuorums quorums = t.scan(0, Scope::global, u2);
   CHECK(Coverage(u2, t.view).choose(quorums, everybody) == Nodes{u2, u1, e1});
   const auto not_u1 = [](NodeId node) { return node != u1; };
   CHECK(Coverage(u2, t.view).choose(quorums, not_u1) == Nodes{u2, e1, e2});
@@ -198,10 +159,7 @@ TEST_CASE("a global scan prefers the replicas of its own region, unless they are
 
 TEST_CASE("a scan with the scope each fails without one region, and names it") {
   const Regions t;
-  const auto quorums = [&](ring::Arc arc) {
-    const auto replicas = t.view->replicas(arc, family).reads;
-    return scan_quorums(read_lists(*t.view, replicas, Scope::each, e1), 0);
-  };
+  const auto quorums = [&](ring::Arc arc) { return t.scan(arc, Scope::each, e1); };
   Coverage coverage(e1, t.view);
   CHECK(coverage.choose(quorums(0), everybody) == Nodes{e1, e2, u1, u2});
   coverage.failed(e3);
@@ -256,8 +214,8 @@ TEST_CASE("a backup needs a quorum in each region, and majorities of a global bu
 
 TEST_CASE("a watch follows the replicas of the serving region") {
   const Regions t;
-  CHECK(std::ranges::equal(watched_replicas(*t.view, 0, family, u2), std::array{u1, u2}));
-  CHECK(std::ranges::equal(watched_replicas(*t.view, 0, family, a1), std::array{e1, e2, e3}));
+  CHECK(std::ranges::equal(watch_quorum(*t.view, 0, family, u2).replicas, std::array{u1, u2}));
+  CHECK(std::ranges::equal(watch_quorum(*t.view, 0, family, a1).replicas, std::array{e1, e2, e3}));
 }
 
 TEST_CASE("a watch cursor keeps the region that issued it") {

@@ -20,33 +20,6 @@ Reachable all_but(Nodes away) {
   return [away](NodeId node) { return std::find(away.begin(), away.end(), node) == away.end(); };
 }
 
-TEST_CASE("a quorum is the majority unless a number is asked for") {
-  CHECK(quorum_size(0, 1) == 1);
-  CHECK(quorum_size(0, 2) == 2);
-  CHECK(quorum_size(0, 3) == 2);
-  CHECK(quorum_size(0, 5) == 3);
-  CHECK(quorum_size(1, 3) == 1);
-}
-
-TEST_CASE("the request's number wins over the bucket's, and the bucket's over the majority") {
-  CHECK(*checked_quorum("r", 3, 1, 3) == 3);
-  CHECK(*checked_quorum("r", {}, 1, 3) == 1);
-  CHECK(*checked_quorum("r", {}, 0, 3) == 2);
-}
-
-TEST_CASE("a quorum that the replicas cannot give is refused by name") {
-  for (const unsigned w : {0u, 4u}) {
-    const Outcome<std::size_t> size = checked_quorum("w", w, 0, 3);
-    REQUIRE(size.has_error());
-    CHECK(size.error().code == FailureCode::invalid_argument);
-    CHECK(size.error().detail.find("w is " + std::to_string(w)) == 0);
-    CHECK_FALSE(size.error().retryable);
-  }
-  const Outcome<std::size_t> bucket = checked_quorum("w", {}, 2, 1);
-  REQUIRE(bucket.has_error());
-  CHECK(bucket.error().detail.find("bucket") != std::string::npos);
-}
-
 TEST_CASE("a read asks itself first, then who is there, then the others") {
   const Nodes list{n0, n1, n2, n3};
   const Expected same = [](NodeId) { return Duration(); };
@@ -85,21 +58,6 @@ TEST_CASE("a read asks itself last where its own disk is slow, and first among e
   CHECK(order_for_read(list, n1, all_but({}), own_disk(300us)) == Nodes{n1, n0, n2});
   CHECK(order_for_read(list, n1, all_but({}), own_disk(50ms)) == Nodes{n0, n2, n1});
   CHECK(order_for_read(list, n1, all_but({n2}), own_disk(50ms)) == Nodes{n0, n1, n2});
-}
-
-TEST_CASE("primaries are counted among those that must answer a read") {
-  cluster::BucketProperties bucket;
-  Get get;
-  get.pr = 3;
-  CHECK(read_demands(get, bucket, 3)->r == 3);
-  get.r = 2;
-  CHECK(read_demands(get, bucket, 3).has_error());
-  get.pr = 4;
-  get.r.reset();
-  CHECK(read_demands(get, bucket, 3).has_error());
-  bucket.pr = 1;
-  CHECK(read_demands(Get(), bucket, 3)->pr == 1);
-  CHECK(read_demands(Get(), bucket, 3)->r == 2);
 }
 
 TEST_CASE("a write is coordinated by the first reachable primary") {

@@ -2,6 +2,7 @@
 
 #include "kv/model/object.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/fixed_metadata.hpp"
 
 #include <string>
 
@@ -10,51 +11,64 @@ namespace {
 
 cluster::BucketProperties bucket() { return {}; }
 
-TEST_CASE("a write without terms has its bucket's") {
-  cluster::BucketProperties properties = bucket();
-  CHECK(*settle_terms({}, {}, properties, 3) == WriteDemands{2, 0});
-  properties.w = 3;
-  properties.pw = 2;
-  properties.durability = cluster::Durability::os;
-  properties.sloppy = false;
-  CHECK(*settle_terms({}, {}, properties, 3) == WriteDemands{3, 2, cluster::Durability::os, false});
+/// A write to a key with three replicas.
+struct Settling {
+  Settling() {
+    cluster::Settings settings;
+    settings.cluster = 1;
+    for (std::uint32_t i = 1; i <= 5; ++i)
+      settings.nodes.push_back({NodeId(i), "n" + std::to_string(i), "h", 1, 2, "", 1});
+    placed = place(std::make_shared<const cluster::View>(first_view(settings)), {"b", "k"});
+    placed.bucket = placed.joint = &properties;
+  }
+  bool demands(const WriteDemands& expected) const {
+    const Outcome<WriteDemands> settled = settle_terms(order, placed);
+    return settled && settled->same_terms(expected);
+  }
+
+  cluster::BucketProperties properties;
+  Placed placed;
+  WriteOrder order;
+};
+
+TEST_CASE("a write has its bucket's terms unless it names its own") {
+  Settling t;
+  CHECK(t.demands({2, 0}));
+  t.properties.w = 3;
+  t.properties.pw = 2;
+  t.properties.durability = cluster::Durability::os;
+  t.properties.sloppy = false;
+  CHECK(t.demands({3, 2, cluster::Durability::os, false}));
+  t.order.w = 1;
+  t.order.terms.pw = 0;
+  t.order.terms.durability = cluster::Durability::memory;
+  CHECK(t.demands({1, 0, cluster::Durability::memory, false}));
 }
 
-TEST_CASE("a write's own terms go before its bucket's") {
-  cluster::BucketProperties properties = bucket();
-  properties.pw = 2;
-  WriteTerms terms;
-  terms.pw = 0;
-  terms.durability = cluster::Durability::memory;
-  CHECK(*settle_terms(1u, terms, properties, 3) == WriteDemands{1, 0, cluster::Durability::memory});
-}
-
-TEST_CASE("whoever asks for primaries only gets as many replicas") {
-  WriteTerms terms;
-  terms.pw = 3;
-  CHECK(*settle_terms({}, terms, bucket(), 3) == WriteDemands{3, 3});
-}
-
-TEST_CASE("a bucket's primaries are not given up by asking for fewer replicas") {
-  cluster::BucketProperties properties = bucket();
-  properties.pw = 2;
-  CHECK(*settle_terms(1u, {}, properties, 3) == WriteDemands{2, 2});
-}
-
-std::string refusal(std::optional<unsigned> w, std::optional<unsigned> pw, std::size_t replicas) {
-  WriteTerms terms;
-  terms.pw = pw;
-  const Outcome<WriteDemands> settled = settle_terms(w, terms, bucket(), replicas);
+TEST_CASE("a write whose quorum exceeds its replicas is an invalid argument") {
+  Settling t;
+  t.order.w = 4;
+  const Outcome<WriteDemands> settled = settle_terms(t.order, t.placed);
   REQUIRE(settled.has_error());
   CHECK(settled.error().code == FailureCode::invalid_argument);
-  return settled.error().detail;
+  CHECK(settled.error().detail.starts_with("w is 4"));
+  CHECK_FALSE(settled.error().retryable);
 }
 
-TEST_CASE("what cannot be is refused by name") {
-  CHECK(refusal(4u, {}, 3).starts_with("w is 4"));
-  CHECK(refusal(0u, {}, 3).starts_with("w is 0"));
-  CHECK(refusal({}, 4u, 3).starts_with("pw is 4"));
-  CHECK(refusal(1u, 2u, 3).starts_with("pw is 2 and w is 1"));
+TEST_CASE("an older coordinator gets numbers that suffice for both lists of a moving arc") {
+  Settling t;
+  t.order.w = t.order.terms.pw = majority_of_each;
+  const auto sent = [&t] {
+    const WriteOrder order = with_numeric_quorums(t.order, *settle_terms(t.order, t.placed));
+    return std::pair(order.w.value_or(0), order.terms.pw.value_or(0));
+  };
+  CHECK(sent() == std::pair(2U, 2U));
+  const std::vector<NodeId> five{NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)};
+  t.placed.replicas.joint = five;
+  CHECK(sent() == std::pair(3U, 3U));
+  t.order.w = all_of_each;
+  t.order.terms.pw.reset();
+  CHECK(sent() == std::pair(3U, 0U));
 }
 
 TEST_CASE("a part that is too large is refused by name, with what is allowed") {

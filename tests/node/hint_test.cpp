@@ -132,6 +132,18 @@ TEST_CASE("a delete that only one replica and others know of is as good as a val
   for (const NodeId node : c.cluster.serving()) CHECK(c.get(node, "k") == "absent");
 }
 
+TEST_CASE("without a primary, only a delete with a context succeeds") {
+  Cluster c(5);
+  const kv::Outcome<kv::Written> written = c.put(NodeId(1), "k", "v", 3);
+  REQUIRE(written.has_value());
+  for (const NodeId owner : c.owners("k")) c.kill(owner);
+  const NodeId at = c.cluster.serving().front();
+  const auto blind = c.run(c.cluster.remove(at, {"b", "k"}, std::nullopt, 5s));
+  REQUIRE(blind.has_error());
+  CHECK(blind.error().code == kv::FailureCode::quorum_not_met);
+  CHECK(c.run(c.cluster.remove(at, {"b", "k"}, written->context, 5s)).has_value());
+}
+
 TEST_CASE("who wants primaries' answers gets no other") {
   Cluster c(5);
   const std::vector<NodeId> owners = c.owners("k");

@@ -32,6 +32,7 @@ suites += {'node': [
     'key_report_test.cpp',
     'list_test.cpp',
     'message_bytes_test.cpp',
+    'quorum_test.cpp',
     'readiness_test.cpp',
     'registration_test.cpp',
     'observe_test.cpp',

@@ -102,6 +102,11 @@ struct Types {
     const kv::Placed place = placed(type);
     return {place.replicas.writes.begin(), place.replicas.writes.end()};
   }
+  std::vector<NodeId> others(Type type) {
+    std::vector<NodeId> nodes = world.nodes();
+    for (const NodeId owner : owners(type)) std::erase(nodes, owner);
+    return nodes;
+  }
 
   void pass(Duration time) { world.scheduler().run_for(time); }
   void settle() {
@@ -321,27 +326,36 @@ TEST_CASE("an increment counts that was replicated but not synced before a power
   CHECK(t.read(owners[1], Type::counter, 3) == "111");
 }
 
-TEST_CASE("a removal that read no majority reports none, although the primaries return in time",
-          "[types]") {
-  unsigned returned_in_time = 0;
+TEST_CASE("a removal holds or fails, although the primaries return during it", "[types]") {
+  unsigned held = 0, failed = 0;
   for (Duration head_start = 0ms; head_start < 2s; head_start += 250ms) {
     CAPTURE(head_start.count());
     Types t({.nodes = 5});
-    const std::vector<NodeId> owners = t.owners(Type::set);
-    std::vector<NodeId> others = t.world.nodes();
-    for (const NodeId owner : owners) std::erase(others, owner);
+    const std::vector<NodeId> owners = t.owners(Type::set), others = t.others(Type::set);
     REQUIRE(t.update(others[0], {"a"}, {}, 3));
     t.isolate(owners);
     t.world.network().heal();
     t.world.network().stall(others[1], 3s);  // the fallback node that coordinates waits for it
     for (const NodeId owner : owners) t.world.network().stall(owner, head_start + 1ms);
     const Response removed = t.update(others[0], {}, {"a"});
-    if (!removed) continue;
-    const bool stayed = t.converged(Type::set) == "a";
-    returned_in_time += stayed && removed->acknowledged >= 2 && removed->primaries > 0;
-    if (stayed) CHECK(2 * removed->primaries <= removed->replicas);
+    ++(removed ? held : failed);
+    if (removed) CHECK(t.converged(Type::set) == "absent");
   }
-  CHECK(returned_in_time > 0);
+  CAPTURE(held);
+  CHECK(failed > 0);
+}
+
+TEST_CASE("a removal that can read no primary is rejected", "[types]") {
+  for (const Type type : {Type::document, Type::set}) {
+    Types t({.nodes = 5});
+    const NodeId at = t.others(type).front();
+    REQUIRE((type == Type::set ? t.update(at, {"a"}, {}, 3) : t.patch(at, R"({"a":1})", {3})));
+    t.isolate(t.owners(type));
+    const Response part =
+        type == Type::set ? t.update(at, {}, {"a"}) : t.patch(at, R"({"a":null})");
+    for (const Response& each : {part, t.remove(at, type), t.remove(at, type, 1)})
+      CHECK((!each && each.error().retryable && !each.error().indeterminate));
+  }
 }
 
 TEST_CASE("fallback nodes coordinate patches and adds of members, but no increments",
@@ -349,9 +363,7 @@ TEST_CASE("fallback nodes coordinate patches and adds of members, but no increme
   for (const Type type : merging_types) {
     CAPTURE(cluster::name(type));
     Types t({.nodes = 5});
-    const std::vector<NodeId> owners = t.owners(type);
-    std::vector<NodeId> others = t.world.nodes();
-    for (const NodeId owner : owners) std::erase(others, owner);
+    const std::vector<NodeId> owners = t.owners(type), others = t.others(type);
     t.isolate(owners);
     if (type == Type::counter) {
       const Response refused = t.add(others[0], "1");

@@ -169,12 +169,11 @@ Task<void> carry_out_in_order(Batch& batch, std::vector<Place> places) {
 
 /// By the properties of the key's bucket.
 bool is_strict(const Services& services, const kv::KeyName& name) {
-  std::shared_ptr<const cluster::View> view = services.metadata.view();
-  const unsigned pw = view->bucket(name.bucket).pw;
-  if (pw > 0 && view->has_regions())
-    return kv::is_strict_write(
-        pw, replicas_in_scope(*view, view->bucket(name.bucket), {}, services.self));
-  return pw > 0 && kv::is_strict_write(pw, kv::place(std::move(view), name).replicas.writes.size());
+  const std::shared_ptr<const cluster::View> view = services.metadata.view();
+  if (view->bucket(name.bucket).pw == 0) return false;
+  const cluster::Quorums quorums = kv::quorums_of(
+      kv::place(view, name), {cluster::Access::write, {}, {}, {}, view->region_of(services.self)});
+  return quorums.largest().is_strict() && quorums.largest().replicas.size() > 1;
 }
 
 /// The write that an operation stands for. Nothing for one that has terms of its own, or is none,

@@ -87,7 +87,7 @@ Checked<KvOrder> read_order(HttpRequest& request, kv::KeyName&& name,
     if (reads)
       if (auto problem = problem_with_set_parameters(query, name.bucket, bucket.type))
         return *std::move(problem);
-    const Checked<KvTerms> read = read_terms(query, view, bucket, self);
+    const Checked<KvTerms> read = read_terms(query, view, name.bucket, self);
     if (!read) return read.error();
     terms = *read;
   }

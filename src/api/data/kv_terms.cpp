@@ -1,7 +1,7 @@
 #include "api/data/kv_terms.hpp"
 
 #include "api/http/text.hpp"
-#include "kv/model/targets.hpp"
+#include "cluster/state/quorum.hpp"
 #include "kv/request.hpp"
 
 #include <algorithm>
@@ -20,8 +20,21 @@ std::optional<unsigned>* quorum_named(KvTerms& terms, std::string_view name) {
   return nullptr;
 }
 
+/// The size of the largest list in which a request counts. It bounds the numbers that the request
+/// may name; the quorums themselves are resolved for each key.
+std::size_t largest_list(const cluster::View& view, std::string_view bucket,
+                         std::optional<cluster::Scope> scope, NodeId self) {
+  const cluster::Quorums quorums =
+      cluster::resolve_quorums(view, cluster::placement_of(view, bucket, 0),
+                               {cluster::Access::write, {}, {}, scope, view.region_of(self)});
+  std::size_t largest = 0;
+  for (const cluster::QuorumList& list : quorums.lists)
+    largest = std::max(largest, list.replicas.size());
+  return largest;
+}
+
 std::optional<Problem> read_quorum(std::optional<unsigned>& quorum, const std::string& name,
-                                   const std::string& value, unsigned replicas) {
+                                   const std::string& value, std::size_t replicas) {
   quorum = parse_number(value);
   const unsigned least = name.size() == 1 ? 1 : 0;  // no primaries need answer, but somebody must
   if (quorum && *quorum >= least && *quorum <= replicas) return std::nullopt;
@@ -31,22 +44,23 @@ std::optional<Problem> read_quorum(std::optional<unsigned>& quorum, const std::s
 
 /// Sets the quorums that were not named.
 std::optional<Problem> apply_consistency(KvTerms& terms, const std::string& value,
-                                         unsigned replicas) {
-  unsigned count = replicas / 2 + 1;
+                                         std::size_t replicas) {
+  cluster::Quorum level = cluster::quorum_majority;
   if (value == "one")
-    count = 1;
+    level = 1;
   else if (value == "all")
-    count = replicas;
+    level = cluster::quorum_all;
   else if (value != "quorum" && value != "strict")
     return bad_parameter("consistency must be one, quorum, all or strict");
-  if (value == "strict" && (terms.r.value_or(count) < count || terms.w.value_or(count) < count))
+  const std::size_t majority = cluster::majority_of(replicas);
+  if (value == "strict" && ((terms.r && *terms.r < majority) || (terms.w && *terms.w < majority)))
     return bad_parameter("consistency=strict requires a majority of the replicas, which is " +
-                         std::to_string(count) + " here: omit r and w, or raise them");
-  if (!terms.r) terms.r = count;
-  if (!terms.w) terms.w = count;
+                         std::to_string(majority) + " here: omit r and w, or raise them");
+  if (!terms.r) terms.r = level;
+  if (!terms.w) terms.w = level;
   if (value != "strict") return std::nullopt;
-  if (!terms.pr) terms.pr = count;
-  if (!terms.pw) terms.pw = count;
+  if (!terms.pr) terms.pr = level;
+  if (!terms.pw) terms.pw = level;
   return std::nullopt;
 }
 
@@ -84,58 +98,27 @@ std::optional<Problem> read_timeout(const std::string& value, unsigned most, Dur
 }
 
 Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string>>& query,
-                            unsigned replicas) {
+                            const cluster::View& view, std::string_view bucket, NodeId self) {
   KvTerms terms;
+  for (const auto& [name, value] : query)
+    if (auto problem = read_other(terms, name, value)) return *std::move(problem);
+  std::size_t replicas = 0;  // known once a number needs it
   const std::string* consistency = nullptr;
   for (const auto& [name, value] : query) {
-    std::optional<Problem> problem;
-    if (std::optional<unsigned>* const quorum = quorum_named(terms, name))
-      problem = read_quorum(*quorum, name, value, replicas);
-    else if (name == "consistency")
-      consistency = &value;
-    else
-      problem = read_other(terms, name, value);
-    if (problem) return *std::move(problem);
+    if (name == "consistency") consistency = &value;
+    std::optional<unsigned>* const quorum = quorum_named(terms, name);
+    if (quorum == nullptr) continue;
+    if (replicas == 0) replicas = largest_list(view, bucket, terms.scope, self);
+    std::optional<Problem> problem = read_quorum(*quorum, name, value, replicas);
+    if (!problem) continue;
+    if (view.has_regions())
+      problem->detail.append(" with scope=")
+          .append(cluster::name(terms.scope.value_or(view.bucket(bucket).scope)));
+    return *std::move(problem);
   }
   if (consistency != nullptr)
     if (auto problem = apply_consistency(terms, *consistency, replicas)) return *std::move(problem);
   return terms;
-}
-
-Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string>>& query,
-                            const cluster::View& view, const cluster::BucketProperties& bucket,
-                            NodeId self) {
-  if (!view.has_regions()) return read_terms(query, replicas_in_scope(view, bucket, {}, self));
-  KvTerms scoped;
-  std::string_view level;
-  for (const auto& [name, value] : query) {
-    if (name == "consistency") level = value;
-    if (auto problem = read_other(scoped, name, value)) return *std::move(problem);
-  }
-  Checked<KvTerms> terms = read_terms(query, replicas_in_scope(view, bucket, scoped.scope, self));
-  if (!terms) {
-    const bool is_bound = terms.error().detail.ends_with("replicas of this key");
-    const std::string scope(cluster::name(scoped.scope.value_or(bucket.scope)));
-    return is_bound ? bad_parameter(terms.error().detail + " with scope=" + scope) : terms.error();
-  }
-  if (level.empty() || level == "one") return terms;
-  for (const std::string_view name : {"r", "w", "pr", "pw"}) {
-    std::optional<unsigned>& quorum = *quorum_named(*terms, name);
-    const auto names_it = [name](const auto& parameter) { return parameter.first == name; };
-    if (quorum && std::ranges::none_of(query, names_it))
-      quorum = level == "all" ? kv::all_of_each : kv::majority_of_each;
-  }
-  return terms;
-}
-
-unsigned replicas_in_scope(const cluster::View& view, const cluster::BucketProperties& bucket,
-                           std::optional<cluster::Scope> scope, NodeId self) {
-  if (!view.has_regions()) return std::min(bucket.n, static_cast<unsigned>(view.nodes().size()));
-  std::size_t largest = 0;
-  for (const auto list : view.quorum_lists(view.replicas(0, bucket.family()).reads,
-                                           scope.value_or(bucket.scope), view.region_of(self)))
-    largest = std::max(largest, list.size());
-  return static_cast<unsigned>(largest);
 }
 
 std::optional<cluster::Durability> durability_named(std::string_view word) {

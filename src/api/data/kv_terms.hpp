@@ -7,6 +7,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -21,22 +22,12 @@ struct KvTerms {
   std::optional<cluster::Scope> scope;
 };
 
-/// `replicas` is how many the bucket's keys have: it bounds the quorums, and gives consistency its
-/// numbers (one, quorum and all count any holder, strict counts primaries). A quorum that is named
-/// wins over consistency. Parameters of other names are left to others. Problem: bad_parameter.
+/// Parses a request that node `self` has received for `bucket`. A consistency level stays a level
+/// (kv::majority_of_each, kv::all_of_each) until the key is placed: one, quorum and all count any
+/// holder, and strict counts primaries. A quorum that is named wins over the level. Parameters of
+/// other names are ignored. Problem: bad_parameter, also for a number beyond the bucket's replicas.
 Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string>>& query,
-                            unsigned replicas);
-
-/// The same for a request that node `self` has received. With regions, the bound is
-/// replicas_in_scope(), and a consistency level above `one` gives kv::majority_of_each or
-/// kv::all_of_each to the quorums that the query does not name.
-Checked<KvTerms> read_terms(const std::vector<std::pair<std::string, std::string>>& query,
-                            const cluster::View& view, const cluster::BucketProperties& bucket,
-                            NodeId self);
-
-/// The size of the largest list in which the quorums of a request to node `self` count.
-unsigned replicas_in_scope(const cluster::View& view, const cluster::BucketProperties& bucket,
-                           std::optional<cluster::Scope> scope, NodeId self);
+                            const cluster::View& view, std::string_view bucket, NodeId self);
 
 /// A parameter that is 0 or 1, or false or true.
 std::optional<Problem> read_flag(const std::string& name, const std::string& value, bool& flag);

@@ -57,10 +57,10 @@ Checked<kv::List> read_list(const Call& call) {
   for (const auto& [name, value] : call.query)
     if (auto problem = read_one(name, value, list)) return *std::move(problem);
   const auto view = call.services.metadata.view();
-  const Checked<KvTerms> terms =
-      read_terms(call.query, *view, view->bucket(list.bucket), call.services.self);
+  const Checked<KvTerms> terms = read_terms(call.query, *view, list.bucket, call.services.self);
   if (!terms) return terms.error();
   list.r = terms->r;
+  list.pr = terms->pr.value_or(0);
   list.scope = terms->scope;
   list.deadline = call.request.received + terms->timeout;
   return list;

@@ -11,7 +11,6 @@
 #include "api/http/value_meta.hpp"
 #include "base/text.hpp"
 #include "kv/model/placed.hpp"
-#include "kv/model/targets.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/sets.hpp"
 #include "runtime/coroutine.hpp"
@@ -31,7 +30,8 @@ struct TypedRequest {
   cluster::BucketType type;
   KvOrder& order;
   kv::Journey& journey;
-  kv::Sets sets{call.services.coordinator, call.services.together, call.services.lister};
+  kv::Sets sets{call.services.coordinator, call.services.together, call.services.lister,
+                call.services.metadata};
 };
 
 /// A digest that was stored, for example by an import, is not that of the rendered value.
@@ -91,18 +91,12 @@ Task<HttpResponse> get_set_member(TypedRequest& request, kv::Get get, std::strin
   co_return co_await rendered_response(request, std::move(found), "the set has no such member");
 }
 
-/// The quorum of a page, for Ouro-Replicas and the like. A scan reads primaries only.
-kv::Found set_page_quorum(const cluster::View& view, const kv::Get& get, NodeId self) {
-  const cluster::BucketProperties& bucket = view.bucket(get.name.bucket);
-  kv::Found found;
-  found.replicas = replicas_in_scope(view, bucket, get.scope, self);
-  const unsigned pr = get.pr.value_or(bucket.pr);
-  const std::size_t needed = std::max(kv::quorum_size(get.r.value_or(bucket.r), found.replicas),
-                                      pr > 0 ? kv::quorum_size(pr, found.replicas) : 0);
-  found.answered = std::min(static_cast<unsigned>(needed), found.replicas);
-  found.primaries = found.answered;
-  found.epoch = view.epoch();
-  return found;
+/// The largest list in which a request for the set counts, for Ouro-Replicas and the like.
+cluster::QuorumList set_quorum(const Call& call, cluster::QuorumRequest request,
+                               const std::shared_ptr<const cluster::View>& view) {
+  request.origin = view->region_of(call.services.self);
+  const kv::KeyName stored{call.name.bucket, kv::member_key(call.name.key, "")};
+  return kv::quorums_of(kv::place(view, stored), request).largest();
 }
 
 void drop_last_modified(HttpResponse& response) {
@@ -119,12 +113,21 @@ Task<HttpResponse> get_set_page(TypedRequest& request, kv::Get get) {
   Checked<kv::List> paging = read_list(call);
   if (!paging) co_return problem_response(paging.error(), call.asked);
   const bool is_first = paging->cursor.empty();
-  kv::Found found = set_page_quorum(*call.services.metadata.view(), get, call.services.self);
-  const unsigned pr = get.pr.value_or(call.services.metadata.view()->bucket(get.name.bucket).pr);
-  kv::MemberList list{std::move(get.name), paging->limit, std::move(paging->cursor), get.r,
-                      get.deadline};
-  list.scope = get.scope;
-  if (pr > 0 && pr != kv::majority_of_each) list.r = found.answered;
+  const auto view = call.services.metadata.view();
+  const cluster::QuorumList quorum =
+      set_quorum(call, {cluster::Access::read, get.r, get.pr, get.scope}, view);
+  kv::Found found;
+  found.replicas = static_cast<unsigned>(quorum.replicas.size());
+  found.answered = found.primaries = static_cast<unsigned>(quorum.votes);  // scans read primaries
+  found.epoch = view->epoch();
+  const unsigned pr = get.pr.value_or(view->bucket(get.name.bucket).pr);
+  kv::MemberList list{std::move(get.name),
+                      paging->limit,
+                      std::move(paging->cursor),
+                      get.r,
+                      get.deadline,
+                      get.scope,
+                      pr};
   const kv::Outcome<kv::Members> page = co_await request.sets.list(std::move(list));
   if (!page) co_return problem_response(problem_of(page.error()), call.asked);
   if (!is_first || page->more || !page->members.empty()) {
@@ -153,25 +156,9 @@ void complete_set_outcome(kv::Outcome<kv::Written>& written, const Call& call,
                           std::optional<cluster::Scope> scope) {
   if (!written || written->replicas != 0) return;
   const auto view = call.services.metadata.view();
-  written->replicas =
-      replicas_in_scope(*view, view->bucket(call.name.bucket), scope, call.services.self);
+  written->replicas = static_cast<unsigned>(
+      set_quorum(call, {cluster::Access::write, {}, {}, scope}, view).replicas.size());
   written->epoch = view->epoch();
-}
-
-/// kv::Sets plans its reads by w and pw but does not know the bucket, so the bucket's values are
-/// made explicit where they matter. The quorum of each write stays the same.
-void inherit_set_quorums(const Call& call, std::optional<unsigned>& w, kv::WriteTerms& terms) {
-  const auto view = call.services.metadata.view();
-  const cluster::BucketProperties& bucket = view->bucket(call.name.bucket);
-  if (!terms.pw && bucket.pw > 0) {
-    const kv::KeyName stored{call.name.bucket, kv::member_key(call.name.key, "")};
-    const std::size_t replicas =
-        view->has_regions() ? replicas_in_scope(*view, bucket, terms.scope, call.services.self)
-                            : kv::place(view, stored).replicas.writes.size();
-    terms.pw = std::min(bucket.pw, static_cast<unsigned>(replicas));
-    if (w) w = std::max(static_cast<unsigned>(kv::quorum_size(*w, replicas)), *terms.pw);
-  }
-  if (!w && bucket.w == 1 && terms.pw.value_or(0) <= 1) w = 1U;
 }
 
 Task<HttpResponse> update_composite(TypedRequest& request, kv::Put put) {
@@ -191,7 +178,6 @@ Task<HttpResponse> update_set(TypedRequest& request, kv::Put put) {
   if (problem) co_return problem_response(*problem, call.asked);
   charge_operations(call,
                     std::min(update.add.size() + update.remove.size(), kv::set_update_members_max));
-  inherit_set_quorums(call, update.w, update.terms);
   const std::optional<cluster::Scope> scope = update.terms.scope;
   kv::Outcome<kv::Written> written =
       co_await request.sets.update(std::move(update), &request.journey);
@@ -201,7 +187,6 @@ Task<HttpResponse> update_set(TypedRequest& request, kv::Put put) {
 
 Task<HttpResponse> delete_typed(TypedRequest& request, kv::Remove remove) {
   const bool is_set = request.type == cluster::BucketType::set;
-  if (is_set) inherit_set_quorums(request.call, remove.w, remove.terms);
   const std::optional<cluster::Scope> scope = remove.terms.scope;
   Task<kv::Outcome<kv::Written>> removal =
       is_set ? request.sets.remove(std::move(remove))

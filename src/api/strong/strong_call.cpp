@@ -83,7 +83,8 @@ Checked<strong::Target> strong_target(const Call& call) {
     if (std::ranges::find(eventual_parameters, name) != eventual_parameters.end())
       return bad_parameter(name + " does not apply to a strong bucket: leave it out");
   }
-  const Checked<KvTerms> terms = read_terms(call.query, 1);
+  const Checked<KvTerms> terms =
+      read_terms(call.query, *call.services.metadata.view(), call.name.bucket, call.services.self);
   if (!terms) return terms.error();
   return strong::Target{call.name.bucket, call.request.received + terms->timeout};
 }

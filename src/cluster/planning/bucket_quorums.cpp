@@ -78,7 +78,7 @@ std::optional<UnmetQuorum> unmet_in(const BucketProperties& bucket, const Weakes
                                     bool capped) {
   for (const auto& [property, value] : quorum_properties) {
     const bool majority = bucket.*value == 0 && !property.starts_with('p');
-    std::size_t required = majority ? votes(0, list.replicas) : bucket.*value;
+    std::size_t required = majority ? majority_of(list.replicas) : bucket.*value;
     if (capped) required = std::min(required, list.replicas);
     // Fallback nodes take writes, but cannot answer for keys that they do not have.
     const std::size_t available =
@@ -156,7 +156,7 @@ UnmetQuorums unreachable_quorums(const State& state, const std::function<bool(No
         several ? bucket.scope == Scope::local : bucket.n == state.defaults.n;
     for (const auto& [region, list] : weakest.at(bucket.family())) {
       if (whole == region.has_value()) continue;
-      if (needs_majority && list.up < votes(0, list.replicas)) continue;
+      if (needs_majority && list.up < majority_of(list.replicas)) continue;
       std::optional<UnmetQuorum> unmet = unmet_in(bucket, list, has_regions(state));
       if (!unmet) continue;
       unmet->bucket = name;

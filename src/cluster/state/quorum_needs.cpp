@@ -41,10 +41,6 @@ void for_each_with_layout(const State& state, const Layout& layout, Visit visit)
 
 }  // namespace
 
-std::size_t votes(unsigned wanted, std::size_t list) {
-  return wanted == 0 ? list / 2 + 1 : std::min<std::size_t>(wanted, list);
-}
-
 std::size_t QuorumChange::reads(const Quorums& quorums, Of of, std::size_t list) {
   return of == Of::holders ? votes(quorums.r, list) : std::min<std::size_t>(quorums.pr, list);
 }
@@ -88,7 +84,7 @@ std::size_t least_reads(const State& state, unsigned family, std::size_t list, S
 }
 
 std::size_t owners_to_meet(const State& state, unsigned family, std::size_t list, Span span) {
-  return std::max(list / 2 + 1, list + 1 - least_writes(state, family, list, span));
+  return std::max(majority_of(list), list + 1 - least_writes(state, family, list, span));
 }
 
 std::vector<CountedList> counted_lists(const State& state, std::span<const NodeId> list) {
@@ -137,13 +133,20 @@ bool QuorumNeeds::includes(const BucketProperties& bucket) const {
          (layout_.size() == 1 || bucket.scope == scope_);
 }
 
+Quorums QuorumNeeds::resolve(std::span<const NodeId> list, Quorum wanted) const {
+  RegionOf regions;
+  if (has_regions(*state_)) regions = [this](NodeId node) { return region_of(*state_, node); };
+  BucketProperties bucket;
+  bucket.w = wanted;
+  return resolve_quorums(regions, ArcPlacement::of(list, bucket),
+                         {Access::write, {}, {}, scope_, region_.value_or(state_->table.first)});
+}
+
 ListParts QuorumNeeds::lists(std::span<const NodeId> list) const {
-  if (scope_ == Scope::global || list.empty()) return {list};
-  if (scope_ == Scope::each) return by_region(*state_, list);
-  const ListParts parts = by_region(*state_, list);
-  for (const std::span<const NodeId> part : parts)
-    if (region_of(*state_, part.front()) == region_) return {part};
-  return {parts.front()};
+  const Quorums quorums = resolve(list, quorum_majority);
+  ListParts parts;
+  for (const QuorumList& counted : quorums.lists) parts.push_back(counted.replicas);
+  return parts;
 }
 
 int QuorumNeeds::spare_for_reads(std::span<const NodeId> list, const IsUp& is_up) const {
@@ -157,15 +160,13 @@ int QuorumNeeds::spare_for_writes(std::span<const NodeId> list, const IsUp& is_u
 int QuorumNeeds::spare(std::span<const NodeId> list, const IsUp& is_up,
                        const std::set<unsigned>& quorums) const {
   int least = std::numeric_limits<int>::max();
-  for (const std::span<const NodeId> part : lists(list)) {
-    std::size_t most = 0;
-    // Without regions, a number that exceeds the list is not lowered to fit it.
-    for (const unsigned wanted : quorums)
-      most = std::max<std::size_t>(most, wanted > part.size() && !has_regions(*state_)
-                                             ? wanted
-                                             : votes(wanted, part.size()));
-    least = std::min(least,
-                     static_cast<int>(std::ranges::count_if(part, is_up)) - static_cast<int>(most));
+  for (const Quorum wanted : quorums) {
+    const Quorums resolved = resolve(list, wanted);
+    for (const QuorumList& counted : resolved.lists) {
+      const std::size_t needed = resolved.error.empty() ? counted.votes : std::max(wanted, 1U);
+      const auto up = std::ranges::count_if(counted.replicas, is_up);
+      least = std::min(least, static_cast<int>(up) - static_cast<int>(needed));
+    }
   }
   return least;
 }

@@ -1,6 +1,7 @@
 // How many answers do the buckets of one layout need?
 #pragma once
 
+#include "cluster/state/quorum.hpp"
 #include "cluster/state/state.hpp"
 
 #include <cstddef>
@@ -12,9 +13,6 @@
 #include <vector>
 
 namespace ouro::cluster {
-
-/// How many nodes of a list a quorum is; 0 wants a majority.
-std::size_t votes(unsigned wanted, std::size_t list);
 
 /// The sizes of an arc's list before and after a change, and how many nodes come into it.
 struct ListSizes {
@@ -115,6 +113,7 @@ class QuorumNeeds {
 
  private:
   QuorumNeeds(const State& state, Layout layout, Scope scope, std::optional<RegionId> region);
+  Quorums resolve(std::span<const NodeId> list, Quorum wanted) const;
   int spare(std::span<const NodeId> list, const IsUp& is_up,
             const std::set<unsigned>& quorums) const;
 

@@ -70,4 +70,13 @@ ListParts split_by_region(std::span<const NodeId> list, const RegionOf& region_o
   return parts;
 }
 
+/// The index of the part that serves requests received in `origin`: that region's if there is one,
+/// and otherwise the first.
+template <class RegionOf>
+std::size_t serving_part(const ListParts& parts, RegionId origin, const RegionOf& region_of) {
+  for (std::size_t i = 0; i < parts.size(); ++i)
+    if (region_of(parts[i].front()) == origin) return i;
+  return 0;
+}
+
 }  // namespace ouro::cluster

@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "cluster/state/layouts.hpp"
+#include "cluster/state/quorum.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -35,7 +36,7 @@ Status check_votes(std::string_view what, unsigned votes, std::string_view limit
 // Primaries are some of those who must answer anyway.
 Status check_primaries(std::string_view what, unsigned primaries, std::string_view of,
                        unsigned votes, unsigned n) {
-  const unsigned all = votes == 0 ? n / 2 + 1 : votes;
+  const std::size_t all = cluster::votes(votes, n);
   if (primaries <= all) return {};
   return invalid(std::string(what) + " is " + std::to_string(primaries) +
                  ": it must be between 0 and " + std::string(of) + ", which is " +

@@ -165,9 +165,7 @@ ListParts View::by_region(std::span<const NodeId> list) const {
 std::span<const NodeId> View::serving(std::span<const NodeId> list, RegionId origin) const {
   if (!has_regions() || list.empty()) return list;
   const ListParts parts = by_region(list);
-  for (const std::span<const NodeId> part : parts)
-    if (region_of(part.front()) == origin) return part;
-  return parts.front();
+  return parts[serving_part(parts, origin, [this](NodeId id) { return region_of(id); })];
 }
 
 Replicas View::serving(const Replicas& replicas, RegionId origin) const {
@@ -176,11 +174,6 @@ Replicas View::serving(const Replicas& replicas, RegionId origin) const {
                 serving(replicas.joint, origin)};
   if (std::ranges::equal(part.writes, part.joint)) part.joint = {};
   return part;
-}
-
-ListParts View::quorum_lists(std::span<const NodeId> list, Scope scope, RegionId origin) const {
-  if (list.empty() || scope == Scope::each) return by_region(list);
-  return {scope == Scope::global ? list : serving(list, origin)};
 }
 
 const Node* View::node(NodeId id) const {

@@ -259,8 +259,6 @@ class View {
   std::span<const NodeId> serving(std::span<const NodeId> list, RegionId origin) const;
   /// The same of each of the three lists. `joint` is empty if its part equals that of `writes`.
   Replicas serving(const Replicas& replicas, RegionId origin) const;
-  /// The parts of `list` in each of which a request needs its quorum. None if `list` is empty.
-  ListParts quorum_lists(std::span<const NodeId> list, Scope scope, RegionId origin) const;
 
   /// While the bucket is being changed: as it was before.
   const BucketProperties& bucket(std::string_view name) const;

@@ -73,7 +73,9 @@ class MissedNodes {
     const auto quorums = [&](ring::Arc arc) {
       return backup_quorums(view, bucket, view.replicas(arc, bucket.family()).reads);
     };
-    Failure failure = quorum_not_met(0, backup_quorum(bucket, bucket.n), false);
+    std::size_t needed = 0;
+    for (const ScanQuorum& quorum : quorums(0)) needed += quorum.needed;
+    Failure failure = quorum_not_met(0, needed, false);
     failure.detail = "no read quorum: " +
                      silent_arcs(view, quorums, [this](NodeId id) { return !contains(id); });
     return failure;

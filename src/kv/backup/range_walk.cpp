@@ -91,17 +91,22 @@ std::vector<MergedKey> merge_families(RangeWindow& window, ring::Arc arc,
 
 }  // namespace
 
-std::size_t backup_quorum(const cluster::BucketProperties& bucket, std::size_t replicas) {
-  const std::size_t r = std::min(quorum_size(bucket.r, replicas), replicas);
-  const std::size_t w = std::min(quorum_size(bucket.w, replicas), replicas);
-  return std::max(r, std::min(replicas - w + 1, quorum_size(0, replicas)));
-}
-
 ScanQuorums backup_quorums(const cluster::View& view, const cluster::BucketProperties& bucket,
                            std::span<const NodeId> replicas) {
-  ScanQuorums quorums = scan_quorums(view.by_region(replicas), 0);
-  if (quorums.size() > 1 && bucket.scope == cluster::Scope::global) return quorums;
-  for (ScanQuorum& quorum : quorums) quorum.needed = backup_quorum(bucket, quorum.replicas.size());
+  const cluster::ListParts regions = view.by_region(replicas);
+  const bool global = regions.size() > 1 && bucket.scope == cluster::Scope::global;
+  ScanQuorums quorums;
+  for (const std::span<const NodeId> list : regions) {
+    const auto votes = [&](cluster::Access access) {
+      return cluster::resolve_quorums(view, cluster::ArcPlacement::of(list, bucket), {access})
+          .largest()
+          .votes;
+    };
+    const std::size_t majority = cluster::majority_of(list.size());
+    const std::size_t overlap = std::min(list.size() - votes(cluster::Access::write) + 1, majority);
+    quorums.push_back({NodeList(list.begin(), list.end()),
+                       global ? majority : std::max(votes(cluster::Access::read), overlap)});
+  }
   return quorums;
 }
 

@@ -17,11 +17,9 @@
 
 namespace ouro::kv {
 
-/// How many of `replicas` must respond: the bucket's read quorum, raised to a majority if that is
-/// needed to overlap its write quorum.
-std::size_t backup_quorum(const cluster::BucketProperties& bucket, std::size_t replicas);
-/// The same for each region of `replicas`. The quorums of a bucket with the scope `global` are not
-/// meant for one region, so it needs majorities.
+/// How many of `replicas` must respond in each region: the bucket's read quorum, raised to a
+/// majority if that is needed to overlap its write quorum. The quorums of a bucket with the scope
+/// `global` are not regional, so it needs a majority of each region.
 ScanQuorums backup_quorums(const cluster::View& view, const cluster::BucketProperties& bucket,
                            std::span<const NodeId> replicas);
 

@@ -4,7 +4,7 @@
 #include "kv/coordinator/write_parts.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/failure.hpp"
-#include "kv/model/targets.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "kv/wire/fetch.hpp"
 #include "runtime/coroutine.hpp"
@@ -92,7 +92,7 @@ struct Asked {
 
 // All that answer at all; and where replicas are away those who may keep writes for them, which may
 // be all that is left of one.
-Asked ask_others(const Collaborators& with, const Placed& placed, const cluster::ListParts& lists,
+Asked ask_others(const Collaborators& with, const Placed& placed, const cluster::Quorums& quorums,
                  FetchOrder order, std::uint64_t digest_here, Instant deadline,
                  const std::shared_ptr<Answers>& answers) {
   const cluster::View& view = *placed.view;
@@ -105,8 +105,10 @@ Asked ask_others(const Collaborators& with, const Placed& placed, const cluster:
   };
   const Instant kept_until = std::min(deadline, with.loop.clock().now() + wait_most);
   Asked asked;
-  for (const std::span<const NodeId> nodes : lists) {
-    ListCount& list = asked.lists.emplace_back(ListCount{nodes, quorum_size(0, nodes.size())});
+  for (const cluster::QuorumList& quorum : quorums.current()) {
+    const std::span<const NodeId> nodes = quorum.replicas;
+    ListCount& list =
+        asked.lists.emplace_back(ListCount{nodes, cluster::majority_of(nodes.size())});
     const cluster::ListParts regions = view.by_region(nodes);
     order.global = regions.size() > 1;
     const bool counts_itself = !order.global || !with.reader.rebuilding().is_regional(placed.arc);
@@ -126,9 +128,8 @@ Asked ask_others(const Collaborators& with, const Placed& placed, const cluster:
   return asked;
 }
 
-Failure not_begun(const Placed& placed, const WriteDemands& demands) {
-  const std::size_t replicas = write_lists(placed, placed.replicas.reads, demands).front().size();
-  return too_late(0, quorum_size(0, replicas), false);
+Failure not_begun(const WriteDemands& demands) {
+  return too_late(0, cluster::majority_of(demands.quorums.largest().replicas.size()), false);
 }
 
 Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDemands demands,
@@ -137,13 +138,13 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
   const WallTime as_of = with.time();
   const Result<LocalObject> here =
       co_await read_replica(with, placed.arc, placed.data_key, as_of, deadline);
-  if (!here && here.error().code == ErrorCode::timeout) co_return not_begun(placed, demands);
+  if (!here && here.error().code == ErrorCode::timeout) co_return not_begun(demands);
   if (!here) co_return local_failure(here.error());
   const auto answers = std::make_shared<Answers>(with.loop.clock());
   FetchOrder order{
       placed.view->changed_at(placed.arc.arc), placed.data_key, placed.arc.n, true, false, as_of};
-  Asked asked = ask_others(with, placed, write_lists(placed, placed.replicas.reads, demands),
-                           std::move(order), digest(here->object), deadline, answers);
+  Asked asked = ask_others(with, placed, demands.quorums, std::move(order), digest(here->object),
+                           deadline, answers);
   // What only those have that are away cannot be learnt now; two attempts are then shown as one.
   if (lookup == Lookup::reachable)
     for (ListCount& list : asked.lists)
@@ -157,8 +158,8 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
     std::optional<Answer> answer = co_await answers->next(until);
     if (!answer && unmet == nullptr) break;
     if (!answer)
-      co_return writing::naming_regions(too_late(unmet->responded, unmet->enough, false),
-                                        *placed.view, unmet->nodes);
+      co_return naming_regions(too_late(unmet->responded, unmet->enough, false), *placed.view,
+                               unmet->nodes);
     asked.count(*answer);
     if (!answer->fetched) continue;
     // Even with equal digests: it may know of a delete that other replicas lack.
@@ -170,12 +171,12 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
       if (!merged) co_return local_failure(merged.error());
     }
   }
-  // A phase often ends within a round trip between regions. The write is then planned again.
-  if (asked.unmet() != nullptr && asked.stale && placed.view->has_regions())
+  // The arc has entered another phase, so the write is planned again.
+  if (asked.unmet() != nullptr && asked.stale)
     co_return writing::stale_epoch(placed.view->epoch(), false);
   if (const ListCount* const unmet = asked.unmet())
-    co_return writing::naming_regions(quorum_not_met(unmet->responded, unmet->enough, false),
-                                      *placed.view, unmet->nodes);
+    co_return naming_regions(quorum_not_met(unmet->responded, unmet->enough, false), *placed.view,
+                             unmet->nodes);
   co_return CaughtUp{std::move(contexts), asked.has_majorities()};
 }
 
@@ -196,7 +197,7 @@ Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, Write
   const auto ended = std::make_shared<Outcomes>(with.loop.clock());
   with.nursery.spawn(tell(merge_others(with, placed, demands, lookup, deadline), ended));
   std::optional<Outcome<CaughtUp>> outcome = co_await ended->next(deadline);
-  if (!outcome) co_return not_begun(placed, demands);
+  if (!outcome) co_return not_begun(demands);
   co_return std::move(*outcome);
 }
 

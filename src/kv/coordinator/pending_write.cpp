@@ -5,6 +5,7 @@
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/model/types/typed_write.hpp"
 
 #include <algorithm>
@@ -23,7 +24,7 @@ bool has_large_values(const Group& group) {
 
 bool may_travel_together(const PendingWrite& a, const PendingWrite& b) {
   const bool sampled = a.order.trace.sampled || b.order.trace.sampled;
-  return a.demands == b.demands && (!sampled || a.order.trace == b.order.trace) &&
+  return a.demands.same_terms(b.demands) && (!sampled || a.order.trace == b.order.trace) &&
          std::chrono::abs(a.deadline - b.deadline) <= std::min(a.slack, b.slack) / 2;
 }
 
@@ -69,17 +70,17 @@ Outcome<Written> after_first_round(Outcome<Written> outcome) {
   return failure;
 }
 
-std::optional<Failure> unreachable_in(std::span<const NodeId> list, const PendingWrite& write,
+std::optional<Failure> unreachable_in(const cluster::QuorumList& quorum, const PendingWrite& write,
                                       NodeId self, const Reachable& reachable) {
+  const std::span<const NodeId> list = quorum.replicas;
   const auto primaries = static_cast<std::size_t>(
       std::ranges::count_if(list, [&](NodeId node) { return node == self || reachable(node); }));
   if (primaries == list.size()) return std::nullopt;
-  const WriteNeed need = write_need(write.order, *write.placed.bucket, list.size());
   const std::size_t votes =
       votes_possible(write.placed, list, self, write.demands.sloppy, reachable);
-  if (votes < need.w) return quorum_not_met(votes, need.w, false);
-  if (primaries < need.pw) return quorum_not_met(primaries, need.pw, false);
-  const std::size_t majority = quorum_size(0, list.size());
+  if (votes < quorum.votes) return quorum_not_met(votes, quorum.votes, false);
+  if (primaries < quorum.primaries) return quorum_not_met(primaries, quorum.primaries, false);
+  const std::size_t majority = cluster::majority_of(list.size());
   if (needs_majority(write.lookup) && primaries < majority)
     return quorum_not_met(primaries, majority, false);
   return std::nullopt;
@@ -180,20 +181,22 @@ Outcome<Written> PendingWrite::tally_outcome() const {
 
 std::optional<Failure> unreachable_quorum(const PendingWrite& write, NodeId self,
                                           const Reachable& reachable) {
-  const Placed& placed = write.placed;
-  if (!placed.view->has_regions())
-    return unreachable_in(placed.replicas.writes, write, self, reachable);
-  for (const std::span<const NodeId> list :
-       write_lists(placed, placed.replicas.writes, write.demands))
+  for (const cluster::QuorumList& list : write.demands.quorums.current())
     if (std::optional<Failure> unmet = unreachable_in(list, write, self, reachable))
-      return naming_regions(*std::move(unmet), *placed.view, list);
+      return naming_regions(*std::move(unmet), *write.placed.view, list.replicas);
   return std::nullopt;
+}
+
+bool removes_what_it_reads(const PendingWrite& write) {
+  if (write.order.removes) return !write.order.context;
+  const auto* const patch =
+      write.typed ? std::get_if<DocumentPatch>(&write.typed->change) : nullptr;
+  return patch != nullptr && std::ranges::any_of(patch->steps, &DocumentPatch::Step::removes);
 }
 
 NodeList coordinators_of(const PendingWrite& write, NodeId self, const Reachable& reachable) {
   const cluster::View& view = *write.placed.view;
   const std::span<const NodeId> replicas = write.placed.replicas.writes;
-  if (!view.has_regions()) return write_coordinators(replicas, self, reachable);
   NodeList nodes =
       write_coordinators(view.serving(replicas, write.demands.origin), self, reachable);
   if (nodes.empty() && write.demands.scope == cluster::Scope::global)

@@ -99,15 +99,6 @@ Task<void> repair(HintCollaborators with, NodeId node, ArcId arc, ApplyOrder ord
   answers->send(std::move(repaired));
 }
 
-ReadNeeds needs_of(const ReadQuestion& question) {
-  ReadNeeds needs;
-  for (const ReadList& list : question.lists) needs.push_back(list.need);
-  if (needs.empty())
-    needs.push_back(
-        read_need(question.demands.r, question.demands.pr, question.placed.replicas.reads.size()));
-  return needs;
-}
-
 // Appends the primaries, and who may have stood in for those that are away: before these, which are
 // asked all the same if nobody else can answer.
 void add_replicas(const HintCollaborators& with, const ReadQuestion& question,
@@ -141,17 +132,14 @@ void add_replicas(const HintCollaborators& with, const ReadQuestion& question,
 std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with, const ReadQuestion& question) {
   std::vector<ReadReplica> order;
   order.reserve(question.placed.replicas.reads.size());
-  if (question.lists.size() <= 1) {
-    add_replicas(with, question, question.placed.replicas.reads, order);
-    return order;
-  }
-  for (std::size_t list = 0; list < question.lists.size(); ++list) {
+  const auto& lists = question.quorums.lists;
+  for (std::size_t list = 0; list < lists.size(); ++list) {
     const std::size_t first = order.size();
-    add_replicas(with, question, question.lists[list].replicas, order);
+    add_replicas(with, question, lists[list].replicas, order);
     for (ReadReplica& replica : std::span(order).subspan(first))
       replica.list = static_cast<std::uint8_t>(list);
   }
-  put_quorums_first(order, needs_of(question));
+  if (lists.size() > 1) put_quorums_first(order, read_needs(question.quorums));
   return order;
 }
 
@@ -192,8 +180,9 @@ FetchOrder fetch_order(const ReadQuestion& question, bool digest_only, bool kept
 
 /// The usual read: this node's copy is in memory, and one other primary only has to agree.
 bool is_comparison(const ReadQuestion& question, const std::vector<ReadReplica>& order) {
-  return question.at_hand && question.demands.r == 2 && question.demands.pr == 0 &&
-         question.lists.size() <= 1 && order[0].local && order[0].primary && order[1].primary;
+  const auto& lists = question.quorums.lists;
+  return question.at_hand && question.r == 2 && lists.size() == 1 && lists.front().primaries == 0 &&
+         order[0].local && order[0].primary && order[1].primary;
 }
 
 /// One read under way.
@@ -205,7 +194,7 @@ class Reading {
       : with_(with),
         question_(question),
         order_(std::move(order)),
-        quorum_(order_, needs_of(question_)),
+        quorum_(order_, read_needs(question_.quorums)),
         tracer_(tracer),
         fetcher_(fetcher),
         journey_(journey),
@@ -224,7 +213,7 @@ class Reading {
   Task<Outcome<Found>> run(Instant began) {
     const Clock& clock = with_.loop.clock();
     // The first is asked for the object, the rest of R for digests.
-    while (next_ < question_.demands.r) ask_next(next_ > 0);
+    while (next_ < question_.r) ask_next(next_ > 0);
     Instant late = began + patience_;
     Instant too_long = began + patience_with_slow;
     witnesses_until_ = began + std::min(witness_patience, (question_.deadline - began) / 2);
@@ -263,7 +252,7 @@ class Reading {
   // With several lists, moves a replica of one that is short to the next place. False if no replica
   // is left that could help.
   bool choose_next() {
-    if (question_.lists.size() <= 1) return next_ < order_.size();
+    if (question_.quorums.lists.size() == 1) return next_ < order_.size();
     const auto next = order_.begin() + static_cast<std::ptrdiff_t>(next_);
     const auto wanted = std::find_if(next, order_.end(), [this](const ReadReplica& replica) {
       return quorum_.is_short(replica.list);
@@ -387,11 +376,8 @@ class Reading {
   // `why`: too_late or quorum_not_met.
   Failure unmet(Reason why) const {
     const std::size_t list = weakest_list();
-    Failure failure = unmet_in(list, why);
-    if (!question_.lists.empty())
-      failure.detail.insert(
-          0, regions_text(*question_.placed.view, question_.lists[list].replicas) + ": ");
-    return failure;
+    return naming_regions(unmet_in(list, why), *question_.placed.view,
+                          question_.quorums.lists[list].replicas);
   }
 
   // A list that cannot meet its quorum any more, or else the first one that has not met it yet.
@@ -427,8 +413,7 @@ class Reading {
   }
 
   Found found() const {
-    check(quorum_.answered() >= question_.demands.r &&
-          quorum_.primaries_answered() >= question_.demands.pr);
+    check(quorum_.answered() >= question_.r);
     Found found = found_of(question_.placed, quorum_.answer(), quorum_.context(), question_.as_of);
     found.answered = static_cast<unsigned>(quorum_.answered());
     found.primaries = static_cast<unsigned>(quorum_.primaries_answered());

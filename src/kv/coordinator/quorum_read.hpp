@@ -17,21 +17,15 @@ namespace ouro::kv {
 
 class ReplicaFetcher;
 
-/// One list of replicas in which a read needs a quorum.
-struct ReadList {
-  std::span<const NodeId> replicas;
-  ReadNeed need;
-};
-
 /// What a read wants, and what this node's memory has of it.
 struct ReadQuestion {
-  Placed placed;        ///< `replicas.reads` has only the replicas within the read's scope.
-  ReadDemands demands;  ///< The sum over all lists.
+  Placed placed;  ///< `replicas.reads` has only the replicas within the read's scope.
+  cluster::Quorums quorums;
+  std::size_t r = 1;  ///< The sum of the votes of all lists.
   Instant deadline;
   WallTime as_of = 0;  ///< When it is decided what has expired.
   std::optional<LocalObject> at_hand;
-  std::vector<ReadList> lists{};  ///< Empty in a cluster without regions.
-  bool global = false;            ///< The only list spans several regions.
+  bool global = false;  ///< The only list spans several regions.
 };
 
 /// The result from `question.at_hand`, which it uses up. `second`: the context of another primary

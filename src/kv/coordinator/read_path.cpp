@@ -4,7 +4,6 @@
 #include "kv/flow/epochs.hpp"
 #include "kv/flow/value_throttle.hpp"
 #include "kv/model/failure.hpp"
-#include "kv/model/read_scope.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -23,23 +22,20 @@ std::size_t throttled_size(const std::optional<LocalObject>& here) {
   return bytes > ValueThrottle::small_value ? bytes : 0;
 }
 
-/// Limits the question to the replicas within the request's scope, and sets its lists.
-Outcome<ReadDemands> apply_scope(ReadQuestion& question, const Get& request, NodeId self) {
+/// Resolves the question's quorums, and limits it to the replicas within the request's scope.
+std::optional<Failure> set_quorums(ReadQuestion& question, const Get& request, NodeId self) {
   Placed& placed = question.placed;
-  const cluster::ListParts lists = read_lists(*placed.view, placed.replicas.reads,
-                                              request.scope.value_or(placed.bucket->scope), self);
-  const Outcome<ReadNeeds> needs = read_needs(request, *placed.bucket, lists);
-  if (!needs) return needs.error();
-  if (lists.size() == 1) placed.replicas.reads = lists.front();
-  question.global = lists.size() == 1 && placed.view->by_region(lists.front()).size() > 1;
-  ReadDemands sum{0, 0};
-  for (std::size_t i = 0; i < lists.size(); ++i) {
-    const ReadNeed& need = (*needs)[i];
-    question.lists.push_back({lists[i], need});
-    sum.r += need.r;
-    sum.pr += need.pr;
-  }
-  return sum;
+  if (placed.view->strong(request.name.bucket) != nullptr)
+    return strong_bucket(request.name.bucket);
+  question.quorums = quorums_of(placed, {cluster::Access::read, request.r, request.pr,
+                                         request.scope, placed.view->region_of(self)});
+  if (!question.quorums.error.empty()) return invalid_request(question.quorums.error);
+  const auto& lists = question.quorums.lists;
+  if (lists.size() == 1) placed.replicas.reads = lists.front().replicas;
+  question.global = lists.front().spans_regions;
+  question.r = 0;
+  for (const cluster::QuorumList& list : lists) question.r += list.votes;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -77,18 +73,10 @@ bool ReadPath::try_locally(Read& read, const TimeSpan& time) {
   const Placed& placed = question.placed = place(with_.metadata.view(), name);
   // What this replica does for the reads of other nodes is counted as they ask.
   if (first_attempt && placed.replicas.contains(with_.self)) load_.read(placed.arc);
-  question.lists.clear();
-  question.global = false;
-  const Outcome<ReadDemands> demands =
-      placed.view->strong(name.bucket) != nullptr ? strong_bucket(name.bucket)
-      : placed.view->has_regions()
-          ? apply_scope(question, read.request, with_.self)
-          : read_demands(read.request, *placed.bucket, placed.replicas.reads.size());
-  if (!demands) {
-    read.outcome = demands.error();
+  if (std::optional<Failure> wrong = set_quorums(question, read.request, with_.self)) {
+    read.outcome = *std::move(wrong);
     return true;
   }
-  question.demands = *demands;
   question.deadline = read.request.deadline;
   question.as_of = time.earliest;
   question.at_hand.reset();
@@ -100,7 +88,7 @@ bool ReadPath::try_locally(Read& read, const TimeSpan& time) {
   if (!question.at_hand) return false;
   read.journey.storage = with_.loop.clock().now() - time.at;
   with_.statistics.latency[Operation::get][Stage::storage].record(read.journey.storage);
-  if (demands->r > 1) return false;
+  if (question.r > 1) return false;
   read.outcome = found_here(with_, question);
   return true;
 }
@@ -122,7 +110,7 @@ Continuation ReadPath::wait(Read read, bool tried) {
         question.at_hand.reset();  // read again when there is memory to keep it
         memory = co_await throttle->reading().acquire(with_.loop.clock(), bytes, deadline);
         if (memory.granted()) continue;
-        read.outcome = too_late(0, question.demands.r, false);
+        read.outcome = too_late(0, question.r, false);
         co_return;
       }
     }

@@ -4,7 +4,6 @@
 #include "kv/coordinator/restored_values.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
-#include "kv/model/read_scope.hpp"
 #include "kv/model/targets.hpp"
 #include "kv/model/types/rendered.hpp"
 
@@ -15,28 +14,18 @@
 namespace ouro::kv::writing {
 namespace {
 
-WriteQuorum quorum_of(std::span<const NodeId> list, WriteNeed need) {
-  return {NodeList(list.begin(), list.end()), need.w, need.pw};
+WriteQuorum quorum_of(const cluster::QuorumList& list) {
+  return {NodeList(list.replicas.begin(), list.replicas.end()), list.votes, list.primaries};
 }
 
-// The quorums of a write: of the arc's list, and while the arc moves of the other list too.
-JointQuorum quorum_of(const Placed& placed, const WriteOrder& asked, const WriteDemands& demands) {
-  const cluster::Replicas& replicas = placed.replicas;
-  if (!placed.view->has_regions() && replicas.joint.empty())
-    return {quorum_of(replicas.writes, {demands.w, demands.pw}), std::nullopt};
-  const auto quorum_in = [&](std::span<const NodeId> list, bool joint) {
-    return quorum_of(list, write_need(asked, joint ? *placed.joint : *placed.bucket, list.size()));
-  };
-  const cluster::ListParts lists = write_lists(placed, replicas.writes, demands);
-  const cluster::ListParts joint_lists = placed.view->quorum_lists(
-      replicas.joint, asked.terms.scope.value_or(placed.joint->scope), demands.origin);
+JointQuorum quorum_of(const cluster::Quorums& quorums) {
+  const auto& lists = quorums.lists;
+  const std::size_t first_joint = quorums.current().size();
   std::optional<WriteQuorum> joint;
-  if (!joint_lists.empty()) joint = quorum_in(joint_lists.front(), true);
-  JointQuorum quorum(quorum_in(lists.front(), false), std::move(joint));
+  if (first_joint < lists.size()) joint = quorum_of(lists[first_joint]);
+  JointQuorum quorum(quorum_of(lists.front()), std::move(joint));
   for (std::size_t i = 1; i < lists.size(); ++i)
-    quorum.add_region(quorum_in(lists[i], false), false);
-  for (std::size_t i = 1; i < joint_lists.size(); ++i)
-    quorum.add_region(quorum_in(joint_lists[i], true), true);
+    if (i != first_joint) quorum.add_region(quorum_of(lists[i]), lists[i].joint);
   return quorum;
 }
 
@@ -63,9 +52,8 @@ Failure bad_context(const Error& error) {
 
 }  // namespace
 
-Tally::Tally(const Placed& placed, const WriteOrder& asked, const WriteDemands& demands,
-             NodeId self)
-    : quorum_(quorum_of(placed, asked, demands)),
+Tally::Tally(const Placed& placed, const WriteDemands& demands, NodeId self)
+    : quorum_(quorum_of(demands.quorums)),
       waited_for_(other_replicas(placed.replicas, self)),
       self_(self),
       removed_(placed.view->node(self) == nullptr) {}
@@ -108,11 +96,6 @@ NodeList in_region(const cluster::View& view, NodeList nodes, cluster::RegionId 
   const auto is_elsewhere = [&](NodeId node) { return view.region_of(node) != region; };
   nodes.erase(std::remove_if(nodes.begin(), nodes.end(), is_elsewhere), nodes.end());
   return nodes;
-}
-
-Failure naming_regions(Failure failure, const cluster::View& view, std::span<const NodeId> list) {
-  if (view.has_regions()) failure.detail.insert(0, regions_text(view, list) + ": ");
-  return failure;
 }
 
 bool has_others(const cluster::Replicas& replicas, NodeId self) {
@@ -179,6 +162,14 @@ Failure stale_epoch(Epoch epoch, bool indeterminate) {
 Failure still_behind() {
   Failure failure = stale_epoch(0, false);
   failure.detail = "the coordinating node was down and has not caught up on this arc: try again";
+  return failure;
+}
+
+Failure nothing_to_remove_from() {
+  Failure failure = quorum_not_met(0, 1, false);
+  failure.detail =
+      "no primary replica of the key responded, so this node cannot tell what to remove: nothing "
+      "was done; try again when one is up";
   return failure;
 }
 

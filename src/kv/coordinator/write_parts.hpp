@@ -27,7 +27,7 @@ struct Answer {
 /// How the answers to one write add up.
 class Tally {
  public:
-  Tally(const Placed& placed, const WriteOrder& asked, const WriteDemands& demands, NodeId self);
+  Tally(const Placed& placed, const WriteDemands& demands, NodeId self);
 
   void take(const Answer& answer);
   /// Is there anything to wait for? (A new epoch's frame is made of what is durable here: where
@@ -54,8 +54,6 @@ class Tally {
 /// The nodes of both lists but `self`, each once.
 NodeList other_replicas(const cluster::Replicas& replicas, NodeId self);
 NodeList in_region(const cluster::View& view, NodeList nodes, cluster::RegionId region);
-/// In a cluster with regions, the failure's text begins with those of `list`.
-Failure naming_regions(Failure failure, const cluster::View& view, std::span<const NodeId> list);
 /// Whether another node must have the write.
 bool has_others(const cluster::Replicas& replicas, NodeId self);
 /// Approximate encoded size.
@@ -69,6 +67,8 @@ Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
 Failure stale_epoch(Epoch epoch, bool indeterminate);
 /// The coordinator was down, and leaves the write to a replica that need not catch up first.
 Failure still_behind();
+/// A removal without a context could read no primary replica.
+Failure nothing_to_remove_from();
 /// With the code on which the origin, of any release, tries the next coordinator.
 Failure left_to_next(Failure failure);
 /// Of a write that its home loop did not queue, or failed to make durable.

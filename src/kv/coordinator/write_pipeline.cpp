@@ -301,7 +301,9 @@ void WritePipeline::forward(writing::Group group, const Nursery::Ticket& work) {
   OpenSpan span = tracer_.begin(group.writes.front()->order.trace, "forward", SpanKind::client);
   Packer packer = Packer::of_requests(BundleKind::together, group.writes.size());
   for (const WritePtr& write : group.writes) {
-    Message request = encode(write->order);
+    Message request = write->placed.view->supports(Feature::regions)
+                          ? encode(write->order)
+                          : encode(with_numeric_quorums(write->order, write->demands));
     if (span && write == group.writes.front()) add_trace(request, span.context());
     packer.add(std::move(request));
   }
@@ -360,8 +362,10 @@ Task<void> WritePipeline::prepare(WritePtr write) {
   if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(deadline);
   if (!placed.replicas.contains(with_.self)) {
     check(!needs_majority(write->lookup));
-    LocalObject held = co_await held_elsewhere(with_, placed, deadline);
-    write->elsewhere = std::make_unique<LocalObject>(std::move(held));
+    HeldElsewhere held = co_await held_elsewhere(with_, placed, deadline);
+    if (held.primaries == 0 && removes_what_it_reads(*write))
+      co_return write->finish(writing::nothing_to_remove_from());
+    write->elsewhere = std::make_unique<LocalObject>(std::move(held.merged));
     write->read_too_few = write->lookup != Lookup::votes;
   } else if (reads_first(write->lookup)) {
     Outcome<CaughtUp> found =
@@ -450,7 +454,7 @@ void WritePipeline::on_progress(Commit& commit, std::vector<WriteProgress> repor
 
 void WritePipeline::replicate(const WritePtr& write, Instant now) {
   check(!write->tally);
-  write->tally.emplace(write->placed, write->order, write->demands, with_.self);
+  write->tally.emplace(write->placed, write->demands, with_.self);
   write->enter(writing::Phase::replicating, time_for_stand_ins(now, write->deadline));
   if (write->tally->waited_for().empty()) return;
   encode_frame(*write);

@@ -4,7 +4,6 @@
 #include "cluster/state/names.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/object.hpp"
-#include "kv/model/targets.hpp"
 
 #include <algorithm>
 #include <string>
@@ -29,76 +28,52 @@ Failure name_is_closed() {
   return failure;
 }
 
-std::size_t largest_of(const cluster::ListParts& lists) {
-  std::size_t largest = 0;
-  for (const std::span<const NodeId> list : lists) largest = std::max(largest, list.size());
-  return largest;
-}
-
 /// What the quorum of a write tells about earlier writes.
 struct Overlap {
   bool strict = false;       ///< It has a majority of primaries, and others to read from.
   bool other_votes = false;  ///< It needs a vote besides the coordinator's.
 };
 
-Overlap overlap_of(const Placed& placed, const WriteDemands& demands) {
-  if (!placed.view->has_regions())
-    return {is_strict_write(demands.pw, placed.replicas.writes.size()), demands.w > 1};
-  const cluster::ListParts lists = write_lists(placed, placed.replicas.writes, demands);
-  const std::size_t largest = largest_of(lists);
-  if (lists.size() > 1) return {2 * demands.pw > largest, true};
-  return {is_strict_write(demands.pw, largest), demands.w > 1};
+Overlap overlap_of(const cluster::Quorums& quorums) {
+  const cluster::QuorumList& largest = quorums.largest();
+  const bool several = quorums.current().size() > 1;
+  return {largest.is_strict() && (several || largest.replicas.size() > 1),
+          several || largest.votes > 1};
 }
 
 }  // namespace
 
-Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& terms,
-                                   const cluster::BucketProperties& bucket, std::size_t replicas) {
-  const Outcome<std::size_t> votes = checked_quorum("w", w, bucket.w, replicas);
-  if (!votes) return votes.error();
-  WriteDemands demands;
-  demands.w = *votes;
-  demands.pw = terms.pw.value_or(bucket.pw);
-  demands.durability = terms.durability.value_or(bucket.durability);
-  demands.sloppy = terms.sloppy.value_or(bucket.sloppy);
-  if (demands.pw > 0) {
-    const Outcome<std::size_t> own = checked_quorum("pw", terms.pw, bucket.pw, replicas);
-    if (!own) return own.error();
-    demands.pw = *own;
-  }
-  if (w && terms.pw && terms.pw != majority_of_each && demands.pw > demands.w)
-    return invalid_request("pw is " + std::to_string(demands.pw) + " and w is " +
-                           std::to_string(demands.w) +
-                           ", but pw must not exceed w: raise w or lower pw");
-  demands.w = std::max(demands.w, demands.pw);
-  return demands;
-}
-
 Outcome<WriteDemands> settle_terms(const WriteOrder& order, const Placed& placed) {
   const cluster::BucketProperties& bucket = *placed.bucket;
-  const std::span<const NodeId> replicas = placed.replicas.writes;
-  if (!placed.view->has_regions())
-    return settle_terms(order.w, order.terms, bucket, replicas.size());
-  const cluster::Scope scope = order.terms.scope.value_or(bucket.scope);
+  const WriteTerms& terms = order.terms;
   const cluster::RegionId origin = order.origin.value_or(placed.view->first_region());
-  const std::size_t largest = largest_of(placed.view->quorum_lists(replicas, scope, origin));
-  cluster::BucketProperties capped;
-  capped.w = std::min(bucket.w, static_cast<unsigned>(largest));
-  capped.pw = std::min(bucket.pw, static_cast<unsigned>(largest));
-  capped.durability = bucket.durability;
-  capped.sloppy = bucket.sloppy;
-  Outcome<WriteDemands> demands = settle_terms(order.w, order.terms, capped, largest);
-  if (!demands) return demands;
-  demands->scope = scope;
-  demands->origin = origin;
+  WriteDemands demands{.durability = terms.durability.value_or(bucket.durability),
+                       .sloppy = terms.sloppy.value_or(bucket.sloppy),
+                       .scope = terms.scope.value_or(bucket.scope),
+                       .origin = origin,
+                       .quorums = quorums_of(placed, {cluster::Access::write, order.w, terms.pw,
+                                                      terms.scope, origin})};
+  if (!demands.quorums.error.empty()) return invalid_request(demands.quorums.error);
+  const cluster::QuorumList& largest = demands.quorums.largest();
+  demands.w = largest.votes;
+  demands.pw = largest.primaries;
   return demands;
 }
 
-WriteNeed write_need(const WriteOrder& order, const cluster::BucketProperties& bucket,
-                     std::size_t replicas) {
-  const unsigned asked = order.terms.pw.value_or(bucket.pw);
-  const std::size_t pw = asked == 0 ? 0 : capped_quorum(asked, replicas);
-  return {std::max(capped_quorum(order.w.value_or(bucket.w), replicas), pw), pw};
+WriteOrder with_numeric_quorums(WriteOrder order, const WriteDemands& demands) {
+  const auto most = [&demands](std::size_t cluster::QuorumList::*count) {
+    std::size_t number = 0;
+    for (const cluster::QuorumList& list : demands.quorums.lists)
+      number = std::max(number, list.*count);
+    return static_cast<unsigned>(std::min(number, demands.quorums.largest().replicas.size()));
+  };
+  const auto is_level = [](std::optional<unsigned> quorum) {
+    return quorum && !cluster::is_number(*quorum);
+  };
+  const bool raises_w = order.w && is_level(order.terms.pw);
+  if (is_level(order.w) || raises_w) order.w = most(&cluster::QuorumList::votes);
+  if (is_level(order.terms.pw)) order.terms.pw = most(&cluster::QuorumList::primaries);
+  return order;
 }
 
 Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDemands& demands) {
@@ -106,7 +81,7 @@ Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDeman
   // names the replaced values without their expiries, and may name one that only one replica has.
   const bool always_keeps = order.update == Update::patch || order.update == Update::add;
   if (order.terms.keep_ttl && !always_keeps) return Lookup::all;
-  const Overlap overlap = overlap_of(placed, demands);
+  const Overlap overlap = overlap_of(demands.quorums);
   // A repeated write could show strict readers a replaced value again.
   if (!order.context && overlap.strict) return Lookup::majority;
   // An earlier attempt may have gone through another node.

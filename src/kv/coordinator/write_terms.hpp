@@ -18,40 +18,27 @@ namespace ouro::kv {
 
 /// The terms of one write, settled.
 struct WriteDemands {
-  std::size_t w = 1;   ///< Replicas that must have it, or hints for them.
+  std::size_t w = 1;   ///< Replicas that must have it, or hints for them, in the largest list.
   std::size_t pw = 0;  ///< How many of those must be primaries; at most w.
   cluster::Durability durability = cluster::Durability::disk;
   bool sloppy = true;
-  /// Where the votes count. With several lists, `w` and `pw` are those of the largest.
   cluster::Scope scope = cluster::Scope::local;
   cluster::RegionId origin{};
+  cluster::Quorums quorums{};  ///< They live as long as the view in which the write was placed.
 
-  bool operator==(const WriteDemands&) const = default;
+  /// Whether the writes demand the same of their replicas, whichever those are.
+  bool same_terms(const WriteDemands& other) const {
+    return w == other.w && pw == other.pw && durability == other.durability &&
+           sloppy == other.sloppy && scope == other.scope && origin == other.origin;
+  }
 };
 
-/// `replicas` is how many the key has now. Failure invalid_argument names what cannot be: w or pw
-/// beyond the replicas, or a request whose own pw exceeds its own w. Where only one of the two is
-/// the request's, w is raised to pw: more is promised than was asked, never less.
-Outcome<WriteDemands> settle_terms(std::optional<unsigned> w, const WriteTerms& terms,
-                                   const cluster::BucketProperties& bucket, std::size_t replicas);
-/// The same for a placed write. With regions, the bucket's own numbers may be meant for another
-/// scope or region, so they are capped instead of rejected.
+/// Failure invalid_argument with the text of Quorums::error.
 Outcome<WriteDemands> settle_terms(const WriteOrder& order, const Placed& placed);
 
-/// The parts of `list`, one of the key's, in each of which the write needs a quorum.
-inline cluster::ListParts write_lists(const Placed& placed, std::span<const NodeId> list,
-                                      const WriteDemands& demands) {
-  return placed.view->quorum_lists(list, demands.scope, demands.origin);
-}
-
-/// The votes that a write needs of one list.
-struct WriteNeed {
-  std::size_t w = 1;
-  std::size_t pw = 0;
-};
-/// The order's numbers, or else the bucket's, capped at the list's size.
-WriteNeed write_need(const WriteOrder& order, const cluster::BucketProperties& bucket,
-                     std::size_t replicas);
+/// Replaces `majority` and `all` with numbers, for a coordinator below feature level 3. It caps
+/// them at the size of each list, and rejects a number beyond its current list.
+WriteOrder with_numeric_quorums(WriteOrder order, const WriteDemands& demands);
 
 /// How a write without a context learns of earlier writes that its coordinator has missed.
 enum class Lookup : std::uint8_t {

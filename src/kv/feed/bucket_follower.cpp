@@ -123,10 +123,10 @@ void BucketFollower::check_contact() {
   const std::set<NodeId> silent = context_.pulse.silent_since(context_.now() - feed_silence_max);
   const unsigned family = view()->bucket(bucket_).family();
   for (ring::Arc arc = 0; !silent.empty() && arc < position_->size(); ++arc) {
-    const std::span<const NodeId> replicas =
-        watched_replicas(*view(), arc, family, context_.with.self);
-    const auto away = std::ranges::count_if(replicas, [&](NodeId n) { return silent.contains(n); });
-    if (2 * static_cast<std::size_t>(away) >= replicas.size()) cut_off.insert(arc);
+    const cluster::QuorumList quorum = watch_quorum(*view(), arc, family, context_.with.self);
+    const auto heard =
+        std::ranges::count_if(quorum.replicas, [&](NodeId n) { return !silent.contains(n); });
+    if (static_cast<std::size_t>(heard) < quorum.votes) cut_off.insert(arc);
   }
   const bool grown = !std::ranges::includes(cut_off_, cut_off);
   cut_off_ = std::move(cut_off);

@@ -27,8 +27,6 @@ constexpr std::size_t composites_at_once = 128;  // each may have a thousand ent
 // How long a replica may be away that could name what the others have trimmed.
 constexpr Duration lost_time = 10s;
 
-std::size_t majority(std::size_t replicas) { return replicas / 2 + 1; }
-
 }  // namespace
 
 SharedClock united(const SharedClock& one, const SharedClock& other) {
@@ -139,7 +137,7 @@ Task<std::size_t> ChangeReader::read_some() {
   }
   std::vector<Task<void>> reads;
   for (const ring::Arc arc : asked) {
-    std::optional<Round> round = round_of(arc, news[arc], replica_count(*view, arc));
+    std::optional<Round> round = round_of(arc, news[arc], quorum_in(*view, arc));
     if (!round) {
       note_failure(arc);
     } else if (round->wanted.empty()) {
@@ -164,15 +162,15 @@ Task<ArcClocks> ChangeReader::read_clocks(std::set<ring::Arc> arcs) {
     std::vector<DotSet> seen;
     for (ArcNews& answer : news[arc]) seen.push_back(std::move(answer.seen));
     // What only some have seen may not be acknowledged yet, and will be reported.
-    const std::size_t needed = majority(replica_count(*view, arc));
-    if (seen.size() >= needed)
+    const std::size_t needed = quorum_in(*view, arc).votes;
+    if (!seen.empty() && seen.size() >= needed)
       clocks[arc] = std::make_shared<const DotSet>(in_at_least(seen, needed));
   }
   co_return clocks;
 }
 
-std::size_t ChangeReader::replica_count(const cluster::View& view, ring::Arc arc) const {
-  return watched_replicas(view, arc, properties().family(), context_.with.self).size();
+cluster::QuorumList ChangeReader::quorum_in(const cluster::View& view, ring::Arc arc) const {
+  return watch_quorum(view, arc, properties().family(), context_.with.self);
 }
 
 // Every failure shows as an arc with too few answers.
@@ -190,10 +188,10 @@ Task<NewsByArc> ChangeReader::ask_replicas(std::shared_ptr<const cluster::View> 
 
 std::optional<ChangeReader::Round> ChangeReader::round_of(ring::Arc arc,
                                                           const std::vector<ArcNews>& answers,
-                                                          std::size_t replicas) const {
-  if (answers.size() < majority(replicas)) return std::nullopt;
-  Round round{arc, agree(answers, majority(replicas))};
-  round.all_answered = answers.size() == replicas;
+                                                          const cluster::QuorumList& quorum) const {
+  if (answers.empty() || answers.size() < quorum.votes) return std::nullopt;
+  Round round{arc, agree(answers, quorum.votes)};
+  round.all_answered = answers.size() == quorum.replicas.size();
   round.more = std::ranges::any_of(answers, &ArcNews::more);
   for (std::string& data_key : std::exchange(round.agreed.keys, {})) {
     const Result<DataKey> name = parse_data_key(data_key);

@@ -133,10 +133,10 @@ class ChangeReader {
   };
 
   const cluster::BucketProperties& properties() const { return view_->bucket(bucket_); }
-  std::size_t replica_count(const cluster::View& view, ring::Arc arc) const;
+  cluster::QuorumList quorum_in(const cluster::View& view, ring::Arc arc) const;
   Task<NewsByArc> ask_replicas(std::shared_ptr<const cluster::View> view, ChangesOrder order);
   std::optional<Round> round_of(ring::Arc arc, const std::vector<ArcNews>& answers,
-                                std::size_t replicas) const;
+                                const cluster::QuorumList& quorum) const;
   Task<void> read_keys(Round round);
   Task<std::optional<std::vector<KeyChange>>> look_up(Round& round, Instant deadline);
   void finish(Round round, std::vector<KeyChange> changes);

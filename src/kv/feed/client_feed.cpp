@@ -105,14 +105,12 @@ std::optional<cluster::RegionId> ClientFeed::region_in(const cluster::View& view
 
 Failure ClientFeed::cannot_follow(const cluster::View& view) const {
   const cluster::BucketProperties& bucket = view.bucket(request_.bucket);
-  const auto replicas = watched_replicas(view, 0, bucket.family(), context_.with.self);
-  Failure failure =
-      quorum_not_met(0, (view.has_regions() ? replicas.size() : bucket.n) / 2 + 1, false);
+  const cluster::QuorumList quorum = watch_quorum(view, 0, bucket.family(), context_.with.self);
+  Failure failure = quorum_not_met(0, quorum.votes, false);
   failure.detail =
       "this node cannot reach a majority of the replicas of the watched keys, so it cannot learn "
       "of changes: continue the watch on another node, or retry";
-  if (view.has_regions()) failure.detail.insert(0, regions_text(view, replicas) + ": ");
-  return failure;
+  return naming_regions(std::move(failure), view, quorum.replicas);
 }
 
 Task<Outcome<FeedCursor>> ClientFeed::resolve(std::string token, Instant deadline) {

@@ -71,7 +71,7 @@ Task<Outcome<std::string>> CursorIssuer::issue(FeedCursor position, Instant dead
   put.name = base_key(bucket, reference);
   put.value = SharedBytes(std::string(whole));
   put.content_type = "text/plain";
-  put.w = majority_for(put.name);
+  put.w = majority_of_each;
   put.deadline = deadline;
   put.terms.sloppy = false;  // so that every majority read finds it
   put.ttl_seconds = base_ttl_seconds;
@@ -90,7 +90,7 @@ Task<Outcome<FeedCursor>> CursorIssuer::resolve(std::string token, Instant deadl
   Get get;
   std::string bucket = bucket_for(*cursor);
   get.name = base_key(bucket, reference);
-  get.r = majority_for(get.name);
+  get.r = majority_of_each;
   get.deadline = deadline;
   const Placed placed = place(with_.metadata.view(), get.name);
   const bool remote = !std::ranges::all_of(placed.replicas.reads, [&](NodeId node) {
@@ -135,10 +135,6 @@ Outcome<FeedCursor> CursorIssuer::decode(std::string_view token) const {
 std::string CursorIssuer::bucket_for(const FeedCursor& cursor) const {
   if (!cursor.region) return std::string(base_bucket);
   return with_.metadata.view()->internal_bucket(base_bucket, *cursor.region);
-}
-
-unsigned CursorIssuer::majority_for(const KeyName& name) const {
-  return static_cast<unsigned>(place(with_.metadata.view(), name).replicas.reads.size() / 2 + 1);
 }
 
 }  // namespace ouro::kv

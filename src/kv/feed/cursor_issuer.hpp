@@ -47,7 +47,6 @@ class CursorIssuer {
   std::optional<std::string> relative_token(const FeedCursor& position) const;
   Outcome<FeedCursor> decode(std::string_view token) const;
   std::string bucket_for(const FeedCursor& cursor) const;
-  unsigned majority_for(const KeyName& name) const;
 
   Collaborators with_;
   Coordinator& coordinator_;

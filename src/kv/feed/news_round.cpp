@@ -45,7 +45,7 @@ Task<Result<NewsByArc>> ask_for_news(Collaborators with, FeedSource& source,
                                      ChangesOrder order) {
   std::map<NodeId, std::vector<ArcTold>> plan;
   for (const ArcTold& arc : order.arcs)
-    for (const NodeId node : watched_replicas(*view, arc.arc, order.n, with.self))
+    for (const NodeId node : watch_quorum(*view, arc.arc, order.n, with.self).replicas)
       if (node == with.self || with.loop.peers().reachable(node)) plan[node].push_back(arc);
   const std::vector<ArcTold> asked = std::exchange(order.arcs, {});
   order.epoch = view->epoch();
@@ -62,7 +62,7 @@ Task<Result<NewsByArc>> ask_for_news(Collaborators with, FeedSource& source,
   const auto has_majority = [&](const ArcTold& arc) {
     const auto found = news.find(arc.arc);
     return found != news.end() &&
-           2 * found->second.size() > watched_replicas(*view, arc.arc, order.n, with.self).size();
+           found->second.size() >= watch_quorum(*view, arc.arc, order.n, with.self).votes;
   };
   for (std::size_t left = plan.size(); left > 0; --left) {
     const bool suffices = std::ranges::all_of(asked, has_majority);

@@ -1,6 +1,7 @@
 // The serving region's replicas of some arcs are asked what is new.
 #pragma once
 
+#include "cluster/state/quorum.hpp"
 #include "kv/feed/feed_messages.hpp"
 #include "kv/feed/feed_source.hpp"
 #include "kv/replica/part.hpp"
@@ -12,10 +13,16 @@
 
 namespace ouro::kv {
 
-/// The replicas that a watch on node `self` follows: those of the serving region.
-inline std::span<const NodeId> watched_replicas(const cluster::View& view, ring::Arc arc,
-                                                unsigned family, NodeId self) {
-  return view.serving(view.replicas(arc, family).reads, view.region_of(self));
+/// The replicas that a watch on node `self` follows, and how many must agree: a majority of the
+/// serving region.
+inline cluster::QuorumList watch_quorum(const cluster::View& view, ring::Arc arc, unsigned family,
+                                        NodeId self) {
+  const auto placement =
+      cluster::ArcPlacement::of(view.replicas(arc, family).reads, view.defaults());
+  return cluster::resolve_quorums(view, placement,
+                                  {cluster::Access::read, cluster::quorum_majority, 0U,
+                                   cluster::Scope::local, view.region_of(self)})
+      .lists.front();
 }
 
 /// What was answered, by arc: by all replicas that could be reached, or by those that did in time.

@@ -24,7 +24,7 @@ std::set<cluster::RegionId> followed_regions(const cluster::View& view, NodeId s
     // The serving region differs between arcs only during a topology change.
     const ring::Arc arcs = view.target() ? view.ring().arc_count() : 1;
     for (ring::Arc arc = 0; arc < arcs; ++arc)
-      for (const NodeId node : watched_replicas(view, arc, family, self))
+      for (const NodeId node : watch_quorum(view, arc, family, self).replicas)
         regions.insert(view.region_of(node));
   }
   return regions;

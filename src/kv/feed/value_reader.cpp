@@ -59,13 +59,9 @@ Task<void> ValueReader::serve(Waiters::iterator key, std::size_t bytes) {
   waiters_.erase(key);
 }
 
-Get ValueReader::strict_get(const Waiters::key_type& key, Instant deadline) const {
-  KeyName name{key.first, key.second};
-  const Placed placed = place(with_.metadata.view(), name);
-  const unsigned quorum = placed.view->has_regions()
-                              ? majority_of_each
-                              : static_cast<unsigned>(quorum_size(0, placed.replicas.reads.size()));
-  return {std::move(name), quorum, deadline, quorum, cluster::Scope::local};
+Get ValueReader::strict_get(const Waiters::key_type& key, Instant deadline) {
+  return {
+      {key.first, key.second}, majority_of_each, deadline, majority_of_each, cluster::Scope::local};
 }
 
 }  // namespace ouro::kv

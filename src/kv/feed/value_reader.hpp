@@ -32,7 +32,7 @@ class ValueReader {
   using Waiters = std::map<std::pair<std::string, std::string>, std::vector<Waiter>>;
 
   Task<void> serve(Waiters::iterator key, std::size_t bytes);
-  Get strict_get(const Waiters::key_type& key, Instant deadline) const;
+  static Get strict_get(const Waiters::key_type& key, Instant deadline);
 
   Collaborators with_;
   Coordinator& coordinator_;

@@ -1,5 +1,7 @@
 #include "kv/hints/hint_route.hpp"
 
+#include "cluster/state/quorum.hpp"
+
 #include <algorithm>
 #include <span>
 
@@ -28,8 +30,8 @@ HintRoute route_hint(const cluster::View& view, const HintKey& key, WallTime sin
   // It may have been a vote of its write, so as many must take it as a write needs; one that is too
   // old makes do with anybody.
   const auto wanted = [&](std::span<const NodeId> list) {
-    const auto remain = std::ranges::count_if(list, std::not_fn(lost));
-    return static_cast<std::size_t>(old ? 1 : remain / 2 + 1);
+    const auto remain = static_cast<std::size_t>(std::ranges::count_if(list, std::not_fn(lost)));
+    return old ? std::size_t{1} : cluster::majority_of(remain);
   };
   const auto there_of = [&](std::span<const NodeId> list) {
     return static_cast<std::size_t>(

@@ -37,7 +37,7 @@ Task<void> ask(HintCollaborators with, NodeId node, FetchOrder order, Instant de
 
 }  // namespace
 
-Task<LocalObject> held_elsewhere(HintCollaborators with, const Placed& placed, Instant deadline) {
+Task<HeldElsewhere> held_elsewhere(HintCollaborators with, const Placed& placed, Instant deadline) {
   const Instant until = std::min(deadline, with.loop.clock().now() + patience);
   const auto answers = std::make_shared<Answers>(with.loop.clock());
   std::vector<ReadReplica> asked{{with.self, true, true}};
@@ -61,13 +61,16 @@ Task<LocalObject> held_elsewhere(HintCollaborators with, const Placed& placed, I
   const Result<KeptObject> here =
       co_await kept_for_replicas(with, placed.arc, placed.data_key, until);
   if (here) merged.add_data(with.self, here->object, here->context);
+  std::size_t primaries = 0;
   for (std::size_t i = 0; i < others; ++i) {
     std::optional<Answer> answer = co_await answers->next(until);
     if (!answer) break;
-    if (answer->fetched && answer->fetched->object)
-      merged.add_data(answer->node, std::move(*answer->fetched->object), answer->fetched->context);
+    if (!answer->fetched || !answer->fetched->object) continue;
+    merged.add_data(answer->node, std::move(*answer->fetched->object), answer->fetched->context);
+    if (std::ranges::count(serving, answer->node) > 0) ++primaries;
   }
-  co_return LocalObject{merged.answer(), merged.context(), {}};
+  HeldElsewhere held{{merged.answer(), merged.context(), {}}, primaries};
+  co_return held;
 }
 
 }  // namespace ouro::kv

@@ -47,16 +47,11 @@ Placed place(std::shared_ptr<const cluster::View> view, const KeyName& name) {
   Placed placed;
   placed.arc = {view->arc_of(token), family, view->ring().arc_count()};
   placed.data_key = data_key({token, name.bucket, bucket.generation, name.key});
-  placed.replicas = view->replicas(placed.arc.arc, family);
   placed.key_hash = hash64(placed.data_key);
-  const cluster::Terms terms = view->terms(name.bucket, placed.arc.arc);
-  placed.bucket = &terms.now;
-  placed.joint = &terms.joint;
-  // Where only the quorums change a write needs one of each kind, of the same nodes.
-  const cluster::ArcPhase phase = view->phase(placed.arc.arc);
-  const bool moves = phase == cluster::ArcPhase::write_both || phase == cluster::ArcPhase::read_new;
-  if (moves && placed.joint != placed.bucket && placed.replicas.joint.empty())
-    placed.replicas.joint = placed.replicas.writes;
+  const cluster::ArcPlacement placement = cluster::placement_of(*view, name.bucket, placed.arc.arc);
+  placed.replicas = placement.replicas;
+  placed.bucket = placement.bucket;
+  placed.joint = placement.joint;
   placed.view = std::move(view);
   return placed;
 }

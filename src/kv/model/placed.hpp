@@ -33,6 +33,12 @@ std::optional<Failure> check_name(const KeyName& name);
 /// `name` must be valid.
 Placed place(std::shared_ptr<const cluster::View> view, const KeyName& name);
 
+/// The quorums of a request for the key. They live as long as the view.
+inline cluster::Quorums quorums_of(const Placed& placed, const cluster::QuorumRequest& request) {
+  return cluster::resolve_quorums(*placed.view, {placed.replicas, placed.bucket, placed.joint},
+                                  request);
+}
+
 /// Where a key is counted now that was once counted in `arc`, if its bucket has parted from that
 /// family since (cluster/state/families.hpp); else nothing.
 std::optional<ArcId> parted(const cluster::View& view, ArcId arc, std::string_view data_key);

@@ -1,12 +1,11 @@
-// Which replicas a read asks in a cluster with regions, and how many of them must respond. Pure.
+// How a read counts its resolved quorums, and how failures name regions. Pure.
 #pragma once
 
 #include "base/result.hpp"
-#include "cluster/state/view.hpp"
+#include "cluster/state/quorum.hpp"
 #include "kv/model/read_quorum.hpp"
 #include "kv/request.hpp"
 
-#include <cstddef>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,27 +14,13 @@
 
 namespace ouro::kv {
 
-/// The parts of `replicas` in each of which a read on node `self` needs its quorum. The part in the
-/// node's own region comes first.
-[[nodiscard]] cluster::ListParts read_lists(const cluster::View& view,
-                                            std::span<const NodeId> replicas, cluster::Scope scope,
-                                            NodeId self);
-
 /// Whether a scan of the bucket counts over several regions in some arc. `scope` is the request's.
 [[nodiscard]] bool is_global(const cluster::View& view, std::string_view bucket,
                              std::optional<cluster::Scope> scope);
 
-/// A read that needs most of the primaries must not be followed by an older result of that kind, so
-/// `pr` of them must hold its result first.
-[[nodiscard]] constexpr ReadNeed read_need(std::size_t r, std::size_t pr, std::size_t replicas) {
-  return {r, pr, 2 * pr > replicas ? pr : 0};
-}
-
-/// The quorum in each of `lists`, capped at its size. Failure invalid_argument if a number of the
-/// request exceeds the largest list, or if the request's `pr` exceeds its `r`.
-[[nodiscard]] Outcome<ReadNeeds> read_needs(const Get& request,
-                                            const cluster::BucketProperties& bucket,
-                                            const cluster::ListParts& lists);
+/// One for each list. A strict read must not be followed by an older strict result, so its
+/// primaries must hold its result first.
+[[nodiscard]] ReadNeeds read_needs(const cluster::Quorums& quorums);
 
 /// Reorders `replicas` so that they begin with the first `r` of each list. The order is otherwise
 /// kept.
@@ -44,7 +29,10 @@ void put_quorums_first(std::vector<ReadReplica>& replicas, const ReadNeeds& need
 /// The response to a `global` read of a replica that was refilled from its own region only.
 [[nodiscard]] Error refilled_regionally();
 
-/// "region eu" or "regions eu, us": those of `nodes`.
-[[nodiscard]] std::string regions_text(const cluster::View& view, std::span<const NodeId> nodes);
+/// "region eu: " or "regions eu, us: ", for `nodes`. Empty in a cluster without regions.
+[[nodiscard]] std::string regions_prefix(const cluster::View& view, std::span<const NodeId> nodes);
+/// Puts that prefix before the failure's text.
+[[nodiscard]] Failure naming_regions(Failure failure, const cluster::View& view,
+                                     std::span<const NodeId> nodes);
 
 }  // namespace ouro::kv

@@ -4,7 +4,6 @@
 #include <bit>
 #include <chrono>
 #include <cstdint>
-#include <string>
 
 namespace ouro::kv {
 namespace {
@@ -41,49 +40,6 @@ void sort_by_time(std::span<NodeId> nodes, NodeId self, const Expected& expected
 }
 
 }  // namespace
-
-std::size_t quorum_size(unsigned requested, std::size_t replicas) {
-  if (requested == all_of_each) return replicas;
-  return requested != 0 && requested != majority_of_each ? requested : replicas / 2 + 1;
-}
-
-std::size_t capped_quorum(unsigned requested, std::size_t replicas) {
-  return std::min(quorum_size(requested, replicas), replicas);
-}
-
-Outcome<std::size_t> checked_quorum(std::string_view name, std::optional<unsigned> requested,
-                                    unsigned bucket_default, std::size_t replicas) {
-  const std::size_t size =
-      requested == 0U ? 0 : quorum_size(requested.value_or(bucket_default), replicas);
-  if (size >= 1 && size <= replicas) return size;
-  Failure failure;
-  failure.code = FailureCode::invalid_argument;
-  failure.detail = std::string(name) + " is " + std::to_string(size) + " but must be from 1 to " +
-                   std::to_string(replicas) + ", the number of replicas of this key";
-  if (!requested)
-    failure.detail += "; the value comes from the bucket's properties, so change it there";
-  return failure;
-}
-
-Outcome<ReadDemands> read_demands(const Get& request, const cluster::BucketProperties& bucket,
-                                  std::size_t replicas) {
-  const Outcome<std::size_t> r = checked_quorum("r", request.r, bucket.r, replicas);
-  if (!r) return r.error();
-  ReadDemands demands{*r, request.pr.value_or(bucket.pr)};
-  if (demands.pr > 0) {
-    const Outcome<std::size_t> pr = checked_quorum("pr", request.pr, bucket.pr, replicas);
-    if (!pr) return pr.error();
-    demands.pr = *pr;
-  }
-  if (request.r && request.pr && request.pr != majority_of_each && demands.pr > *r) {
-    Failure failure;
-    failure.detail = "pr is " + std::to_string(demands.pr) + " and r is " + std::to_string(*r) +
-                     ", but pr must not exceed r: raise r or lower pr";
-    return failure;
-  }
-  demands.r = std::max(demands.r, demands.pr);
-  return demands;
-}
 
 NodeList order_for_read(std::span<const NodeId> preference_list, NodeId self,
                         const Reachable& reachable, const Expected& expected,

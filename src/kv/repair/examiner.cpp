@@ -107,12 +107,10 @@ bool is_idle(const KeyCopy& copy) {
 
 /// With regions, the sum over the lists of the bucket's scope.
 unsigned default_read_quorum(const Placed& placed, NodeId self) {
-  const cluster::BucketProperties& bucket = *placed.bucket;
-  if (!placed.view->has_regions())
-    return static_cast<unsigned>(quorum_size(bucket.r, placed.replicas.reads.size()));
+  const cluster::Quorums quorums =
+      quorums_of(placed, {cluster::Access::read, {}, {}, {}, placed.view->region_of(self)});
   std::size_t sum = 0;
-  for (const auto list : read_lists(*placed.view, placed.replicas.reads, bucket.scope, self))
-    sum += capped_quorum(bucket.r, list.size());
+  for (const cluster::QuorumList& list : quorums.lists) sum += list.votes;
   return static_cast<unsigned>(sum);
 }
 

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace ouro::kv {
@@ -143,12 +144,10 @@ Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const clus
                                                       PageOrder order, Instant deadline) {
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
-  order.global = is_global(*view, order.bucket, terms_.scope);
+  order.global = is_global(*view, order.bucket, terms_.quorum.scope);
   const auto quorums = [&](ring::Arc arc) {
-    const cluster::BucketProperties& bucket = view->terms(order.bucket, arc).now;
-    return scan_quorums(read_lists(*view, view->replicas(arc, order.n).reads,
-                                   terms_.scope.value_or(bucket.scope), parts_.with.self),
-                        terms_.r.value_or(bucket.r));
+    return scan_quorums(*view, view->replicas(arc, order.n).reads,
+                        view->terms(order.bucket, arc).now, terms_.quorum, parts_.with.self);
   };
   Window window(order.arcs, quorums);
   std::optional<Failure> failure = co_await fill(window, order, deadline);
@@ -192,12 +191,14 @@ Task<bool> ArcReader::add_kept(Window& window, const cluster::View& view, PageOr
   for (const Window::Wanted& arc : window.arcs) {
     if (!arc.short_of) continue;
     const ArcId id{arc.arc, order.n, order.arc_count};
-    const cluster::Scope scope = terms_.scope.value_or(view.terms(order.bucket, arc.arc).now.scope);
-    const cluster::Scope regional = scope == cluster::Scope::local ? scope : cluster::Scope::each;
-    for (const std::span<const NodeId> list :
-         read_lists(view, view.replicas(arc.arc, order.n).reads, regional, parts_.with.self)) {
-      if (list.empty()) continue;
-      for (const NodeId node : fallbacks_of(view, id, view.region_of(list.front())))
+    const ScanQuorums quorums =
+        scan_quorums(view, view.replicas(arc.arc, order.n).reads,
+                     view.terms(order.bucket, arc.arc).now, terms_.quorum, parts_.with.self);
+    std::set<cluster::RegionId> regions;
+    for (const ScanQuorum& quorum : quorums)
+      for (const NodeId replica : quorum.replicas) regions.insert(view.region_of(replica));
+    for (const cluster::RegionId region : regions) {
+      for (const NodeId node : fallbacks_of(view, id, region))
         if (node == parts_.with.self || parts_.with.loop.peers().reachable(node))
           plan[node].push_back(arc.arc);
     }
@@ -218,9 +219,8 @@ Task<Outcome<MergedArc>> ArcReader::look(std::shared_ptr<const cluster::View> vi
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
   const auto quorums = [&](ring::Arc arc) {
-    return scan_quorums(read_lists(*view, view->replicas(arc, order.n).reads,
-                                   terms_.scope.value_or(cluster::Scope::local), parts_.with.self),
-                        terms_.r.value_or(0));
+    return scan_quorums(*view, view->replicas(arc, order.n).reads, view->defaults(), terms_.quorum,
+                        parts_.with.self);
   };
   Window window(std::span(&order.arc, 1), quorums);
   std::optional<Failure> failure = co_await fill(window, order, deadline);

@@ -23,14 +23,15 @@ class ArcReader {
     PageSource& source;  ///< This node's own.
   };
   struct Terms {
-    std::optional<unsigned> r{};  ///< Replicas of each arc; 0: a majority; default: the bucket's.
-    std::optional<cluster::Scope> scope{};  ///< Where `r` counts; default: the bucket's.
+    cluster::QuorumRequest quorum{};
     /// Where fewer respond, go by those, and by the hints that fallback nodes have for the others.
     bool make_do = false;
     bool kept = false;  ///< Go by the hints in any case.
   };
   /// What a watch reads: a majority of the serving region.
-  static Terms local_majority() { return {0U, cluster::Scope::local}; }
+  static Terms local_majority() {
+    return {{cluster::Access::read, majority_of_each, 0U, cluster::Scope::local}};
+  }
 
   ArcReader(Parts parts, Terms terms)
       : parts_(parts), terms_(terms), coverage_(parts.with.self, parts.with.metadata.view()) {}
@@ -44,7 +45,7 @@ class ArcReader {
   Task<Outcome<std::vector<MergedArc>>> read(std::shared_ptr<const cluster::View> view,
                                              PageOrder order, Instant deadline);
 
-  /// Those of the keys of one arc that there are. By default from a majority of the serving region.
+  /// Those of the keys of one arc that there are.
   Task<Outcome<MergedArc>> look(std::shared_ptr<const cluster::View> view, LookOrder order,
                                 Instant deadline);
 

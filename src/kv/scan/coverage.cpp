@@ -4,11 +4,15 @@
 
 namespace ouro::kv {
 
-ScanQuorums scan_quorums(const cluster::ListParts& lists, unsigned r) {
+ScanQuorums scan_quorums(const cluster::View& view, std::span<const NodeId> replicas,
+                         const cluster::BucketProperties& bucket, cluster::QuorumRequest request,
+                         NodeId self) {
+  request.origin = view.region_of(self);
+  const cluster::Quorums resolved =
+      cluster::resolve_quorums(view, cluster::ArcPlacement::of(replicas, bucket), request);
   ScanQuorums quorums;
-  for (const std::span<const NodeId> list : lists)
-    quorums.push_back(
-        {NodeList(list.begin(), list.end()), std::min(quorum_size(r, list.size()), list.size())});
+  for (const cluster::QuorumList& list : resolved.lists)
+    quorums.push_back({NodeList(list.replicas.begin(), list.replicas.end()), list.votes});
   return quorums;
 }
 

@@ -24,8 +24,10 @@ struct ScanQuorum {
 };
 using ScanQuorums = boost::container::small_vector<ScanQuorum, 1>;
 
-/// `r` replicas of each list, capped at its size; a majority if `r` is 0.
-ScanQuorums scan_quorums(const cluster::ListParts& lists, unsigned r);
+/// For a scan of `replicas` on node `self`. It reads primaries only, so every vote is one.
+ScanQuorums scan_quorums(const cluster::View& view, std::span<const NodeId> replicas,
+                         const cluster::BucketProperties& bucket, cluster::QuorumRequest request,
+                         NodeId self);
 
 /// Chooses the replicas to ask, arc by arc, so that few nodes are asked in all: who was chosen for
 /// an arc is chosen for the next one too, if it holds that. Pure; for one request.

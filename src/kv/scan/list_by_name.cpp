@@ -32,7 +32,7 @@ Task<std::optional<Outcome<Listing>>> ListPath::by_name(Run& run) {
   bool late = false;
   while (more && !late && !run.full(items)) {
     order.keys = static_cast<std::uint32_t>(request.limit + 1 - items.size());
-    auto read = co_await names_.read(run.view, order, request.r, request.scope, request.deadline);
+    auto read = co_await names_.read(run.view, order, request.quorum(), request.deadline);
     if (!read) co_return Outcome<Listing>(read.error());
     if (!*read) co_return std::nullopt;
     ToldNames& told = **read;

@@ -123,9 +123,7 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
   if (view->strong(request.bucket) != nullptr && !request.kept)
     co_return strong_bucket(request.bucket);
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
-  // A search for any key at all must leave out no region.
-  const ArcReader::Terms terms{request.r, request.kept ? cluster::Scope::each : request.scope,
-                               request.partial, request.kept};
+  const ArcReader::Terms terms{request.quorum(), request.partial, request.kept};
   Run run{request,
           view,
           bucket,

@@ -44,6 +44,12 @@ struct List {
   /// lists the names of its sets.
   std::optional<std::string> set{};
   std::optional<cluster::Scope> scope{};  ///< Where `r` counts; default: the bucket's.
+  unsigned pr = 0;                        ///< Raises `r`: a scan asks primaries only.
+
+  cluster::QuorumRequest quorum() const {
+    // A search for any key at all must leave out no region.
+    return {cluster::Access::read, r, pr, kept ? cluster::Scope::each : scope};
+  }
 };
 
 /// A key that exists.

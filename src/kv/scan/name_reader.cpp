@@ -27,10 +27,8 @@ Outcome<NameReader::PlanPointer> NameReader::make_plan(std::shared_ptr<const clu
   plan->view = view;
   plan->asked = asked;
   const auto quorums_of = [&](ring::Arc arc) {
-    const cluster::BucketProperties& bucket = view->terms(asked.changing, arc).now;
-    return scan_quorums(read_lists(*view, view->replicas(arc, asked.n).reads,
-                                   asked.scope.value_or(bucket.scope), with_.self),
-                        asked.r.value_or(bucket.r));
+    return scan_quorums(*view, view->replicas(arc, asked.n).reads,
+                        view->terms(asked.changing, arc).now, asked.quorum, with_.self);
   };
   for (ring::Arc arc = 0; arc < arc_count; ++arc) {
     const ScanQuorums quorums = quorums_of(arc);
@@ -54,16 +52,21 @@ Outcome<NameReader::PlanPointer> NameReader::make_plan(std::shared_ptr<const clu
 }
 
 Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const cluster::View> view,
-                                                         NameOrder order, std::optional<unsigned> r,
-                                                         std::optional<cluster::Scope> scope,
+                                                         NameOrder order,
+                                                         cluster::QuorumRequest quorum,
                                                          Instant deadline) {
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
-  order.global = is_global(*view, order.bucket, scope);
+  order.global = is_global(*view, order.bucket, quorum.scope);
   Coverage coverage(with_.self, view);
   const cluster::Terms terms = view->terms(order.bucket, 0);
-  Asked asked{order.n, r.value_or(terms.now.r), scope.value_or(terms.now.scope)};
-  if (&terms.now != &terms.joint) asked = {order.n, r, scope, order.bucket};
+  Asked asked{order.n, quorum};
+  if (&terms.now != &terms.joint) {
+    asked.changing = order.bucket;
+  } else {  // so that the plan serves other buckets with the same quorums
+    asked.quorum.votes = quorum.votes.value_or(terms.now.r);
+    asked.quorum.scope = quorum.scope.value_or(terms.now.scope);
+  }
   PlanPointer plan = last_;
   if (plan == nullptr || !still_good(*plan, *view, asked)) {
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);

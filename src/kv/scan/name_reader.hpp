@@ -26,21 +26,18 @@ class NameReader {
   NameReader(Collaborators with, PageSource& source) : with_(with), source_(source) {}
 
   /// Some of the next names, but for the last page at least one or an `end` that is further. Of
-  /// `order` all counts but epoch, ring and arcs. `r`: replicas of each key; 0: a majority;
-  /// nothing: as the bucket says, like `scope`. The answer is nothing if some node does not know
+  /// `order` all counts but epoch, ring and arcs. The answer is nothing if some node does not know
   /// the order of its names yet. Failures: stale_epoch (make a newer view and ask again),
   /// quorum_not_met, timeout, storage.
   Task<Outcome<std::optional<ToldNames>>> read(std::shared_ptr<const cluster::View> view,
-                                               NameOrder order, std::optional<unsigned> r,
-                                               std::optional<cluster::Scope> scope,
+                                               NameOrder order, cluster::QuorumRequest quorum,
                                                Instant deadline);
 
  private:
   /// What decides whom to ask, besides the view.
   struct Asked {
     std::uint32_t n = 0;
-    std::optional<unsigned> r;
-    std::optional<cluster::Scope> scope;
+    cluster::QuorumRequest quorum;
     std::string changing = {};  ///< A bucket whose terms differ by arc now, and fill the gaps.
 
     bool operator==(const Asked&) const = default;

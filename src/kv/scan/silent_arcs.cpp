@@ -44,8 +44,7 @@ std::string silent_arcs(const cluster::View& view,
     }
   }
   const std::vector<NodeId> nodes(silent.begin(), silent.end());
-  const std::string where =
-      view.has_regions() && !nodes.empty() ? regions_text(view, nodes) + ": " : "";
+  const std::string where = regions_prefix(view, nodes);
   const auto number = [](ring::Arc arc) { return std::to_string(arc); };
   const auto title = [&view](NodeId node) {
     const cluster::Node* const known = view.node(node);

@@ -1,9 +1,12 @@
 #include "node/upkeep/restart_policy.hpp"
 
+#include "cluster/state/quorum.hpp"
+
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <span>
-#include <tuple>
+#include <string_view>
 
 namespace ouro::node {
 namespace {
@@ -13,28 +16,26 @@ bool has_healthy_quorum(std::span<const NodeId> group, const Survivors& survivor
                         std::size_t least = 0) {
   const auto healthy = static_cast<std::size_t>(
       std::ranges::count_if(group, [&](NodeId node) { return survivors.healthy.contains(node); }));
-  return group.empty() || healthy >= std::clamp(least, group.size() / 2 + 1, group.size());
-}
-
-/// A family, how many replicas the reads of a bucket in it need (0: a majority), and where.
-using ReadNeed = std::tuple<unsigned, unsigned, cluster::Scope>;
-
-ReadNeed read_need(const cluster::BucketProperties& bucket) {
-  return {bucket.family(), std::max(bucket.r, bucket.pr), bucket.scope};
+  return group.empty() || healthy >= std::max(least, cluster::majority_of(group.size()));
 }
 
 // A failed node takes no writes, so a write quorum beyond a majority does not keep it up.
-bool arcs_need(NodeId self, const cluster::View& view, ReadNeed need, const Survivors& survivors) {
-  const auto [family, readers, scope] = need;
+bool arcs_need(NodeId self, const cluster::View& view, std::string_view bucket,
+               const Survivors& survivors) {
+  const bool global = view.bucket(bucket).scope == cluster::Scope::global;
+  const cluster::Scope scope = global ? cluster::Scope::global : cluster::Scope::local;
+  const cluster::RegionId origin = view.region_of(self);
+  const std::array<cluster::QuorumRequest, 2> requests{
+      {{cluster::Access::read, {}, {}, scope, origin},
+       {cluster::Access::write, cluster::quorum_majority, 0U, scope, origin}}};
   for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
-    cluster::Replicas replicas = view.replicas(arc, family);
-    if (!replicas.contains(self)) continue;
-    if (view.has_regions() && scope != cluster::Scope::global)
-      replicas = view.serving(replicas, view.region_of(self));
-    if (!has_healthy_quorum(replicas.reads, survivors, readers) ||
-        !has_healthy_quorum(replicas.writes, survivors) ||
-        !has_healthy_quorum(replicas.joint, survivors))
-      return true;
+    const cluster::ArcPlacement placement = cluster::placement_of(view, bucket, arc);
+    if (!placement.replicas.contains(self)) continue;
+    for (const cluster::QuorumRequest& request : requests) {
+      const cluster::Quorums quorums = cluster::resolve_quorums(view, placement, request);
+      for (const cluster::QuorumList& list : quorums.lists)
+        if (!has_healthy_quorum(list.replicas, survivors, list.votes)) return true;
+    }
   }
   return false;
 }
@@ -60,15 +61,10 @@ std::string data_that_needs(NodeId self, const cluster::View& view, const Surviv
   for (const auto& [name, bucket] : view.parts().strong)
     for (const cluster::ShardPlacement& shard : bucket.shards)
       if (shard_needs(self, shard, survivors)) return "bucket " + name;
-  std::set<ReadNeed> checked{read_need(view.defaults())};
-  if (arcs_need(self, view, read_need(view.defaults()), survivors))
-    return "buckets with the default properties";
-  for (const auto& [name, bucket] : view.parts().buckets) {
-    if (bucket.conflicts == cluster::Conflicts::strong) continue;
-    const ReadNeed need = read_need(bucket);
-    if (checked.insert(need).second && arcs_need(self, view, need, survivors))
-      return "bucket " + name;
-  }
+  for (const std::string_view bucket : cluster::quorum_classes(view))
+    if (arcs_need(self, view, bucket, survivors))
+      return bucket.empty() ? "buckets with the default properties"
+                            : "bucket " + std::string(bucket);
   return {};
 }
 

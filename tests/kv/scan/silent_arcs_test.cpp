@@ -22,7 +22,9 @@ cluster::View sixteen_arcs() {
 
 TEST_CASE("a list that cannot be read names the arcs, and who is silent") {
   const cluster::View view = sixteen_arcs();
-  const auto both = [&](ring::Arc arc) { return scan_quorums({view.replicas(arc, 2).reads}, 2); };
+  const auto both = [&](ring::Arc arc) {
+    return scan_quorums(view, view.replicas(arc, 2).reads, view.defaults(), {}, n3);
+  };
   CHECK(silent_arcs(view, both, [](NodeId node) { return node != n3; }) ==
         "too few replicas responded for 8 of 16 arcs (7, 8, 9, 10, 11, 12, 13 and 14), so keys may "
         "be "

@@ -48,7 +48,7 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
   out.sample(number(nodes[State::suspect]), {{"state", "suspect"}});
   out.sample(number(nodes[State::dead]), {{"state", "dead"}});
 
-  const ArcHealth arcs = arc_health(*view, view->defaults().n, [&](NodeId node) {
+  const ArcHealth arcs = arc_health(*view, [&](NodeId node) {
     const cluster::MemberLiveness* const member = liveness->find(node);
     return (member == nullptr || member->state != State::dead) &&
            cluster::is_serving(*liveness, node);

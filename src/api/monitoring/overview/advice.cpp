@@ -146,10 +146,15 @@ class Rules {
   void arcs() {
     if (now_.arcs.unavailable == 0) return;
     say(Severity::critical, "arcs_unavailable",
-        fmt::format("{} of {} arcs have lost a majority of their replicas: quorum reads and writes "
-                    "of their keys fail",
-                    now_.arcs.unavailable, now_.arcs.total),
+        fmt::format("{} of {} arcs {}", now_.arcs.unavailable, now_.arcs.total,
+                    now_.arcs.majority_lost
+                        ? "have lost a majority of their replicas: quorum reads and writes of "
+                          "their keys fail"
+                        : "have too few replicas for the quorums of a bucket: requests for its "
+                          "keys in them fail"),
         "ouro cluster status");
+    if (!now_.arcs.majority_lost && !now_.unreachable_quorums.listed.empty())
+      found_.back().caused_by = "bucket_quorum_unavailable";
   }
 
   void metadata() {
@@ -197,7 +202,7 @@ class Rules {
                     "fail: start the nodes that are down{}",
                     describe(first), first.available, requests_of(first), others),
         "ouro cluster status");
-    if (now_.arcs.unavailable > 0) found_.back().caused_by = "arcs_unavailable";
+    if (now_.arcs.majority_lost) found_.back().caused_by = "arcs_unavailable";
   }
 
   static std::string_view requests_of(const cluster::UnmetQuorum& quorum) {
@@ -402,7 +407,8 @@ Verdict judge(const Situation& situation, const std::vector<Advice>& advice) {
   const ArcHealth& arcs = situation.arcs;
   const bool urgent = !advice.empty() && advice.front().severity > Severity::info;
   const auto headline = [&advice] {
-    const Advice& first = advice.front();
+    const auto cause = std::ranges::find(advice, advice.front().caused_by, &Advice::code);
+    const Advice& first = cause != advice.end() ? *cause : advice.front();
     const bool is_long = first.code == "region_unreachable";  // the advice has the details
     return (is_long ? first.text.substr(0, first.text.find(':')) : first.text) + ".";
   };

@@ -1,39 +1,97 @@
 #include "api/monitoring/overview/arc_health.hpp"
 
+#include "cluster/state/quorum.hpp"
+
 #include <algorithm>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ouro::api {
 namespace {
 
-enum class Health { full, quorum, unavailable };
+enum class Health : std::uint8_t { full, quorum, unavailable };
 
-Health health_of(std::span<const NodeId> list, const std::set<NodeId>& down) {
-  const auto gone = static_cast<std::size_t>(
-      std::ranges::count_if(list, [&down](NodeId node) { return down.contains(node); }));
-  if (gone == 0) return Health::full;
-  return list.size() - gone > list.size() / 2 ? Health::quorum : Health::unavailable;
-}
+/// Decides which requests can succeed with the nodes that are up.
+class Availability {
+ public:
+  Availability(const cluster::View& view, const std::function<bool(NodeId)>& up) : view_(view) {
+    for (const cluster::Node& node : view.nodes()) {
+      if (!up(node.id))
+        down_.insert(node.id);
+      else if (view.may_hold(node) && !view.parts().dataless.contains(node.id))
+        ++owners_up_[view.region_of(node.id)];
+    }
+  }
 
-/// Each arc counts by its worst list in any of the families.
-ArcHealth health_of_families(const cluster::View& view, const std::vector<unsigned>& families,
-                             const std::function<bool(NodeId)>& up) {
-  std::set<NodeId> down;
-  for (const cluster::Node& node : view.nodes())
-    if (!up(node.id)) down.insert(node.id);
+  [[nodiscard]] bool all_up() const { return down_.empty(); }
 
+  /// The regions in which clients can reach a node that stores data.
+  [[nodiscard]] std::vector<cluster::RegionId> origins() const {
+    std::vector<cluster::RegionId> regions;
+    regions.reserve(owners_up_.size());
+    for (const auto& [region, count] : owners_up_) regions.push_back(region);
+    if (regions.empty()) regions.push_back(view_.first_region());
+    return regions;
+  }
+
+  [[nodiscard]] std::size_t up_in(std::span<const NodeId> list) const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(list, [this](NodeId node) { return !down_.contains(node); }));
+  }
+
+  /// For requests with the bucket's own quorums, received in any of `origins`.
+  [[nodiscard]] Health of(const cluster::ArcPlacement& arc,
+                          std::span<const cluster::RegionId> origins,
+                          std::optional<cluster::Scope> scope) const {
+    const cluster::Replicas& all = arc.replicas;
+    if (up_in(all.writes) == all.writes.size() && up_in(all.joint) == all.joint.size())
+      return Health::full;
+    for (const cluster::RegionId origin : origins)
+      for (const cluster::Access access : {cluster::Access::read, cluster::Access::write}) {
+        const bool sloppy = access == cluster::Access::write && arc.bucket->sloppy;
+        const cluster::Quorums quorums =
+            cluster::resolve_quorums(view_, arc, {access, {}, {}, scope, origin});
+        for (const cluster::QuorumList& list : quorums.lists)
+          if (!can_meet(list, sloppy)) return Health::unavailable;
+      }
+    return Health::quorum;
+  }
+
+ private:
+  /// Fallback nodes take writes, but cannot answer for keys that they do not have.
+  [[nodiscard]] bool can_meet(const cluster::QuorumList& list, bool sloppy) const {
+    const std::size_t primaries = up_in(list.replicas);
+    if (primaries >= list.votes) return true;
+    if (!sloppy || primaries < list.primaries) return false;
+    std::size_t holders = 0;
+    for (const std::span<const NodeId> part : view_.by_region(list.replicas))
+      if (const auto owners = owners_up_.find(view_.region_of(part.front()));
+          owners != owners_up_.end())
+        holders += std::min(part.size(), owners->second);
+    return holders >= list.votes;
+  }
+
+  const cluster::View& view_;
+  std::set<NodeId> down_;
+  std::map<cluster::RegionId, std::size_t> owners_up_;
+};
+
+/// `health_of(bucket, arc)` returns a Health. Each arc counts by its worst bucket.
+template <class HealthOf>
+ArcHealth count_arcs(const cluster::View& view, const std::vector<std::string_view>& buckets,
+                     const HealthOf& health_of) {
   ArcHealth health;
+  health.total = view.ring().arc_count();
   for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
     Health worst = Health::full;
-    for (const unsigned family : families) {
-      const cluster::Replicas replicas = view.replicas(arc, family);
-      worst = std::max({worst, health_of(replicas.writes, down), health_of(replicas.joint, down)});
-    }
-    ++health.total;
+    for (const std::string_view bucket : buckets) worst = std::max(worst, health_of(bucket, arc));
     ++(worst == Health::full     ? health.full
        : worst == Health::quorum ? health.quorum
                                  : health.unavailable);
@@ -41,34 +99,50 @@ ArcHealth health_of_families(const cluster::View& view, const std::vector<unsign
   return health;
 }
 
-/// The family with the default replica count in `region` alone. Nothing if the region has no owners
-/// before the running change, or after it.
-std::optional<unsigned> default_family_in(const cluster::View& view, cluster::RegionId region) {
-  if (region == view.first_region()) return view.defaults().family();
-  const std::string base = ".ouro-health";
-  const std::string bucket = view.internal_bucket(base, region);
-  return bucket != base ? std::optional(view.bucket(bucket).family()) : std::nullopt;
+/// The classes of buckets that a node that is down can affect.
+std::vector<std::string_view> buckets_to_check(const cluster::View& view,
+                                               const Availability& availability) {
+  return availability.all_up() ? std::vector<std::string_view>() : cluster::quorum_classes(view);
 }
 
 }  // namespace
 
-ArcHealth arc_health(const cluster::View& view, unsigned n, const std::function<bool(NodeId)>& up) {
-  std::vector<unsigned> families;
-  for (const cluster::RegionId region : view.regions()) {
-    const std::optional<unsigned> family = default_family_in(view, region);
-    const bool is_reachable = std::ranges::any_of(view.nodes(), [&](const cluster::Node& node) {
-      return view.region_of(node.id) == region && up(node.id);
-    });
-    if (view.has_regions() && family && is_reachable) families.push_back(*family);
-  }
-  if (families.empty()) families.push_back(n);
-  return health_of_families(view, families, up);
+ArcHealth arc_health(const cluster::View& view, const std::function<bool(NodeId)>& up) {
+  const Availability availability(view, up);
+  const std::vector<cluster::RegionId> origins = availability.origins();
+  bool majority_lost = false;
+  const auto health_of = [&](std::string_view bucket, ring::Arc arc) {
+    const cluster::ArcPlacement placement = cluster::placement_of(view, bucket, arc);
+    const std::span<const NodeId> list = placement.replicas.reads;
+    if (bucket.empty() && availability.up_in(list) < cluster::majority_of(list.size()))
+      majority_lost = true;
+    return availability.of(placement, origins, std::nullopt);
+  };
+  ArcHealth health = count_arcs(view, buckets_to_check(view, availability), health_of);
+  health.majority_lost = majority_lost && health.unavailable > 0;
+  return health;
 }
 
 ArcHealth region_arc_health(const cluster::View& view, cluster::RegionId region,
                             const std::function<bool(NodeId)>& up) {
-  const std::optional<unsigned> family = default_family_in(view, region);
-  return family ? health_of_families(view, {*family}, up) : ArcHealth();
+  const std::string base = ".ouro-health";
+  const std::string internal = view.internal_bucket(base, region);
+  if (internal == base && region != view.first_region()) return {};
+  const Availability availability(view, up);
+  std::vector<std::string_view> buckets = buckets_to_check(view, availability);
+  buckets.emplace_back(internal);
+  const auto health_of = [&](std::string_view bucket, ring::Arc arc) {
+    cluster::ArcPlacement placement = cluster::placement_of(view, bucket, arc);
+    cluster::Replicas& part = placement.replicas;
+    const auto in_region = [&](std::span<const NodeId> list) {
+      const std::span<const NodeId> serving = view.serving(list, region);
+      const bool is_here = !serving.empty() && view.region_of(serving.front()) == region;
+      return is_here ? serving : std::span<const NodeId>();
+    };
+    part = {in_region(part.reads), in_region(part.writes), in_region(part.joint)};
+    return availability.of(placement, std::span(&region, 1), cluster::Scope::local);
+  };
+  return count_arcs(view, buckets, health_of);
 }
 
 }  // namespace ouro::api

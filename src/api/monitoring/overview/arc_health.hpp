@@ -11,18 +11,20 @@ namespace ouro::api {
 struct ArcHealth {
   std::size_t total = 0;
   std::size_t full = 0;         ///< Every replica is up.
-  std::size_t quorum = 0;       ///< Some are not, but a majority is: all goes on.
-  std::size_t unavailable = 0;  ///< Reads and writes that ask for a majority fail.
+  std::size_t quorum = 0;       ///< Some are not, but every bucket has its quorums.
+  std::size_t unavailable = 0;  ///< Reads or writes with some bucket's own quorums fail.
+  /// One of the unavailable arcs lacks a majority for the buckets with the default properties.
+  bool majority_lost = false;
 
   bool operator==(const ArcHealth&) const = default;
 };
 
-/// For buckets with `n` replicas. While an arc moves it is as good as the worse of its lists.
-/// With regions, an arc counts by its worst state in the regions that have a node up, because local
-/// requests do not need the others.
-ArcHealth arc_health(const cluster::View& view, unsigned n, const std::function<bool(NodeId)>& up);
+/// An arc counts by its worst state in any eventual bucket, for requests that are received in a
+/// region with a node up. The quorums are those that such requests would need.
+ArcHealth arc_health(const cluster::View& view, const std::function<bool(NodeId)>& up);
 
-/// For buckets with the default replica count in `region`. All zero if the region owns no arcs.
+/// The same for the replicas in `region` and its local requests. It includes the default replica
+/// count, even if no bucket is stored there. All zero if the region owns no arcs.
 ArcHealth region_arc_health(const cluster::View& view, cluster::RegionId region,
                             const std::function<bool(NodeId)>& up);
 

@@ -93,7 +93,7 @@ class Overview {
       return is_up(node) && cluster::is_serving(*parts_.liveness, node);
     };
     now_.replicas = parts_.view->defaults().n;
-    now_.arcs = arc_health(*parts_.view, now_.replicas, up);
+    now_.arcs = arc_health(*parts_.view, up);
     now_.staged = parts_.state->staged.size();
     now_.changing = parts_.state->change.has_value();
     now_.has_leader = parts_.leader != NodeId{};

@@ -1,0 +1,141 @@
+#include "cluster/state/quorum.hpp"
+
+#include "base/check.hpp"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <tuple>
+
+namespace ouro::cluster {
+namespace {
+
+/// A request's quorums, completed from the bucket.
+struct Demand {
+  Demand(const QuorumRequest& request, const BucketProperties& bucket)
+      : votes(request.votes.value_or(request.access == Access::read ? bucket.r : bucket.w)),
+        primaries(
+            request.primaries.value_or(request.access == Access::read ? bucket.pr : bucket.pw)),
+        scope(request.scope.value_or(bucket.scope)) {}
+
+  [[nodiscard]] QuorumList in(std::span<const NodeId> list, bool joint) const {
+    const std::size_t own = primaries == 0 ? 0 : cluster::votes(primaries, list.size());
+    return {list, std::max(cluster::votes(votes, list.size()), own), own, joint, false};
+  }
+
+  Quorum votes;
+  Quorum primaries;
+  Scope scope;
+};
+
+/// Appends the parts of `list` in which the demand is counted.
+void add_lists(Quorums& quorums, const RegionOf& region_of, std::span<const NodeId> list,
+               const Demand& demand, const QuorumRequest& request, bool joint) {
+  const ListParts parts = region_of ? split_by_region(list, region_of) : ListParts();
+  if (parts.size() <= 1 || demand.scope == Scope::global) {
+    quorums.lists.push_back(demand.in(list, joint));
+    quorums.lists.back().spans_regions = parts.size() > 1;
+    return;
+  }
+  const std::size_t serving = serving_part(parts, request.origin, region_of);
+  const bool own_first = demand.scope == Scope::local || request.access == Access::read;
+  if (own_first) quorums.lists.push_back(demand.in(parts[serving], joint));
+  if (demand.scope == Scope::local) return;
+  for (std::size_t i = 0; i < parts.size(); ++i)
+    if (!own_first || i != serving) quorums.lists.push_back(demand.in(parts[i], joint));
+}
+
+std::string range_error(std::string_view name, std::size_t value, std::size_t replicas,
+                        bool of_bucket) {
+  std::string text = std::string(name) + " is " + std::to_string(value) +
+                     " but must be from 1 to " + std::to_string(replicas) +
+                     ", the number of replicas of this key";
+  if (of_bucket) text += "; the value comes from the bucket's properties, so change it there";
+  return text;
+}
+
+std::string order_error(const std::string& name, std::size_t all, std::size_t primaries) {
+  return "p" + name + " is " + std::to_string(primaries) + " and " + name + " is " +
+         std::to_string(all) + ", but p" + name + " must not exceed " + name + ": raise " + name +
+         " or lower p" + name;
+}
+
+/// `replicas` is the size of the largest list.
+std::string error_of(const QuorumRequest& request, const Demand& demand, std::size_t replicas,
+                     bool caps_bucket) {
+  const bool reads = request.access == Access::read;
+  const auto exceeds = [&](Quorum quorum, bool of_request) {
+    return is_number(quorum) && quorum > replicas && (of_request || !caps_bucket);
+  };
+  if (request.votes == 0U || replicas == 0 || exceeds(demand.votes, request.votes.has_value()))
+    return range_error(reads ? "r" : "w", is_number(demand.votes) ? demand.votes : 1, replicas,
+                       !request.votes);
+  if (exceeds(demand.primaries, request.primaries.has_value()))
+    return range_error(reads ? "pr" : "pw", demand.primaries, replicas, !request.primaries);
+  if (!request.votes || !request.primaries || !is_number(demand.primaries)) return {};
+  const std::size_t all = votes(demand.votes, replicas);
+  if (demand.primaries <= all) return {};
+  return order_error(reads ? "r" : "w", all, demand.primaries);
+}
+
+}  // namespace
+
+ArcPlacement placement_of(const View& view, std::string_view bucket, ring::Arc arc) {
+  const Terms terms = view.terms(bucket, arc);
+  ArcPlacement placement{view.replicas(arc, terms.now.family()), &terms.now, &terms.joint};
+  if (placement.joint == placement.bucket || !placement.replicas.joint.empty()) return placement;
+  // Where only the quorums change, a write needs the old and the new one of the same nodes.
+  const ArcPhase phase = view.phase(arc);
+  if (phase == ArcPhase::write_both || phase == ArcPhase::read_new)
+    placement.replicas.joint = placement.replicas.writes;
+  return placement;
+}
+
+std::span<const QuorumList> Quorums::current() const {
+  const auto count = std::ranges::count(lists, false, &QuorumList::joint);
+  return {lists.data(), static_cast<std::size_t>(count)};
+}
+
+const QuorumList& Quorums::largest() const {
+  const std::span<const QuorumList> all = current();
+  check(!all.empty());
+  return *std::ranges::max_element(all, {},
+                                   [](const QuorumList& list) { return list.replicas.size(); });
+}
+
+Quorums resolve_quorums(const RegionOf& region_of, const ArcPlacement& arc,
+                        const QuorumRequest& request) {
+  const bool reads = request.access == Access::read;
+  const Demand demand(request, *arc.bucket);
+  Quorums quorums;
+  add_lists(quorums, region_of, reads ? arc.replicas.reads : arc.replicas.writes, demand, request,
+            false);
+  quorums.error =
+      error_of(request, demand, quorums.largest().replicas.size(), static_cast<bool>(region_of));
+  if (!reads && !arc.replicas.joint.empty())
+    add_lists(quorums, region_of, arc.replicas.joint, Demand(request, *arc.joint), request, true);
+  return quorums;
+}
+
+Quorums resolve_quorums(const View& view, const ArcPlacement& arc, const QuorumRequest& request) {
+  RegionOf region_of;
+  if (view.has_regions()) region_of = [&view](NodeId node) { return view.region_of(node); };
+  return resolve_quorums(region_of, arc, request);
+}
+
+std::vector<std::string_view> quorum_classes(const View& view) {
+  const auto class_of = [&view](std::string_view name) {
+    const Terms terms = view.terms(name, 0);
+    const BucketProperties& bucket = view.bucket(name);
+    return std::tuple(bucket.n, bucket.regions, bucket.r, bucket.w, bucket.pr, bucket.pw,
+                      bucket.scope, bucket.sloppy, &terms.now != &terms.joint);
+  };
+  std::vector<std::string_view> names{std::string_view()};
+  std::set<decltype(class_of({}))> seen{class_of({})};
+  for (const auto& [name, bucket] : view.parts().buckets)
+    if (bucket.conflicts != Conflicts::strong && seen.insert(class_of(name)).second)
+      names.emplace_back(name);
+  return names;
+}
+
+}  // namespace ouro::cluster

@@ -52,7 +52,8 @@ bool Filter::may_contain(std::uint64_t hash) const noexcept {
   for (unsigned i = 0; i < probes_; ++i) {
     mixed = next(mixed);
     const std::uint32_t place = mixed >> 23;
-    if ((line.bytes[place / 8] >> place % 8 & 1) == 0) return false;
+    if ((load_fixed<std::uint64_t>(&line.bytes[place / 64 * 8]) >> place % 64 & 1) == 0)
+      return false;
   }
   return true;
 }

@@ -4,6 +4,7 @@
 #include "engine/table/level_iterator.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace ouro::engine {
@@ -108,8 +109,10 @@ void Version::find_candidates(TableId table, const PointRead& read, Candidates& 
   const Levels& levels = tables_[table];
   for (const TableFile& run : levels[0].files)
     if (run->covers(read.prefix)) add(run.get());
-  for (unsigned i = 1; i < level_count; ++i)
-    if (const TableReader* file = file_for(levels[i], read)) add(file);
+  for (const Level& level : std::span(levels).subspan(1)) {
+    if (level.files.empty()) continue;
+    if (const TableReader* file = file_for(level, read)) add(file);
+  }
 }
 
 Status Version::get(TableId table, const PointRead& read, Found& found) const {
@@ -124,7 +127,6 @@ Status Version::get(TableId table, const PointRead& read, Found& found) const {
 
 // The first file that does not end before the key; null if that begins behind it.
 const TableReader* Version::file_for(const Level& level, const PointRead& read) {
-  if (level.files.empty()) return nullptr;
   const auto& prefixes = level.largest_prefixes;
   std::size_t file = lower_bound_u64(prefixes, read.prefix);
   while (file < prefixes.size() && prefixes[file] == read.prefix &&

@@ -13,6 +13,9 @@ def main(path: pathlib.Path) -> int:
     passed = failed = 0
     for line in path.read_text().splitlines():
         test = json.loads(line)
+        for printed in sorted(set((test.get("stdout") or "").splitlines())):
+            if printed.startswith("skipped check: "):  # see tests/support/seeds.hpp
+                print(f"{test['name']}: {printed}", file=sys.stderr)
         if test["result"] in SKIPPED:
             print(f"skipped: {test['name']}", file=sys.stderr)
         elif test["result"] in PASSED:

@@ -2,13 +2,10 @@
 // steps, stopped nodes and overlapping restores. A restore that succeeds leaves every selected key
 // of its backup in the cluster, and no command destroys newer data or the last backup of a
 // cluster's history without permission.
-//
-// OURO_BACKUP_SEED=N plays that seed alone; OURO_BACKUP_COUNT=M plays M seeds from there.
 #include "backup/operations/restore_plan.hpp"
 #include "tests/backup/fakes.hpp"
 #include "tests/support/catch.hpp"
-
-#include <cstdlib>
+#include "tests/support/seeds.hpp"
 
 namespace ouro::backup::history_test {
 namespace {
@@ -213,25 +210,18 @@ class History {
   std::string unfinished_;  // the backup of that restore, if it has changed keys
 };
 
-std::uint64_t number_in(const char* variable, std::uint64_t otherwise) {
-  const char* const text = std::getenv(variable);
-  return text != nullptr ? std::strtoull(text, nullptr, 10) : otherwise;
-}
-
 TEST_CASE("no history of backups, rebuilds, restores and prunes loses data quietly") {
   constexpr std::uint64_t default_count = 20;
-  const std::uint64_t first = number_in("OURO_BACKUP_SEED", 1);
-  const bool one = std::getenv("OURO_BACKUP_SEED") != nullptr;
-  const std::uint64_t count = number_in("OURO_BACKUP_COUNT", one ? 1 : default_count);
+  const Seeds seeds(default_count);
   Totals totals;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  for (const std::uint64_t seed : seeds) {
     History history(seed, totals);
     for (int step = 0; step < 60; ++step) {
       CAPTURE(seed, step);
       history.step();
     }
   }
-  if (count < default_count) return;
+  if (!seeds.suffice_for("backup histories: every outcome occurs", default_count)) return;
   CAPTURE(totals.restored, totals.resumed, totals.rejected, totals.pruned, totals.patched,
           totals.warned, totals.overlapped);
   CHECK(std::min({totals.restored, totals.resumed, totals.rejected, totals.pruned, totals.patched,

@@ -4,10 +4,10 @@
 #include "cluster/state/command_codec.hpp"
 #include "cluster/state/state_view.hpp"
 #include "tests/cluster/region_fixture.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <map>
 #include <optional>
 
@@ -364,10 +364,10 @@ TEST_CASE("no order of commands makes a state that contradicts itself") {
 }
 
 TEST_CASE("no order of commands makes a state with regions that contradicts itself") {
-  const char* const wanted = std::getenv("OURO_MODEL_COUNT");
-  const std::uint64_t count = wanted != nullptr ? std::strtoull(wanted, nullptr, 10) : 30;
+  const Seeds seeds(30);
   Tally tally;
-  for (std::uint64_t seed = 1; seed <= count; ++seed) run(seed, 300, Draws::regions, tally);
+  for (const std::uint64_t seed : seeds) run(seed, 300, Draws::regions, tally);
+  if (!seeds.suffice_for("state model: every command is accepted and rejected", 30)) return;
   for (const char* kind : {"join", "commit_plan", "abort", "set_bucket", "create_strong",
                            "rename_region", "lose_region"}) {
     CAPTURE(kind);

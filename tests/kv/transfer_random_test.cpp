@@ -1,12 +1,10 @@
 // Random lives of three replicas between which an arc moves, against an ideal one in memory.
-//
-// OURO_SEED=N runs that seed alone; OURO_COUNT=M runs M seeds.
 #include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
-#include <cstdlib>
 #include <map>
 #include <string>
 #include <utility>
@@ -19,11 +17,6 @@ using namespace std::chrono_literals;
 
 constexpr unsigned keys = 12;
 constexpr NodeId nodes[] = {source_a, source_b, joiner};
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 class Lives {
  public:
@@ -176,10 +169,8 @@ class Lives {
 };
 
 TEST_CASE("replicas between which an arc moves agree in the end, whatever happens", "[transfer]") {
-  const bool one = std::getenv("OURO_SEED") != nullptr;
-  const std::uint64_t first = number_from("OURO_SEED", 1);
-  const std::uint64_t count = number_from("OURO_COUNT", one ? 1 : 150);
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  const Seeds seeds(150);
+  for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
     for (const std::uint32_t level : {feature_level_min, feature_level_max}) {
       CAPTURE(level);

@@ -1,15 +1,13 @@
 // Lists while nodes crash, networks part and keys come and go.
-//
-// OURO_SIM_SEED=N runs that seed alone; OURO_SIM_COUNT=M runs M seeds from there (default 200).
 #include "cluster/state/commands.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
 #include "tests/many/changes.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <set>
 #include <string>
@@ -18,11 +16,6 @@ namespace ouro::node::list_test {
 namespace {
 
 using namespace std::chrono_literals;
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 /// What a whole list gave, page after page, each from another node.
 struct Listed {
@@ -239,10 +232,8 @@ TEST_CASE("a list goes on while arcs move and are doubled") {
 }
 
 TEST_CASE("a list misses no key that stays, whatever happens meanwhile") {
-  const std::uint64_t first = number_from("OURO_SIM_SEED", 1);
-  const bool one = std::getenv("OURO_SIM_SEED") != nullptr;
-  const std::uint64_t count = number_from("OURO_SIM_COUNT", one ? 1 : 200);
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  const Seeds seeds(200, 100);
+  for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
     SeededRandom shape(seed);
     SimClusterOptions options;

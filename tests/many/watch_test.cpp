@@ -1,6 +1,4 @@
 // Watches while nodes crash and networks part.
-//
-// OURO_SIM_SEED=N runs that seed alone; OURO_SIM_COUNT=M runs M seeds from there (default 200).
 #include "cluster/state/commands.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/placed.hpp"
@@ -9,8 +7,8 @@
 #include "tests/many/changes.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
-#include <cstdlib>
 #include <map>
 #include <set>
 #include <string>
@@ -22,11 +20,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr const char* bucket = "test";
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 Task<bool> ended(Task<void> task) {
   co_await std::move(task);
@@ -206,11 +199,9 @@ void make_watched(SimCluster& cluster) {
 }  // namespace
 
 TEST_CASE("a watch tells every acknowledged write, whatever happens meanwhile") {
-  const std::uint64_t first = number_from("OURO_SIM_SEED", 1);
-  const bool one = std::getenv("OURO_SIM_SEED") != nullptr;
-  const std::uint64_t count = number_from("OURO_SIM_COUNT", one ? 1 : 200);
+  const Seeds seeds(200, 100);
   std::size_t acknowledged = 0, values_checked = 0;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
     SeededRandom shape(seed);
     SimClusterOptions options;
@@ -243,8 +234,9 @@ TEST_CASE("a watch tells every acknowledged write, whatever happens meanwhile") 
     CHECK_FALSE(watching.resynced);
     if (!missing.empty()) break;
   }
-  CHECK(acknowledged > count * 10);
-  if (count >= 10) CHECK(values_checked > count * 3);
+  CHECK(acknowledged > seeds.count() * 10);
+  if (seeds.suffice_for("watches: values are checked", 10))
+    CHECK(values_checked > seeds.count() * 3);
 }
 
 TEST_CASE("a watch goes on while arcs move and are doubled") {

@@ -8,11 +8,11 @@
 #include "tests/node/access_workload.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <optional>
 #include <set>
@@ -317,15 +317,10 @@ TEST_CASE("a forged cursor or context reaches no key outside the grant") {
     CHECK(c.get(node, sim_admin_token(), victim).body == "kept");
 }
 
-std::uint64_t setting(const char* name, std::uint64_t otherwise) {
-  const char* const text = std::getenv(name);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
-
 TEST_CASE("grants and revocations hold while nodes crash and networks part", "[access]") {
-  const std::uint64_t first = setting("OURO_SIM_SEED", 1);
+  const Seeds seeds(20);
   std::map<unsigned, unsigned> decisions;
-  for (std::uint64_t seed = first; seed < first + setting("OURO_ACCESS_COUNT", 20); ++seed) {
+  for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
     const Duration staleness = seed % 2 == 0 ? Duration(2s) : Duration();
     SecureCluster c(seed, seed % 3 == 0 ? 5 : 3, staleness);

@@ -2,8 +2,6 @@
 // more or less, die for good and are given up, the bucket gets other replicas and quorums or the
 // arcs are doubled, changes are aborted, while nodes crash, disks lose power, networks part and
 // clients write. Nothing acknowledged is lost, and every change ends.
-//
-// OURO_SIM_SEED=N runs that seed alone; OURO_CHANGE_COUNT=M runs M seeds from there (default 150).
 #include "cluster/state/state_check.hpp"
 #include "sim/run.hpp"
 #include "tests/node/backup_workload.hpp"
@@ -14,8 +12,8 @@
 #include "tests/node/typed_clients.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
-#include <cstdlib>
 #include <iostream>
 #include <string>
 
@@ -23,11 +21,6 @@ namespace ouro::node::change_sim_test {
 namespace {
 
 using namespace std::chrono_literals;
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 struct Run {
   std::size_t operations = 0, acknowledged = 0;
@@ -125,12 +118,9 @@ Run simulate(std::uint64_t seed) {
 }
 
 TEST_CASE("changes end and lose nothing, whatever happens while they run") {
-  const std::uint64_t first = number_from("OURO_SIM_SEED", 1);
-  const bool one = std::getenv("OURO_SIM_SEED") != nullptr;
-  const std::uint64_t count = number_from("OURO_CHANGE_COUNT", one ? 1 : 150);
+  Seeds seeds(150, 30);
   Run all;
-  std::size_t failed = 0;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
     const Run run = simulate(seed);
     all.operations += run.operations;
@@ -138,13 +128,7 @@ TEST_CASE("changes end and lose nothing, whatever happens while they run") {
     all.deeds += run.deeds;
     all.security += run.security;
     all.checks += run.checks;
-    for (const std::string& wrong : run.wrong) {
-      INFO("replay with OURO_SIM_SEED=" << seed << ": " << wrong);
-      CHECK(run.wrong.empty());
-    }
-    if (!run.wrong.empty() && one)
-      for (const std::string& line : run.troubles) std::cout << line << "\n";
-    if (!run.wrong.empty() && ++failed == 5) break;
+    seeds.report(seed, run.wrong, run.troubles);
   }
   const Deeds& deeds = all.deeds;
   INFO(all.operations << " operations, " << all.acknowledged << " acknowledged, " << deeds.committed
@@ -152,11 +136,15 @@ TEST_CASE("changes end and lose nothing, whatever happens while they run") {
                       << " doublings, " << deeds.buckets << " changes of the bucket, "
                       << deeds.replaced << " replacements, " << deeds.rezoned << " other zones, "
                       << deeds.lost << " nodes lost");
-  if (one) std::cout << all.checks.summary();
-  if (count >= 30) CHECK(all.checks.missing(SequentialClients::checks()) == "");
-  if (count >= 100) CHECK(all.checks.missing(TypedClients::checks()) == "");
-  if (one) return;
+  if (seeds.is_replay()) std::cout << all.checks.summary();
+  if (seeds.suffice_for("changes: every check of values applies", 30))
+    CHECK(all.checks.missing(SequentialClients::checks()) == "");
+  if (seeds.suffice_for("changes: every check of types applies", 100))
+    CHECK(all.checks.missing(TypedClients::checks()) == "");
   // The test would prove nothing if the cluster refused everything.
+  CHECK(all.acknowledged > 0);
+  if (!seeds.suffice_for("changes: every kind of change is frequent", 30)) return;
+  const std::uint64_t count = seeds.count();
   CHECK(all.acknowledged * 3 > all.operations);
   CHECK(deeds.committed > count);
   CHECK(4 * deeds.doubled > count);

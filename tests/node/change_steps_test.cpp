@@ -2,14 +2,14 @@
 //
 // A step is an entry of the metadata log; of doubling the arcs, which is one entry, a millisecond.
 // A seed draws the steps, one of each OURO_STEP_STRIDE (default 9; 1 takes all), and who is struck
-// there by what. OURO_SIM_SEED=N runs the seed N instead of 1, OURO_STEP_COUNT=M runs M from there.
+// there by what.
 #include "sim/run.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -194,11 +194,6 @@ class Trial {
   Epoch began_ = 0;
 };
 
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
-
 /// Goes through one change again and again, with one fault each time; returns its last step.
 Epoch strike_everywhere(const Case& of, SeededRandom& random, Epoch stride) {
   Epoch last = 0;
@@ -217,10 +212,9 @@ Epoch strike_everywhere(const Case& of, SeededRandom& random, Epoch stride) {
 }
 
 TEST_CASE("a change ends well whatever happens to a node at any step of it") {
-  const std::uint64_t first = number_from("OURO_SIM_SEED", 1);
-  const std::uint64_t count = number_from("OURO_STEP_COUNT", 1);
-  const Epoch stride = std::max<Epoch>(1, number_from("OURO_STEP_STRIDE", 9));
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  const Seeds seeds(1);
+  const Epoch stride = std::max<Epoch>(1, test_setting("OURO_STEP_STRIDE").value_or(9));
+  for (const std::uint64_t seed : seeds) {
     SeededRandom random(seed);
     for (const Case& of : cases) {
       INFO("replay with OURO_SIM_SEED=" << seed << " OURO_STEP_STRIDE=" << stride);

@@ -1,14 +1,12 @@
 // Clusters of one to five nodes whose clocks are stepped, with and without other faults.
-//
-// OURO_SIM_SEED=N runs that seed alone; OURO_CLOCK_COUNT=M runs M seeds from there.
 #include "sim/clock_faults.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/timed_operations.hpp"
 #include "tests/node/typed_clients.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
-#include <cstdlib>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,12 +22,6 @@ struct ClockRun {
   TimedOperations::Checked checked;
   CheckCounts typed_checks;
 };
-
-std::optional<std::uint64_t> clock_run_setting(const char* variable) {
-  const char* const text = std::getenv(variable);
-  if (text == nullptr) return std::nullopt;
-  return std::strtoull(text, nullptr, 10);
-}
 
 ClockRun run_with_clock_steps(std::uint64_t seed) {
   SeededRandom shape(seed);
@@ -84,26 +76,21 @@ ClockRun run_with_clock_steps(std::uint64_t seed) {
 }
 
 TEST_CASE("clock steps destroy no value, undo no delete and leave TTLs and dates right") {
-  const std::optional<std::uint64_t> only = clock_run_setting("OURO_SIM_SEED");
-  const std::uint64_t first = only.value_or(1);
-  const std::uint64_t count = clock_run_setting("OURO_CLOCK_COUNT").value_or(only ? 1 : 20);
+  Seeds seeds(20);
   TimedOperations::Checked checked;
   CheckCounts typed_checks;
-  std::size_t failed = 0;
-  for (std::uint64_t seed = first; seed < first + count && failed < 5; ++seed) {
+  for (const std::uint64_t seed : seeds) {
     const ClockRun run = run_with_clock_steps(seed);
     checked.live += run.checked.live;
     checked.expired += run.checked.expired;
     checked.retries += run.checked.retries;
     checked.kept += run.checked.kept;
     typed_checks += run.typed_checks;
-    std::string report = count == 1 ? run.faults : std::string();
-    for (std::size_t i = 0; i < run.wrong.size() && i < 5; ++i) report += run.wrong[i] + "\n";
-    INFO("replay with OURO_SIM_SEED=" << seed << ":\n" << report);
-    CHECK(run.wrong.empty());
-    if (!run.wrong.empty()) ++failed;
+    seeds.report(seed, run.wrong, {run.faults});
   }
-  if (count < 10) return;
+  CHECK(checked.live > 0);
+  if (!seeds.suffice_for("clocks: every kind of check is frequent", 10)) return;
+  const std::uint64_t count = seeds.count();
   CHECK(checked.live > 10 * count);
   CHECK(checked.expired > 10 * count);
   CHECK(checked.retries > count);

@@ -1,8 +1,5 @@
 // The whole database in the simulator: nodes crash, disks lose power, networks part, and no
 // acknowledged write is lost. One seed in seven begins with an outage (tests/node/outage.hpp).
-//
-// OURO_SIM_SEED=N runs that seed alone; OURO_SIM_COUNT=M runs M seeds from there (default 1000 from
-// 1).
 #include "tests/node/backup_workload.hpp"
 #include "tests/node/outage.hpp"
 #include "tests/node/security_workload.hpp"
@@ -11,19 +8,14 @@
 #include "tests/node/typed_clients.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
-#include <cstdlib>
 #include <iostream>
 
 namespace ouro::node::cluster_sim_test {
 namespace {
 
 using namespace std::chrono_literals;
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 struct Run {
   std::uint64_t trace = 0;
@@ -96,13 +88,11 @@ Run simulate(std::uint64_t seed) {
 }
 
 TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever happens") {
-  const std::uint64_t first = number_from("OURO_SIM_SEED", 1);
-  const bool one = std::getenv("OURO_SIM_SEED") != nullptr;
-  const std::uint64_t count = number_from("OURO_SIM_COUNT", one ? 1 : 1000);
-  std::size_t operations = 0, acknowledged = 0, backed_up = 0, failed = 0;
+  Seeds seeds(1000, 100);
+  std::size_t operations = 0, acknowledged = 0, backed_up = 0;
   SecurityCounts security;
   CheckCounts checks;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
     const Run run = simulate(seed);
     operations += run.operations;
@@ -110,22 +100,21 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
     backed_up += run.backed_up;
     security += run.security;
     checks += run.checks;
-    for (const std::string& wrong : run.wrong) {
-      INFO("replay with OURO_SIM_SEED=" << seed << ": " << wrong);
-      CHECK(run.wrong.empty());
-    }
-    if (!run.wrong.empty() && one)
-      for (const std::string& trouble : run.troubles) std::cout << trouble << "\n";
-    if (!run.wrong.empty() && ++failed == 5) break;
+    seeds.report(seed, run.wrong, run.troubles);
   }
+  if (seeds.is_replay()) std::cout << checks.summary();
   // The test would prove nothing if the cluster refused everything.
-  if (count >= 20) CHECK(acknowledged * 2 > operations);
-  if (count >= 40) CHECK(backed_up > count);
-  if (one) std::cout << checks.summary();
-  if (count >= 100) CHECK(checks.missing(SequentialClients::checks()) == "");
-  if (count >= 100) CHECK(checks.missing(TypedClients::checks()) == "");
-  if (count >= 200) CHECK(Outage::shortcomings(checks, false) == "");
-  if (count < 20) return;
+  CHECK(acknowledged > 0);
+  if (seeds.suffice_for("cluster: half of the requests succeed", 20))
+    CHECK(acknowledged * 2 > operations);
+  if (seeds.suffice_for("cluster: backups are checked", 40)) CHECK(backed_up > seeds.count());
+  if (seeds.suffice_for("cluster: every check applies", 100)) {
+    CHECK(checks.missing(SequentialClients::checks()) == "");
+    CHECK(checks.missing(TypedClients::checks()) == "");
+  }
+  if (seeds.suffice_for("cluster: every kind of outage is probed", 200))
+    CHECK(Outage::shortcomings(checks, false) == "");
+  if (!seeds.suffice_for("cluster: every access decision occurs", 20)) return;
   for (const std::size_t each :
        {security.renewals, security.served, security.unauthenticated, security.forbidden})
     CHECK(each > 0);

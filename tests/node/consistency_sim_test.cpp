@@ -2,8 +2,6 @@
 // power, networks partition, clocks jump and the topology changes. Some runs begin with an
 // outage (tests/node/outage.hpp), on a bucket of up to 64 shards. Some end with a longer fault
 // (tests/node/strong_phases.hpp). Some begin at feature level 2, or without watch.
-//
-// OURO_SIM_SEED=N runs that seed alone; OURO_STRONG_COUNT=M runs M seeds of each case from there.
 #include "base/hash.hpp"
 #include "cluster/state/view.hpp"
 #include "runtime/coroutine.hpp"
@@ -15,9 +13,9 @@
 #include "tests/node/sim_transport.hpp"
 #include "tests/node/strong_phases.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <iostream>
 #include <iterator>
 #include <optional>
@@ -44,11 +42,6 @@ struct Findings {
   std::map<std::string, StepCount> steps;
   CheckCounts checks;
 };
-
-std::uint64_t setting(const char* variable, std::uint64_t otherwise) {
-  const char* const text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 bool is_settled(SimCluster& cluster, const Operator& person) {
   const auto is_changing = [&cluster](NodeId at) { return cluster.state(at)->change.has_value(); };
@@ -294,44 +287,53 @@ struct DefaultRun {
   std::vector<std::string> checks{};  ///< Each must apply in one of these seeds.
 };
 
+/// A cluster that rejects everything has no anomalies either. A step that was rarely tried may
+/// have met a fault every time, so it counts only in the total.
+void check_progress(const std::string& name, const std::map<std::string, StepCount>& steps) {
+  constexpr std::size_t attempts_min = 100;
+  StepCount all;
+  for (const auto& entry : steps) {
+    const StepCount& step = entry.second;
+    all.attempted += step.attempted;
+    all.acknowledged += step.acknowledged;
+    CAPTURE(entry.first, step.attempted);
+    if (step.attempted >= attempts_min)
+      CHECK(step.acknowledged * 10 > step.attempted);
+    else
+      Seeds::skip(std::string(name).append(": progress of ").append(entry.first),
+                  "too few attempts");
+  }
+  CHECK(all.acknowledged * 10 > all.attempted);
+}
+
 void run_seeds(const CampaignOptions& work, Topology topology, Outages outages = Outages::rarely,
                const DefaultRun& usual = {}) {
-  const bool replay = std::getenv("OURO_SIM_SEED") != nullptr;
-  const std::uint64_t first = setting("OURO_SIM_SEED", 1);
-  const std::uint64_t count = setting("OURO_STRONG_COUNT", replay ? 1 : usual.seeds);
+  Seeds seeds(usual.seeds, 6);
   std::map<std::string, StepCount> steps;
   CheckCounts checks;
-  std::size_t failed = 0;
-  for (std::uint64_t seed = first; seed < first + count && failed < 5; ++seed) {
+  for (const std::uint64_t seed : seeds) {
     const Findings findings = simulate(seed, work, topology, outages);
     for (const auto& [name, of_seed] : findings.steps) {
       steps[name].attempted += of_seed.attempted;
       steps[name].acknowledged += of_seed.acknowledged;
     }
     checks += findings.checks;
-    std::string report;
-    if (count == 1)
-      for (const std::string& line : findings.faults) report.append(line).append("\n");
-    for (const std::string& line : findings.violations) report.append(line).append("\n");
-    INFO("replay with OURO_SIM_SEED=" << seed << ":\n" << report);
-    CHECK(findings.violations.empty());
-    if (!findings.violations.empty()) ++failed;
+    seeds.report(seed, findings.violations, findings.faults);
   }
-  if (replay) std::cout << checks.summary();
-  if (first == 1 && count >= usual.seeds && failed == 0) {
+  if (seeds.is_replay()) std::cout << checks.summary();
+  const std::string name = "strong " + work.workloads.front();
+  check_progress(name, steps);
+  if (!usual.checks.empty() && seeds.first() == 1 &&
+      seeds.suffice_for(name + ": every check applies", usual.seeds)) {
     const std::string missing = checks.missing(usual.checks);
     CAPTURE(missing);
     CHECK(missing.empty());
   }
-  if (count < 25 * static_cast<unsigned>(outages)) return;
-  const std::string shortcomings = Outage::shortcomings(checks, true);
-  INFO(shortcomings);
-  CHECK(shortcomings.empty());
-  if (count == 1) return;
-  // A cluster that rejects everything has no anomalies either.
-  for (const auto& entry : steps) {
-    CAPTURE(entry.first, entry.second.attempted);
-    CHECK(entry.second.acknowledged * 10 > entry.second.attempted);
+  if (outages == Outages::always &&
+      seeds.suffice_for("strong: every kind of outage is probed", 25)) {
+    const std::string shortcomings = Outage::shortcomings(checks, true);
+    INFO(shortcomings);
+    CHECK(shortcomings.empty());
   }
 }
 

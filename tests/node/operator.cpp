@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
+#include "tests/node/sequential_clients.hpp"
 #include "tests/node/typed_buckets.hpp"
 
 #include <algorithm>
@@ -115,6 +116,10 @@ Task<void> Operator::change_bucket(NodeId at, const cluster::State& state) {
   if (random_.one_in(3)) {  // read one, write all
     set.properties.r = 1;
     set.properties.w = set.properties.n;
+  }
+  if (random_.one_in(3)) {  // its clients rely on majorities
+    set = {SequentialClients::bucket, state.defaults, cluster::BucketContent::some};
+    set.properties.n = static_cast<unsigned>(1 + random_.below(5));
   }
   cluster::CommandBody body = std::move(set);
   const auto done = co_await cluster_.ask_to_carry_out(at, std::move(body), patience);

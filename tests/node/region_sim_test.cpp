@@ -2,8 +2,6 @@
 // in one direction, bandwidth is limited, dot logs are truncated, disks stall and whole regions
 // lose power. Meanwhile layouts change, regions are added and removed, and nodes are replaced. Some
 // runs end with the loss of a region.
-//
-// OURO_SIM_SEED=N runs that seed alone; OURO_REGION_COUNT=M runs M seeds from there (default 12).
 #include "cluster/state/state_check.hpp"
 #include "tests/consistency/campaign.hpp"
 #include "tests/node/backup_workload.hpp"
@@ -15,10 +13,10 @@
 #include "tests/node/typed_clients.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/node/write_ledger.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <iostream>
 #include <iterator>
 #include <optional>
@@ -35,11 +33,6 @@ constexpr const char* change_ends = "a change of regions ends";
 constexpr const char* survives_loss = "a write survives the loss of a region that it did not need";
 constexpr const char* region_lost_power = "a region lost power";
 constexpr const char* arc_streamed = "an arc was streamed after a dot log was truncated";
-
-std::uint64_t setting(const char* variable, std::uint64_t otherwise) {
-  const char* const text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 /// The choices of a run that are made before it begins.
 struct Scenario {
@@ -367,31 +360,24 @@ Findings simulate(std::uint64_t seed) {
 }
 
 TEST_CASE("regions keep the guarantees of each scope through faults and changes", "[region-sim]") {
-  const bool replay = std::getenv("OURO_SIM_SEED") != nullptr;
-  const std::uint64_t first = setting("OURO_SIM_SEED", 1);
-  const std::uint64_t count = setting("OURO_REGION_COUNT", replay ? 1 : 12);
+  Seeds seeds(100, 12);
   Findings all;
-  std::size_t failed = 0;
-  for (std::uint64_t seed = first; seed < first + count && failed < 5; ++seed) {
-    INFO("replay with scripts/sim regions --seed " << seed);
+  for (const std::uint64_t seed : seeds) {
+    CAPTURE(seed);
     const Findings found = simulate(seed);
     all.checks += found.checks;
     all.operations += found.operations;
     all.acknowledged += found.acknowledged;
-    std::string report;
-    if (count == 1)
-      for (const std::string& line : found.story) report.append(line).append("\n");
-    for (const std::string& line : found.violations) report.append(line).append("\n");
-    INFO(report);
-    CHECK(found.violations.empty());
-    if (!found.violations.empty()) ++failed;
+    seeds.report(seed, found.violations, found.story);
   }
-  if (replay)
+  if (seeds.is_replay())
     std::cout << all.checks.summary() << all.acknowledged << " of " << all.operations
               << " operations were acknowledged\n";
   // A cluster that rejects everything has no anomalies either.
-  if (count >= 10) CHECK(all.acknowledged * 3 > all.operations);
-  if (count < 100 || failed > 0) return;
+  CHECK(all.acknowledged > 0);
+  if (seeds.suffice_for("regions: a third of the requests succeed", 10))
+    CHECK(all.acknowledged * 3 > all.operations);
+  if (!seeds.suffice_for("regions: every check applies", 100)) return;
   CHECK(all.checks.missing({survives_loss, region_lost_power, arc_streamed}).empty());
   for (const auto& names : {SequentialClients::checks(), TypedClients::checks(),
                             RegionAudit::checks(), RegionOperator::checks()}) {

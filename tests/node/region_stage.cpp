@@ -2,9 +2,9 @@
 
 #include "base/hash.hpp"
 #include "kv/model/placed.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <sstream>
 
 namespace ouro::node {
@@ -14,11 +14,6 @@ using namespace std::chrono_literals;
 
 /// Longer than it takes to mark a node down, or to connect again.
 constexpr Duration region_detection_time = 8s;
-
-std::uint64_t region_stage_seed() {
-  const char* const text = std::getenv("OURO_SIM_SEED");
-  return text == nullptr ? 1 : std::strtoull(text, nullptr, 10);
-}
 
 template <class T>
 void require_success(const Result<T>& result) {
@@ -58,7 +53,7 @@ void set_layout(cluster::BucketProperties& bucket, const cluster::State& state,
 
 RegionStage::RegionStage(SimClusterOptions options, std::string_view layout,
                          std::optional<std::uint64_t> seed)
-    : world(seed.value_or(region_stage_seed()), std::move(options)) {
+    : world(seed.value_or(Seeds(1).first()), std::move(options)) {
   world.network().set_quality({.slow_permille = 0});
   REQUIRE(soon([this] { return world.serving().size() == world.nodes().size(); }));
   if (!layout.empty()) create("b", layout);

@@ -37,10 +37,6 @@ struct RequestScope {
   [[nodiscard]] bool had_majority(const kv::Found& found) const {
     return is_majority(found.primaries, found.answered, found.replicas);
   }
-  /// Whether `pr` or `pw` demanded such a majority, given the response's number of replicas.
-  [[nodiscard]] static bool is_strict(std::optional<unsigned> demanded, unsigned replicas) {
-    return demanded == kv::majority_of_each || 2 * demanded.value_or(0) > replicas;
-  }
 
   /// For messages: " local in eu", or nothing.
   [[nodiscard]] std::string text() const {
@@ -56,8 +52,15 @@ struct RequestScope {
 /// For a request through the machine `at`. Draws nothing in a cluster without regions.
 RequestScope draw_scope(const SimCluster& cluster, NodeId at, Random& random);
 
-/// The `pr` or `pw` of a strict request through the machine `at`, which must serve.
-unsigned strict_quorum(SimCluster& cluster, NodeId at, const kv::KeyName& name,
-                       const RequestScope& scope);
+/// The quorums of a request, as the API parses them.
+struct RequestQuorums {
+  std::optional<unsigned> r{}, w{}, pr{}, pw{};
+  bool strict = false;  ///< What the client asked for, whatever the API has made of it.
+};
+
+/// For a request with `consistency=strict`, or without a level, through the machine `at`, which
+/// must serve.
+RequestQuorums parse_quorums(SimCluster& cluster, NodeId at, const std::string& bucket, bool strict,
+                             const RequestScope& scope);
 
 }  // namespace ouro::node

@@ -1,12 +1,10 @@
 // Disks fill up, file descriptors run out and blocks rot while clients write. Once the faults are
 // gone, every node must accept writes and the replicas must converge, without any restart.
 // Disks also return I/O errors, after which only the affected nodes are restarted.
-//
-// OURO_SIM_SEED=N runs that seed alone; OURO_RESOURCE_COUNT=M runs M seeds from there.
 #include "tests/node/disk_probe.hpp"
 #include "tests/node/workload.hpp"
+#include "tests/support/seeds.hpp"
 
-#include <cstdlib>
 #include <memory>
 #include <set>
 
@@ -17,11 +15,6 @@ using namespace std::chrono_literals;
 constexpr Duration fault_time = 12s;
 /// Long enough for a node to exit and to fail again.
 constexpr Duration io_fault_time = 35s;
-
-std::uint64_t setting(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 /// What the runs went through, so that a test can tell that its faults had an effect.
 struct Effects {
@@ -203,15 +196,14 @@ void run_with_faults(std::uint64_t seed, bool io_errors, Effects& effects) {
 
 /// Nothing if too few seeds ran for their effects to be certain.
 std::optional<Effects> run_seeds(std::uint64_t usual_count, bool io_errors) {
-  const std::uint64_t first = setting("OURO_SIM_SEED", 1);
-  const std::uint64_t count =
-      setting("OURO_RESOURCE_COUNT", std::getenv("OURO_SIM_SEED") != nullptr ? 1 : usual_count);
+  const Seeds seeds(usual_count);
   Effects effects;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  for (const std::uint64_t seed : seeds) {
     INFO("replay with OURO_SIM_SEED=" << seed);
     run_with_faults(seed, io_errors, effects);
   }
-  return count >= 10 ? std::optional(effects) : std::nullopt;
+  return seeds.suffice_for("resources: the faults have effects", 10) ? std::optional(effects)
+                                                                     : std::nullopt;
 }
 
 TEST_CASE("nodes recover from resource faults without a restart") {

@@ -1,15 +1,13 @@
 // Random runs in which one data directory is rolled back, or a whole cluster is restored.
-//
-// OURO_SIM_SEED=N runs that seed alone; OURO_RESTORE_COUNT=M runs M seeds from there (default 40).
 #include "sim/run.hpp"
 #include "tests/node/restore_faults.hpp"
 #include "tests/node/typed_buckets.hpp"
 #include "tests/node/typed_clients.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <set>
 #include <string>
@@ -20,11 +18,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr int probe_count = 8;
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 SimClusterOptions shape_of(SeededRandom& random, unsigned nodes_min) {
   SimClusterOptions options;
@@ -262,21 +255,18 @@ class Run {
 };
 
 void run_seeds(unsigned nodes_min, void (Run::*fault)()) {
-  const std::uint64_t first = number_from("OURO_SIM_SEED", 1);
-  const bool one = std::getenv("OURO_SIM_SEED") != nullptr;
-  const std::uint64_t count = number_from("OURO_RESTORE_COUNT", one ? 1 : 40);
+  Seeds seeds(40, 10);
   std::size_t probes = 0;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
-    INFO("replay with OURO_SIM_SEED=" << seed);
+  for (const std::uint64_t seed : seeds) {
+    CAPTURE(seed);
     Run run(seed, nodes_min);
     (run.*fault)();
-    const std::vector<std::string> problems = run.finish();
-    CAPTURE(problems);
-    CHECK(problems.empty());
+    seeds.report(seed, run.finish());
     probes += run.probes_read();
   }
   // The runs would prove little if the cluster rejected the probes.
-  if (count >= 10) CHECK(probes >= count * probe_count / 2);
+  if (seeds.suffice_for("restores: half of the probes are read", 10))
+    CHECK(probes >= seeds.count() * probe_count / 2);
 }
 
 // A cluster of one that is rolled back is a cluster that is restored.

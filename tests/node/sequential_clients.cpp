@@ -35,7 +35,6 @@ class SequentialClients::Clients {
  private:
   using Ack = KeyHistory::Ack;
   static constexpr Duration timeout = std::chrono::seconds(2);
-  static constexpr const char* bucket = "sequential";
   /// Fewer than the idempotency keys that a key remembers.
   static constexpr std::size_t writes_per_key = 6;
 
@@ -115,63 +114,59 @@ class SequentialClients::Clients {
     return index;
   }
 
-  std::optional<unsigned> primaries_to_demand(const kv::KeyName& name, NodeId at, bool strict,
-                                              const RequestScope& scope) {
-    if (!strict) return std::nullopt;
-    return strict_quorum(cluster_, at, name, scope);
-  }
-
   template <class Response>
-  static Ack ack_of(const std::optional<kv::Outcome<Response>>& outcome,
-                    std::optional<unsigned> demanded, const RequestScope& scope) {
+  Ack ack_of(const std::optional<kv::Outcome<Response>>& outcome, const RequestQuorums& quorums,
+             const RequestScope& scope) {
     if (!outcome) return Ack::unknown;
+    if (!*outcome && outcome->error().code == kv::FailureCode::invalid_argument)
+      log_.report("a valid request is not rejected as invalid", outcome->error().detail);
     if (!*outcome) return outcome->error().indeterminate ? Ack::unknown : Ack::rejected;
-    if (RequestScope::is_strict(demanded, (*outcome)->replicas)) return Ack::strict;
+    if (quorums.strict) return Ack::strict;
     return scope.had_majority(**outcome) ? Ack::majority : Ack::minority;
   }
 
   Task<std::optional<kv::Outcome<kv::Written>>> send(const Key& key, std::size_t index, NodeId at,
-                                                     std::optional<unsigned> pw) {
+                                                     const RequestQuorums& quorums) {
     const kv::KeyName name{bucket, key.history.key};
     const std::string& value = key.history.writes[index].value;
     const Sent& sent = key.sent[index];
-    const kv::WriteTerms terms{.pw = pw,
+    const kv::WriteTerms terms{.pw = quorums.pw,
                                .idempotency_key = sent.idempotency_key,
                                .scope = key.history.writes[index].attempts.back().scope.scope};
-    if (value.empty()) return cluster_.remove(at, {name, sent.context, {}, {}, terms}, timeout);
+    if (value.empty())
+      return cluster_.remove(at, {name, sent.context, quorums.w, {}, terms}, timeout);
     return cluster_.put(
-        at, {name, SharedBytes(std::string(value)), "text/plain", sent.context, {}, {}, terms},
+        at,
+        {name, SharedBytes(std::string(value)), "text/plain", sent.context, quorums.w, {}, terms},
         timeout);
   }
 
   Task<void> write(Key& key, std::size_t index, NodeId at) {
     const RequestScope scope = draw_scope(cluster_, at, random_);
-    const auto pw =
-        primaries_to_demand({bucket, key.history.key}, at, key.sent[index].strict, scope);
+    const auto quorums = parse_quorums(cluster_, at, bucket, key.sent[index].strict, scope);
     key.history.writes[index].attempts.push_back(
         {now(), now(), Ack::unknown, to_integer(at), scope});
     key.sent[index].in_progress = true;
-    const auto outcome = co_await send(key, index, at, pw);
+    const auto outcome = co_await send(key, index, at, quorums);
     key.sent[index].in_progress = false;
     KeyHistory::Attempt& attempt = key.history.writes[index].attempts.back();
     attempt.ended = now();
-    attempt.ack = ack_of(outcome, pw, scope);
+    attempt.ack = ack_of(outcome, quorums, scope);
     if (outcome && *outcome) key.sent[index].returned_context = (*outcome)->context;
   }
 
   Task<void> read(Key& key, NodeId at, bool strict, bool converged) {
-    kv::Get request{{bucket, key.history.key}, {}, {}};
     const RequestScope scope = draw_scope(cluster_, at, random_);
-    const auto pr = primaries_to_demand(request.name, at, strict, scope);
-    request.scope = scope.scope;
-    request.pr = pr;
+    const auto quorums = parse_quorums(cluster_, at, bucket, strict, scope);
+    kv::Get request{{bucket, key.history.key}, quorums.r, {}, quorums.pr, scope.scope};
     const Instant began = now();
     const auto found = co_await cluster_.get(at, std::move(request), timeout);
+    const Ack ack = ack_of(found, quorums, scope);
     if (!found || !*found) {
       if (converged) log_.report("a whole cluster serves reads", "key " + key.history.key);
       co_return;
     }
-    KeyHistory::Read result{{began, now(), ack_of(found, pr, scope), to_integer(at), scope}};
+    KeyHistory::Read result{{began, now(), ack, to_integer(at), scope}};
     for (const kv::FoundValue& value : (*found)->values)
       result.values.emplace_back(value.value.view());
     result.converged = converged;

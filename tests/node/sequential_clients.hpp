@@ -16,6 +16,8 @@ class SimCluster;
 /// and sometimes on another's. KeyHistory checks every read.
 class SequentialClients {
  public:
+  static constexpr const char* bucket = "sequential";
+
   /// Create it before any clock is wrong.
   SequentialClients(SimCluster& cluster, std::uint64_t seed, CheckLog& log);
   ~SequentialClients();

@@ -293,44 +293,36 @@ class TypedClients::Clients {
     return index;
   }
 
-  std::optional<unsigned> primaries_to_demand(const Key& key, NodeId at, bool strict,
-                                              const RequestScope& scope) {
-    if (!strict) return std::nullopt;
-    kv::KeyName name = name_of(key);
-    if (key.history.type == Type::set) name.key = kv::member_key(name.key, "");
-    return strict_quorum(cluster_, at, name, scope);
-  }
-
   template <class Result>
-  static Ack ack_of(const std::optional<kv::Outcome<Result>>& outcome,
-                    std::optional<unsigned> demanded, const RequestScope& scope) {
+  static Ack ack_of(const std::optional<kv::Outcome<Result>>& outcome, bool strict,
+                    const RequestScope& scope) {
     if (!outcome) return Ack::unknown;
     if (!*outcome) return outcome->error().indeterminate ? Ack::unknown : Ack::rejected;
     if (!scope.had_majority(**outcome)) return Ack::minority;
-    return RequestScope::is_strict(demanded, (*outcome)->replicas) ? Ack::strict : Ack::majority;
+    return strict ? Ack::strict : Ack::majority;
   }
 
-  Task<Response> send(const Key& key, std::size_t index, NodeId at, std::optional<unsigned> pw) {
+  Task<Response> send(const Key& key, std::size_t index, NodeId at, const RequestQuorums& quorums) {
     const TypedHistory::Write& write = key.history.writes[index];
     const Type type = key.history.type;
-    const kv::WriteTerms terms{.pw = pw,
+    const kv::WriteTerms terms{.pw = quorums.pw,
                                .idempotency_key = key.sent[index].idempotency_key,
                                .scope = write.attempts.back().scope.scope};
     const auto ttl = static_cast<std::uint64_t>(key.history.ttl / std::chrono::seconds(1));
     if (write.removes_all && write.stores.empty()) {
-      kv::Remove remove{name_of(key), {}, {}, {}, terms};
+      kv::Remove remove{name_of(key), {}, quorums.w, {}, terms};
       if (type == Type::set) return cluster_.remove_set(at, std::move(remove), timeout);
       return cluster_.remove(at, std::move(remove), timeout);
     }
     if (type == Type::set) {
-      kv::SetUpdate update{name_of(key), {}, {}, {}, {}, terms, ttl};
+      kv::SetUpdate update{name_of(key), {}, {}, quorums.w, {}, terms, ttl};
       for (const auto& member : write.stores) update.add.push_back(member.first);
       update.remove.assign(write.removes.begin(), write.removes.end());
       return cluster_.update_set(at, std::move(update), timeout);
     }
     std::string body = type == Type::counter ? write.stores.begin()->first : patch_text(write);
     kv::Put put{name_of(key), SharedBytes(std::move(body)), "", {}, {}, {}, terms, ttl};
-    put.w = key.sent[index].w;
+    put.w = key.sent[index].w ? key.sent[index].w : quorums.w;
     if (!write.removes_all)
       put.update = type == Type::counter ? kv::Update::add : kv::Update::patch;
     return cluster_.put(at, std::move(put), timeout);
@@ -339,17 +331,18 @@ class TypedClients::Clients {
   Task<void> write(Key& key, std::size_t index, NodeId at) {
     RequestScope scope = draw_scope(cluster_, at, random_);
     if (scope.scope && key.sent[index].w) scope.scope = cluster::Scope::local;
-    const auto pw = primaries_to_demand(key, at, key.sent[index].strict, scope);
+    const auto quorums =
+        parse_quorums(cluster_, at, name_of(key).bucket, key.sent[index].strict, scope);
     const bool slot_reused = has_reused_slot(at);
     key.history.writes[index].attempts.push_back(
         {now(), now(), Ack::unknown, to_integer(at), scope});
     key.sent[index].in_progress = true;
-    const Response response = co_await send(key, index, at, pw);
+    const Response response = co_await send(key, index, at, quorums);
     key.sent[index].in_progress = false;
     TypedHistory::Write& written = key.history.writes[index];
     TypedHistory::Attempt& attempt = written.attempts.back();
     attempt.ended = now();
-    attempt.ack = ack_of(response, pw, scope);
+    attempt.ack = ack_of(response, quorums.strict, scope);
     // The response does not say which replicas the scan for the members has read.
     if (key.history.type == Type::set && written.removes_all)
       attempt.ack = std::min(attempt.ack, Ack::minority);
@@ -395,7 +388,7 @@ class TypedClients::Clients {
 
   /// Of a set it tests one member. Nothing if the request failed.
   Task<std::optional<Read>> get(Key& key, NodeId at, kv::Get request) {
-    const std::optional<unsigned> pr = request.pr;
+    const bool strict = request.pr.has_value();
     Read read{
         {now(), now(), Ack::unknown, to_integer(at), {request.scope, cluster_.region_of(at)}}};
     std::optional<kv::Outcome<kv::Found>> found;
@@ -407,7 +400,7 @@ class TypedClients::Clients {
     }
     if (!found || !*found) co_return std::nullopt;
     read.attempt.ended = now();
-    read.attempt.ack = ack_of(found, pr, read.attempt.scope);
+    read.attempt.ack = ack_of(found, strict, read.attempt.scope);
     const std::vector<kv::FoundValue>& values = (*found)->values;
     expect(typed_no_siblings, values.size() <= 1 && (*found)->context.empty(), key,
            std::to_string(values.size()) + " values");
@@ -417,7 +410,8 @@ class TypedClients::Clients {
 
   Task<void> read(Key& key, NodeId at, bool strict) {
     const RequestScope scope = draw_scope(cluster_, at, random_);
-    kv::Get request{name_of(key), {}, {}, primaries_to_demand(key, at, strict, scope), scope.scope};
+    const auto quorums = parse_quorums(cluster_, at, name_of(key).bucket, strict, scope);
+    kv::Get request{name_of(key), quorums.r, {}, quorums.pr, scope.scope};
     std::optional<Read> result = co_await get(key, at, std::move(request));
     if (result) verify_read(key, *result);
   }

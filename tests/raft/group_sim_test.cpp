@@ -1,22 +1,15 @@
 // Groups whose machines crash, stand still and lose power while clients propose and read.
-//
-// OURO_RAFT_SEED=N plays that seed alone; OURO_RAFT_COUNT=M plays M seeds from there.
 #include "tests/raft/sim_groups.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <set>
 
 namespace ouro::raft::group_sim_test {
 namespace {
 
 using namespace std::chrono_literals;
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 GroupOptions small() {
   GroupOptions options;
@@ -110,11 +103,9 @@ void work(SimGroups& groups, Clients& clients, Random& random, int rounds) {
 }
 
 TEST_CASE("under a nemesis acknowledged proposals survive, refused ones never happen") {
-  const std::uint64_t first = number_from("OURO_RAFT_SEED", 1);
-  const bool one = std::getenv("OURO_RAFT_SEED") != nullptr;
-  const std::uint64_t count = number_from("OURO_RAFT_COUNT", one ? 1 : 8);
+  const Seeds seeds(8);
   std::size_t done = 0, confirmed = 0;
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
     SeededRandom random(seed);
     const unsigned nodes = 1 + static_cast<unsigned>(random.below(5));
@@ -137,9 +128,10 @@ TEST_CASE("under a nemesis acknowledged proposals survive, refused ones never ha
     done += clients.done();
     confirmed += clients.confirmed();
   }
-  if (one) return;
-  CHECK(done > 50 * count);
-  CHECK(confirmed > 10 * count);
+  CHECK(done > 0);
+  if (!seeds.suffice_for("raft groups: most proposals and reads succeed", 8)) return;
+  CHECK(done > 50 * seeds.count());
+  CHECK(confirmed > 10 * seeds.count());
 }
 
 TEST_CASE("a disk that dies at any change leaves a node that comes back with all it promised") {

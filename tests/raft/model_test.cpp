@@ -1,22 +1,15 @@
 // Random histories of Raft cores: whatever is lost, late, cut off or crashed, the properties of
 // figure 3.2 of the dissertation hold, reads see what was committed, and healing helps.
-//
-// OURO_RAFT_SEED=N plays that seed alone; OURO_RAFT_COUNT=M plays M seeds from there.
 #include "tests/raft/fake_cluster.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
-#include <cstdlib>
 #include <exception>
 #include <iostream>
 #include <string>
 
 namespace ouro::raft::model_test {
 namespace {
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 struct Totals {
   std::size_t commits = 0, reads = 0, elections = 0, snapshots = 0, changes = 0, forgotten = 0;
@@ -53,21 +46,17 @@ std::string play(std::uint64_t seed, Totals& totals) {
 }
 
 TEST_CASE("whatever goes wrong, a group agrees on one log and recovers") {
-  const std::uint64_t first = number_from("OURO_RAFT_SEED", 1);
-  const bool one = std::getenv("OURO_RAFT_SEED") != nullptr;
-  const std::uint64_t count = number_from("OURO_RAFT_COUNT", one ? 1 : 150);
+  Seeds seeds(150);
   Totals totals;
-  unsigned failed = 0;
-  for (std::uint64_t seed = first; seed < first + count && failed < 5; ++seed) {
+  for (const std::uint64_t seed : seeds) {
     const std::string wrong = play(seed, totals);
-    if (wrong.empty()) continue;
-    ++failed;
-    INFO("replay with OURO_RAFT_SEED=" << seed << ": " << wrong);
-    CHECK(wrong.empty());
+    if (!wrong.empty()) seeds.report(seed, {wrong});
   }
   // The test would prove nothing if nothing happened.
   CAPTURE(totals.commits, totals.reads, totals.elections, totals.snapshots, totals.changes);
-  if (one) return;
+  CHECK(totals.commits > 0);
+  if (!seeds.suffice_for("raft model: every kind of event is frequent", 50)) return;
+  const std::uint64_t count = seeds.count();
   CHECK(totals.commits > 100 * count);
   CHECK(totals.reads > 100 * count);
   CHECK(totals.elections > 3 * count);

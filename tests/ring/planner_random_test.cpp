@@ -1,6 +1,5 @@
 // The planner over random sequences of changes, held to every bar of docs/internals/ring.md after
-// each change. OURO_RING_CASES=count and OURO_RING_SEED=first make it longer. A failure names its
-// seed.
+// each change.
 #include "ring/planner/bargain.hpp"
 #include "ring/planner/move_bound.hpp"
 #include "ring/planner/walks.hpp"
@@ -8,10 +7,10 @@
 #include "tests/ring/planner_case.hpp"
 #include "tests/ring/tally.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <string>
 #include <vector>
 
@@ -20,11 +19,6 @@ namespace {
 
 // Ideal loads are rounded to parts of a replica.
 constexpr double rounding = 0.005;
-
-std::uint64_t setting(const char* name, std::uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 // Lists follow from owners, so it may be that no even ring moves as few replicas as the flow does.
 bool no_ring_moves(const Problem& problem, std::int64_t most) {
@@ -87,9 +81,8 @@ void check_again_changes_nothing(PlanRequest request, const Plan& plan) {
 // Sequences of a first assignment and some changes.
 void check_changes(const CaseLimits& limits, std::uint64_t usual_count) {
   const std::int64_t percent_of_moves = limits.zones_max > 1 || limits.weight_max > 1 ? 110 : 105;
-  const std::uint64_t first = setting("OURO_RING_SEED", 1);
-  const std::uint64_t count = setting("OURO_RING_CASES", usual_count);
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  const Seeds seeds(usual_count);
+  for (const std::uint64_t seed : seeds) {
     RandomChanges changes(seed, limits);
     for (int step = 0; step < 4; ++step) {
       const PlanRequest request = changes.request();

@@ -2,9 +2,9 @@
 
 #include "engine/offline/repair.hpp"
 #include "sim/run.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
 namespace ouro::node {
@@ -16,11 +16,6 @@ constexpr std::uint64_t count_default = 10;
 constexpr Duration patience = 5s;
 // Longer than it takes to give a connection up, and to make it again.
 constexpr Duration noticed = 4s;
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-  const char* text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 SimClusterOptions shaped(std::uint64_t seed, SimClusterOptions options) {
   if (options.loops == 1) options.loops = 1 + seed % 2;
@@ -52,10 +47,8 @@ unsigned damage(sim::FileSystem& disk, const std::string& directory, const std::
 }  // namespace
 
 void play(const std::function<void(std::uint64_t seed)>& scenario) {
-  const std::uint64_t first = number_from("OURO_SIM_SEED", 1);
-  const bool one = std::getenv("OURO_SIM_SEED") != nullptr;
-  const std::uint64_t count = number_from("OURO_SCENARIO_COUNT", one ? 1 : count_default);
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+  const Seeds seeds(count_default);
+  for (const std::uint64_t seed : seeds) {
     INFO("play it again with OURO_SIM_SEED=" << seed);
     scenario(seed);
   }

@@ -1,8 +1,5 @@
 // On what the scenarios of docs/internals/scenarios.md are played: a cluster made from a seed, and
 // verbs that wait for their answer.
-//
-// OURO_SIM_SEED=N plays that seed alone, OURO_SCENARIO_COUNT=M plays M seeds from there (default 10
-// from 1).
 #pragma once
 
 #include "tests/node/outcome_text.hpp"

@@ -1,10 +1,9 @@
 // Two-phase commit with a change of leader at every step, and random schedules with faults.
-// OURO_COMMIT_COUNT=N runs N random schedules of each kind.
 #include "tests/strong/fake_bucket.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 
 namespace ouro::strong::protocol_faults_test {
 
@@ -140,13 +139,8 @@ class Bank {
   std::vector<Awaited> audits_;
 };
 
-std::uint64_t seed_count() {
-  const char* const count = std::getenv("OURO_COMMIT_COUNT");
-  return count != nullptr ? std::strtoull(count, nullptr, 10) : 20;
-}
-
 TEST_CASE("rival transactions all finish without a timeout", "[ascending][whole_request]") {
-  for (std::uint64_t seed = 1; seed <= seed_count(); ++seed) {
+  for (const std::uint64_t seed : Seeds(20)) {
     CAPTURE(seed);
     Bank bank(seed);
     bank.run(false);
@@ -155,7 +149,7 @@ TEST_CASE("rival transactions all finish without a timeout", "[ascending][whole_
 }
 
 TEST_CASE("transfers stay atomic and honest under leader changes and lost or repeated messages") {
-  for (std::uint64_t seed = 1; seed <= seed_count(); ++seed) {
+  for (const std::uint64_t seed : Seeds(20)) {
     CAPTURE(seed);
     Bank bank(seed);
     bank.run(true);

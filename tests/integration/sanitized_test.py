@@ -1,0 +1,107 @@
+#!/usr/bin/env python3
+"""Whole nodes with two event loops each, under load, through a join, a restart and a change of `n`.
+
+The stages `address` and `thread` run it on their builds. It fails if a sanitizer reports anything, if a node does not shut
+down cleanly, or if an acknowledged write is missing."""
+import concurrent.futures
+import http.client
+import itertools
+import os
+import pathlib
+import tempfile
+import threading
+import unittest
+
+from cluster import Process, commit_staged, wait_until
+
+BUCKETS = {"values": '{"watch":true}', "counts": '{"type":"counter"}', "groups": '{"type":"set"}',
+           "ordered": '{"conflict":"strong"}'}
+SECONDS = 180
+
+
+class Load:
+    """Every kind of request, through one node, until `stop` is set."""
+
+    def __init__(self, node, stop):
+        self.node, self.stop, self.acknowledged = node.clone(), stop, []
+
+    def run(self):
+        for number in itertools.count():
+            if self.stop.is_set():
+                return
+            try:
+                self.step(f"{self.node.name}-{number}")
+            except (OSError, http.client.HTTPException):  # the node is restarting
+                self.stop.wait(0.2)
+
+    def step(self, key):
+        if self.node.put(key, key, bucket="values", query="?consistency=strict").status < 300:
+            self.acknowledged.append(key)
+        self.node.put("hot", key, bucket="values", Idempotency_Key=key)
+        self.node.get("hot", bucket="values")
+        self.node.ask("GET", "/v1/kv/values?limit=10")
+        self.node.ask("POST", "/v1/kv/counts/c?add=1")
+        self.node.ask("PATCH", "/v1/kv/groups/g", f'{{"add":["{key}"],"remove":["x"]}}')
+        self.node.put(key, key, bucket="ordered")
+        self.node.delete(key, bucket="ordered")
+        self.node.ask("GET", "/v1/watch/values?timeout=100" if key.endswith("0") else "/metrics")
+
+
+class WholeNodes(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS"):
+            os.environ[name] = f"{os.environ.get(name, '')}:log_path={self.directory}/report"
+        self.processes = [Process(f"n{number}", self.directory / f"n{number}") for number in (1, 2, 3, 4)]
+        for process in self.processes:
+            process.arguments[process.arguments.index("--loops") + 1] = "2"
+        self.addCleanup(self.shut_down)
+
+    def shut_down(self):
+        codes = [process.stop() for process in self.processes]
+        self.assertEqual("".join(path.read_text()[:20_000] for path in self.directory.glob("report*")), "")
+        self.assertEqual(set(codes) - {0, None}, set(), [process.text() for process in self.processes])
+
+    def configure(self, bucket, properties):
+        node = self.processes[0].node
+        wait_until(lambda: node.ask("PUT", f"/v1/buckets/{bucket}", properties).status < 300, SECONDS, bucket)
+        wait_until(lambda: node.ask("GET", "/v1/cluster").json()["change"] is None, SECONDS, "the change ends")
+
+    def join(self, processes):
+        for process in processes:
+            process.start("--join", self.processes[0].peer)
+        commit_staged(self.processes[0].node)
+
+    def test_nodes_serve_and_change_without_a_report(self):
+        first, second, third, fourth = self.processes
+        first.start()
+        self.join([second, third])
+        for bucket, properties in BUCKETS.items():
+            self.configure(bucket, properties)
+        stop = threading.Event()
+        loads = [Load(process.node, stop) for process in (first, second, third)]
+
+        def await_progress():
+            before = [len(load.acknowledged) for load in loads]
+            wait_until(lambda: all(len(load.acknowledged) > count + 10 for load, count in zip(loads, before)),
+                       SECONDS, "every node acknowledges writes")
+
+        with concurrent.futures.ThreadPoolExecutor(len(loads)) as pool:
+            running = [pool.submit(load.run) for load in loads]
+            try:
+                await_progress()
+                self.assertEqual(third.stop(), 0, third.text())
+                third.start()
+                self.join([fourth])
+                self.configure("values", '{"n":4}')
+                await_progress()
+            finally:
+                stop.set()
+            for each in running:
+                each.result()
+        for key in itertools.chain.from_iterable(load.acknowledged for load in loads):
+            self.assertEqual(fourth.node.get(key, bucket="values", query="?consistency=strict").body, key.encode())
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -143,6 +143,7 @@ enum class FailureCode : std::uint8_t {
   bad_body,           ///< The value is not what the operation takes, such as a JSON object.
   too_large,          ///< A document or a set update would exceed a limit.
   overflow,           ///< A counter would leave the signed 64-bit range.
+  overdue,            ///< Between nodes: WriteOrder::not_after has passed; nothing was done.
 };
 
 /// Why a request has no good answer, and what is known of its effect.

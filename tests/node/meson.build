@@ -30,6 +30,7 @@ suites += {'node': [
     'cluster_test.cpp',
     'hint_test.cpp',
     'key_report_test.cpp',
+    'late_write_test.cpp',
     'list_test.cpp',
     'message_bytes_test.cpp',
     'readiness_test.cpp',

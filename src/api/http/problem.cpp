@@ -17,6 +17,7 @@ Meaning meaning_of(kv::FailureCode code) {
     case kv::FailureCode::quorum_not_met:
       return {503, "quorum_not_met"};
     case kv::FailureCode::timeout:
+    case kv::FailureCode::overdue:
       return {504, "timeout"};
     case kv::FailureCode::overloaded:
       return {503, "overloaded"};

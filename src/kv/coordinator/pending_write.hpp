@@ -86,6 +86,8 @@ struct PendingWrite {
   bool repeats = false;
   /// It was decided without a majority of the replicas, and their votes will not correct that.
   bool read_too_few = false;
+  /// A coordinator's clock was past the deadline, so it is forwarded without WriteOrder::not_after.
+  bool clocks_differ = false;
 
   // Commit and replicate.
   Coordinated local;

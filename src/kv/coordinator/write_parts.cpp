@@ -187,7 +187,13 @@ Failure left_to_next(Failure failure) {
   return failure;
 }
 
-Failure commit_failure(const Error& error, const Placed& placed, const WriteDemands& demands) {
+Failure commit_failure(const Error& error, const Lateness& lateness, const Placed& placed,
+                       const WriteDemands& demands) {
+  if (lateness.overdue) {
+    Failure failure = too_late(0, demands.w, false);
+    failure.code = FailureCode::overdue;
+    return failure;
+  }
   // Another replica must coordinate, or the same under a newer view.
   if (error.code == ErrorCode::stale_epoch || error.code == ErrorCode::unreachable)
     return stale_epoch(placed.view->epoch(), false);

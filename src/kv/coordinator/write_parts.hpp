@@ -72,7 +72,8 @@ Failure still_behind();
 /// With the code on which the origin, of any release, tries the next coordinator.
 Failure left_to_next(Failure failure);
 /// Of a write that its home loop did not queue, or failed to make durable.
-Failure commit_failure(const Error& error, const Placed& placed, const WriteDemands& demands);
+Failure commit_failure(const Error& error, const Lateness& lateness, const Placed& placed,
+                       const WriteDemands& demands);
 /// What to say of a write whose coordinator was asked and did not answer. Nothing: it has certainly
 /// not heard of it.
 std::optional<Failure> lost_on_its_way(const Error& error);

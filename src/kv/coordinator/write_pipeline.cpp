@@ -1,6 +1,7 @@
 #include "kv/coordinator/write_pipeline.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/names.hpp"
 #include "kv/coordinator/catch_up.hpp"
 #include "kv/coordinator/typed_orders.hpp"
@@ -300,7 +301,11 @@ void WritePipeline::fail(const WritePtr& write, const Failure& failure) {
 void WritePipeline::forward(writing::Group group, const Nursery::Ticket& work) {
   OpenSpan span = tracer_.begin(group.writes.front()->order.trace, "forward", SpanKind::client);
   Packer packer = Packer::of_requests(BundleKind::together, group.writes.size());
+  const WallTime not_after = with_.clocks.span().by(group.deadline).earliest;
   for (const WritePtr& write : group.writes) {
+    const bool dated =
+        !write->clocks_differ && write->placed.view->supports(Feature::write_sessions);
+    write->order.not_after = dated ? not_after : 0;
     Message request = encode(write->order);
     if (span && write == group.writes.front()) add_trace(request, span.context());
     packer.add(std::move(request));
@@ -337,6 +342,9 @@ void WritePipeline::on_forwarded(writing::GroupCall& call, const Result<Message>
         write->finish(lost ? *lost : writing::unreadable(outcome.error()));
       else if (*outcome)
         write->finish(std::move(*outcome));
+      else if (outcome->error().code == FailureCode::overdue &&
+               !std::exchange(write->clocks_differ, true))
+        forward(writing::group_of_one(write, writing::node_of(group)), call.work);
       else
         reroute(write, outcome->error());
     }
@@ -400,6 +408,7 @@ void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
     check(write->placed.replicas.contains(with_.self) != (write->elsewhere != nullptr));
     local->deadline = write->deadline;
     local->time = time;
+    if (write->from_peer) local->not_after = write->order.not_after;
     local->replicated = writing::has_others(write->placed.replicas, with_.self);
     local->also_replaces = write->also_replaces;
     local->typed = write->typed;
@@ -442,7 +451,8 @@ void WritePipeline::on_progress(Commit& commit, std::vector<WriteProgress> repor
     else if (report.announced)  // and this report has overtaken the first
       write->own_answer = std::make_unique<writing::Answer>(std::move(own));
     else
-      reroute(write, writing::commit_failure(own.status.error(), write->placed, write->demands));
+      reroute(write, writing::commit_failure(own.status.error(), report.lateness, write->placed,
+                                             write->demands));
   }
 }
 

@@ -54,7 +54,7 @@ class KeyWriter::Group {
   virtual ~Group() = default;
 
   /// Checks a member before the gate does.
-  virtual Status precheck(const Member& /*member*/) { return {}; }
+  virtual Status precheck(const Member& /*member*/, Instant /*now*/) { return {}; }
   /// Returns whether the member has added a change.
   virtual Result<bool> decide(std::size_t index, Changes& changes) = 0;
   virtual void queued(std::span<const std::size_t> /*indexes*/) {}
@@ -97,8 +97,12 @@ class KeyWriter::WriteGroup final : public Group {
     }
   }
 
-  // Unlike the gate's busy, this error makes the origin try every other replica.
-  Status precheck(const Member& member) override {
+  Status precheck(const Member& member, Instant now) override {
+    LocalWrite& write = writes_[static_cast<std::size_t>(&member - members.data())];
+    write.lateness.overdue =
+        write.not_after != 0 && write.time && write.time->by(now).latest > write.not_after;
+    if (write.lateness.overdue) return begun_too_late();
+    // Unlike the gate's busy, this error makes the origin try every other replica.
     return member.hold ? writer_.parts_.reader.rebuilding().check(member.arc) : Status();
   }
 
@@ -130,7 +134,8 @@ class KeyWriter::WriteGroup final : public Group {
     for (const std::size_t i : indexes) {
       const Status& status = members[i].status;
       if (!status) results_[i].reset();
-      reports.push_back({i, std::move(results_[i]), status, members[i].announced});
+      reports.push_back(
+          {i, std::move(results_[i]), status, members[i].announced, writes_[i].lateness});
     }
     progress_(std::move(reports));
   }
@@ -308,7 +313,7 @@ Status KeyWriter::admit(Group& group, Member& member, Instant now) {
   if (member.hold)
     if (const Status loaded = gate_.load_now(member.arc, member.hold->key()); !loaded)
       return not_begun(loaded.error());
-  if (Status fit = group.precheck(member); !fit) return fit;
+  if (Status fit = group.precheck(member, now); !fit) return fit;
   // After loading, not before: a change that a clock read on this loop does not show is not let in.
   return gate_.admit(member.arc, member.epoch);
 }

@@ -46,6 +46,11 @@ struct Coordinated {
   std::shared_ptr<const TypedResult> typed{};  ///< If LocalWrite::typed was set.
 };
 
+/// Why a write failed with ErrorCode::timeout, if its deadline on this node was not the reason.
+struct Lateness {
+  bool overdue = false;  ///< LocalWrite::not_after has passed.
+};
+
 /// A client's write as its coordinator carries it out: a value, or none to delete. A delete that
 /// has an idempotency key is a value that is `removed`.
 struct LocalWrite {
@@ -73,6 +78,8 @@ struct LocalWrite {
   std::vector<Sibling> newer_values{};
   /// Of a document or a counter. `value` is then the request, and is not stored.
   std::shared_ptr<const TypedWrite> typed{};
+  WallTime not_after = 0;  ///< As WriteOrder::not_after. Needs `time`.
+  Lateness lateness{};     ///< Set when the write is rejected, for WriteProgress.
 };
 
 /// A frame from another replica, and where it belongs.
@@ -106,6 +113,7 @@ struct WriteProgress {
   std::optional<Coordinated> coordinated{};  ///< In the first report, unless the write failed.
   std::optional<Status> status{};            ///< In the last report.
   bool announced = false;                    ///< This is the second of two reports.
+  Lateness lateness{};
 };
 using ProgressHandler = UniqueFunction<void(std::vector<WriteProgress>)>;
 /// Gets the results of a group of frames, in their order.

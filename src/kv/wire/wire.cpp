@@ -17,7 +17,7 @@ using proto::pack;
 using proto::undecodable;
 using proto::unpack;
 
-constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::overflow);
+constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::overdue);
 
 // The fields of messages.proto.
 namespace request_tag {
@@ -33,7 +33,8 @@ constexpr std::uint32_t bucket = proto::bytes(16), key = proto::bytes(17),
                         meta = proto::bytes(28), last_resort = proto::number(29),
                         restored_expiry = proto::fixed64(30), keep_ttl = proto::number(31),
                         is_record = proto::number(32), update = proto::number(33),
-                        origin = proto::number(34), scope = proto::number(35);
+                        origin = proto::number(34), scope = proto::number(35),
+                        not_after = proto::fixed64(36);
 }
 namespace write_reply_tag {
 constexpr std::uint32_t failure = proto::number(1), detail = proto::bytes(2),
@@ -186,7 +187,7 @@ Message encode(const WriteOrder& order) {
   const std::size_t text_size = order.name.bucket.size() + order.name.key.size() +
                                 order.content_type.size() + context.size() +
                                 terms.idempotency_key.size() + order.meta.size();
-  Message message = pack(MessageKind::write, 21, text_size, [&](proto::FieldWriter& out) {
+  Message message = pack(MessageKind::write, 22, text_size, [&](proto::FieldWriter& out) {
     out.put(request_tag::epoch, order.epoch);
     out.put(write_tag::bucket, order.name.bucket);
     out.put(write_tag::key, order.name.key);
@@ -207,9 +208,11 @@ Message encode(const WriteOrder& order) {
     out.put(write_tag::keep_ttl, terms.keep_ttl);
     out.put(write_tag::is_record, order.is_record);
     out.put(write_tag::update, static_cast<std::uint32_t>(order.update));
-    if (!order.origin) return;
-    out.put(write_tag::origin, 1 + static_cast<std::uint32_t>(*order.origin));
-    if (terms.scope) out.put(write_tag::scope, 1 + static_cast<std::uint32_t>(*terms.scope));
+    if (order.origin) {
+      out.put(write_tag::origin, 1 + static_cast<std::uint32_t>(*order.origin));
+      if (terms.scope) out.put(write_tag::scope, 1 + static_cast<std::uint32_t>(*terms.scope));
+    }
+    out.put(write_tag::not_after, order.not_after);
   });
   if (!order.value.empty()) message.attachment.push_back(order.value);
   return message;
@@ -231,6 +234,7 @@ Result<WriteOrder> decode_write(const MessageView& message) {
     if (field.tag == write_tag::context_token) context = field.text;
     if (field.tag == write_tag::meta) order.meta = field.text;
     if (field.tag == write_tag::last_resort) order.last_resort = field.value != 0;
+    if (field.tag == write_tag::not_after) order.not_after = field.value;
     take_term(field, order);
   });
   if (!read) result = undecodable(message);

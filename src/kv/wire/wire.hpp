@@ -38,6 +38,9 @@ struct WriteOrder {
   TraceContext trace{};
   /// The region of the node that received the request. Only in a cluster with regions.
   std::optional<cluster::RegionId> origin{};
+  /// When the origin stops waiting, by the cluster's time; 0: not stated. The timeout of a message
+  /// starts when it is received, so it does not cover the time in a paused node's socket.
+  WallTime not_after = 0;
 };
 
 /// Asks the receiver of an ApplyOrder to pass it on to the other replicas of its region.

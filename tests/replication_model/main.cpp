@@ -3,6 +3,7 @@
 #include "dot_journal.hpp"
 #include "region_experiments.hpp"
 #include "search.hpp"
+#include "session_experiments.hpp"
 #include "stream_experiments.hpp"
 
 #include <algorithm>
@@ -15,7 +16,7 @@ namespace {
 constexpr std::string_view usage =
     "usage: scripts/replication_model [--walks N] [--seed N] [EXPERIMENT...]\n"
     "Runs all experiments, or the named ones with their traces. --walks and --seed apply to the\n"
-    "random walks of the correct rules. `regions` and `streams` name groups of experiments.\n";
+    "random walks of the correct rules. `regions`, `streams` and `sessions` name groups of them.\n";
 
 struct Experiment {
   std::string_view name;  ///< A counterexample's name begins with T.
@@ -93,10 +94,11 @@ const std::vector<Experiment> experiments{
      long_walk},
 };
 
-/// The experiments of the separate models of regions and streams.
+/// The experiments of the separate models of regions, streams and sessions.
 regions::Experiments separate_experiments() {
   regions::Experiments all = regions::all_experiments();
   all.insert(all.end(), streams::all_experiments().begin(), streams::all_experiments().end());
+  all.insert(all.end(), sessions::all_experiments().begin(), sessions::all_experiments().end());
   return all;
 }
 
@@ -122,9 +124,10 @@ std::optional<Options> parse(std::span<char*> arguments) {
       if (++i == arguments.size() || !parse_number(arguments[i], number)) return std::nullopt;
       continue;
     }
-    if (word == "regions" || word == "streams") {
-      const auto& group =
-          word == "regions" ? regions::all_experiments() : streams::all_experiments();
+    if (word == "regions" || word == "streams" || word == "sessions") {
+      const auto& group = word == "regions"   ? regions::all_experiments()
+                          : word == "streams" ? streams::all_experiments()
+                                              : sessions::all_experiments();
       options.separate.insert(options.separate.end(), group.begin(), group.end());
       continue;
     }

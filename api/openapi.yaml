@@ -48,6 +48,7 @@ x-shared:
     Ouro-Type: &type { schema: { enum: [document, counter, set] }, description: "The bucket's type, unless that is value." }
     Ouro-Replicas: { required: true, schema: { type: string, pattern: "^[0-9]+/[0-9]+$" }, description: "Replicas that responded, out of all replicas." }
     Ouro-Primaries: { required: true, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of the responding replicas are primaries. }
+    Ouro-Time: &time { schema: { type: string, pattern: "^[0-9]+$" }, description: "The cluster's time in microseconds since 1970, for a batch and for a write with an Idempotency-Key." }
     Ouro-Epoch: { required: true, schema: { type: string, pattern: "^[0-9]+$" } }
     Ouro-Siblings: { schema: { type: string, pattern: "^[0-9]+$" }, description: "The number of concurrent values, if there are several." }
     Server-Timing: { schema: { type: string, pattern: "(^|, )total;dur=[0-9.]+$" }, description: "Latency in milliseconds for the stages queue, coordinate, replica, storage and total. The stages overlap." }
@@ -120,6 +121,7 @@ paths:
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/retry" }
         - { $ref: "#/components/parameters/if_fence" }
         - { $ref: "#/components/parameters/if_match" }
         - { $ref: "#/components/parameters/if_none_match" }
@@ -159,6 +161,7 @@ paths:
         - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/retry" }
         - { $ref: "#/components/parameters/expected_type" }
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" }, description: "Seconds until expiry; 0 means never. It applies to a document only if the patch creates it. In a set it applies to each added member; with keep, a member that exists keeps its expiry." }
       requestBody:
@@ -196,6 +199,7 @@ paths:
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/context" }
         - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/retry" }
         - { $ref: "#/components/parameters/if_fence" }
         - { $ref: "#/components/parameters/if_match" }
         - { $ref: "#/components/parameters/if_none_match" }
@@ -227,6 +231,7 @@ paths:
         - { $ref: "#/components/parameters/expected_type" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/retry" }
         - { $ref: "#/components/parameters/if_fence" }
         - { $ref: "#/components/parameters/if_match" }
         - { $ref: "#/components/parameters/if_none_match" }
@@ -284,6 +289,7 @@ paths:
         - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/timeout" }
         - { $ref: "#/components/parameters/idempotency" }
+        - { $ref: "#/components/parameters/retry" }
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" } }
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
         - { name: X-Forwarded-Prefix, in: header, schema: { type: string }, description: The path prefix of a proxy; it is prepended to Location. }
@@ -306,6 +312,7 @@ paths:
         code batch_full. Request those keys again. Operations on the same key run in request order.
       parameters:
         - { name: Idempotency-Key, in: header, schema: { type: string }, description: Makes every write of the batch safe to retry unless it has its own idempotency_key. }
+        - { $ref: "#/components/parameters/retry" }
       requestBody:
         required: true
         content:
@@ -315,6 +322,7 @@ paths:
       responses:
         "200":
           description: One result per operation in request order.
+          headers: { Ouro-Time: *time }
           content:
             application/json:
               schema: { $ref: "#/components/schemas/BatchResults" }
@@ -1395,7 +1403,8 @@ components:
     if_match: { name: If-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed unless the key has one of these ETags; * is any." }
     if_none_match: { name: If-None-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed if the key has one of these ETags; * is any." }
     expected_type: { name: Ouro-Type, in: header, schema: { enum: [document, counter, set] }, description: "The bucket rejects the request with 409 wrong_type if it has another type. Send it with the PATCH of a set, which is also a valid patch of a document." }
-    idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: A write that is retried with the same key is applied only once. }
+    idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: "A write that is retried with the same key is applied only once. A key of the form o1.SESSION.BIRTH gets 409 attempt_too_old if it may have been forgotten." }
+    retry: { name: Ouro-Retry, in: header, schema: { enum: ["1"] }, description: An earlier attempt with this idempotency key may have been applied. }
 
   responses:
     Problem:
@@ -1453,6 +1462,7 @@ components:
         indeterminate: { type: boolean, description: "The write may or may not have taken effect." }
         acked: { $ref: "#/components/schemas/Count" }
         needed: { $ref: "#/components/schemas/Count" }
+        birth: { $ref: "#/components/schemas/Count" }
         request_id: { type: string }
         trace_id: { type: string, pattern: "^[0-9a-f]{32}$", description: The trace ID if the request had a traceparent. }
     Verb: { enum: [read, write, delete, list, watch, lock, bucket_admin, monitor, metrics, cluster, backup, auth] }

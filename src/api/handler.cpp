@@ -238,6 +238,8 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
     return reject(deny_route({*caller, head, asked.request_id}, named->name), asked, response);
   if (const auto problem = problem_with_headers(head, *match->route))
     return reject(*problem, asked, response);
+  if (route.method != HttpMethod::get && head.field("Idempotency-Key").data() != nullptr)
+    asked.time = services_.clock.wall();
   OpenSpan span = follow(head, *match->route, asked);
   Call call{services_,  request, std::move(named->name), std::move(named->query), std::move(asked),
             unpacking_, unsent_, *std::move(caller)};

@@ -26,6 +26,7 @@ kv_units = {
     'model/read_scope.cpp',
     'model/record.cpp',
     'model/retries.cpp',
+    'model/sessions.cpp',
     'model/set_sketch.cpp',
     'model/shown.cpp',
     'model/stamp.cpp',

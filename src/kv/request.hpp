@@ -34,6 +34,13 @@ struct KeyName {
   std::string key;
 };
 
+/// What the sender of a write with a session's idempotency key knows of its earlier attempts.
+enum class Attempt : std::uint8_t {
+  first,
+  retry,   ///< One may have been applied.
+  replay,  ///< A node moves a stored value. Its key counts as opaque, so its age does not matter.
+};
+
 /// What a client may demand of a write beyond W. What is absent is as the bucket says.
 struct WriteTerms {
   std::optional<unsigned> pw{};  ///< How many of W must be primaries.
@@ -48,6 +55,7 @@ struct WriteTerms {
   /// The value takes over the expiry of the values that it replaces, if there are any.
   bool keep_ttl = false;
   std::optional<cluster::Scope> scope{};  ///< Where W and `pw` are counted.
+  Attempt attempt = Attempt::first;
 };
 
 /// What a Put does with its value. Failure wrong_type if the bucket's type lacks the operation.
@@ -144,6 +152,7 @@ enum class FailureCode : std::uint8_t {
   too_large,          ///< A document or a set update would exceed a limit.
   overflow,           ///< A counter would leave the signed 64-bit range.
   overdue,            ///< Between nodes: WriteOrder::not_after has passed; nothing was done.
+  attempt_too_old,    ///< The key may have forgotten this request; this attempt did nothing.
 };
 
 /// Why a request has no good answer, and what is known of its effect.
@@ -154,6 +163,7 @@ struct Failure {
   bool indeterminate = false;  ///< Writes: it may or may not have taken effect, now or later.
   unsigned acknowledged = 0;   ///< Replicas known to have it, or that answered.
   unsigned needed = 0;
+  WallTime birth = 0;  ///< With attempt_too_old: one that the key would accept of a new session.
 };
 
 template <class T>

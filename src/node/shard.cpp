@@ -52,7 +52,7 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
       tracer(on.clock(), on.random(), parts.spans),
       pulse(on.clock().now()),
       home({parts.db, parts.reader, on.clock(), parts.self, at, parts.map, &parts.fence,
-            &statistics, &parts.metadata}),
+            &statistics, &parts.metadata, &parts.horizon}),
       source({parts.db,
               home,
               parts.transfer_lane,

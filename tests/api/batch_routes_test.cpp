@@ -46,6 +46,23 @@ TEST_CASE("an operation of a batch is read as the request that it stands for") {
   CHECK(bench.coordinator.removed->name.key == "?&");
 }
 
+TEST_CASE("the operations of a retried batch are retries, and may be too old", "[sessions]") {
+  Bench bench;
+  kv::Failure failure;
+  failure.code = kv::FailureCode::attempt_too_old;
+  failure.birth = 1'700'000'000'000'001;
+  bench.coordinator.written = failure;
+  const HttpResponse response = bench.ask(
+      HttpMethod::post, "/v1/batch",
+      R"({"ops":[{"op":"put","bucket":"b","key":"k","value":"v","idempotency_key":"once"}]})",
+      {{"Content-Type", "application/json"}, {"Ouro-Retry", "1"}});
+  CHECK(bench.coordinator.had_put.value().terms.attempt == kv::Attempt::retry);
+  CHECK_FALSE(response.fields.find("Ouro-Time").empty());
+  const Json rejected = Json::parse(response.body.view())["results"][0];
+  CHECK(rejected["code"] == "attempt_too_old");
+  CHECK(rejected["birth"] == failure.birth);
+}
+
 TEST_CASE("a result says what a single answer would have said") {
   Bench bench;
   const std::string get = R"({"op":"get","bucket":"b","key":"k"})";

@@ -54,6 +54,16 @@ TEST_CASE("all terms of a write reach the coordinator") {
   CHECK(code_of(put(bench, "x", {{"Ouro-TTL", "1m"}})) == "bad_ttl");
 }
 
+TEST_CASE("Ouro-Retry reaches the coordinator, and a keyed write learns the time", "[sessions]") {
+  Bench bench;
+  CHECK(put(bench, "x", {}).fields.find("Ouro-Time").empty());
+  CHECK_FALSE(put(bench, "x", {{"Idempotency-Key", "once"}}).fields.find("Ouro-Time").empty());
+  CHECK(bench.coordinator.had_put.value().terms.attempt == kv::Attempt::first);
+  put(bench, "x", {{"Idempotency-Key", "once"}, {"Ouro-Retry", "1"}});
+  CHECK(bench.coordinator.had_put.value().terms.attempt == kv::Attempt::retry);
+  CHECK(code_of(put(bench, "x", {{"Ouro-Retry", "yes"}})) == "bad_idempotency_key");
+}
+
 TEST_CASE("Ouro-TTL: keep reaches the coordinator in place of a TTL") {
   Bench bench;
   put(bench, "x", {{"Ouro-TTL", "keep"}});

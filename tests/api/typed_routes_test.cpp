@@ -160,7 +160,8 @@ TEST_CASE("the failures of typed writes have their own codes") {
            {kv::FailureCode::wrong_type, "409 wrong_type"},
            {kv::FailureCode::bad_body, "400 bad_body"},
            {kv::FailureCode::too_large, "413 value_too_large"},
-           {kv::FailureCode::overflow, "409 overflow"}}) {
+           {kv::FailureCode::overflow, "409 overflow"},
+           {kv::FailureCode::attempt_too_old, "409 attempt_too_old"}}) {
     node.coordinator.written = kv::Failure{code, "why"};
     CHECK(node.outcome(HttpMethod::patch, "", "{}") == expected);
   }

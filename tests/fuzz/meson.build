@@ -10,6 +10,7 @@ fuzz_targets = {
   'http_codec': [net],
   'import': [import_formats, json],
   'liveness': [cluster],
+  'record': [kv],
   'strong_messages': [strong],
   'tls': [net],
   'strong_request': [api],

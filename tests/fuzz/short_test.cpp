@@ -4,9 +4,12 @@
 //
 // The targets check by themselves, and end the process if something is wrong; the sanitizers see
 // what they cannot.
+#include "base/coding.hpp"
 #include "base/random.hpp"
 #include "cluster/state/command_codec.hpp"
 #include "cluster/swim/coding.hpp"
+#include "kv/model/object.hpp"
+#include "kv/model/types/share.hpp"
 #include "net/tls/certificate_authority.hpp"
 #include "strong/model/encoding.hpp"
 #include "tests/fuzz/backup_corpus.hpp"
@@ -31,6 +34,7 @@ int fuzz_frame(const std::uint8_t* data, std::size_t size);
 int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
 int fuzz_import(const std::uint8_t* data, std::size_t size);
 int fuzz_liveness(const std::uint8_t* data, std::size_t size);
+int fuzz_record(const std::uint8_t* data, std::size_t size);
 int fuzz_tls(const std::uint8_t* data, std::size_t size);
 int fuzz_strong_messages(const std::uint8_t* data, std::size_t size);
 int fuzz_strong_request(const std::uint8_t* data, std::size_t size);
@@ -165,6 +169,23 @@ TEST_CASE("whatever strangers send is refused or read, and harms nothing") {
   ping.target = NodeId(1);
   for (const std::uint32_t id : {2, 3}) ping.records.emplace_back().id = NodeId(id);
   play(fuzz_liveness, {std::string(1, '\0') + encode(ping), std::string(30, '\0')}, 3'000);
+}
+
+TEST_CASE("damaged records of objects and keys of sessions are rejected or read") {
+  kv::Sibling entry;
+  entry.dot = {{NodeId{1}, 1}, 3};
+  entry.idempotency_key = "o1.00000000000000ff.1700000000000001";
+  entry.tag = {255, 1'700'000'000'000'001, true};
+  entry.horizon = 5;
+  entry.receipts = {{1, 2, {{NodeId{1}, 1}, 1}, 3}, {4, 5, {{NodeId{1}, 1}, 2}, 6, {7, 8}}};
+  const std::string record(kv::encode_record_head({entry}, {}).view());
+  Reader reader(std::string_view(record).substr(5));
+  kv::CounterEntry counter{kv::Share{1, {1, 1}, {1, 2}, 7}, {}, {}, {}, 5};
+  counter.recent = {{1, 1, {1, 1}, 3, 6}, {2, 1, {1, 2}, 4, 6, false, entry.tag}};
+  play(fuzz_record,
+       {record.front() + std::string(reader.sized()), kv::encode_counter_entry(counter),
+        entry.idempotency_key},
+       6'000);
 }
 
 TEST_CASE("damaged messages and rows of strong buckets are refused or read") {

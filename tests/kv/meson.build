@@ -88,6 +88,7 @@ suites += {'kv': [
     'wire_test.cpp',
     'shown_test.cpp',
     'retries_test.cpp',
+    'sessions_test.cpp',
     'home_many_test.cpp',
     'home_retries_test.cpp',
     'home_traces_test.cpp',

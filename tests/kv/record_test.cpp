@@ -15,7 +15,8 @@ bool identical(const Sibling& a, const Sibling& b) {
   return a.dot == b.dot && a.stamp == b.stamp && a.content_type == b.content_type &&
          a.value.view() == b.value.view() && a.expires == b.expires && a.meta == b.meta &&
          a.idempotency_key == b.idempotency_key && a.receipts == b.receipts &&
-         a.removed == b.removed && a.stamp_lead == b.stamp_lead;
+         a.removed == b.removed && a.stamp_lead == b.stamp_lead && a.tag == b.tag &&
+         a.horizon == b.horizon;
 }
 
 bool identical(const Object& a, const Object& b) {
@@ -136,7 +137,7 @@ TEST_CASE("every truncation and every addition is noticed") {
 
 TEST_CASE("a record of another version is refused by name") {
   std::string bytes(joined(encode_record(sample())).view());
-  bytes[0] = GENERATE('\x01', '\x05');
+  bytes[0] = GENERATE('\x01', '\x06');
   const Result<Object> read = decode_record(SharedBytes(std::move(bytes)));
   REQUIRE_FALSE(read);
   CHECK(read.error().code == ErrorCode::unsupported);

@@ -21,6 +21,11 @@ std::optional<EarlierWrite> found(const std::vector<Sibling>& live, const Siblin
   return find_earlier(live, value, 0);
 }
 
+std::vector<Receipt> receipts_for(const std::vector<Sibling>& live, const DotSet& covered,
+                                  std::uint64_t now) {
+  return inherit(live, covered, {now}).receipts;
+}
+
 const Dot a = dot(n0, 1), b = dot(n0, 2), c = dot(n1, 1);
 
 TEST_CASE("a retry finds its own write by the idempotency key") {
@@ -38,7 +43,7 @@ TEST_CASE("late records suppress other attempts as the write that stands behind 
   again.stamp = Stamp{replaced.stamp.packed + 1};
   again.receipts = receipts_for({named(dot(n1, 9), "order-0")}, DotSet{dot(n1, 9)}, 0);
   const auto suppressed = [&](const std::vector<Sibling>& live) {
-    const std::optional<LateRecords> late = late_records(live, {replaced}, 0);
+    const std::optional<LateRecords> late = late_records(live, {replaced}, {});
     std::vector<Sibling> all = live;
     all.insert(all.end(), {late.value().entry, again});
     return replaced_attempts(all, 0).contains(c);
@@ -53,8 +58,8 @@ TEST_CASE("late records suppress other attempts as the write that stands behind 
 TEST_CASE("records that have lapsed are not kept late") {
   const Sibling replaced = named(a, "order-1");
   const std::uint64_t end = date_of(replaced) + remains_time;
-  CHECK(late_records({}, {replaced}, end - 1).value().entry.expires == end);
-  CHECK_FALSE(late_records({}, {replaced}, end));
+  CHECK(late_records({}, {replaced}, {end - 1}).value().entry.expires == end);
+  CHECK_FALSE(late_records({}, {replaced}, {end}));
 }
 
 TEST_CASE("writes without an idempotency key are never taken for each other") {

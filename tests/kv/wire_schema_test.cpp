@@ -71,6 +71,7 @@ TEST_CASE("a forwarded write has the bytes of its schema") {
     proto.set_origin(draw.flag() ? 0 : draw.below(64));
     if (proto.origin() != 0) proto.set_scope(draw.below(4));
     proto.set_not_after(draw.number());
+    proto.set_attempt(draw.below(3));
     const Result<WriteOrder> order = decode_write(received(MessageKind::write, proto));
     REQUIRE(order);
     CHECK(encode(*order).meta == proto.SerializeAsString());
@@ -91,7 +92,8 @@ TEST_CASE("the reply to a forwarded write has the bytes of its schema") {
     wire::WriteReply proto;
     proto.set_acknowledged(draw.number32());
     if (draw.flag()) {
-      proto.set_failure(1 + draw.below(17));
+      proto.set_failure(1 + draw.below(18));
+      proto.set_birth(draw.number());
       proto.set_detail(draw.text());
       proto.set_retryable(draw.flag());
       proto.set_indeterminate(draw.flag());

@@ -1,11 +1,14 @@
 // A write that was delayed, on a paused node or elsewhere, does not replace what came after it.
+#include "client/sdk/write_session.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/model/sessions.hpp"
 #include "kv/wire/wire.hpp"
 #include "sim/run.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/typed_buckets.hpp"
 #include "tests/support/catch.hpp"
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -21,16 +24,40 @@ kv::Put value_put(std::string value) {
   return {{"b", "k"}, SharedBytes(std::move(value)), "text/plain", {}, {}, {}};
 }
 
+enum class Kind : std::uint8_t { value, deleted, document, counter };
+
+/// The key of each kind, and write number `number` of it. Number 0 of Kind::deleted is a delete.
+kv::Put write_of(Kind kind, unsigned number) {
+  const std::string text = std::to_string(number);
+  if (kind == Kind::value) return value_put(text);
+  if (kind == Kind::deleted) return value_put(number == 0 ? "" : text);
+  kv::Put put = value_put(kind == Kind::counter ? "1" : R"({"f":)" + text + "}");
+  put.name.bucket = kind == Kind::counter ? "counters" : "documents";
+  put.update = kind == Kind::counter ? kv::Update::add : kv::Update::patch;
+  return put;
+}
+
+/// What the key holds after the writes 0 to `last`, each applied once and in this order.
+std::string expected(Kind kind, unsigned last) {
+  if (kind == Kind::counter) return std::to_string(last + 1);
+  return std::string(write_of(kind, last).value.view());
+}
+
+kv::Put keyed(kv::Put put, const sdk::Session& session, kv::Attempt attempt = kv::Attempt::first) {
+  put.terms.idempotency_key = sdk::WriteAttempts(session).key();
+  put.terms.attempt = attempt;
+  return put;
+}
+
 /// A cluster in which every clock has been steady for long enough to evict by it.
 struct Cluster {
-  explicit Cluster(unsigned nodes) : world(1, options(nodes)) {
+  Cluster() : world(1, options()) {
     REQUIRE(create_typed_buckets(world));
     pass(130s);
   }
 
-  static SimClusterOptions options(unsigned nodes) {
+  static SimClusterOptions options() {
     SimClusterOptions made;
-    made.nodes = nodes;
     made.conflicts = cluster::Conflicts::lww;
     return made;
   }
@@ -43,9 +70,41 @@ struct Cluster {
     return {placed.replicas.writes.begin(), placed.replicas.writes.end()};
   }
 
+  /// An empty value stands for a delete.
+  Task<Response> send(NodeId at, kv::Put request, Duration time) {
+    if (!request.value.empty()) return world.put(at, std::move(request), time);
+    return world.remove(at, {request.name, {}, request.w, {}, request.terms}, time);
+  }
   Response put(NodeId at, kv::Put request, Duration time = 1s) {
-    return sim::run(world.scheduler(), sim::outside, world.put(at, std::move(request), time), 1min)
+    return sim::run(world.scheduler(), sim::outside, send(at, std::move(request), time), 2min)
         .value();
+  }
+
+  /// Forwards the write from `origin` to the replica `to`. Returns whether it succeeded.
+  bool coordinate(NodeId origin, NodeId to, const kv::Put& put) {
+    kv::WriteOrder order;
+    order.epoch = world.node(origin).metadata().view()->epoch();
+    order.name = put.name;
+    order.value = put.value;
+    order.terms = put.terms;
+    order.update = put.update;
+    sim::SimWorld& machine = world.machine(origin).world();
+    Loop& loop = machine.loop(0);
+    const Instant deadline = loop.clock().now() + 500ms;
+    const auto reply =
+        sim::run(world.scheduler(), machine.life(),
+                 loop.peers().call(to, PeerLane::foreground, kv::encode(order), deadline), 1s);
+    return reply && *reply && kv::decode_write_reply(**reply).value().has_value();
+  }
+
+  sdk::Session new_session() { return {++sessions, world.clock().wall()}; }
+
+  /// The writes `first` to `last`, each in a session of its own.
+  void crowd(NodeId at, Kind kind, unsigned first, unsigned last) {
+    for (unsigned number = first; number <= last; ++number) {
+      const Response response = put(at, keyed(write_of(kind, number), new_session()), 3s);
+      REQUIRE((response && response->has_value()));
+    }
   }
 
   /// The value once the replicas have converged; "absent" if there is none.
@@ -59,12 +118,13 @@ struct Cluster {
   }
 
   SimCluster world;
+  std::uint64_t sessions = 0;
 };
 
 bool succeeded(const Response& response) { return response && response->has_value(); }
 
 TEST_CASE("a forwarded write that arrives after its deadline is not applied", "[late]") {
-  Cluster t(3);
+  Cluster t;
   const std::vector<NodeId> replicas = t.replicas({"b", "k"});
   const NodeId origin = replicas[1];
   t.world.network().clog(origin, replicas[0], 1500ms);
@@ -76,13 +136,145 @@ TEST_CASE("a forwarded write that arrives after its deadline is not applied", "[
 }
 
 TEST_CASE("a coordinator whose clock is past the deadline gets the write again", "[late]") {
-  Cluster t(3);
+  Cluster t;
   const std::vector<NodeId> replicas = t.replicas({"b", "k"});
   // Within the tolerance, so the node keeps to its own clock.
   t.world.machine(replicas[0]).wall().jump(400ms);
   t.pass(5s);
   CHECK(succeeded(t.put(replicas[1], value_put("value"), 300ms)));
   CHECK(t.settled({"b", "k"}) == "value");
+}
+
+bool is_too_old(const Response& response) {
+  return response && !*response && response->error().code == kv::FailureCode::attempt_too_old &&
+         !response->error().indeterminate;
+}
+
+TEST_CASE("an attempt is not applied again after its record was evicted", "[late]") {
+  const Kind kind = GENERATE(Kind::value, Kind::deleted, Kind::document, Kind::counter);
+  CAPTURE(static_cast<int>(kind));
+  Cluster t;
+  const kv::Put request = keyed(write_of(kind, 0), t.new_session());
+  const std::vector<NodeId> replicas = t.replicas(request.name);
+  REQUIRE(succeeded(t.put(replicas[1], request)));
+  t.crowd(replicas[1], kind, 1, 12);
+  t.pass(70s);
+  t.crowd(replicas[1], kind, 13, 14);
+
+  const Response late = t.put(replicas[2], request);
+  REQUIRE(is_too_old(late));
+  // The birth that the rejection offers is accepted.
+  CHECK(succeeded(
+      t.put(replicas[2], keyed(write_of(kind, 15), {++t.sessions, late->error().birth}))));
+  CHECK(t.settled(request.name) == expected(kind, 15));
+}
+
+TEST_CASE("an attempt is not applied again after a later request of its session", "[late]") {
+  const Kind kind = GENERATE(Kind::value, Kind::deleted, Kind::document, Kind::counter);
+  CAPTURE(static_cast<int>(kind));
+  Cluster t;
+  sdk::Session session = t.new_session();
+  const kv::Put request = keyed(write_of(kind, 0), session);
+  for (unsigned number = 0; number <= 3; ++number, ++session.birth)
+    REQUIRE(succeeded(t.put(NodeId{1}, keyed(write_of(kind, number), session))));
+  CHECK(is_too_old(t.put(NodeId{2}, request)));
+  CHECK(t.settled(request.name) == expected(kind, 3));
+}
+
+TEST_CASE("a delete passes on the horizon of the key", "[late]") {
+  Cluster t;
+  const kv::Put request = keyed(value_put("old"), t.new_session());
+  REQUIRE(succeeded(t.put(NodeId{1}, request)));
+  t.pass(70s);
+  t.crowd(NodeId{1}, Kind::value, 1, 12);
+  REQUIRE(succeeded(t.put(NodeId{1}, value_put(""))));
+  CHECK(is_too_old(t.put(NodeId{2}, request)));
+  CHECK(t.settled(request.name) == "absent");
+}
+
+TEST_CASE("a first attempt that waited on a paused node for minutes changes no busy key",
+          "[late]") {
+  const Kind kind = GENERATE(Kind::value, Kind::counter);
+  CAPTURE(static_cast<int>(kind));
+  Cluster t;
+  const sdk::Session session = t.new_session();
+  const kv::Put first = keyed(write_of(kind, 0), session);
+  const std::vector<NodeId> replicas = t.replicas(first.name);
+  const Instant resumes = t.world.clock().now() + 3min;
+  t.world.machine(replicas[0]).pause(3min);
+  t.pass(5s);
+  REQUIRE(succeeded(t.put(replicas[1], keyed(first, session, kv::Attempt::retry))));
+  constexpr unsigned last = kv::receipts_max + 20;
+  t.crowd(replicas[1], kind, 1, last);
+  t.world.network().isolate(replicas[0]);
+  t.pass(resumes - t.world.clock().now() + 5s);
+
+  // It must not go by its own replica, even if that would be its quorum.
+  kv::Put alone = first;
+  alone.w = 1;
+  const Response cut_off = t.put(replicas[0], alone);
+  CHECK((cut_off && !*cut_off && !cut_off->error().indeterminate));
+  t.world.network().heal();
+  t.pass(5s);
+  CHECK(succeeded(t.put(replicas[0], first)));
+  CHECK(t.settled(first.name) == expected(kind, last));
+}
+
+TEST_CASE("the record of a retry cancels a first attempt that returns after minutes", "[late]") {
+  const Kind kind = GENERATE(Kind::value, Kind::counter);
+  CAPTURE(static_cast<int>(kind));
+  Cluster t;
+  const sdk::Session session = t.new_session();
+  const kv::KeyName name = write_of(kind, 0).name;
+  const std::vector<NodeId> replicas = t.replicas(name);
+  t.world.network().isolate(replicas[0]);
+  t.pass(5s);
+  kv::Put first = keyed(write_of(kind, 0), {session.id, t.world.clock().wall()});
+  first.w = 1;
+  REQUIRE(succeeded(t.put(replicas[0], first)));
+  first.w.reset();
+  first.terms.attempt = kv::Attempt::retry;
+  REQUIRE(succeeded(t.put(replicas[1], first)));
+  t.crowd(replicas[1], kind, 1, 12);
+  t.pass(3min);
+  t.crowd(replicas[1], kind, 13, 14);
+  // An older timestamp would hide the value in any case, so it is the delete that counts.
+  if (kind == Kind::value) REQUIRE(succeeded(t.put(replicas[1], value_put(""))));
+  t.world.network().heal();
+  CHECK(t.settled(name) == (kind == Kind::value ? "absent" : expected(kind, 14)));
+}
+
+TEST_CASE("the record of a retry is released once all members have synchronized", "[late]") {
+  Cluster t;
+  const kv::Put retry = keyed(value_put("old"), t.new_session(), kv::Attempt::retry);
+  REQUIRE(succeeded(t.put(NodeId{1}, retry)));
+  t.pass(70s);
+  t.crowd(NodeId{1}, Kind::value, 1, 12);
+  CHECK(succeeded(t.put(NodeId{2}, retry)));
+  t.pass(8min);
+  t.crowd(NodeId{1}, Kind::value, 13, 14);
+  CHECK(is_too_old(t.put(NodeId{2}, retry)));
+}
+
+TEST_CASE("a pause after its lookup does not make a patch newer", "[late]") {
+  Cluster t;
+  const sdk::Session session = t.new_session();
+  const kv::Put first = keyed(write_of(Kind::document, 0), session);
+  const std::vector<NodeId> replicas = t.replicas(first.name);
+  // Only the third replica responds to the lookup, at once, and its response takes a second. What
+  // the second one sends takes longer.
+  t.world.network().clog(replicas[2], replicas[0], 1s);
+  t.world.network().clog(replicas[1], replicas[0], 1500ms);
+  const auto delayed =
+      sim::start(t.world.scheduler(), sim::outside, t.send(replicas[0], first, 5s));
+  t.pass(50ms);
+  // As the second replica would coordinate them if it had given up on the first.
+  for (const kv::Put& put : {keyed(first, session, kv::Attempt::retry),
+                             keyed(write_of(Kind::document, 1), t.new_session())})
+    REQUIRE(t.coordinate(replicas[2], replicas[1], put));
+  t.pass(5s);
+  REQUIRE(delayed->has_value());
+  CHECK(t.settled(first.name) == expected(Kind::document, 1));
 }
 
 }  // namespace

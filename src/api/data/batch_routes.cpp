@@ -259,6 +259,10 @@ Task<HttpResponse> run_batch(Call call) {
     co_return problem_response(*problem, call.asked);
   authorize_operations(call, *items);
   if (all_keyed) co_await share_idempotency_key(std::string(fields->idempotency_key), *items);
+  if (!fields->retry.empty())
+    for (BatchItem& item : *items)
+      if (has_idempotency_key(item)) item.fields.emplace_back("Ouro-Retry", "1");
+  call.asked.time = call.services.clock.wall();
 
   std::vector<BatchResult> results(items->size());
   Keys keys;

@@ -37,6 +37,7 @@ constexpr std::array known{
     Known{"If-Fence", &KvFields::if_fence},
     Known{"Ouro-Lease", &KvFields::lease},
     Known{"Ouro-Type", &KvFields::bucket_type},
+    Known{"Ouro-Retry", &KvFields::retry},
 };
 
 Problem repeated(std::string_view name) {
@@ -99,6 +100,8 @@ std::optional<Problem> problem_with_sizes(const KvFields& fields) {
     return Problem(400, "bad_idempotency_key",
                    "Idempotency-Key must have 1 to " +
                        std::to_string(kv::idempotency_key_size_max) + " bytes");
+  if (fields.retry.data() != nullptr && fields.retry != "1")
+    return Problem(400, "bad_idempotency_key", "Ouro-Retry must be 1; omit it in a first attempt");
   return std::nullopt;
 }
 

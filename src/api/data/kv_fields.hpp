@@ -21,6 +21,7 @@ struct KvFields {
   std::string_view content_digest;
   std::string_view context;
   std::string_view idempotency_key;  ///< Without quotes.
+  std::string_view retry;            ///< Ouro-Retry: absent, or "1".
   std::string_view ttl;
   std::string_view prefer;
   std::string_view if_fence;

@@ -37,7 +37,8 @@ kv::WriteTerms write_terms(const KvTerms& terms, const KvFields& fields) {
           .durability = terms.durability,
           .sloppy = terms.sloppy,
           .idempotency_key = std::string(fields.idempotency_key),
-          .scope = terms.scope};
+          .scope = terms.scope,
+          .attempt = fields.retry.empty() ? kv::Attempt::first : kv::Attempt::retry};
 }
 
 kv::Put put_of(HttpRequest& request, kv::KeyName&& name, const KvTerms& terms, KvFields& fields) {

@@ -138,6 +138,7 @@ std::string problem_json(const Problem& problem, std::string_view request_id,
                 {"indeterminate", problem.indeterminate}};
   if (problem.acked) document["acked"] = *problem.acked;
   if (problem.needed) document["needed"] = *problem.needed;
+  if (problem.birth != 0) document["birth"] = problem.birth;
   document["request_id"] = request_id;
   if (trace.known()) document["trace_id"] = trace_id(trace);
   return dump_json(document);

@@ -43,6 +43,8 @@ Meaning meaning_of(kv::FailureCode code) {
       return {413, "value_too_large"};
     case kv::FailureCode::overflow:
       return {409, "overflow"};
+    case kv::FailureCode::attempt_too_old:
+      return {409, "attempt_too_old"};
   }
   return {500, "internal"};
 }
@@ -58,6 +60,7 @@ Problem problem_of(const kv::Failure& failure) {
     problem.acked = failure.acknowledged;
     problem.needed = failure.needed;
   }
+  problem.birth = failure.birth;
   if (meaning.status == 503) problem.retry_after = 1;
   return problem;
 }

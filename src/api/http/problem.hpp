@@ -30,6 +30,7 @@ struct Problem {
   std::optional<unsigned> needed;
   std::string allow;         ///< For 405: the methods that there are, for the Allow field.
   unsigned retry_after = 0;  ///< Seconds; 0: no Retry-After field.
+  WallTime birth = 0;        ///< As kv::Failure::birth; 0: none.
 };
 
 template <class T>

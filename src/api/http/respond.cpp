@@ -49,6 +49,7 @@ HttpResponse new_response(unsigned status, const Asked& asked) {
   response.fixed_fields = fixed_fields;
   response.fields.add("X-Request-Id", asked.request_id);
   if (asked.trace.known()) response.set("traceresponse", traceparent(asked.trace));
+  if (asked.time != 0) response.set("Ouro-Time", std::to_string(asked.time));
   return response;
 }
 

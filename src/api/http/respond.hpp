@@ -19,6 +19,7 @@ struct Asked {
   std::string request_id;
   TraceContext trace{};
   bool in_batch = false;  ///< The header fields of the response become JSON, and are not sent.
+  WallTime time = 0;      ///< For Ouro-Time, from which clients derive births; 0: not sent.
 };
 
 /// A response with the fields that all have: X-Request-Id and the security headers.

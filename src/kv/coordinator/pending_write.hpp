@@ -81,6 +81,7 @@ struct PendingWrite {
   std::shared_ptr<const TypedWrite> typed;  ///< For LocalWrite::typed.
   CoordinatorChoice choice;
   std::unique_ptr<LocalObject> elsewhere;  ///< For LocalWrite::elsewhere.
+  Stamp begun;                             ///< For LocalWrite::begun.
   DotSet also_replaces;                    ///< For LocalWrite::also_replaces.
   /// It has taken effect once, and missed a value. This node carries it out again, under a new dot.
   bool repeats = false;

@@ -1,14 +1,17 @@
 #include "kv/coordinator/write_parts.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "kv/coordinator/restored_values.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/read_scope.hpp"
+#include "kv/model/sessions.hpp"
 #include "kv/model/targets.hpp"
 #include "kv/model/types/rendered.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <span>
 #include <utility>
 
@@ -126,6 +129,19 @@ std::size_t size_of(const WriteOrder& order) {
          (order.context ? order.context->size() : 0);
 }
 
+SessionTag session_tag(const WriteTerms& terms, const cluster::View& view) {
+  if (terms.attempt == Attempt::replay || !view.supports(Feature::write_sessions)) return {};
+  SessionTag tag = parse_session_key(terms.idempotency_key);
+  tag.retry = tag && terms.attempt == Attempt::retry;
+  return tag;
+}
+
+bool is_delayed(const SessionTag& tag, WallTime now, Duration left) {
+  const auto timeout = std::chrono::duration_cast<ClockOffset>(std::max(left, Duration()));
+  return tag && !tag.retry &&
+         now > tag.birth + static_cast<WallTime>(timeout.count()) + birth_lead_max;
+}
+
 Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
                                 const WriteDemands& demands) {
   LocalWrite write;
@@ -159,7 +175,9 @@ Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
     write.value->content_type = "patch";
   write.value->value = order.value;
   write.value->meta = order.meta;
+  if (order.terms.idempotency_key.empty()) return write;
   write.value->idempotency_key = order.terms.idempotency_key;
+  write.value->tag = session_tag(order.terms, *placed.view);
   return write;
 }
 
@@ -192,6 +210,16 @@ Failure commit_failure(const Error& error, const Lateness& lateness, const Place
   if (lateness.overdue) {
     Failure failure = too_late(0, demands.w, false);
     failure.code = FailureCode::overdue;
+    return failure;
+  }
+  if (lateness.birth != 0) {
+    Failure failure;
+    failure.code = FailureCode::attempt_too_old;
+    failure.birth = lateness.birth;
+    failure.detail =
+        "the birth in the idempotency key is outside the range that this key remembers, so this "
+        "attempt did nothing: if no earlier one can have been applied, use a new session; "
+        "otherwise read the key";
     return failure;
   }
   // Another replica must coordinate, or the same under a newer view.

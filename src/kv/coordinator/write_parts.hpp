@@ -61,6 +61,12 @@ bool has_others(const cluster::Replicas& replicas, NodeId self);
 /// Approximate encoded size.
 std::size_t size_of(const WriteOrder& order);
 
+/// Empty if the idempotency key is opaque, as all are below feature level 4.
+SessionTag session_tag(const WriteTerms& terms, const cluster::View& view);
+/// Whether the write is a first attempt that is older than its timeout, of which `left` remains.
+/// Its client may have sent a retry since, which only a majority is sure to know of.
+bool is_delayed(const SessionTag& tag, WallTime now, Duration left);
+
 /// The order as its coordinator carries it out. Failure: bad_context.
 Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
                                 const WriteDemands& demands);

@@ -201,6 +201,8 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
     // Only at the origin: a coordinator's view may be older.
     if (auto wrong = check_level(order.terms, placed.view->feature_level()))
       return write->finish(std::move(*wrong));
+    if (order.terms.attempt != Attempt::first && !placed.view->supports(Feature::write_sessions))
+      order.terms.attempt = Attempt::first;
     order.epoch = changed;  // which the coordinator must have reached
     order.last_resort = write->repeats;
     if (!write->repeats && placed.view->has_regions())
@@ -218,10 +220,17 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   if (!demands) return write->finish(demands.error());
   write->demands = *demands;
   write->lookup = write->repeats ? Lookup::none : lookup_of(order, placed, *demands);
+  if (write->lookup == Lookup::reachable && is_delayed(*write)) write->lookup = Lookup::majority;
   Outcome<NodeList> nodes = candidates(*write);
   if (!nodes) return write->finish(nodes.error());
   write->choice = writing::CoordinatorChoice(std::move(*nodes));
   if (!route(write)) stand_in_or_fail(write, quorum_not_met(0, demands->w, false));
+}
+
+bool WritePipeline::is_delayed(const writing::PendingWrite& write) const {
+  const TimeSpan time = with_.clocks.span();
+  return writing::is_delayed(writing::session_tag(write.order.terms, *write.placed.view),
+                             time.earliest, write.deadline - time.at);
 }
 
 Task<void> WritePipeline::plan_at(WritePtr write, Epoch epoch, Failure otherwise) {
@@ -366,6 +375,8 @@ Task<void> WritePipeline::prepare(WritePtr write) {
       !valid)
     co_return write->finish(valid.error());
   if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(deadline);
+  if (!write->order.terms.idempotency_key.empty())
+    write->begun = with_.homes.stamp_at(placed.arc, with_.time());
   if (!placed.replicas.contains(with_.self)) {
     check(!needs_majority(write->lookup));
     LocalObject held = co_await held_elsewhere(with_, placed, deadline);
@@ -412,6 +423,7 @@ void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
     local->replicated = writing::has_others(write->placed.replicas, with_.self);
     local->also_replaces = write->also_replaces;
     local->typed = write->typed;
+    local->begun = write->begun;
     if (write->elsewhere) local->elsewhere = std::move(*std::exchange(write->elsewhere, nullptr));
     locals.push_back(std::move(*local));
     write->enter(writing::Phase::committing, write->deadline);

@@ -54,6 +54,7 @@ class WritePipeline {
   void flush();
 
   void plan(const WritePtr& write, bool first);
+  bool is_delayed(const writing::PendingWrite& write) const;
   Task<void> plan_at(WritePtr write, Epoch epoch, Failure otherwise);
   Outcome<NodeList> candidates(const writing::PendingWrite& write);
 

@@ -108,6 +108,7 @@ struct Statistics {
   Counter replaced_unseen;               ///< Values that writes without a context replaced.
   Counter cut_by_merge;                  ///< Values for which a key's record had no room.
   Counter retries_found;                 ///< Writes that had been carried out before.
+  Counter late_writes;                   ///< Rejected as overdue, or as attempt_too_old.
   Counter repeated_writes;               ///< Writes that had missed an earlier value.
   Counter forwarded;                     ///< Writes that another node coordinated.
   Counter frames_sent;                   ///< For each write and replica,

@@ -24,6 +24,8 @@ void for_each_statistic(Visit&& visit) {
         &S::cut_by_merge);
   visit("retries_found", "Retried writes that were recognized as already applied.",
         &S::retries_found);
+  visit("late_writes", "Attempts that this coordinator rejected because of their age.",
+        &S::late_writes);
   visit("repeated_writes", "Writes repeated because their coordinator had missed an earlier value.",
         &S::repeated_writes);
   visit("forwarded_writes", "Writes forwarded to another coordinator.", &S::forwarded);

@@ -34,9 +34,11 @@ std::uint64_t digest(const Object& object) {
 
 std::size_t size_of(const Sibling& sibling) {
   constexpr std::size_t fixed = 64;  // dot, stamps and lengths
-  constexpr std::size_t receipt = 28;
-  return fixed + sibling.value.size() + sibling.content_type.size() + sibling.meta.size() +
-         sibling.idempotency_key.size() + receipt * sibling.receipts.size();
+  constexpr std::size_t receipt = 28, tag = 20;
+  std::size_t size = fixed + sibling.value.size() + sibling.content_type.size() +
+                     sibling.meta.size() + sibling.idempotency_key.size();
+  for (const Receipt& each : sibling.receipts) size += each.tag ? receipt + tag : receipt;
+  return size;
 }
 
 std::size_t cut_to_record(Object& object) {

@@ -19,9 +19,24 @@ constexpr std::size_t sibling_count_max = 4096;  ///< In a record. Client writes
 constexpr std::size_t meta_size_max = 64 * 1024;
 constexpr std::size_t idempotency_key_size_max = 256;
 constexpr std::size_t receipts_max = 256;  ///< With one value.
+/// With one value, if some belong to sessions: those have allowances of their own (sessions.hpp).
+constexpr std::size_t tagged_receipts_max = 2048;
 /// Bytes of all values of a record with what describes them: a frame between nodes takes no more.
 /// Client writes are capped lower; only merges of what was written apart can reach it.
 constexpr std::size_t record_size_max = std::size_t{48} << 20;
+
+constexpr std::uint64_t birth_max = 9'999'999'999'999'999;
+
+/// What the record of a write says about its client's session (sessions.hpp). All zero for a write
+/// whose idempotency key is opaque.
+struct SessionTag {
+  std::uint64_t session = 0;
+  std::uint64_t birth = 0;  ///< Of the request, in microseconds since 1970.
+  bool retry = false;       ///< An earlier attempt may have been applied elsewhere.
+
+  explicit operator bool() const { return birth != 0; }
+  bool operator==(const SessionTag&) const = default;
+};
 
 /// What is left of a write that had an idempotency key, once its value was replaced.
 struct Receipt {
@@ -29,6 +44,7 @@ struct Receipt {
   std::uint64_t content = 0;  ///< content_hash() of the value.
   Dot dot;
   std::uint32_t time = 0;  ///< Of the write, in seconds since 1970; or `lapsed`.
+  SessionTag tag{};
 
   /// It answers no retry any more, and still tells that a first attempt was replaced.
   static constexpr std::uint32_t lapsed = 0;
@@ -61,6 +77,9 @@ struct Sibling {
   /// How far the stamp was ahead of the time of the write, in microseconds. Stamps never go back,
   /// so they lead after a clock was corrected. 0 for small leads, and below feature level 2.
   std::uint64_t stamp_lead = 0;
+  SessionTag tag{};  ///< Of `idempotency_key`.
+  /// The highest birth among the records that this entry or its predecessors have evicted.
+  std::uint64_t horizon = 0;
 };
 
 /// When the value was written, in microseconds since 1970. Only stamps order values.
@@ -69,7 +88,7 @@ inline std::uint64_t date_of(const Sibling& sibling) {
 }
 
 inline bool has_idempotency_records(const Sibling& sibling) {
-  return !sibling.idempotency_key.empty() || !sibling.receipts.empty();
+  return !sibling.idempotency_key.empty() || !sibling.receipts.empty() || sibling.horizon != 0;
 }
 
 /// Of two copies with one dot: has `theirs` ended, and `mine` not yet? Then it takes its place, so

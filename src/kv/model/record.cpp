@@ -20,6 +20,8 @@ constexpr char record_version = 2;
 constexpr char dated_record_version = 3;
 /// The same with Sibling::kind. Written only for a record with a part of a document or a counter.
 constexpr char typed_record_version = 4;
+/// The same with tags and horizons. Written only for a record that has one.
+constexpr char session_record_version = 5;
 /// In the time at which a value expires: it is what a delete left.
 constexpr std::uint64_t removed_flag = std::uint64_t{1} << 63;
 constexpr std::uint64_t head_seed = 0x6f626a656374;  // sets heads apart from other hashed bytes
@@ -48,18 +50,41 @@ Dot read_dot(StrictReader& strict) {
   return dot;
 }
 
+void put_tag(Writer& out, const SessionTag& tag) {
+  out.varint(tag.birth);
+  if (!tag) return;
+  out.fixed(tag.session);
+  out.varint(tag.retry ? 1 : 0);
+}
+
+SessionTag read_tag(Reader& reader, StrictReader& strict) {
+  SessionTag tag;
+  tag.birth = strict.number(birth_max);
+  if (!tag) return tag;
+  tag.session = reader.fixed<std::uint64_t>();
+  tag.retry = strict.number(1) == 1;
+  return tag;
+}
+
+std::size_t receipts_limit(char version) {
+  return version >= session_record_version ? tagged_receipts_max : receipts_max;
+}
+
 /// The oldest version that can hold `live`.
 char version_for(const std::vector<Sibling>& live) {
   char version = record_version;
   for (const Sibling& sibling : live) {
-    if (sibling.kind != EntryKind::value) return typed_record_version;
-    if (sibling.stamp_lead != 0) version = dated_record_version;
+    if (sibling.tag || sibling.horizon != 0) return session_record_version;
+    for (const Receipt& receipt : sibling.receipts)
+      if (receipt.tag) return session_record_version;
+    if (sibling.kind != EntryKind::value) version = typed_record_version;
+    if (sibling.stamp_lead != 0) version = std::max(version, dated_record_version);
   }
   return version;
 }
 
 bool is_supported(char version) {
-  return version >= record_version && version <= typed_record_version;
+  return version >= record_version && version <= session_record_version;
 }
 
 bool has_valid_bytes(const Sibling& entry) {
@@ -73,13 +98,17 @@ void put_sibling(std::string& out, const Sibling& sibling, char version) {
   check(sibling.meta.size() <= meta_size_max);
   check(sibling.idempotency_key.size() <= idempotency_key_size_max);
   check(sibling.value.size() <= value_size_max);
-  constexpr std::size_t numbers = 11;
+  constexpr std::size_t numbers = 15;
   Writer writer(out, numbers * varint_size_max + sibling.content_type.size() + sibling.meta.size() +
                          sibling.idempotency_key.size());
   put_dot(writer, sibling.dot);
   writer.fixed(sibling.stamp.packed);
   if (version >= dated_record_version) writer.varint(sibling.stamp_lead);
   if (version >= typed_record_version) writer.varint(static_cast<std::uint8_t>(sibling.kind));
+  if (version >= session_record_version) {
+    writer.varint(sibling.horizon);
+    put_tag(writer, sibling.tag);
+  }
   writer.varint(sibling.expires | (sibling.removed ? removed_flag : 0));
   writer.sized(sibling.content_type);
   writer.sized(sibling.meta);
@@ -88,12 +117,12 @@ void put_sibling(std::string& out, const Sibling& sibling, char version) {
 }
 
 /// Behind everything else, and only where there are any: most records have none.
-void put_receipts(std::string& out, const std::vector<Sibling>& live) {
+void put_receipts(std::string& out, const std::vector<Sibling>& live, char version) {
   for (std::size_t i = 0; i < live.size(); ++i) {
     const std::vector<Receipt>& receipts = live[i].receipts;
     if (receipts.empty()) continue;
-    check(receipts.size() <= receipts_max);
-    constexpr std::size_t receipt_numbers = 6;
+    check(receipts.size() <= receipts_limit(version));
+    constexpr std::size_t receipt_numbers = 9;
     Writer writer(out, (2 + receipt_numbers * receipts.size()) * varint_size_max);
     writer.varint(i);
     writer.varint(receipts.size());
@@ -102,26 +131,31 @@ void put_receipts(std::string& out, const std::vector<Sibling>& live) {
       writer.fixed(receipt.content);
       writer.fixed(receipt.time);
       put_dot(writer, receipt.dot);
+      if (version >= session_record_version) put_tag(writer, receipt.tag);
     }
   }
 }
 
 /// False for what put_receipts() does not write.
-bool read_receipts(Reader& reader, Object& object) {
+bool read_receipts(Reader& reader, char version, Object& object) {
   StrictReader strict(reader);
   for (std::uint64_t next = 0; strict.ok() && !reader.finished();) {
     const std::uint64_t index = strict.number(sibling_count_max);
-    const std::uint64_t count = strict.number(receipts_max);
+    const std::uint64_t count = strict.number(receipts_limit(version));
     if (!strict.ok() || index < next || index >= object.live.size() || count == 0) return false;
     next = index + 1;
+    std::size_t opaque = 0;
     for (std::uint64_t left = count; left > 0; --left) {
       Receipt receipt;
       receipt.key = reader.fixed<std::uint64_t>();
       receipt.content = reader.fixed<std::uint64_t>();
       receipt.time = reader.fixed<std::uint32_t>();
       receipt.dot = read_dot(strict);
+      if (version >= session_record_version) receipt.tag = read_tag(reader, strict);
+      opaque += receipt.tag ? 0 : 1;
       object.live[index].receipts.push_back(receipt);
     }
+    if (opaque > receipts_max) return false;
   }
   return strict.ok();
 }
@@ -136,6 +170,10 @@ void read_sibling(Reader& reader, StrictReader& strict, char version, Sibling& s
   if (version >= typed_record_version)
     sibling.kind =
         static_cast<EntryKind>(strict.number(static_cast<std::uint8_t>(EntryKind::share)));
+  if (version >= session_record_version) {
+    sibling.horizon = strict.number(birth_max);
+    sibling.tag = read_tag(reader, strict);
+  }
   const std::uint64_t expires = strict.number(std::numeric_limits<std::uint64_t>::max());
   sibling.expires = expires & ~removed_flag;
   sibling.removed = (expires & removed_flag) != 0;
@@ -168,12 +206,12 @@ Status read_head(std::string_view head, const SharedBytes& record, std::size_t a
       return damaged("a part of a document or a counter is malformed");
   }
   if (!strict.ok()) return damaged("the number of values is malformed");
-  if (version != record_version && version != version_for(object.live))
-    return damaged(version == dated_record_version ? "version 3 without a stamp lead"
-                                                   : "version 4 with plain values only");
   Result<DotSet> rest = DotSet::decode(reader);
   if (!rest) return damaged(rest.error().message);
-  if (!read_receipts(reader, object)) return damaged("the data after the dead dots is malformed");
+  if (!read_receipts(reader, version, object))
+    return damaged("the data after the dead dots is malformed");
+  if (version != record_version && version != version_for(object.live))
+    return damaged("version " + std::to_string(int{version}) + " with nothing that needs it");
   if (at != record.size()) return damaged("bytes follow the values");
   object.rest = std::move(*rest);
   return {};
@@ -195,7 +233,7 @@ SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& r
     put_sibling(bytes, live[i], version);
   }
   rest.encode(bytes);
-  put_receipts(bytes, live);
+  put_receipts(bytes, live, version);
 
   const std::string_view head = std::string_view(bytes).substr(front_size);
   bytes.front() = version;
@@ -256,7 +294,7 @@ Result<Object> decode_record(const SharedBytes& record) {
   if (!reader.ok()) return damaged("shorter than its fixed part");
   if (!is_supported(version))
     return Error{ErrorCode::unsupported, "object record: version " + std::to_string(int{version}) +
-                                             ", but this build supports only versions 2 to 4"};
+                                             ", but this build supports only versions 2 to 5"};
   const std::string_view head = strict.text(record.size());
   if (!strict.ok()) return damaged("the head is truncated");
   if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");

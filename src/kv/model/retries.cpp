@@ -6,6 +6,8 @@
 #include "kv/model/types/counter.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -50,28 +52,32 @@ bool replaces(const Sibling& by, const Receipt& receipt, const Sibling& value, s
          !is_written_anew(value, by, now);
 }
 
-/// Appends the receipts that `sibling` carries, and its own if `own`.
-void append_receipts(const Sibling& sibling, bool own, std::uint64_t now,
-                     std::vector<Receipt>& receipts) {
+/// Takes over the horizon and the receipts that `sibling` carries, and its own if `own`.
+void take_records(const Sibling& sibling, bool own, std::uint64_t now, Inherited& records) {
+  std::vector<Receipt>& receipts = records.receipts;
   const std::size_t first = receipts.size();
+  records.horizon = std::max(records.horizon, sibling.horizon);
   receipts.insert(receipts.end(), sibling.receipts.begin(), sibling.receipts.end());
   if (own && !sibling.idempotency_key.empty() && !stands_beside_value(sibling))
     receipts.push_back(receipt_of(sibling));
   if (!has_lapsed(sibling, now)) return;
-  for (std::size_t i = first; i < receipts.size(); ++i) receipts[i].time = Receipt::lapsed;
+  for (std::size_t i = first; i < receipts.size(); ++i)
+    if (!receipts[i].tag) receipts[i].time = Receipt::lapsed;
 }
 
-/// Sorts the receipts, oldest first, and drops duplicates and those that a key no longer keeps.
-void evict(std::vector<Receipt>& receipts, std::uint64_t now) {
+/// Sorts the receipts, and drops duplicates and those that a key no longer keeps.
+void evict(Inherited& records, const Retention& retention) {
+  std::vector<Receipt>& receipts = records.receipts;
   std::ranges::sort(receipts, {}, [](const Receipt& r) { return std::tuple(r.time, r.dot); });
   const auto again = std::ranges::unique(receipts, {}, &Receipt::dot);
   receipts.erase(again.begin(), again.end());
-  const auto recent = std::ranges::count_if(
-      receipts, [now](const Receipt& r) { return r.time + receipt_seconds >= now / second; });
-  const std::size_t most =
-      std::clamp(static_cast<std::size_t>(recent), receipts_least, receipts_max);
-  if (receipts.size() > most)
-    receipts.erase(receipts.begin(), receipts.end() - static_cast<std::ptrdiff_t>(most));
+  evict_records(receipts, records.horizon, retention);
+}
+
+void store_records(Inherited records, const Retention& retention, Sibling& entry) {
+  evict(records, retention);
+  entry.receipts = std::move(records.receipts);
+  entry.horizon = records.horizon;
 }
 
 bool has_receipt_of(const std::vector<Receipt>& receipts, const Dot& dot) {
@@ -80,45 +86,65 @@ bool has_receipt_of(const std::vector<Receipt>& receipts, const Dot& dot) {
                      [&dot](const Receipt& receipt) { return receipt.dot == dot; });
 }
 
-/// The receipts of `replaced` that `live` lacks and has room for.
-std::vector<Receipt> missing_receipts(const std::vector<Sibling>& live,
-                                      const std::vector<Sibling>& replaced, std::uint64_t now) {
-  std::vector<Receipt> missing;
+/// The records of `replaced` that `live` lacks and has room for, and their horizon if it is higher.
+Inherited missing_records(const std::vector<Sibling>& live, const std::vector<Sibling>& replaced,
+                          const Retention& retention) {
+  Inherited missing;
   for (const Sibling& value : replaced) {
     // A write that has the value's own receipt had the value, and took over its receipts.
     const auto knows = [&](const Sibling& by) { return has_receipt_of(by.receipts, value.dot); };
-    if (end_of_remains(value) > now && std::ranges::none_of(live, knows))
-      append_receipts(value, true, now, missing);
+    if (std::ranges::any_of(live, knows)) continue;
+    // The records of sessions are needed until all members have synchronized.
+    const std::uint64_t end = end_of_remains(value);
+    if (end <= std::min(retention.now, retention.synced)) continue;
+    const auto first = std::ssize(missing.receipts);
+    take_records(value, true, retention.now, missing);
+    if (end > retention.now) continue;
+    for (auto each = missing.receipts.begin() + first; each != missing.receipts.end(); ++each)
+      if (!each->tag) each->time = Receipt::lapsed;
   }
   if (missing.empty()) return missing;
-  std::vector<Receipt> kept;
+  Inherited kept;
   // No earlier than the time by which any coordinator evicted, whatever this node's clock says.
-  std::uint64_t latest = now;
+  Retention latest = retention;
   for (const Sibling& sibling : live) {
-    append_receipts(sibling, false, now, kept);
-    latest = std::max(latest, sibling.stamp.microseconds());
+    take_records(sibling, false, retention.now, kept);
+    latest.now = std::max(latest.now, sibling.stamp.microseconds());
   }
-  std::erase_if(missing, [&](const Receipt& receipt) {
+  if (missing.horizon <= kept.horizon) missing.horizon = 0;
+  std::ranges::sort(kept.receipts, {}, &Receipt::key);
+  std::erase_if(missing.receipts, [&](const Receipt& receipt) {
     const auto same_write = [&receipt](const Receipt& known) {
-      return known.dot == receipt.dot ||
-             (known.key == receipt.key && known.time != Receipt::lapsed);
+      return known.dot == receipt.dot || known.time != Receipt::lapsed;
     };
-    return receipt.time == Receipt::lapsed || std::ranges::any_of(kept, same_write) ||
-           std::ranges::find(live, receipt.dot, &Sibling::dot) != live.end();
+    const auto same_key = std::ranges::equal_range(kept.receipts, receipt.key, {}, &Receipt::key);
+    if (receipt.time == Receipt::lapsed || std::ranges::any_of(same_key, same_write) ||
+        std::ranges::find(live, receipt.dot, &Sibling::dot) != live.end())
+      return true;
+    const SessionTag& tag = receipt.tag;
+    return tag && ((tag.birth <= kept.horizon && !is_pinned(tag, receipt.time, retention)) ||
+                   tag.birth < birth_floor(live, tag.session).latest);
   });
-  kept.insert(kept.end(), missing.begin(), missing.end());
+  // The horizon shows which records of sessions were evicted. For the others, evict again.
+  kept.receipts.insert(kept.receipts.end(), missing.receipts.begin(), missing.receipts.end());
+  std::erase_if(kept.receipts, [](const Receipt& each) { return static_cast<bool>(each.tag); });
   evict(kept, latest);
-  std::erase_if(missing, [&](const Receipt& each) { return !has_receipt_of(kept, each.dot); });
+  std::erase_if(missing.receipts, [&](const Receipt& each) {
+    return !each.tag && !has_receipt_of(kept.receipts, each.dot);
+  });
   return missing;
 }
 
 /// Whether `value` came after a delete that none of `replaced` came after.
 bool follows_other_delete(const Sibling& value, const std::vector<Sibling>& replaced) {
   return std::ranges::any_of(value.receipts, [&replaced](const Receipt& receipt) {
+    if (receipt.content != 0) return false;
     const auto follows = [&](const Sibling& dead) {
       return has_receipt_of(dead.receipts, receipt.dot);
     };
-    return receipt.content == 0 && std::ranges::none_of(replaced, follows);
+    const SessionTag& tag = receipt.tag;
+    const bool superseded = tag && tag.birth < birth_floor(replaced, tag.session).latest;
+    return !superseded && std::ranges::none_of(replaced, follows);
   });
 }
 
@@ -158,7 +184,15 @@ Receipt receipt_of(const Sibling& value) {
   const std::uint64_t time =
       std::max<std::uint64_t>(value.stamp.microseconds() / second, Receipt::lapsed + 1);
   return {hash64(value.idempotency_key), content_hash(value), value.dot,
-          static_cast<std::uint32_t>(time)};
+          static_cast<std::uint32_t>(time), value.tag};
+}
+
+void add_own_receipt(Sibling& entry, const Receipt& own) {
+  std::vector<Receipt>& receipts = entry.receipts;
+  const auto is_opaque = [](const Receipt& receipt) { return !receipt.tag; };
+  receipts.push_back(own);
+  if (static_cast<std::size_t>(std::ranges::count_if(receipts, is_opaque)) > receipts_max)
+    receipts.erase(std::ranges::find_if(receipts, is_opaque));
 }
 
 bool has_lapsed(const Sibling& value, std::uint64_t now) {
@@ -180,8 +214,8 @@ std::optional<Sibling> remains_of(const Sibling& value) {
   remains.expires = end_of_remains(value);
   remains.removed = true;
   remains.receipts = value.receipts;
-  if (!value.idempotency_key.empty()) remains.receipts.push_back(receipt_of(value));
-  if (remains.receipts.size() > receipts_max) remains.receipts.erase(remains.receipts.begin());
+  remains.horizon = value.horizon;
+  if (!value.idempotency_key.empty()) add_own_receipt(remains, receipt_of(value));
   return remains;
 }
 
@@ -198,23 +232,23 @@ std::optional<EarlierWrite> find_earlier(const std::vector<Sibling>& live, const
   const std::uint64_t key = hash64(value.idempotency_key);
   // The first attempt, should there have been two at once.
   for (const Sibling& sibling : live) {
-    if (has_lapsed(sibling, now)) continue;
+    const bool lapsed = has_lapsed(sibling, now);
     for (const Receipt& receipt : sibling.receipts)
-      if (receipt.key == key && receipt.time != Receipt::lapsed)
+      if (receipt.key == key && receipt.time != Receipt::lapsed && (!lapsed || receipt.tag))
         return EarlierWrite{receipt.dot, receipt.content == content_hash(value)};
-    if (sibling.idempotency_key == value.idempotency_key)
+    if (sibling.idempotency_key == value.idempotency_key && (!lapsed || sibling.tag))
       return EarlierWrite{sibling.dot, content_hash(sibling) == content_hash(value)};
   }
   return std::nullopt;
 }
 
-std::vector<Receipt> receipts_for(const std::vector<Sibling>& live, const DotSet& covered,
-                                  std::uint64_t now) {
-  std::vector<Receipt> receipts;
+Inherited inherit(const std::vector<Sibling>& live, const DotSet& covered,
+                  const Retention& retention) {
+  Inherited records;
   for (const Sibling& sibling : live)
-    if (covered.contains(sibling.dot)) append_receipts(sibling, true, now, receipts);
-  evict(receipts, now);
-  return receipts;
+    if (covered.contains(sibling.dot)) take_records(sibling, true, retention.now, records);
+  evict(records, retention);
+  return records;
 }
 
 bool has_receipt(const Sibling& value, const std::vector<Receipt>& receipts) {
@@ -232,11 +266,12 @@ std::uint64_t end_of_delete(const std::vector<Sibling>& live, std::uint64_t now)
 }
 
 std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
-                                        const std::vector<Sibling>& replaced, std::uint64_t now) {
-  const std::vector<Receipt> missing = missing_receipts(live, replaced, now);
+                                        const std::vector<Sibling>& replaced,
+                                        const Retention& retention) {
+  const Inherited missing = missing_records(live, replaced, retention);
   if (missing.empty()) return std::nullopt;
   const auto undoes_delete = [&](const Sibling& value) {
-    return has_receipt(value, missing) && follows_other_delete(value, replaced);
+    return has_receipt(value, missing.receipts) && follows_other_delete(value, replaced);
   };
   const bool deleted =
       std::ranges::all_of(replaced, is_deleted) || std::ranges::all_of(live, &Sibling::removed) ||
@@ -244,7 +279,7 @@ std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
   LateRecords late;
   Sibling& entry = late.entry;
   entry.removed = true;
-  entry.receipts = missing;
+  Inherited records = missing;
   if (!deleted) entry.idempotency_key = beside_value_key;
   // The earliest stamp, so that it suppresses no attempt that any one of its sources would not.
   entry.stamp = replaced.front().stamp;
@@ -257,10 +292,10 @@ std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
     const bool is_alike = other.removed && stands_beside_value(other) != deleted;
     if (!is_alike && !undoes_delete(other)) continue;
     take_over(other);
-    append_receipts(other, other.removed, now, entry.receipts);
+    take_records(other, other.removed, retention.now, records);
     late.replaces.add(other.dot);
   }
-  evict(entry.receipts, now);
+  store_records(std::move(records), retention, entry);
   return late;
 }
 
@@ -276,6 +311,29 @@ DotSet replaced_attempts(const std::vector<Sibling>& live, std::uint64_t now) {
   };
   if (!unless_last.empty() && std::ranges::any_of(live, stays)) dots.add(unless_last);
   return dots;
+}
+
+void cancel_attempts(std::vector<Sibling>& live, const DotSet& attempts, const Dot& dot,
+                     const Retention& retention) {
+  const auto is_cancelled = [&](const Sibling& value) { return attempts.contains(value.dot); };
+  std::vector<Sibling> cancelled;
+  std::ranges::copy_if(live, std::back_inserter(cancelled), is_cancelled);
+  std::erase_if(live, is_cancelled);
+  Inherited records = missing_records(live, cancelled, retention);
+  std::erase_if(records.receipts, [](const Receipt& receipt) { return !receipt.tag; });
+  if (records.empty()) return;
+  auto entry = std::ranges::lower_bound(live, dot, std::less<>(), &Sibling::dot);
+  if (entry == live.end() || entry->dot != dot) {
+    entry = live.emplace(entry);
+    entry->dot = dot;
+    entry->removed = true;
+    entry->idempotency_key = beside_value_key;
+    entry->stamp = std::ranges::min(cancelled, {}, &Sibling::stamp).stamp;
+  }
+  for (const Sibling& value : cancelled)
+    entry->expires = std::max(entry->expires, end_of_remains(value));
+  take_records(*entry, false, retention.now, records);
+  store_records(std::move(records), retention, *entry);
 }
 
 // Only an earlier value hides a later one, so the earliest is always shown.

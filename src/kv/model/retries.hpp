@@ -16,6 +16,7 @@
 #pragma once
 
 #include "kv/model/object.hpp"
+#include "kv/model/sessions.hpp"
 
 #include <cstdint>
 #include <limits>
@@ -26,16 +27,15 @@ namespace ouro::kv {
 
 /// So long after their write do remains answer retries, in microseconds.
 constexpr std::uint64_t remains_time = std::uint64_t{3600} * 1'000'000;
-/// A value keeps the receipts of so many writes before it, and of the last minute up to
-/// receipts_max: a key that is written to all the time must know them for as long as clients try.
-constexpr std::size_t receipts_least = 8;
-constexpr std::uint64_t receipt_seconds = 60;
 
 /// Names what a client sees of a value: its bytes, content type and metadata. 0 for a delete.
 std::uint64_t content_hash(const Sibling& value);
 
 /// The record of the write of `value`, which has an idempotency key.
 Receipt receipt_of(const Sibling& value);
+
+/// Appends the record of the entry's own write, without evicting more than the format requires.
+void add_own_receipt(Sibling& entry, const Receipt& own);
 
 /// Whether `value` has ended, and its records answer no retry at `now`.
 bool has_lapsed(const Sibling& value, std::uint64_t now);
@@ -55,15 +55,23 @@ struct EarlierWrite {
 
 /// Nothing if `value` has no idempotency key, or the object does not know it. Known are the writes
 /// of its live values and those of which they have receipts; of remains, and of values that have
-/// ended, only if `now` (microseconds since 1970) is within remains_time. Here and in
-/// receipts_for(), `now` must be TimeSpan::steady: a wrong clock must not make a receipt lapse.
+/// ended, only if `now` (microseconds since 1970) is within remains_time. The records of
+/// sessions never lapse. Here and in inherit(), `now` must be TimeSpan::steady: a wrong clock must
+/// not make a receipt lapse.
 std::optional<EarlierWrite> find_earlier(const std::vector<Sibling>& live, const Sibling& value,
                                          std::uint64_t now);
 
-/// The receipts for a write that comes at `now` (microseconds since 1970) after those of `live`
-/// whose dots are in `covered`.
-std::vector<Receipt> receipts_for(const std::vector<Sibling>& live, const DotSet& covered,
-                                  std::uint64_t now);
+/// What an entry keeps of its predecessors.
+struct Inherited {
+  std::vector<Receipt> receipts;
+  std::uint64_t horizon = 0;
+
+  bool empty() const { return receipts.empty() && horizon == 0; }
+};
+
+/// For a write that replaces the entries of `live` whose dots are in `covered`.
+Inherited inherit(const std::vector<Sibling>& live, const DotSet& covered,
+                  const Retention& retention);
 
 /// Is there a receipt for what made this value, from this or another attempt?
 bool has_receipt(const Sibling& value, const std::vector<Receipt>& receipts);
@@ -79,14 +87,20 @@ struct LateRecords {
 };
 
 /// The receipts of `replaced` (Change::replaced) that `live`, the result of the merge, lacks.
-/// Nothing if all of them have lapsed at `now` or would be evicted, as after nearly every merge.
+/// Nothing if all of them have lapsed or would be evicted, as after nearly every merge.
 std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
-                                        const std::vector<Sibling>& replaced, std::uint64_t now);
+                                        const std::vector<Sibling>& replaced,
+                                        const Retention& retention);
 
 /// The values that should be gone: another attempt at the same write was replaced by what is later
 /// in `live`, or by a delete. `now` exposes dates from a clock that was ahead.
 DotSet replaced_attempts(const std::vector<Sibling>& live,
                          std::uint64_t now = std::numeric_limits<std::uint64_t>::max());
+
+/// Removes the values in `attempts`. If one of them had the only record of another session's
+/// request, that goes into the hidden entry with `dot`, which is added if there is none.
+void cancel_attempts(std::vector<Sibling>& live, const DotSet& attempts, const Dot& dot,
+                     const Retention& retention);
 
 /// The attempts that were applied after the value that replaced another attempt at the same write.
 /// Readers do not see them. They stay until the next write, because on another replica they may

@@ -159,6 +159,7 @@ Task<Outcome<void>> FormerKeys::write_anew(const Key& key, const Sibling& value)
   put.ttl_seconds = seconds_left(value, now);
   // Its client may have sent it again since, and so may this node.
   put.terms.idempotency_key = value.idempotency_key;
+  put.terms.attempt = Attempt::replay;
   if (value.idempotency_key.empty()) put.terms.idempotency_key = "former " + to_string(value.dot);
   const Outcome<Written> written = co_await parts_.coordinator.put(std::move(put));
   if (!written) co_return written.error();

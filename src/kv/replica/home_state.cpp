@@ -163,7 +163,7 @@ Result<std::optional<Dot>> HomeState::reconcile_retries(ArcState& arc, const std
                                                         const Change& merged) {
   const WallTime now = parts.clock.wall();
   std::optional<LateRecords> late;
-  if (!merged.replaced.empty()) late = late_records(object.live, merged.replaced, now);
+  if (!merged.replaced.empty()) late = late_records(object.live, merged.replaced, retention(now));
   DotSet replaced = replaced_attempts(object.live, now);
   if (!late && replaced.empty()) return std::optional<Dot>();
   if (parts.fence != nullptr && !parts.fence->may_mint()) {
@@ -178,10 +178,10 @@ Result<std::optional<Dot>> HomeState::reconcile_retries(ArcState& arc, const std
     late->entry.dot = dot;
     coordinate_put(object, seen, std::move(late->entry), late->replaces);
     replaced.add(replaced_attempts(object.live, now));
-    std::erase_if(object.live, [&](const Sibling& value) { return replaced.contains(value.dot); });
   } else {
-    coordinate_remove(object, seen, dot, replaced);
+    coordinate_remove(object, seen, dot, DotSet());
   }
+  cancel_attempts(object.live, replaced, dot, retention(now));
   note_minted(arc, dot, key);
   return std::optional(dot);
 }

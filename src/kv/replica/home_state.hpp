@@ -9,11 +9,13 @@
 #include "kv/model/merge.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/passed.hpp"
+#include "kv/model/sessions.hpp"
 #include "kv/model/stamp.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/replica/arc_table.hpp"
 #include "kv/replica/fence.hpp"
 #include "kv/replica/repaired_keys.hpp"
+#include "kv/storage/expiry.hpp"
 #include "kv/storage/local_reader.hpp"
 #include "runtime/clock.hpp"
 
@@ -42,6 +44,7 @@ struct HomeParts {
   const Fence* fence = nullptr;                 ///< Null: nothing is ever fenced.
   Statistics* statistics = nullptr;             ///< Null: nobody counts.
   const cluster::Metadata* metadata = nullptr;  ///< Tells the buckets; null: all are default.
+  const ExpiryHorizon* expiry = nullptr;        ///< Null: pinned records are never released.
 };
 
 /// Arc clocks, the keys with changes in progress, and stamps. It is ahead of the disk by the
@@ -136,6 +139,9 @@ struct HomeState {
   /// The counter after which this run continues in an arc whose clock is `seen`.
   std::uint64_t last_counter(const ArcState& arc, const DotSet& seen) const;
   static void note_minted(ArcState& arc, Dot dot, const std::string& key);
+  Retention retention(WallTime now) const {
+    return {now, parts.expiry != nullptr ? parts.expiry->synced() : 0};
+  }
   /// After a merge, stores late_records() and takes away what replaced_attempts() names
   /// (kv/model/retries.hpp). Returns the dot of that change, if there was one. Error busy: the
   /// merge would lose records that this run may not write yet, and must be given up.

@@ -61,6 +61,11 @@ Task<Result<Coordinated>> Homes::coordinate(LocalWrite write) {
       arc, throttled(home(arc), demand, home(arc).store->writer().coordinate(std::move(write))));
 }
 
+Stamp Homes::stamp_at(ArcId arc, WallTime time) const {
+  HybridClock stamps = loop_of(arc) == here_ ? home(arc).store->state().stamps : HybridClock();
+  return stamps.tick(time);
+}
+
 void Homes::start_writes(std::vector<LocalWrite> writes, const Nursery::Ticket& work,
                          ProgressHandler progress) {
   const ArcId arc = writes.front().arc;

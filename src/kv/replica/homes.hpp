@@ -47,6 +47,9 @@ class Homes {
   Task<std::vector<FrameResult>> apply_all(std::vector<AddressedFrame> frames,
                                            engine::Durability durability);
   Task<Status> sync(std::vector<ArcId> arcs);
+  /// A stamp of `time` for LocalWrite::begun. On the arc's home loop it is after all that it has
+  /// seen.
+  Stamp stamp_at(ArcId arc, WallTime time) const;
   std::size_t here() const { return here_; }
   std::size_t loop_of(ArcId arc) const { return map_.loop_of(arc); }
   /// Lag::behind(), within the node's region. False where there is no anti-entropy.

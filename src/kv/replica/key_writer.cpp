@@ -101,7 +101,10 @@ class KeyWriter::WriteGroup final : public Group {
     LocalWrite& write = writes_[static_cast<std::size_t>(&member - members.data())];
     write.lateness.overdue =
         write.not_after != 0 && write.time && write.time->by(now).latest > write.not_after;
-    if (write.lateness.overdue) return begun_too_late();
+    if (write.lateness.overdue) {
+      if (writer_.parts_.statistics != nullptr) writer_.parts_.statistics->late_writes.add();
+      return begun_too_late();
+    }
     // Unlike the gate's busy, this error makes the origin try every other replica.
     return member.hold ? writer_.parts_.reader.rebuilding().check(member.arc) : Status();
   }

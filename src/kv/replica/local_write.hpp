@@ -49,6 +49,7 @@ struct Coordinated {
 /// Why a write failed with ErrorCode::timeout, if its deadline on this node was not the reason.
 struct Lateness {
   bool overdue = false;  ///< LocalWrite::not_after has passed.
+  WallTime birth = 0;    ///< Not 0: the result of reject_birth().
 };
 
 /// A client's write as its coordinator carries it out: a value, or none to delete. A delete that
@@ -79,7 +80,10 @@ struct LocalWrite {
   /// Of a document or a counter. `value` is then the request, and is not stored.
   std::shared_ptr<const TypedWrite> typed{};
   WallTime not_after = 0;  ///< As WriteOrder::not_after. Needs `time`.
-  Lateness lateness{};     ///< Set when the write is rejected, for WriteProgress.
+  /// Taken before the lookup of a keyed write, so that a pause after it cannot make the write
+  /// newer.
+  Stamp begun{};
+  Lateness lateness{};  ///< Set when the write is rejected, for WriteProgress.
 };
 
 /// A frame from another replica, and where it belongs.

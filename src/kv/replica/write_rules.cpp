@@ -243,10 +243,28 @@ Status WriteRules::acknowledge_again(const EarlierWrite& earlier, const LocalWri
   return {};
 }
 
+/// R19, for a request of a session that has no record here.
+Status WriteRules::check_birth(const BirthFloor& floor, LocalWrite& write) const {
+  // The key's records are kept for an hour from the write's stamp, which was taken before its
+  // lookup. So the birth must not be ahead of that time.
+  TimeSpan time = *write.time;
+  if (write.begun != Stamp())
+    time.latest -= time.earliest - std::min(time.earliest, write.begun.microseconds());
+  const std::optional<WallTime> better = reject_birth(write.value->tag.birth, floor, time);
+  if (!better) return {};
+  write.lateness.birth = *better;
+  if (parts_.statistics != nullptr) parts_.statistics->late_writes.add();
+  return Error{ErrorCode::timeout, "the key may have forgotten this request"};
+}
+
 Status WriteRules::change_values(LocalWrite& write, Draft& draft, Coordinated& result) {
   if (write.value)
     if (const auto earlier = find_earlier(draft.object.live, *write.value, write.time->steady))
       return acknowledge_again(*earlier, write, result);
+  if (write.value && write.value->tag) {
+    const BirthFloor floor = birth_floor(draft.object.live, write.value->tag.session);
+    if (Status is_new = check_birth(floor, write); !is_new) return is_new;
+  }
   if (result.existed && write.terms.require_context && !write.context) return context_missing();
   draft.minted = 1 + write.newer_values.size();
   const Extent before = extent_of(draft.object);
@@ -265,11 +283,13 @@ Status WriteRules::change_typed(LocalWrite& write, const KeyState& key, Draft& d
     result.typed = std::make_shared<TypedResult>(writer.result(live));
     return acknowledge_again(*earlier, write, result);
   }
+  if (write.value->tag)
+    if (Status is_new = check_birth(writer.birth_floor(), write); !is_new) return is_new;
   if (key.on_its_way.size() > pending_dots_max) return state_.too_busy();
   date(*write.value, draft.object, write);
   const auto view = parts_.metadata != nullptr ? parts_.metadata->view() : nullptr;
-  Result<Replacement> change =
-      writer.apply({result.dot, draft.seen, slot_in(view.get(), parts_.self)});
+  Result<Replacement> change = writer.apply(
+      {result.dot, draft.seen, slot_in(view.get(), parts_.self), state_.retention(0).synced});
   if (!change) return change.error();
   draft.minted = std::max<std::size_t>(1, change->entries.size());
   coordinate_remove(draft.object, draft.seen, result.dot, change->replaced);
@@ -287,11 +307,23 @@ Status WriteRules::change_typed(LocalWrite& write, const KeyState& key, Draft& d
   return {};
 }
 
+/// A write that took its stamp before its lookup raises it only above the key's entries.
+Stamp WriteRules::stamp_for(const Object& object, const LocalWrite& write) {
+  const WallTime now = write.time->earliest;
+  HybridClock clock(write.begun);
+  if (write.begun == Stamp() || clock.ahead_of(now) || state_.stamps.ahead_of(now))
+    return state_.stamps.tick(now);
+  for (const Sibling& entry : object.live) clock.observe(entry.stamp, now);
+  const Stamp stamp = clock.tick(0);
+  state_.stamps.observe(stamp, now);
+  return stamp;
+}
+
 /// Gives the value its stamp, its date and its expiry. The last two come from the time and not from
 /// the stamp, which may be ahead of it.
 void WriteRules::date(Sibling& value, const Object& object, const LocalWrite& write) {
   const TimeSpan now = *write.time;
-  value.stamp = state_.stamps.tick(now.earliest);
+  value.stamp = stamp_for(object, write);
   const std::uint64_t stamped = value.stamp.microseconds();
   const bool leads = stamped > now.earliest + static_cast<std::uint64_t>(clock_tolerance.count());
   if (leads && parts_.metadata != nullptr && parts_.metadata->view()->supports(Feature::stamp_lead))
@@ -305,6 +337,24 @@ void WriteRules::date(Sibling& value, const Object& object, const LocalWrite& wr
     value.expires = *kept;
   else if (write.terms.ttl_seconds > 0)
     value.expires = now.latest + write.terms.ttl_seconds * second;
+}
+
+/// The records of what the write replaces. What was replaced in one attempt is replaced in all, so
+/// this may extend the write's context.
+Inherited WriteRules::inherit_records(const Object& object, LocalWrite& write) const {
+  if (std::ranges::none_of(object.live, has_idempotency_records)) return {};
+  const Retention retention = state_.retention(write.time->steady);
+  if (!write.context) return inherit(object.live, live_dots(object), retention);
+  DotSet& context = *write.context;
+  Inherited inherited = inherit(object.live, context, retention);
+  bool extended = false;
+  for (const Sibling& sibling : object.live) {
+    if (context.contains(sibling.dot) || !has_receipt(sibling, inherited.receipts)) continue;
+    context.add(sibling.dot);
+    extended = true;
+  }
+  if (extended) inherited = inherit(object.live, context, retention);
+  return inherited;
 }
 
 /// Carries the write out over `object` (R4), and counts what nobody said to have seen.
@@ -328,20 +378,14 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
       write.context->add(live_dots(object));
     }
   }
-  std::vector<Receipt> receipts;
-  if (std::ranges::any_of(object.live, has_idempotency_records))
-    receipts = receipts_for(object.live, write.context ? *write.context : live_dots(object),
-                            write.time->steady);
-  // What was replaced in one attempt is replaced in all.
-  if (write.context)
-    for (const Sibling& sibling : object.live)
-      if (has_receipt(sibling, receipts)) write.context->add(sibling.dot);
-  if (!write.value && (!receipts.empty() || may_spare_attempt(object, seen, write)))
+  Inherited inherited = inherit_records(object, write);
+  if (!write.value && (!inherited.empty() || may_spare_attempt(object, seen, write)))
     write.value.emplace().removed = true;
   if (write.value) {
     Sibling& value = *write.value;
     value.dot = dot;
-    value.receipts = std::move(receipts);
+    value.receipts = std::move(inherited.receipts);
+    value.horizon = inherited.horizon;
     date(value, object, write);
     coordinate_put(object, seen, std::move(value), write.context);
   } else {

@@ -40,8 +40,11 @@ class WriteRules {
                              Draft& draft);
   Status acknowledge_again(const EarlierWrite& earlier, const LocalWrite& write,
                            Coordinated& result) const;
+  Status check_birth(const BirthFloor& floor, LocalWrite& write) const;
   Status change_values(LocalWrite& write, Draft& draft, Coordinated& result);
   Status change_typed(LocalWrite& write, const KeyState& key, Draft& draft, Coordinated& result);
+  Stamp stamp_for(const Object& object, const LocalWrite& write);
+  Inherited inherit_records(const Object& object, LocalWrite& write) const;
   void date(Sibling& value, const Object& object, const LocalWrite& write);
   void replace(Object& object, DotSet& seen, Dot dot, LocalWrite& write);
   void add_newer_values(Draft& draft, Dot dot, LocalWrite& write);

@@ -25,6 +25,8 @@ class ExpiryHorizon {
   /// This node has all that any member had when time() was `then`. So no first attempt at a write
   /// can come any more for which remains of before would be needed (kv/model/retries.hpp).
   void heard_all(WallTime then) { heard_.store(then); }
+  /// The latest such time; 0 until there is one.
+  WallTime synced() const { return heard_.load(); }
 
   /// Have all its values expired, and does nobody need their remains?
   bool passed(std::string_view record) const;

@@ -17,7 +17,7 @@ using proto::pack;
 using proto::undecodable;
 using proto::unpack;
 
-constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::overdue);
+constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::attempt_too_old);
 
 // The fields of messages.proto.
 namespace request_tag {
@@ -34,7 +34,7 @@ constexpr std::uint32_t bucket = proto::bytes(16), key = proto::bytes(17),
                         restored_expiry = proto::fixed64(30), keep_ttl = proto::number(31),
                         is_record = proto::number(32), update = proto::number(33),
                         origin = proto::number(34), scope = proto::number(35),
-                        not_after = proto::fixed64(36);
+                        not_after = proto::fixed64(36), attempt = proto::number(37);
 }
 namespace write_reply_tag {
 constexpr std::uint32_t failure = proto::number(1), detail = proto::bytes(2),
@@ -44,7 +44,8 @@ constexpr std::uint32_t failure = proto::number(1), detail = proto::bytes(2),
                         context_token = proto::bytes(9), etag = proto::bytes(10),
                         replicas = proto::number(11), epoch = proto::number(12),
                         primaries = proto::number(13), replica_ns = proto::number(14),
-                        storage_ns = proto::number(15), sum = proto::bytes(16);
+                        storage_ns = proto::number(15), sum = proto::bytes(16),
+                        birth = proto::number(17);
 }
 namespace apply_tag {
 constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
@@ -130,6 +131,11 @@ void take_term(const proto::Field& field, WriteOrder& order) {
   if (field.tag == write_tag::restored_expiry) terms.restored_expiry = field.value;
   if (field.tag == write_tag::keep_ttl) terms.keep_ttl = field.value != 0;
   if (field.tag == write_tag::is_record) order.is_record = field.value != 0;
+  // An attempt of a later version is taken for a retry.
+  if (field.tag == write_tag::attempt)
+    terms.attempt = number <= static_cast<std::uint32_t>(Attempt::replay)
+                        ? static_cast<Attempt>(number)
+                        : Attempt::retry;
   // No bucket type has an update of a later version, so the coordinator rejects it.
   if (field.tag == write_tag::update) order.update = static_cast<Update>(std::min(number, 255U));
   if (field.tag == write_tag::origin && number != 0)
@@ -187,7 +193,7 @@ Message encode(const WriteOrder& order) {
   const std::size_t text_size = order.name.bucket.size() + order.name.key.size() +
                                 order.content_type.size() + context.size() +
                                 terms.idempotency_key.size() + order.meta.size();
-  Message message = pack(MessageKind::write, 22, text_size, [&](proto::FieldWriter& out) {
+  Message message = pack(MessageKind::write, 23, text_size, [&](proto::FieldWriter& out) {
     out.put(request_tag::epoch, order.epoch);
     out.put(write_tag::bucket, order.name.bucket);
     out.put(write_tag::key, order.name.key);
@@ -213,6 +219,7 @@ Message encode(const WriteOrder& order) {
       if (terms.scope) out.put(write_tag::scope, 1 + static_cast<std::uint32_t>(*terms.scope));
     }
     out.put(write_tag::not_after, order.not_after);
+    out.put(write_tag::attempt, static_cast<std::uint32_t>(terms.attempt));
   });
   if (!order.value.empty()) message.attachment.push_back(order.value);
   return message;
@@ -342,13 +349,14 @@ Message encode_write_reply(const Outcome<Written>& outcome, const Journey& journ
   namespace tag = write_reply_tag;
   if (!outcome) {
     const Failure failure = outcome.error();
-    return pack(MessageKind::write_reply, 6, failure.detail.size(), [&](proto::FieldWriter& out) {
+    return pack(MessageKind::write_reply, 7, failure.detail.size(), [&](proto::FieldWriter& out) {
       out.put(tag::failure, static_cast<std::uint32_t>(failure.code));
       out.put(tag::detail, failure.detail);
       out.put(tag::retryable, failure.retryable);
       out.put(tag::indeterminate, failure.indeterminate);
       out.put(tag::acknowledged, failure.acknowledged);
       out.put(tag::needed, failure.needed);
+      out.put(tag::birth, failure.birth);
     });
   }
   const Written& written = *outcome;
@@ -382,6 +390,7 @@ Result<Outcome<Written>> decode_write_reply(const MessageView& message, Journey*
     if (field.tag == tag::acknowledged)
       written.acknowledged = failure.acknowledged = field.value32();
     if (field.tag == tag::needed) failure.needed = field.value32();
+    if (field.tag == tag::birth) failure.birth = field.value;
     if (field.tag == tag::existed) written.existed = field.value != 0;
     if (field.tag == tag::siblings) written.siblings = field.value32();
     if (field.tag == tag::context_token) written.context = field.text;

@@ -47,17 +47,6 @@ void drop_duplicates(std::vector<CounterAttempt>& attempts) {
   attempts.erase(std::ranges::unique(attempts, is_same_attempt).begin(), attempts.end());
 }
 
-/// Keeps as many of the last attempts as a value keeps idempotency records. `now` is a steady time.
-void keep_recent(std::vector<CounterAttempt>& attempts, std::uint64_t now) {
-  const auto recent = std::ranges::count_if(attempts, [now](const CounterAttempt& attempt) {
-    return attempt.time + receipt_seconds >= now / microseconds_per_second;
-  });
-  const std::size_t most =
-      std::clamp(static_cast<std::size_t>(recent), receipts_least, receipts_max);
-  if (attempts.size() > most)
-    attempts.erase(attempts.begin(), attempts.end() - static_cast<std::ptrdiff_t>(most));
-}
-
 /// The counter from which the clock has all of this boot's earlier dots. Where it is not 1, the
 /// node has lost data or has not always been a replica, and an older share may have a newer
 /// version.
@@ -177,15 +166,23 @@ std::optional<EarlierWrite> CounterState::find_earlier(std::string_view idempote
   if (idempotency_key.empty()) return std::nullopt;
   const std::uint64_t request = hash64(idempotency_key);
   for (const Part& part : parts_) {
-    if (part.lapsed) continue;
     for (const auto* const attempts : {&part.entry.recent, &part.entry.repeated}) {
       const auto found = std::ranges::find(*attempts, request, &CounterAttempt::request);
-      if (found == attempts->end()) continue;
+      if (found == attempts->end() || (part.lapsed && !found->tag)) continue;
       const bool same = found->removes ? !update.amount : update.amount == found->amount;
       return EarlierWrite{part.sibling->dot, same};
     }
   }
   return std::nullopt;
+}
+
+BirthFloor CounterState::birth_floor(std::uint64_t session) const {
+  BirthFloor floor{session};
+  for (const Part& part : parts_) {
+    floor.horizon = std::max(floor.horizon, part.entry.horizon);
+    for (const CounterAttempt& attempt : part.entry.recent) floor.note(attempt.tag);
+  }
+  return floor;
 }
 
 /// Whether this replica has the slot's last share, or knows that it was deleted. All owners agree
@@ -237,7 +234,7 @@ std::vector<CounterAttempt> CounterState::repeated_to_keep() const {
   return kept;
 }
 
-Replacement CounterState::apply(const CounterUpdate& update, std::string_view idempotency_key,
+Replacement CounterState::apply(const CounterUpdate& update, const Sibling& request,
                                 const CounterWriter& writer) const {
   Replacement replacement;
   CounterEntry next;
@@ -252,8 +249,9 @@ Replacement CounterState::apply(const CounterUpdate& update, std::string_view id
     if (stays && !is_own && !update.resets) continue;
     replacement.replaced.add(part.sibling->dot);
     ++replaced;
-    if (!part.lapsed)
-      next.recent.insert(next.recent.end(), part.entry.recent.begin(), part.entry.recent.end());
+    next.horizon = std::max(next.horizon, part.entry.horizon);
+    for (const CounterAttempt& attempt : part.entry.recent)
+      if (!part.lapsed || attempt.tag) next.recent.push_back(attempt);
     if (share && update.resets) {
       raise_floor(next.floors, {share->slot, share->last, share->total});
     } else if (is_own && part.counts) {
@@ -267,13 +265,13 @@ Replacement CounterState::apply(const CounterUpdate& update, std::string_view id
     std::ranges::sort(next.recent, by_age);
     drop_duplicates(next.recent);
   }
-  if (!idempotency_key.empty()) {
+  if (!request.idempotency_key.empty()) {
     const auto time = static_cast<std::uint32_t>(now_ / microseconds_per_second);
     const Share share = next.share.value_or(Share{0, {}, {0, writer.dot.counter}, 0});
-    next.recent.push_back({hash64(idempotency_key), share.slot, share.last,
-                           update.amount.value_or(0), time, !update.amount});
+    next.recent.push_back({hash64(request.idempotency_key), share.slot, share.last,
+                           update.amount.value_or(0), time, !update.amount, request.tag});
   }
-  keep_recent(next.recent, steady_);
+  evict_records(next.recent, next.horizon, {steady_, writer.synced});
   if (!next.share && next.floors.empty() && next.recent.empty()) return replacement;
   Sibling& entry = replacement.entries.emplace_back();
   entry.kind = EntryKind::share;

@@ -29,6 +29,7 @@ struct CounterWriter {
   Dot dot;                                     ///< Of the update.
   const DotSet& seen;                          ///< The arc's clock, without `dot`.
   const cluster::CounterSlot* slot = nullptr;  ///< Of this boot; null if it has none.
+  std::uint64_t synced = 0;                    ///< As Retention::synced.
 };
 
 /// A counter at one time. Borrows the entries.
@@ -43,8 +44,12 @@ class CounterState {
   std::optional<EarlierWrite> find_earlier(std::string_view idempotency_key,
                                            const CounterUpdate& update) const;
 
-  /// The result has at most one entry, which is hidden after a delete.
-  Replacement apply(const CounterUpdate& update, std::string_view idempotency_key,
+  /// As kv::birth_floor().
+  BirthFloor birth_floor(std::uint64_t session) const;
+
+  /// `request` has the idempotency key and its tag. The result has at most one entry, which is
+  /// hidden after a delete.
+  Replacement apply(const CounterUpdate& update, const Sibling& request,
                     const CounterWriter& writer) const;
 
  private:

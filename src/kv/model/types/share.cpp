@@ -38,15 +38,24 @@ ShareSequence read_sequence(Reader& reader) {
   return sequence;
 }
 
+namespace attempt_flag {
+constexpr std::uint64_t removes = 1, tagged = 2, retry = 4;
+}
+
 void put_attempts(Writer& out, const std::vector<CounterAttempt>& attempts) {
   out.varint(attempts.size());
   for (const CounterAttempt& attempt : attempts) {
     out.fixed(attempt.request);
     out.fixed(attempt.time);
-    out.varint(attempt.removes ? 1 : 0);
+    out.varint((attempt.removes ? attempt_flag::removes : 0) |
+               (attempt.tag ? attempt_flag::tagged : 0) |
+               (attempt.tag.retry ? attempt_flag::retry : 0));
     out.varint(attempt.slot);
     put_sequence(out, attempt.sequence);
     put_counter_value(out, attempt.amount);
+    if (!attempt.tag) continue;
+    out.fixed(attempt.tag.session);
+    out.varint(attempt.tag.birth - 1);
   }
 }
 
@@ -55,10 +64,18 @@ std::vector<CounterAttempt> read_attempts(Reader& reader, std::size_t count_max)
   for (CounterAttempt& attempt : attempts) {
     attempt.request = reader.fixed<std::uint64_t>();
     attempt.time = reader.fixed<std::uint32_t>();
-    attempt.removes = reader.varint_up_to(1) == 1;
+    const std::uint64_t flags =
+        reader.varint_up_to(attempt_flag::removes | attempt_flag::tagged | attempt_flag::retry);
+    attempt.removes = (flags & attempt_flag::removes) != 0;
+    attempt.tag.retry = (flags & attempt_flag::retry) != 0;
     attempt.slot = reader.varint();
     attempt.sequence = read_sequence(reader);
     attempt.amount = read_counter_value(reader);
+    const bool tagged = (flags & attempt_flag::tagged) != 0;
+    if (attempt.tag.retry && !tagged) reader.fail();
+    if (!tagged) continue;
+    attempt.tag.session = reader.fixed<std::uint64_t>();
+    attempt.tag.birth = reader.varint_up_to(birth_max - 1) + 1;
   }
   return attempts;
 }
@@ -92,8 +109,9 @@ std::optional<CounterValue> parse_decimal(std::string_view text) {
 }
 
 std::string encode_counter_entry(const CounterEntry& entry) {
-  check(entry.recent.size() <= receipts_max && entry.repeated.size() <= repeated_attempts_max);
-  constexpr std::size_t item_size_max = 8 * varint_size_max;
+  check(entry.recent.size() <= tagged_receipts_max &&
+        entry.repeated.size() <= repeated_attempts_max);
+  constexpr std::size_t item_size_max = 10 * varint_size_max;
   const std::size_t items = 2 + entry.floors.size() + entry.recent.size() + entry.repeated.size();
   std::string bytes;
   {
@@ -113,6 +131,7 @@ std::string encode_counter_entry(const CounterEntry& entry) {
     }
     put_attempts(out, entry.recent);
     put_attempts(out, entry.repeated);
+    if (entry.horizon != 0) out.varint(entry.horizon - 1);
   }
   return bytes;
 }
@@ -135,8 +154,9 @@ std::optional<CounterEntry> decode_counter_entry(std::string_view bytes) {
     floor.sequence = read_sequence(reader);
     floor.total = read_counter_value(reader);
   }
-  entry.recent = read_attempts(reader, receipts_max);
+  entry.recent = read_attempts(reader, tagged_receipts_max);
   entry.repeated = read_attempts(reader, repeated_attempts_max);
+  if (reader.ok() && !reader.finished()) entry.horizon = reader.varint_up_to(birth_max - 1) + 1;
   const bool sorted = std::ranges::adjacent_find(entry.floors, std::greater_equal<>(),
                                                  &ShareFloor::slot) == entry.floors.end();
   if (!reader.finished() || !sorted) return std::nullopt;

@@ -1,6 +1,8 @@
 // One entry of a counter, and its bytes (docs/formats.md, "Object record").
 #pragma once
 
+#include "kv/model/object.hpp"
+
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -50,6 +52,7 @@ struct CounterAttempt {
   CounterValue amount = 0;
   std::uint32_t time = 0;  ///< Seconds since 1970.
   bool removes = false;
+  SessionTag tag{};
 };
 
 /// Requests of which an entry keeps several attempts permanently.
@@ -59,8 +62,9 @@ constexpr std::size_t repeated_attempts_max = 4 * repeated_requests_max;
 struct CounterEntry {
   std::optional<Share> share;            ///< Absent in the hidden entry of a delete.
   std::vector<ShareFloor> floors;        ///< Sorted by slot.
-  std::vector<CounterAttempt> recent;    ///< Oldest first, at most receipts_max.
+  std::vector<CounterAttempt> recent;    ///< As evict_records() leaves them.
   std::vector<CounterAttempt> repeated;  ///< Attempts that share their request with another.
+  std::uint64_t horizon = 0;             ///< As Sibling::horizon, of `recent`.
 };
 
 std::string encode_counter_entry(const CounterEntry& entry);

@@ -3,6 +3,7 @@
 #include "kv/model/types/rendered.hpp"
 
 #include <limits>
+#include <utility>
 
 namespace ouro::kv {
 namespace {
@@ -27,10 +28,15 @@ std::optional<EarlierWrite> TypedWriter::find_earlier() const {
   return counter_->find_earlier(request_.idempotency_key, std::get<CounterUpdate>(write_.change));
 }
 
+BirthFloor TypedWriter::birth_floor() const {
+  const std::uint64_t session = request_.tag.session;
+  return counter_ ? counter_->birth_floor(session) : kv::birth_floor(live_, session);
+}
+
 Result<Replacement> TypedWriter::apply(const CounterWriter& writer) {
   Result<Replacement> replacement =
       counter_ ? write_counter(*counter_, writer)
-               : write_document(std::get<DocumentPatch>(write_.change), writer.dot);
+               : write_document(std::get<DocumentPatch>(write_.change), writer);
   if (!replacement) return replacement;
   WallTime expires = request_.expires;
   if (write_.keeps_expiry) expires = earliest_expiry(live_, time_.earliest).value_or(expires);
@@ -45,18 +51,21 @@ Result<Replacement> TypedWriter::apply(const CounterWriter& writer) {
   return replacement;
 }
 
-Result<Replacement> TypedWriter::write_document(const DocumentPatch& patch, const Dot& dot) const {
+Result<Replacement> TypedWriter::write_document(const DocumentPatch& patch,
+                                                const CounterWriter& writer) const {
   Result<Replacement> replacement = apply_patch(live_, patch, time_.earliest, time_.steady);
   if (!replacement) return replacement;
   Sibling& root = replacement->entries.front();
   root.meta = patch.replaces_all ? request_.meta : document_meta(live_, time_.earliest);
   // The write's own record goes with the others. As the marker's idempotency key it would let a
   // replica delete the marker of a second attempt, but not that attempt's fields.
-  root.receipts = receipts_for(live_, replacement->replaced, time_.steady);
+  Inherited inherited = inherit(live_, replacement->replaced, {time_.steady, writer.synced});
+  root.receipts = std::move(inherited.receipts);
+  root.horizon = inherited.horizon;
   if (request_.idempotency_key.empty()) return replacement;
-  root.receipts.push_back(receipt_of(request_));
-  root.receipts.back().dot = dot;
-  if (root.receipts.size() > receipts_max) root.receipts.erase(root.receipts.begin());
+  Receipt own = receipt_of(request_);
+  own.dot = writer.dot;
+  add_own_receipt(root, own);
   return replacement;
 }
 
@@ -68,7 +77,7 @@ Result<Replacement> TypedWriter::write_counter(const CounterState& counter,
     return Error{ErrorCode::invalid_argument, "adding " + decimal(amount) + " to " + decimal(sum_) +
                                                   " would leave the signed 64-bit range"};
   sum_ = update.resets ? amount : sum_ + amount;
-  return counter.apply(update, request_.idempotency_key, writer);
+  return counter.apply(update, request_, writer);
 }
 
 TypedResult TypedWriter::result(const std::vector<Sibling>& live) const {

@@ -38,6 +38,9 @@ class TypedWriter {
   /// As kv::find_earlier().
   std::optional<EarlierWrite> find_earlier() const;
 
+  /// As kv::birth_floor(), for the request's session.
+  BirthFloor birth_floor() const;
+
   /// The request must have its stamp and expiry by now. The entries get consecutive dots from
   /// `writer.dot` on. Error invalid_argument: the document would be too large, or the counter would
   /// overflow.
@@ -47,7 +50,7 @@ class TypedWriter {
   TypedResult result(const std::vector<Sibling>& live) const;
 
  private:
-  Result<Replacement> write_document(const DocumentPatch& patch, const Dot& dot) const;
+  Result<Replacement> write_document(const DocumentPatch& patch, const CounterWriter& writer) const;
   Result<Replacement> write_counter(const CounterState& counter, const CounterWriter& writer);
 
   const TypedWrite& write_;

@@ -4,6 +4,7 @@
 // OURO_SIM_SEED=N runs that seed alone; OURO_SIM_COUNT=M runs M seeds from there (default 1000 from
 // 1).
 #include "tests/node/backup_workload.hpp"
+#include "tests/node/hot_key_clients.hpp"
 #include "tests/node/outage.hpp"
 #include "tests/node/security_workload.hpp"
 #include "tests/node/sequential_clients.hpp"
@@ -57,6 +58,8 @@ Run simulate(std::uint64_t seed) {
   CheckLog log(cluster.clock());
   SequentialClients sequential(cluster, shape.next(), log);
   TypedClients typed(cluster, ~seed, log);
+  HotKeyClients hot(cluster, seed * 31, log);
+  if (seed % 20 == 3 && seed % 7 != 0) hot.run_long_pause();
   const auto work = [&](Duration time) {
     typed.start(time);
     sequential.start(time);
@@ -68,9 +71,11 @@ Run simulate(std::uint64_t seed) {
   sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
                        shape.next(), trouble);
   BackupWorkload backups(cluster, shape.next(), seed % 4 == 0 ? 15s : 0s);
+  hot.start(15s);
   work(15s);
   nemesis.heal();
   typed.finish();
+  hot.finish();
   outage.finish();
   cluster.scheduler().run_for(5s);
   Run run;
@@ -81,6 +86,7 @@ Run simulate(std::uint64_t seed) {
   if (run.wrong.empty()) run.wrong = workload.verify();
   if (run.wrong.empty()) sequential.verify();
   if (run.wrong.empty()) typed.verify();
+  if (run.wrong.empty()) hot.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
   run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
   run.checks = log.counts();
@@ -124,6 +130,7 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   if (one) std::cout << checks.summary();
   if (count >= 100) CHECK(checks.missing(SequentialClients::checks()) == "");
   if (count >= 100) CHECK(checks.missing(TypedClients::checks()) == "");
+  if (count >= 100) CHECK(checks.missing(HotKeyClients::checks()) == "");
   if (count >= 200) CHECK(Outage::shortcomings(checks, false) == "");
   if (count < 20) return;
   for (const std::size_t each :

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "sim/run.hpp"
 #include "tests/node/clock_witness.hpp"
+#include "tests/node/idempotency_keys.hpp"
 #include "tests/node/key_history.hpp"
 #include "tests/node/sim_cluster.hpp"
 
@@ -107,7 +108,8 @@ class SequentialClients::Clients {
     KeyHistory::Write added;
     Sent sent{strict};
     if (index == 0 || !random_.one_in(3)) added.value = "v" + std::to_string(index);
-    if (random_.one_in(3)) sent.idempotency_key = key.history.key + "-" + std::to_string(index);
+    if (random_.one_in(3))
+      sent.idempotency_key = idempotency_key_of(key.history.key, index, cluster_.clock().wall());
     if (index > 0 && random_.one_in(5)) sent.context = key.sent.back().returned_context;
     if (sent.context) added.context_of = index - 1;
     key.history.writes.push_back(std::move(added));
@@ -135,9 +137,11 @@ class SequentialClients::Clients {
     const kv::KeyName name{bucket, key.history.key};
     const std::string& value = key.history.writes[index].value;
     const Sent& sent = key.sent[index];
-    const kv::WriteTerms terms{.pw = pw,
-                               .idempotency_key = sent.idempotency_key,
-                               .scope = key.history.writes[index].attempts.back().scope.scope};
+    const kv::WriteTerms terms{
+        .pw = pw,
+        .idempotency_key = sent.idempotency_key,
+        .scope = key.history.writes[index].attempts.back().scope.scope,
+        .attempt = attempt_number(key.history.writes[index].attempts.size())};
     if (value.empty()) return cluster_.remove(at, {name, sent.context, {}, {}, terms}, timeout);
     return cluster_.put(
         at, {name, SharedBytes(std::string(value)), "text/plain", sent.context, {}, {}, terms},

@@ -7,6 +7,7 @@
 #include "sim/run.hpp"
 #include "tests/node/bucket_mirror.hpp"
 #include "tests/node/clock_witness.hpp"
+#include "tests/node/idempotency_keys.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/typed_buckets.hpp"
 #include "tests/node/typed_history.hpp"
@@ -285,7 +286,7 @@ class TypedClients::Clients {
     // A repeated delete of a set also removes the members that were added since.
     const bool repeatable = key.history.type != Type::set || !write.removes_all;
     if (repeatable && key.idempotent + 1 < kv::receipts_least && random_.one_in(2)) {
-      sent.idempotency_key = key.history.key + "-" + std::to_string(index);
+      sent.idempotency_key = idempotency_key_of(key.history.key, index, cluster_.clock().wall());
       ++key.idempotent;
     }
     key.history.writes.push_back(std::move(write));
@@ -315,7 +316,8 @@ class TypedClients::Clients {
     const Type type = key.history.type;
     const kv::WriteTerms terms{.pw = pw,
                                .idempotency_key = key.sent[index].idempotency_key,
-                               .scope = write.attempts.back().scope.scope};
+                               .scope = write.attempts.back().scope.scope,
+                               .attempt = attempt_number(write.attempts.size())};
     const auto ttl = static_cast<std::uint64_t>(key.history.ttl / std::chrono::seconds(1));
     if (write.removes_all && write.stores.empty()) {
       kv::Remove remove{name_of(key), {}, {}, {}, terms};

@@ -24,7 +24,7 @@ client_library = static_library('ouro-client',
     '../src/client/sdk/target.cpp', '../src/client/sdk/transport.cpp', '../src/client/sdk/watch.cpp',
     '../src/client/sdk/expiry.cpp', '../src/client/sdk/token_source.cpp', '../src/client/sdk/hedged_call.cpp',
     '../src/client/sdk/creation.cpp', '../src/client/sdk/lease_keeper.cpp', '../src/client/sdk/members.cpp',
-    '../src/client/sdk/sets.cpp'),
+    '../src/client/sdk/sets.cpp', '../src/client/sdk/limiter.cpp', '../src/client/sdk/failover.cpp'),
   link_whole: [runtime_url, net_client], dependencies: [base, curl, json, threads],
   override_options: light_optimization + no_unity.get('ouro-client', []),
   build_by_default: installs, install: installs, install_tag: 'devel')

@@ -15,6 +15,8 @@ namespace ouro::net {
 namespace {
 
 constexpr std::size_t response_head_max = 256 << 10;
+constexpr const char* bad_ca_file = "cannot use the CA file: ";
+constexpr const char* bad_certificate_file = "cannot use the client certificate: ";
 
 /// The state of one request, shared with libcurl's callbacks.
 struct Transfer {
@@ -170,10 +172,9 @@ Error failure_before_sending(const HttpClientRequest& request, CURLcode code,
       return failure(request, ErrorCode::untrusted,
                      "cannot verify the server's certificate: " + detail);
     case CURLE_SSL_CACERT_BADFILE:
-      return failure(request, ErrorCode::invalid_argument, "cannot use the CA file: " + detail);
+      return failure(request, ErrorCode::invalid_argument, bad_ca_file + detail);
     case CURLE_SSL_CERTPROBLEM:
-      return failure(request, ErrorCode::invalid_argument,
-                     "cannot use the client certificate: " + detail);
+      return failure(request, ErrorCode::invalid_argument, bad_certificate_file + detail);
     case CURLE_SSL_CONNECT_ERROR:
       return failure(request, ErrorCode::unreachable,
                      "the TLS handshake failed (does this port serve HTTPS?): " + detail);
@@ -348,6 +349,12 @@ Result<HttpClientResponse> HttpClient::send(const HttpClientRequest& request) {
                  "the request's method, host, target or fields have a character that HTTP does not "
                  "allow there"};
   return impl_->send(request);
+}
+
+bool is_tls_file_error(const Error& error) {
+  return error.code == ErrorCode::invalid_argument &&
+         (error.message.find(bad_ca_file) != std::string::npos ||
+          error.message.find(bad_certificate_file) != std::string::npos);
 }
 
 Result<HttpClientResponse> fetch(const HttpClientRequest& request) {

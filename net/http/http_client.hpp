@@ -76,6 +76,9 @@ class HttpClient {
   std::unique_ptr<Impl> impl_;
 };
 
+/// Whether an error of HttpClient::send() means that a file of HttpClientTls cannot be used.
+bool is_tls_file_error(const Error& error);
+
 /// One request on a connection of its own. Errors as above.
 Result<HttpClientResponse> fetch(const HttpClientRequest& request);
 

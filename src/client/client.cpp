@@ -1,6 +1,7 @@
 #include "client/client.hpp"
 
 #include "client/answer.hpp"
+#include "client/sdk/transport.hpp"
 #include "runtime/url.hpp"
 
 #include <nlohmann/json.hpp>
@@ -11,11 +12,6 @@
 namespace ouro::client {
 namespace {
 
-// The server's deadline passes first, so that its answer says what is known.
-constexpr std::chrono::milliseconds grace = std::chrono::seconds(2);
-// A key's siblings can have 48 MiB, and JSON escapes a byte with up to six.
-constexpr std::uint64_t answer_size_max = std::uint64_t{512} << 20;
-
 bool same_field_name(std::string_view a, std::string_view b) {
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
   return std::ranges::equal(a, b, {}, lower, lower);
@@ -25,14 +21,12 @@ std::string name_path(std::string_view bucket, std::string_view key) {
   return percent_encode(bucket, false) + "/" + percent_encode(key, true);
 }
 
-net::HttpClientRequest request_for(std::string method, std::string target,
-                                   std::chrono::milliseconds timeout) {
-  net::HttpClientRequest request;
-  request.method = std::move(method);
-  request.target = std::move(target);
-  request.timeout = timeout + grace;
-  request.response_body_max = answer_size_max;
-  return request;
+sdk::Request request_for(std::string method, std::string target,
+                         std::chrono::milliseconds timeout) {
+  return {.method = std::move(method),
+          .target = std::move(target),
+          .sends_timeout = false,
+          .timeout = timeout};
 }
 
 void read_problem(Answer& answer) {
@@ -87,87 +81,53 @@ std::string_view Answer::field(std::string_view name) const {
   return {};
 }
 
+Client::Client(std::vector<Endpoint> nodes, Credentials credentials)
+    : transport_(std::make_shared<sdk::Transport>(std::move(nodes), credentials)) {}
+
 Result<Answer> Client::get(std::string_view bucket, std::string_view key, const Options& options) {
-  return ask(request_for("GET", key_target(bucket, key, options), options.timeout));
+  return transport_->try_nodes(
+      request_for("GET", key_target(bucket, key, options), options.timeout));
 }
 
 Result<Answer> Client::put(std::string_view bucket, std::string_view key, std::string value,
                            const Options& options) {
   auto request = request_for("PUT", key_target(bucket, key, options), options.timeout);
-  request.fields = options.fields;
-  if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
-  if (options.content_type) request.fields.emplace_back("Content-Type", *options.content_type);
+  request.headers = options.fields;
+  if (options.context) request.headers.emplace_back("Ouro-Context", *options.context);
+  if (options.content_type) request.headers.emplace_back("Content-Type", *options.content_type);
   if (options.ttl_seconds)
-    request.fields.emplace_back("Ouro-TTL", std::to_string(*options.ttl_seconds));
+    request.headers.emplace_back("Ouro-TTL", std::to_string(*options.ttl_seconds));
   request.body = std::move(value);
-  return ask(std::move(request));
+  return transport_->try_nodes(request);
 }
 
 Result<Answer> Client::remove(std::string_view bucket, std::string_view key,
                               const Options& options) {
   auto request = request_for("DELETE", key_target(bucket, key, options), options.timeout);
-  request.fields = options.fields;
-  if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
-  return ask(std::move(request));
+  request.headers = options.fields;
+  if (options.context) request.headers.emplace_back("Ouro-Context", *options.context);
+  return transport_->try_nodes(request);
 }
 
 Result<Answer> Client::fetch(const std::string& target, std::chrono::milliseconds timeout) {
-  return ask(request_for("GET", target, timeout));
+  return transport_->try_nodes(request_for("GET", target, timeout));
 }
 
 Result<Answer> Client::send(const std::string& method, const std::string& target, std::string body,
                             std::vector<std::pair<std::string, std::string>> fields,
                             std::chrono::milliseconds timeout) {
   auto request = request_for(method, target, timeout);
-  request.fields = std::move(fields);
+  request.headers = std::move(fields);
   request.body = std::move(body);
-  return ask(std::move(request));
+  return transport_->try_nodes(request);
 }
 
 Result<Answer> Client::post(const std::string& target, std::string document,
                             std::chrono::milliseconds timeout) {
   auto request = request_for("POST", target, timeout);
-  request.fields.emplace_back("Content-Type", "application/json");
+  request.headers.emplace_back("Content-Type", "application/json");
   request.body = std::move(document);
-  return ask(std::move(request));
-}
-
-Result<Answer> Client::ask(net::HttpClientRequest request) {
-  const auto authorizes = [](const auto& field) {
-    return same_field_name(field.first, "Authorization");
-  };
-  if (credentials_.token.empty() || std::ranges::any_of(request.fields, authorizes))
-    return ask_nodes(request);
-  const auto authorization = [this] {
-    return "Bearer " +
-           (credentials_.current_token ? credentials_.current_token() : credentials_.token);
-  };
-  std::string& sent = request.fields.emplace_back("Authorization", authorization()).second;
-  Result<Answer> answer = ask_nodes(request);
-  if (!answer || answer->status != 401) return answer;
-  // The token may have been replaced while the request waited. A 401 means that it had no effect.
-  std::string renewed = authorization();
-  if (renewed == sent) return answer;
-  sent = std::move(renewed);
-  return ask_nodes(request);
-}
-
-Result<Answer> Client::ask_nodes(net::HttpClientRequest& request) {
-  const bool reads = request.method == "GET";
-  Result<Answer> answer = Error{ErrorCode::invalid_argument, "no node is specified"};
-  const net::HttpClientTls tls{credentials_.ca_file, credentials_.cert_file, credentials_.key_file};
-  for (const Endpoint& node : nodes_) {
-    request.tls = node.tls ? std::optional(tls) : std::nullopt;
-    request.host = node.host;
-    request.port = node.port;
-    Result<net::HttpClientResponse> response = http_.send(request);
-    if (response)
-      answer = read_answer(*std::move(response));
-    else
-      answer = response.error();
-    if (!worth_another(answer, reads)) break;
-  }
-  return answer;
+  return transport_->try_nodes(request);
 }
 
 std::string key_target(std::string_view bucket, std::string_view key, const Options& options) {

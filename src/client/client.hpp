@@ -9,11 +9,16 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+namespace ouro::sdk {
+class Transport;
+}  // namespace ouro::sdk
 
 namespace ouro::client {
 
@@ -52,7 +57,8 @@ struct Answer {
 };
 
 /// Asks the first node; another one when it cannot be reached or says that it did nothing and that
-/// a retry may help. A write whose outcome is not known is never repeated. One thread at a time.
+/// a retry may help, or when it hangs. A write whose outcome is not known is never repeated. Copies
+/// share their connections. Thread-safe.
 ///
 /// Errors: unreachable (no node could be reached: nothing was done); connection_lost and timeout
 /// (for writes, the outcome is not known); corruption (not an answer of Ouro); untrusted (a
@@ -60,10 +66,9 @@ struct Answer {
 class Client {
  public:
   /// `nodes` are at least one.
-  explicit Client(std::vector<Endpoint> nodes) : nodes_(std::move(nodes)) {}
+  explicit Client(std::vector<Endpoint> nodes) : Client(std::move(nodes), Credentials()) {}
   /// The credentials go to these nodes only: the client follows no redirect.
-  Client(std::vector<Endpoint> nodes, Credentials credentials)
-      : nodes_(std::move(nodes)), credentials_(std::move(credentials)) {}
+  Client(std::vector<Endpoint> nodes, Credentials credentials);
 
   Result<Answer> get(std::string_view bucket, std::string_view key, const Options& options);
   Result<Answer> put(std::string_view bucket, std::string_view key, std::string value,
@@ -82,13 +87,11 @@ class Client {
   Result<Answer> post(const std::string& target, std::string document,
                       std::chrono::milliseconds timeout);
 
- private:
-  Result<Answer> ask(net::HttpClientRequest request);
-  Result<Answer> ask_nodes(net::HttpClientRequest& request);
+  /// For Ouro's own commands; the header of this class is not installed.
+  sdk::Transport& transport() const { return *transport_; }
 
-  std::vector<Endpoint> nodes_;
-  Credentials credentials_;
-  net::HttpClient http_;
+ private:
+  std::shared_ptr<sdk::Transport> transport_;
 };
 
 /// "/v1/kv/cities/lisbon?w=2": the target of a request for a key. The timeout is named only when it

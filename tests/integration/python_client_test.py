@@ -95,7 +95,7 @@ class Addresses(unittest.TestCase):
 class Pooling(unittest.TestCase):
     def test_a_drop_reaches_idle_and_busy_connections_and_is_not_repeated_at_once(self):
         runtime = unittest.mock.Mock(connect=unittest.mock.AsyncMock(side_effect=lambda *_: unittest.mock.Mock()))
-        pool = Connections(runtime, Node.parse("127.0.0.1"), None)
+        pool = Connections(runtime, Node.parse("127.0.0.1"), None, 32)
 
         def take(fresh):
             return run(pool.take(fresh, None))

@@ -6,6 +6,7 @@
 #include <ouro/sdk/outcome.hpp>
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -21,6 +22,7 @@ struct ClientOptions {
   /// if a CA or certificate is given, or if a token would leave this machine.
   std::string nodes = "127.0.0.1:7070";
   std::string token{};
+  // The three files are read for each new connection, so they can be renewed.
   std::string ca_file{};    ///< PEM; the only CAs to trust. Empty: the system's.
   std::string cert_file{};  ///< PEM; a client certificate and its chain.
   std::string key_file{};   ///< Its private key. Empty: the key is in `cert_file`.
@@ -36,6 +38,9 @@ struct ClientOptions {
   Logger log{};  ///< Empty: nothing is logged.
   /// Once the nodes are discovered, use those of this region unless all fail. Needs `discover`.
   std::string region{};
+  /// At most so many requests run at once, besides watches, lock waits and lease renewals. Further
+  /// calls wait for their turn, within their timeout.
+  std::size_t max_connections = 100;
 };
 
 /// As in the REST API: {{"conflict", "strong"}, {"shards", 4}, {"watch", true}}, or

@@ -18,14 +18,21 @@ Outcome<Client> Client::open(const ClientOptions& options) {
   if (!options.key_file.empty() && options.cert_file.empty())
     return invalid_call("key_file needs a cert_file");
   if (!options.region.empty() && !options.discover) return invalid_call("region needs discover");
+  if (options.max_connections == 0) return invalid_call("max_connections must be at least 1");
   ClientOptions checked = options;
+  // The files are read again later, when the working directory may have changed.
+  for (std::string* const file :
+       {&checked.token_file, &checked.ca_file, &checked.cert_file, &checked.key_file}) {
+    if (file->empty()) continue;
+    std::error_code error;  // absolute() leaves symbolic links unresolved
+    const std::filesystem::path path = std::filesystem::absolute(*file, error);
+    if (error) return invalid_call("cannot find " + *file + ": " + error.message());
+    *file = path;
+  }
   // A token that was read from a file often ends with a newline.
   checked.token.erase(checked.token.find_last_not_of(" \r\n") + 1);
   if (!options.token_file.empty()) {
     if (!options.token.empty()) return invalid_call("token and token_file exclude each other");
-    std::error_code error;  // absolute() leaves symbolic links unresolved
-    checked.token_file = std::filesystem::absolute(options.token_file, error);
-    if (error) return invalid_call("cannot find " + options.token_file + ": " + error.message());
     Outcome<std::string> token = read_token_file(checked.token_file);
     if (!token) return token.error();
     checked.token = *std::move(token);

@@ -10,7 +10,8 @@ bool is_loopback_host(std::string_view host) {
          (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
 }
 
-NodePool::NodePool(std::vector<client::Endpoint> seeds) : nodes_(std::move(seeds)) {
+NodePool::NodePool(std::vector<client::Endpoint> seeds, std::size_t idle_per_node_max)
+    : idle_per_node_max_(idle_per_node_max), nodes_(std::move(seeds)) {
   for (const client::Endpoint& seed : nodes_) seed_urls_.insert(seed.url());
 }
 
@@ -117,7 +118,7 @@ void NodePool::return_connection(const client::Endpoint& node, Connection connec
   const std::lock_guard guard(mutex_);
   Connections& connections = connections_[node.url()];
   if (connection.generation == connections.generation &&
-      connections.idle.size() < idle_per_node_max)
+      connections.idle.size() < idle_per_node_max_)
     connections.idle.push_back(std::move(connection));
 }
 

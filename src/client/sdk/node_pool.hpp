@@ -32,7 +32,7 @@ class NodePool {
   };
 
   /// `seeds` is not empty. Its first node is used first.
-  explicit NodePool(std::vector<client::Endpoint> seeds);
+  explicit NodePool(std::vector<client::Endpoint> seeds, std::size_t idle_per_node_max = 32);
 
   /// The node in use, or the next one whose URL is not in `excluded`.
   std::optional<client::Endpoint> pick(const std::set<std::string>& excluded) const;
@@ -54,8 +54,7 @@ class NodePool {
   bool claim_discovery(TimePoint now, Milliseconds interval);
   void schedule_discovery(TimePoint when);
 
-  /// A new connection if `fresh`, or if none is idle. No request waits for another's connection,
-  /// and no child process gets one of its parent's.
+  /// A new connection if `fresh`, or if none is idle. No child process gets one of its parent's.
   Connection take_connection(const client::Endpoint& node, bool fresh);
   void return_connection(const client::Endpoint& node, Connection connection);
   /// Closes the idle connections to `node` now, and those in use when they are returned. Does
@@ -73,10 +72,10 @@ class NodePool {
 
   void order_by_preference();
 
-  static constexpr std::size_t idle_per_node_max = 32;
   // An overloaded node times out too, and must not get a handshake for every request.
   static constexpr Milliseconds drop_interval = std::chrono::seconds(5);
 
+  const std::size_t idle_per_node_max_;
   std::set<std::string> seed_urls_;
   mutable std::mutex mutex_;             // guards everything below
   std::vector<client::Endpoint> nodes_;  // the node in use is first, the latest to fail is last

@@ -2,7 +2,6 @@
 
 #include "base/base64.hpp"
 #include "base/text.hpp"
-#include "client/answer.hpp"
 #include "client/sdk/json_codec.hpp"
 #include "client/sdk/target.hpp"
 #include "net/os/system_random.hpp"
@@ -56,9 +55,18 @@ std::optional<FailedAttempt> failure_of_attempt(const Result<net::HttpClientResp
   return classify(document);
 }
 
-Result<client::Answer> answer_of(Result<net::HttpClientResponse> response) {
-  if (!response) return response.error();
-  return client::read_answer(*std::move(response));
+bool has_authorization(const net::HttpClientRequest& http) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
+  return std::ranges::any_of(http.fields, [&lower](const auto& field) {
+    return std::ranges::equal(field.first, std::string_view("authorization"), {}, lower, lower);
+  });
+}
+
+Failure queue_timeout(std::size_t max_connections) {
+  return {Failure::Kind::not_applied, "queue_timeout",
+          "all " + std::to_string(max_connections) +
+              " connections stayed in use: raise max_connections or timeout, or make fewer calls "
+              "at once"};
 }
 
 ClientOptions options_without_discovery(const client::Credentials& credentials) {
@@ -100,7 +108,9 @@ Transport::Shared::Shared(ClientOptions given, std::vector<client::Endpoint> see
                           std::function<std::string()> token_provider)
     : options(std::move(given)),
       tokens(options.token, options.token_file, options.log, std::move(token_provider)),
-      pool(std::move(seeds)) {}
+      pool(std::move(seeds), options.max_connections),
+      limiter(options.max_connections),
+      urgent_limiter(options.max_connections) {}
 
 Transport::Transport(ClientOptions options, std::vector<client::Endpoint> seeds)
     : shared_(std::make_shared<Shared>(std::move(options), shuffled(std::move(seeds)), nullptr)),
@@ -134,9 +144,12 @@ Outcome<Response> Transport::send(const Request& request) {
   bool indeterminate = request.sent_before;
   bool reconnect = request.reconnect;
   std::set<std::string> excluded;
-  Failure last;
+  std::optional<Failure> last;
   unsigned failures = 0;
-  while (const std::optional<client::Endpoint> node = shared_->pool.pick(excluded)) {
+  while (std::optional<Limiter::Permit> permit = admit(request, deadline)) {
+    // Picked only now: while the request waited, another one may have found that a node hangs.
+    const std::optional<client::Endpoint> node = shared_->pool.pick(excluded);
+    if (!node) break;
     const TimePoint sent = std::chrono::steady_clock::now();
     auto [response, failed] = attempt(*node, request, each_timeout, reconnect);
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
@@ -149,9 +162,10 @@ Outcome<Response> Transport::send(const Request& request) {
     if (failed->retry == FailedAttempt::Retry::never) break;
     if (request.cancelled && request.cancelled()) break;
     log(LogLevel::warning,
-        request.method + " " + path_of(request) + " failed on " + node->url() + ": " + last.code);
-    report_failure(*node, last);
-    reconnect = needs_reconnect(last, request.long_poll);
+        request.method + " " + path_of(request) + " failed on " + node->url() + ": " + last->code);
+    report_failure(*node, *last);
+    permit.reset();
+    reconnect = needs_reconnect(*last, request.long_poll);
     if (failed->retry == FailedAttempt::Retry::elsewhere) excluded.insert(node->url());
     // Retry-After speaks for one node, so the others get their turn first. A rate limit is not
     // evaded that way.
@@ -159,39 +173,26 @@ Outcome<Response> Transport::send(const Request& request) {
     const Milliseconds least = waits ? retry_after(*response) : Milliseconds();
     if (!back_off(++failures, deadline, least, request.cancelled)) break;
   }
-  last.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
-  if (indeterminate) last.idempotency_key = request.idempotency_key;
-  return last;
+  Failure failure = last ? *std::move(last) : queue_timeout(options().max_connections);
+  failure.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
+  if (indeterminate) failure.idempotency_key = request.idempotency_key;
+  return failure;
 }
 
-Result<client::Answer> Transport::try_node(const client::Endpoint& node, const Request& request) {
-  return answer_of(attempt_with_grace(node, request).response);
+std::optional<Limiter::Permit> Transport::admit(const Request& request, TimePoint deadline) {
+  // A long poll would keep its permit for as long as nothing happens.
+  if (request.long_poll) return Limiter::Permit();
+  Limiter& limiter = request.timeout ? shared_->urgent_limiter : shared_->limiter;
+  return limiter.acquire(deadline);
 }
 
-Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t first) {
-  std::optional<Result<client::Answer>> failure;
-  for (const client::Endpoint& node : shared_->pool.failover_order(first)) {
-    Result<client::Answer> answer = try_node(node, request);
-    shared_->pool.report_responsive(node, answer.has_value());
-    if (!client::worth_another(answer, request.method == "GET" || request.only_reads))
-      return answer;
-    keep_failure(failure, std::move(answer));
-  }
-  return failure.value_or(Error{ErrorCode::invalid_argument, "no node is specified"});
-}
-
-void keep_failure(std::optional<Result<client::Answer>>& kept, Result<client::Answer> latest) {
-  const auto unreachable = [](const Result<client::Answer>& failure) {
-    return !failure && failure.error().code == ErrorCode::unreachable;
-  };
-  if (!kept || unreachable(*kept) || !unreachable(latest)) kept = std::move(latest);
-}
-
-Transport::Attempt Transport::attempt_with_grace(const client::Endpoint& node,
-                                                 const Request& request) {
-  constexpr Milliseconds response_grace = std::chrono::seconds(2);
-  return attempt(node, request, request.timeout.value_or(timeout_) + response_grace,
-                 request.reconnect);
+net::HttpClientRequest Transport::request_to(const client::Endpoint& node) const {
+  net::HttpClientRequest http;
+  http.host = node.host;
+  http.port = node.port;
+  if (node.tls)
+    http.tls = net::HttpClientTls{options().ca_file, options().cert_file, options().key_file};
+  return http;
 }
 
 void Transport::report_failure(const client::Endpoint& node, const Failure& failure) {
@@ -202,10 +203,8 @@ void Transport::report_failure(const client::Endpoint& node, const Failure& fail
 
 Transport::Attempt Transport::attempt(const client::Endpoint& node, const Request& request,
                                       Milliseconds timeout, bool reconnect) {
-  net::HttpClientRequest http;
+  net::HttpClientRequest http = request_to(node);
   http.method = request.method;
-  http.host = node.host;
-  http.port = node.port;
   http.target = request.target;
   // The node's deadline passes first, so that its response says what is known.
   if (request.sends_timeout)
@@ -217,11 +216,13 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
   http.timeout = timeout + request.hold;
   http.response_body_max = response_size_max;
   http.cancelled = request.cancelled;
-  if (node.tls)
-    http.tls = net::HttpClientTls{options().ca_file, options().cert_file, options().key_file};
   const TimePoint start = std::chrono::steady_clock::now();
   NodePool::Connection connection = shared_->pool.take_connection(node, reconnect);
   Result<net::HttpClientResponse> response = send_with_token(*connection.http, std::move(http));
+  if (response && node.tls) shared_->tls_files_worked = true;
+  // Files that worked before are being renewed: one is missing, or the key is still the old one.
+  if (!response && shared_->tls_files_worked && net::is_tls_file_error(response.error()))
+    response = Error{ErrorCode::unreachable, response.error().message};
   std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
   if (response && request.keep_alive &&
       !(failed && needs_reconnect(failed->failure, request.long_poll)))
@@ -238,7 +239,7 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
 Result<net::HttpClientResponse> Transport::send_with_token(net::HttpClient& connection,
                                                            net::HttpClientRequest http) {
   std::string token = shared_->tokens.current();
-  if (token.empty()) return connection.send(http);
+  if (token.empty() || has_authorization(http)) return connection.send(http);
   http.fields.emplace_back("Authorization", "Bearer " + token);
   Result<net::HttpClientResponse> response = connection.send(http);
   if (response && response->status == 401) {

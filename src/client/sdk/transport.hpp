@@ -3,6 +3,7 @@
 
 #include "client/client.hpp"
 #include "client/credentials.hpp"
+#include "client/sdk/limiter.hpp"
 #include "client/sdk/node_pool.hpp"
 #include "client/sdk/retry.hpp"
 #include "client/sdk/token_source.hpp"
@@ -35,6 +36,8 @@ struct Request {
 
   bool writes = false;
   bool only_reads = false;  ///< For try_nodes(): it changes nothing, whatever its method.
+  /// For try_nodes(): the caller repeats it after a timeout, so it need not wait for a hung node.
+  bool caller_retries = false;
   std::string idempotency_key{};
   bool sent_before = false;  ///< An attempt outside this call may have been applied.
   /// An error code that is a regular response to this request, such as not_found.
@@ -46,7 +49,8 @@ struct Request {
   bool reconnect = false;     ///< The first attempt uses a new connection.
   bool keep_alive = true;     ///< The connection is kept for later requests.
   bool sends_timeout = true;  ///< The route takes the attempt's timeout as a query parameter.
-  /// Replaces the client's timeout. Such a request is urgent and never waits for discovery.
+  /// Replaces the client's timeout. Such a request is urgent: it never waits for discovery, or
+  /// behind requests that are not.
   std::optional<Milliseconds> timeout{};
   /// Once it returns true, the call ends within about a second, with any outcome. May be empty.
   std::function<bool()> cancelled{};
@@ -90,9 +94,19 @@ class Transport {
   /// deadline passes first. The errors are those of net::HttpClient.
   Result<client::Answer> try_node(const client::Endpoint& node, const Request& request);
   /// Fails over without a pause: at most one such attempt on each of nodes(), beginning at index
-  /// `first`. Nodes that gave no response last time come last. Only a read is repeated after an
-  /// unknown outcome. If all fail, returns what keep_failure() kept.
+  /// `first`. Nodes that gave no response last time come last. If all fail, returns what
+  /// keep_failure() kept.
+  ///
+  /// With several nodes, a write is not sent to one that hangs. A read, or a write with an
+  /// idempotency key, leaves a node that begins to hang, and is repeated after an unknown outcome.
+  /// Such a write then succeeds, or returns that outcome.
   Result<client::Answer> try_nodes(const Request& request, std::size_t first = 0);
+
+  enum class Liveness : std::uint8_t { responds, fails, hangs };
+  static constexpr Milliseconds probe_timeout = std::chrono::seconds(2);
+  /// Requests /livez, without the token. A response with any status counts.
+  Liveness probe(const client::Endpoint& node, Milliseconds timeout = probe_timeout,
+                 const std::function<bool()>& cancelled = {});
 
   /// Moves later requests to the next node, and to new connections if this one may be cut off.
   void report_failure(const client::Endpoint& node, const Failure& failure);
@@ -117,6 +131,9 @@ class Transport {
     const ClientOptions options;
     TokenSource tokens;
     NodePool pool;
+    Limiter limiter;
+    Limiter urgent_limiter;
+    std::atomic<bool> tls_files_worked = false;
     std::atomic<std::uint64_t> closes = 0;
   };
 
@@ -127,7 +144,11 @@ class Transport {
 
   Attempt attempt(const client::Endpoint& node, const Request& request, Milliseconds timeout,
                   bool reconnect);
-  Attempt attempt_with_grace(const client::Endpoint& node, const Request& request);
+  /// Waits for the request's turn. Nothing if the deadline passes first.
+  std::optional<Limiter::Permit> admit(const Request& request, TimePoint deadline);
+  net::HttpClientRequest request_to(const client::Endpoint& node) const;
+  /// try_node(), which ends with a timeout once `node` hangs while another one responds.
+  Result<client::Answer> try_unless_hung(const client::Endpoint& node, Request request);
   /// Sends `http` with the current token, and once more if there is an alternative to a rejected
   /// one.
   Result<net::HttpClientResponse> send_with_token(net::HttpClient& connection,

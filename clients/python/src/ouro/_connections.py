@@ -1,5 +1,4 @@
 """The connections to one address."""
-import ssl
 import time
 import weakref
 from collections import deque
@@ -7,8 +6,8 @@ from dataclasses import dataclass
 
 from ._nodes import Node, is_numeric
 from ._runtime import Destination, Limit, Runtime, Stream, StreamError
+from ._tls import TlsSource
 
-IDLE_CONNECTIONS_MAX = 32
 DROP_INTERVAL_SECONDS = 5  # an overloaded node times out too, and must not get a handshake for every request
 
 
@@ -31,11 +30,10 @@ def _close_all(idle: deque[Connection]) -> None:
 
 
 class Connections:
-    """No request ever waits for another's connection. Thread-safe."""
+    """Keeps at most `idle_max` idle connections. Thread-safe."""
 
-    def __init__(self, runtime: Runtime, node: Node, tls: ssl.SSLContext | None) -> None:
-        self._runtime, self._node = runtime, node
-        self._tls = (tls or ssl.create_default_context()) if node.tls else None
+    def __init__(self, runtime: Runtime, node: Node, tls: TlsSource, idle_max: int) -> None:
+        self._runtime, self._node, self._tls, self._idle_max = runtime, node, tls, idle_max
         self._idle: deque[Connection] = deque()
         self._generation = 0  # connections of an earlier one are not reused
         self._next_drop = 0.0
@@ -51,7 +49,7 @@ class Connections:
         return Connection(await self._connect(limit), generation)
 
     def release(self, connection: Connection, reusable: bool) -> None:
-        if reusable and connection.generation == self._generation and len(self._idle) < IDLE_CONNECTIONS_MAX:
+        if reusable and connection.generation == self._generation and len(self._idle) < self._idle_max:
             self._idle.append(connection)
         else:
             connection.stream.close()
@@ -68,12 +66,11 @@ class Connections:
         _close_all(self._idle)
 
     async def _connect(self, limit: Limit) -> Stream:
-        host = self._node.host
+        host, tls = self._node.host, self._tls.current() if self._node.tls else None
         failure = StreamError("the name has no address")
         for address in [host] if is_numeric(host) else await self._runtime.resolve(host, limit):
             try:
-                return await self._runtime.connect(Destination(address, self._node.port, self._tls, self._node.name),
-                                                   limit)
+                return await self._runtime.connect(Destination(address, self._node.port, tls, self._node.name), limit)
             except StreamError as error:
                 failure = failure if failure.code == "untrusted" else error
         raise failure

@@ -1,7 +1,6 @@
 """Sends a request to the cluster: retries, failover and node discovery."""
 import contextlib
 import json
-import ssl
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -9,9 +8,11 @@ from urllib.parse import quote, urlencode
 
 from ._connections import Connections
 from ._http import HttpResponse, encode_request, exchange
+from ._limiter import Limiter, Permit
 from ._nodes import Node, NodeList
 from ._retry import FailedAttempt, Retry, backoff_seconds, classify, new_idempotency_key
 from ._runtime import NEVER, Limit, Runtime, Stop, Stopped, StreamError, logger
+from ._tls import TlsSource
 from ._token import TokenSource
 from ._wire import Json
 from .errors import NotApplied, OutcomeUnknown
@@ -39,7 +40,7 @@ class Request:
     reconnect: bool = False  # the first attempt uses a new connection
     sends_timeout: bool = True  # the route takes the attempt's timeout as a query parameter
     timeout: float | None = None  # replaces the client's
-    urgent: bool = False  # it never waits for discovery
+    urgent: bool = False  # it never waits for discovery, or behind requests that are not urgent
     stop: Stop = NEVER  # ends the call with Stopped
 
     def make_idempotent(self, key: str | None) -> None:
@@ -108,11 +109,12 @@ def _stream_failure(node: Node, error: StreamError, connected: bool) -> FailedAt
 @dataclass(frozen=True)
 class Settings:
     tokens: TokenSource
-    tls: ssl.SSLContext | None
+    tls: TlsSource
     discover: bool
     timeout: float
     attempt_timeout: float
-    region: str = ""
+    region: str
+    max_connections: int
 
 
 class Transport:
@@ -125,6 +127,8 @@ class Transport:
         self.runtime, self.nodes, self._settings = runtime, nodes, settings
         self.closing = Stop()  # set, and replaced, by close()
         self._pools: dict[Node, Connections] = {}
+        self._limiter = Limiter(runtime, settings.max_connections)
+        self._urgent_limiter = Limiter(runtime, settings.max_connections)
         self._silent_since: dict[Node, float] = {}  # the start of the first cancelled attempt since the last response
 
     def timeout(self, own: float | None) -> float:
@@ -144,22 +148,18 @@ class Transport:
         deadline = time.monotonic() + self.timeout(request.timeout) + request.hold
         indeterminate, reconnect, failures = request.sent_before, request.reconnect, 0
         excluded: set[Node] = set()
-        while node := self.nodes.pick(excluded):
-            # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
-            outcome = await self._attempt(node, request, reconnect)
+        last = FailedAttempt("queue_timeout", f"all {self._settings.max_connections} connections stayed in use: "
+                             "raise max_connections or timeout, or make fewer calls at once", Retry.NEVER, False)
+        while turn := await self._attempt_in_turn(request, excluded, reconnect, deadline):
+            node, outcome = turn
             if isinstance(outcome, Response):
-                self.nodes.report_success()
-                await self._discover(node, request)
                 outcome.after_indeterminate = indeterminate
                 return outcome
             last = outcome
             indeterminate |= request.writes and last.indeterminate
             if last.retry is Retry.NEVER:
-                self.nodes.report_success()
-                await self._discover(node, request)
                 break
             logger.warning("%s %s failed on %s: %s", request.method, request.path, node.url, last.code)
-            self.report_failure(node, last)
             reconnect = last.needs_reconnect(request.long_poll)
             if last.retry is Retry.ELSEWHERE:
                 excluded.add(node)
@@ -193,7 +193,28 @@ class Transport:
 
     def _pool(self, node: Node) -> Connections:
         return self._pools.get(node) or self._pools.setdefault(
-            node, Connections(self.runtime, node, self._settings.tls))
+            node, Connections(self.runtime, node, self._settings.tls, self._settings.max_connections))
+
+    async def _attempt_in_turn(self, request: Request, excluded: set[Node], reconnect: bool,
+                               deadline: float) -> tuple[Node, Response | FailedAttempt] | None:
+        """Waits for a connection, and only then picks the node. None if the deadline passes, or no node is left."""
+        limiter, permit = self._urgent_limiter if request.urgent else self._limiter, Permit()
+        try:
+            # A long poll would keep its permit for as long as nothing happens.
+            if not request.long_poll and not await limiter.acquire(permit, deadline, request.stop):
+                return None
+            if not (node := self.nodes.pick(excluded)):
+                return None
+            # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
+            outcome = await self._attempt(node, request, reconnect)
+            if isinstance(outcome, Response) or outcome.retry is Retry.NEVER:
+                self.nodes.report_success()
+                await self._discover(node, request)
+            else:
+                self.report_failure(node, outcome)
+            return node, outcome
+        finally:
+            limiter.release(permit)
 
     async def _attempt(self, node: Node, request: Request, reconnect: bool) -> Response | FailedAttempt:
         tokens = self._settings.tokens

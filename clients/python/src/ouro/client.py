@@ -1,7 +1,5 @@
 """The entry point: the nodes of one cluster and the connections to them."""
 import asyncio
-import os
-import ssl
 from collections.abc import Iterable
 
 from ._asyncio_runtime import AsyncioRuntime
@@ -9,12 +7,12 @@ from ._blocking_runtime import BlockingRuntime, run
 from ._creation import create_bucket
 from ._nodes import Node, NodeList, is_loopback
 from ._runtime import Runtime
+from ._tls import Path as Path, TlsSource
 from ._token import TokenSource
 from ._transport import TIMEOUT_SECONDS_MAX, Settings, Transport
 from .async_bucket import AsyncBucket
 from .bucket import Bucket
 
-Path = str | os.PathLike[str]
 Property = bool | int | str
 
 
@@ -24,19 +22,22 @@ class _BaseClient:
     def __init__(self, nodes: str | Iterable[str] = "127.0.0.1:7070", *, token: str = "", ca_file: Path | None = None,
                  cert_file: Path | None = None, key_file: Path | None = None, discover: bool = True,
                  timeout: float = 30, attempt_timeout: float = 5, token_file: Path | None = None,
-                 region: str = "") -> None:
+                 region: str = "", max_connections: int = 100) -> None:
         if not 0 < timeout <= TIMEOUT_SECONDS_MAX or not 0 < attempt_timeout <= 60:
             raise ValueError("timeout must be positive and at most one day, and attempt_timeout at most one minute")
         if key_file and not cert_file:
             raise ValueError("key_file needs a cert_file")
         if region and not discover:
             raise ValueError("region needs discover")
-        tls = ssl.create_default_context(cafile=ca_file) if ca_file or cert_file else None
-        if tls and cert_file:
-            tls.load_cert_chain(cert_file, key_file, password="")  # an encrypted key fails instead of prompting
-        settings = Settings(TokenSource(token, token_file), tls, discover, timeout, attempt_timeout, region)
-        seeds = [Node.parse(text.strip(), lambda host: bool(tls or ((token or token_file) and not is_loopback(host))))
-                 for text in (nodes.split(",") if isinstance(nodes, str) else nodes)]
+        if max_connections < 1:
+            raise ValueError("max_connections must be at least 1")
+        tls = TlsSource(ca_file, cert_file, key_file)
+        settings = Settings(TokenSource(token, token_file), tls, discover, timeout, attempt_timeout, region,
+                            max_connections)
+
+        def uses_tls(host: str) -> bool:
+            return tls.has_files or bool((token or token_file) and not is_loopback(host))
+        seeds = [Node.parse(text.strip(), uses_tls) for text in (nodes.split(",") if isinstance(nodes, str) else nodes)]
         if not seeds:
             raise ValueError("nodes is empty")
         self._transport = Transport(self._runtime, NodeList(seeds), settings)
@@ -55,7 +56,9 @@ class Client(_BaseClient):
     CAs. With `discover`, the client learns the other members and fails over to them; turn it off behind a load
     balancer. A call starts no attempt after `timeout` seconds, and gives one node `attempt_timeout` seconds.
 
-    `token_file` is read again for each request, so its token can be renewed while the program runs.
+    `token_file` is read again for each request, and the TLS files for each connection, so they can be renewed while the
+    program runs. At most `max_connections` requests run at once, besides watches, lock waits and lease renewals.
+    Further calls wait for their turn, within their timeout.
     With `region`, the client uses that region's nodes once it has discovered them, unless all of them fail.
     """
 

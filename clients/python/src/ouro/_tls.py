@@ -1,0 +1,50 @@
+"""The TLS settings of a client, which follow its CA, certificate and key files."""
+import os
+import pathlib
+import ssl
+
+from ._runtime import is_from_handler, logger
+
+Path = str | os.PathLike[str]
+
+
+class TlsSource:
+    """Reads its files for each new connection: neither a timestamp nor an inode shows every change. Thread-safe."""
+
+    def __init__(self, ca_file: Path | None = None, cert_file: Path | None = None,
+                 key_file: Path | None = None) -> None:
+        """Raises OSError if a file is unusable."""
+        # Their symbolic links stay unresolved.
+        self._paths = [os.path.join(os.getcwd(), file) if file else None for file in (ca_file, cert_file, key_file)]
+        self._loaded: tuple[list[bytes], ssl.SSLContext] | None = None
+        self._unusable = False
+        if self.has_files:
+            self.current()
+
+    @property
+    def has_files(self) -> bool:
+        return any(self._paths)
+
+    def current(self) -> ssl.SSLContext:
+        """While a file is missing or half written, or the key does not match the certificate, the previous context."""
+        loaded = self._loaded
+        try:
+            # A pipe can be read only once, which is left to _load().
+            contents = [pathlib.Path(path).read_bytes() for path in self._paths if path and os.path.isfile(path)]
+            if loaded is None or contents != loaded[0]:
+                loaded = self._loaded = contents, self._load()
+            self._unusable = False
+        except OSError as error:
+            if loaded is None or is_from_handler(error):
+                raise
+            if not self._unusable:
+                logger.warning("keeping the previous certificates: %s", error)
+            self._unusable = True
+        return loaded[1]
+
+    def _load(self) -> ssl.SSLContext:
+        ca_file, cert_file, key_file = self._paths
+        context = ssl.create_default_context(cafile=ca_file)
+        if cert_file:
+            context.load_cert_chain(cert_file, key_file, password="")  # an encrypted key fails instead of prompting
+        return context

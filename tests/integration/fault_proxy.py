@@ -2,6 +2,7 @@
 import http.server
 import json
 import threading
+import time
 
 # What each action does instead of returning the node's response. Those in FORWARDED reach the node first.
 FORWARDED = {"pass", "drop", "cut", "gateway", "garble", "internal", "item_unknown"}
@@ -15,12 +16,14 @@ PROBLEMS = {  # status, code, retryable, indeterminate
     "read_only": (403, "read_only", False, False),
     "internal": (500, "internal", False, False),
     "unknown": (504, "timeout", True, True),
+    "too_old": (409, "attempt_too_old", False, False),
 }
 
 
 def problem(action):
-    return {"detail": "from the test's proxy", **dict(zip(("status", "code", "retryable", "indeterminate"),
-                                                          PROBLEMS[action]))}
+    birth = {"birth": time.time_ns() // 1000} if action == "too_old" else {}
+    return {"detail": "from the test's proxy", **birth,
+            **dict(zip(("status", "code", "retryable", "indeterminate"), PROBLEMS[action]))}
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -61,7 +64,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path.startswith("/control/"):
             command = self.server.commands[self.path.removeprefix("/control/")]
             return self.respond(200, str(command(*body.decode().splitlines())).encode())
-        action = self.server.next_action(self)
+        action = self.server.next_action(self, body)
         status, answer, headers = self.forward(body) if action in FORWARDED else (200, b"", [])
         if action == "pass":
             self.respond(status, answer, headers)
@@ -97,7 +100,7 @@ class FaultProxy(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.node, self.url = node, f"http://127.0.0.1:{self.server_port}"
         self.mutex = threading.Lock()
-        self.commands = {"script": self.script, "seen": self.seen, "strand": self.strand,
+        self.commands = {"script": self.script, "seen": self.seen, "strand": self.strand, "sessions": self.sessions,
                          "stranded_requests": lambda: self.stranded_requests}
         self.strandings, self.stranded_action, self.stranded_requests = 0, "pass", 0
         self.script("pass*")
@@ -113,7 +116,7 @@ class FaultProxy(http.server.ThreadingHTTPServer):
     def script(self, actions, only=""):
         """One action for each of the next requests whose line begins with `only`. A * repeats an action forever."""
         with self.mutex:
-            self.actions, self.only, self.requests = actions.split(), only, []
+            self.actions, self.only, self.requests, self.attempts = actions.split(), only, [], []
 
     def strand(self, action):
         """Acts as a TCP load balancer whose open connections all lead to a bad node: each later request on them gets
@@ -127,11 +130,23 @@ class FaultProxy(http.server.ThreadingHTTPServer):
             connections = {connection for connection, _ in self.requests}
             return f"{len(self.requests)} {len(connections)} {len({key for _, key in self.requests if key})}"
 
-    def next_action(self, handler):
+    def sessions(self):
+        """The keys since script(), such as "a1 a1r b2": the session, the number of the key, and r for a retry."""
+        with self.mutex:
+            keys = list(dict.fromkeys(key for key, _ in self.attempts))
+            sessions = list(dict.fromkeys(key.rpartition(".")[0] for key in keys))
+            return " ".join(f"{chr(97 + sessions.index(key.rpartition('.')[0]))}{keys.index(key) + 1}{'r' * retry}"
+                            for key, retry in self.attempts)
+
+    def next_action(self, handler, body):
         with self.mutex:
             if not handler.requestline.startswith(self.only):
                 return "pass"
             self.requests.append((handler.client_address, handler.headers["Idempotency-Key"]))
+            keys = [handler.headers["Idempotency-Key"]]
+            if handler.path == "/v1/batch":
+                keys = [operation.get("idempotency_key") for operation in json.loads(body)["ops"]]
+            self.attempts += [(key, handler.headers["Ouro-Retry"] == "1") for key in keys if key]
             if handler.strandings_before < self.strandings:
                 self.stranded_requests += 1
                 return self.stranded_action

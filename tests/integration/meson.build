@@ -87,10 +87,11 @@ test('kill_test', find_program('python3'), args: ['-B', files('kill_test.py')],
 # The client libraries. client_packaging_test.py is slow, and is the stage `clients` of scripts/test.
 sdk_cases = executable('sdk_cases', 'sdk_cases.cpp', 'sdk_failover_cases.cpp', 'sdk_feature_cases.cpp',
   'sdk_token_cases.cpp', 'sdk_application_cases.cpp', 'sdk_type_cases.cpp', 'sdk_connection_cases.cpp',
+  'sdk_session_cases.cpp',
   link_with: catch_main,
   dependencies: [catch2, ouro_client_dep], override_options: ['optimization=0'])
 foreach name : ['cpp_client', 'python_client', 'python_token', 'python_asyncio', 'python_application', 'python_http',
-    'python_connections', 'python_recipes', 'python_types', 'openapi_examples'] + (get_option('b_sanitize') == 'none' ? ['examples'] : [])
+    'python_connections', 'python_recipes', 'python_sessions', 'python_types', 'openapi_examples'] + (get_option('b_sanitize') == 'none' ? ['examples'] : [])
   test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_SDK_CASES=' + sdk_cases.full_path(),
       'OURO_BUILD=' + meson.project_build_root()],

@@ -114,9 +114,9 @@ std::optional<std::int64_t> parse_sum(std::string_view text) {
 }
 
 /// The failure of a write whose response reported success but cannot be decoded.
-Failure undecodable(const Request& request, std::string message) {
+Failure undecodable(const Response& response, std::string message) {
   return {Failure::Kind::outcome_unknown, "bad_response", std::move(message), 0,
-          request.idempotency_key};
+          response.idempotency_key};
 }
 
 /// Writes `change` on the condition, or with the context, of `entry`.
@@ -162,7 +162,7 @@ Outcome<Written> Bucket::put(std::string_view key, std::string value,
       write_request("PUT", key_path("kv", name_, key), options, fence_header());
   if (!request) return request.error();
   request->body = std::move(value);
-  const Outcome<Response> response = transport_->send(*request);
+  const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
   return Written{etag_of(*response), std::string(response->field("Ouro-Context"))};
 }
@@ -172,7 +172,7 @@ Outcome<void> Bucket::remove(std::string_view key, const WriteOptions& options) 
       write_request("DELETE", key_path("kv", name_, key), options, fence_header());
   if (!request) return request.error();
   request->accepted_code = "not_found";
-  const Outcome<Response> response = transport_->send(*request);
+  const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
   return {};
 }
@@ -183,19 +183,19 @@ Outcome<std::int64_t> Bucket::add(std::string_view key, std::int64_t amount,
       write_request("POST", key_path("kv", name_, key), options, fence_header());
   if (!request) return request.error();
   add_parameter(request->target, "add", std::to_string(amount));
-  const Outcome<Response> response = transport_->send(*request);
+  const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
   const std::optional<std::int64_t> sum = parse_sum(response->body);
-  if (!sum) return undecodable(*request, "the sum is not a number");
+  if (!sum) return undecodable(*response, "the sum is not a number");
   return *sum;
 }
 
 Outcome<Written> Bucket::patch(std::string_view key, std::string json,
                                const WriteOptions& options) const {
-  const Outcome<Request> request =
+  Outcome<Request> request =
       patch_request(key_path("kv", name_, key), std::move(json), options, fence_header());
   if (!request) return request.error();
-  const Outcome<Response> response = transport_->send(*request);
+  const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
   return Written{etag_of(*response)};
 }
@@ -280,7 +280,7 @@ Outcome<TransactionResult> Bucket::transact(const Transaction& transaction) cons
   const Outcome<Response> response = transport_->send(request);
   if (!response) return noted(response.error());
   Outcome<TransactionResult> result = decode_transaction_result(response->body);
-  if (!result && request.writes) return undecodable(request, result.error().message);
+  if (!result && request.writes) return undecodable(*response, result.error().message);
   return result;
 }
 
@@ -317,11 +317,12 @@ Outcome<void> Bucket::change_members(std::string_view key, std::string_view fiel
     if (!request) return request.error();
     // A document would accept the body as a merge patch.
     request->headers.emplace_back("Ouro-Type", "set");
-    const Outcome<Response> response = transport_->send(*request);
+    request->shares_key = bodies->size() > 1;
+    const Outcome<Response> response = transport_->send(*std::move(request));
     if (!response) return noted(response.error());
     // Each member records the key, so the requests can share it. Now that it has been sent, a
     // failure is an unknown outcome, as it must be once some members have changed.
-    options.idempotency_key = request->idempotency_key;
+    options.idempotency_key = response->idempotency_key;
   }
   return {};
 }

@@ -85,9 +85,12 @@ Event read_event(const Json& object) {
 }
 
 ErrorDocument read_error(const Json& object) {
-  return {object.at("status").get<unsigned>(), object.at("code").get<std::string>(),
-          text_of(object, "detail"), object.at("retryable").get<bool>(),
-          object.at("indeterminate").get<bool>()};
+  return {object.at("status").get<unsigned>(),
+          object.at("code").get<std::string>(),
+          text_of(object, "detail"),
+          object.at("retryable").get<bool>(),
+          object.at("indeterminate").get<bool>(),
+          object.value("birth", std::uint64_t{0})};
 }
 
 OperationResult read_result(const Json& object) {
@@ -166,12 +169,10 @@ Outcome<std::string> encode_properties(const BucketProperties& properties) {
   return encode(object);
 }
 
-Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation,
-                                            const std::string& idempotency_key) {
+Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation) {
   if (const Outcome<void> valid = check_ttl(operation.options); !valid) return valid.error();
   Json object = operation_json(operation);
   object["bucket"] = bucket;
-  if (!idempotency_key.empty()) object["idempotency_key"] = idempotency_key;
   return encode(object);
 }
 

@@ -51,8 +51,7 @@ struct BucketState {
 Outcome<std::string> encode_string(const std::string& text);
 Outcome<std::string> encode_properties(const BucketProperties& properties);
 /// One element of a batch's "ops".
-Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation,
-                                            const std::string& idempotency_key);
+Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation);
 /// An empty `lock` means no fence.
 Outcome<std::string> encode_transaction(const Transaction& transaction, const std::string& lock,
                                         const std::string& token);

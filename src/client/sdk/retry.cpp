@@ -18,6 +18,7 @@ FailedAttempt classify(const ErrorDocument& document) {
     failure.code = "bad_response";
     failure.message = "HTTP status " + std::to_string(status) + " without an Ouro error document";
   }
+  if (document.code == "attempt_too_old") return {std::move(failure), Retry::never, document.birth};
   if (unknown || document.retryable || status == 408 || status == 429)
     return {std::move(failure), Retry::later};
   const bool this_node_only =

@@ -21,6 +21,7 @@ struct ErrorDocument {
   std::string detail{};
   bool retryable = false;
   bool indeterminate = false;
+  std::uint64_t birth = 0;
 };
 
 struct FailedAttempt {
@@ -32,6 +33,7 @@ struct FailedAttempt {
 
   Failure failure{};  ///< Its kind is that of this attempt alone, taken as a write.
   Retry retry = Retry::never;
+  std::uint64_t birth = 0;  ///< That attempt_too_old offers for a new key; otherwise 0.
 };
 
 FailedAttempt classify(const ErrorDocument& document);

@@ -69,6 +69,36 @@ Failure queue_timeout(std::size_t max_connections) {
               "at once"};
 }
 
+/// Keeps the idempotency key and Ouro-Retry of a request up to date through its attempts.
+class RequestKey {
+ public:
+  RequestKey(Request& request, SessionSource& sessions) : request_(request), sessions_(sessions) {
+    if (request.idempotent && request.sent_before) write_.emplace(request.idempotency_key);
+  }
+
+  /// Before each attempt. A birth is taken only now, after the wait for a connection.
+  void prepare() {
+    if (request_.idempotent && !write_) write_.emplace(sessions_.acquire());
+    if (!write_) return;
+    request_.idempotency_key = write_->key();
+    request_.is_retry = write_->is_retry();
+  }
+  /// As fail_or_renew(). The operations of a batch have keys of their own.
+  bool fail(const FailedAttempt& failed) {
+    request_.is_retry = request_.writes;
+    return write_ && fail_or_renew(*write_, failed);
+  }
+  void finish() {
+    const std::optional<Session> session = write_ ? write_->reusable() : std::nullopt;
+    if (session && !request_.shares_key) sessions_.release(*session);
+  }
+
+ private:
+  Request& request_;
+  SessionSource& sessions_;
+  std::optional<WriteAttempts> write_;
+};
+
 ClientOptions options_without_discovery(const client::Credentials& credentials) {
   return {.token = credentials.token,
           .ca_file = credentials.ca_file,
@@ -82,7 +112,8 @@ ClientOptions options_without_discovery(const client::Credentials& credentials) 
 void Request::make_idempotent(const std::string& key) {
   writes = true;
   sent_before = !key.empty();
-  idempotency_key = sent_before ? key : new_idempotency_key();
+  idempotent = true;
+  idempotency_key = key;
 }
 
 std::string new_idempotency_key() {
@@ -136,7 +167,7 @@ void Transport::log(LogLevel level, std::string_view message) const {
   if (options().log) options().log(level, message);
 }
 
-Outcome<Response> Transport::send(const Request& request) {
+Outcome<Response> Transport::send(Request request) {
   const Milliseconds timeout = request.timeout.value_or(timeout_);
   const TimePoint deadline = std::chrono::steady_clock::now() + timeout + request.hold;
   // The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
@@ -146,19 +177,26 @@ Outcome<Response> Transport::send(const Request& request) {
   std::set<std::string> excluded;
   std::optional<Failure> last;
   unsigned failures = 0;
+  RequestKey key(request, shared_->sessions);
   while (std::optional<Limiter::Permit> permit = admit(request, deadline)) {
     // Picked only now: while the request waited, another one may have found that a node hangs.
     const std::optional<client::Endpoint> node = shared_->pool.pick(excluded);
     if (!node) break;
+    key.prepare();
     const TimePoint sent = std::chrono::steady_clock::now();
     auto [response, failed] = attempt(*node, request, each_timeout, reconnect);
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
       if (!options().region.empty()) shared_->pool.report_success();
       if (response && options().discover && !request.timeout) discover(*node);
-      if (!failed) return Response{*std::move(response), *node, sent, indeterminate};
     }
+    if (!failed) {
+      key.finish();
+      return Response{*std::move(response), *node, sent, indeterminate, request.idempotency_key};
+    }
+    const bool renewed = key.fail(*failed);
     indeterminate = indeterminate || (request.writes && failed->failure.outcome_unknown());
     last = std::move(failed->failure);
+    if (renewed && std::chrono::steady_clock::now() < deadline) continue;
     if (failed->retry == FailedAttempt::Retry::never) break;
     if (request.cancelled && request.cancelled()) break;
     log(LogLevel::warning,
@@ -173,6 +211,7 @@ Outcome<Response> Transport::send(const Request& request) {
     const Milliseconds least = waits ? retry_after(*response) : Milliseconds();
     if (!back_off(++failures, deadline, least, request.cancelled)) break;
   }
+  key.finish();
   Failure failure = last ? *std::move(last) : queue_timeout(options().max_connections);
   failure.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
   if (indeterminate) failure.idempotency_key = request.idempotency_key;
@@ -212,6 +251,7 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
   http.fields = request.headers;
   if (!request.idempotency_key.empty())
     http.fields.emplace_back("Idempotency-Key", request.idempotency_key);
+  if (request.is_retry) http.fields.emplace_back("Ouro-Retry", "1");
   http.body = request.body;
   http.timeout = timeout + request.hold;
   http.response_body_max = response_size_max;
@@ -219,6 +259,7 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
   const TimePoint start = std::chrono::steady_clock::now();
   NodePool::Connection connection = shared_->pool.take_connection(node, reconnect);
   Result<net::HttpClientResponse> response = send_with_token(*connection.http, std::move(http));
+  if (response) shared_->sessions.observe(response->field("Ouro-Time"), start);
   if (response && node.tls) shared_->tls_files_worked = true;
   // Files that worked before are being renewed: one is missing, or the key is still the old one.
   if (!response && shared_->tls_files_worked && net::is_tls_file_error(response.error()))

@@ -6,6 +6,7 @@
 #include "client/sdk/limiter.hpp"
 #include "client/sdk/node_pool.hpp"
 #include "client/sdk/retry.hpp"
+#include "client/sdk/session_source.hpp"
 #include "client/sdk/token_source.hpp"
 #include "net/http/http_client.hpp"
 
@@ -40,6 +41,9 @@ struct Request {
   bool caller_retries = false;
   std::string idempotency_key{};
   bool sent_before = false;  ///< An attempt outside this call may have been applied.
+  bool idempotent = false;   ///< Without `idempotency_key`, send() gives it the key of a session.
+  bool shares_key = false;   ///< Later requests use that key too, so its session is not reused.
+  bool is_retry = false;     ///< It is sent with Ouro-Retry.
   /// An error code that is a regular response to this request, such as not_found.
   std::string_view accepted_code{};
   /// How long the node may hold the request besides its timeout, as for a long poll.
@@ -55,7 +59,7 @@ struct Request {
   /// Once it returns true, the call ends within about a second, with any outcome. May be empty.
   std::function<bool()> cancelled{};
 
-  /// Makes this a write under `key`, or under a new key if that is empty.
+  /// Makes this a write under `key`, or under a session's key if that is empty.
   void make_idempotent(const std::string& key);
 };
 
@@ -63,6 +67,7 @@ struct Response : net::HttpClientResponse {
   client::Endpoint node{};
   TimePoint sent{};                  ///< When the successful attempt began.
   bool after_indeterminate = false;  ///< An earlier attempt may have been applied as well.
+  std::string idempotency_key{};     ///< Of that attempt.
 };
 
 /// 128 random bits as text.
@@ -88,7 +93,7 @@ class Transport {
 
   /// The first response that is a success, has siblings, or has the accepted code. Once an attempt
   /// of a write was indeterminate, the failure is outcome_unknown whatever later attempts return.
-  Outcome<Response> send(const Request& request);
+  Outcome<Response> send(Request request);
 
   /// One attempt. It lasts up to two seconds longer than the request's timeout, so that the node's
   /// deadline passes first. The errors are those of net::HttpClient.
@@ -121,6 +126,7 @@ class Transport {
   const ClientOptions& options() const { return shared_->options; }
   Milliseconds timeout() const { return timeout_; }
   Milliseconds attempt_timeout() const { return std::min(timeout_, options().attempt_timeout); }
+  SessionSource& sessions() { return shared_->sessions; }
   std::vector<client::Endpoint> nodes() const { return shared_->pool.nodes(); }
 
  private:
@@ -131,6 +137,7 @@ class Transport {
     const ClientOptions options;
     TokenSource tokens;
     NodePool pool;
+    SessionSource sessions;
     Limiter limiter;
     Limiter urgent_limiter;
     std::atomic<bool> tls_files_worked = false;

@@ -50,7 +50,7 @@ void WriteAttempts::fail(bool indeterminate) {
 }
 
 bool WriteAttempts::renew(std::uint64_t birth, std::uint64_t unused) {
-  if (indeterminate_ || birth == 0) return false;
+  if (indeterminate_ || birth == 0 || birth > session_birth_max) return false;
   *this = WriteAttempts(Session{unused, birth});
   return true;
 }

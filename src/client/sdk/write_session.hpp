@@ -14,6 +14,9 @@
 
 namespace ouro::sdk {
 
+/// A key with a higher birth would be opaque.
+inline constexpr std::uint64_t session_birth_max = 9'999'999'999'999'999;
+
 struct Session {
   std::uint64_t id = 0;
   std::uint64_t birth = 0;  ///< Of its current or last request.

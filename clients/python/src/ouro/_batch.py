@@ -4,8 +4,10 @@ import json
 import time
 from collections.abc import Iterable, Iterator
 
-from ._retry import Retry, classify, new_idempotency_key
+from ._retry import Retry, classify
+from ._sessions import WriteAttempts
 from ._transport import Request, Transport
+from ._wire import Json
 from .errors import Error, NotApplied, OutcomeUnknown
 from .operations import Op, Result
 
@@ -20,15 +22,19 @@ class _Pending:
 
     def __init__(self, bucket: str, operation: Op) -> None:
         self.key, self.json = operation.key, {**operation.to_json(), "bucket": bucket}
-        self.writes, self.indeterminate = operation.verb != "get", "idempotency_key" in self.json
-        if self.writes:
-            self.json.setdefault("idempotency_key", new_idempotency_key())
+        own_key = self.json.get("idempotency_key")
+        self.needs_key = operation.verb != "get" and not own_key
+        self.write = WriteAttempts(own_key) if own_key else None  # absent for a get, and until it has a key
+
+    def to_json(self) -> Json:
+        return {**self.json, "idempotency_key": self.write.key} if self.write else self.json
 
     def fail(self, error: Error) -> None:
         """Records the failure of an attempt, which never hides an earlier indeterminate one."""
-        self.indeterminate |= self.writes and isinstance(error, OutcomeUnknown)
-        if self.indeterminate:
-            self.outcome = OutcomeUnknown(error.code, error.detail, error.status, self.json["idempotency_key"])
+        if self.write:
+            self.write.fail(isinstance(error, OutcomeUnknown))
+        if self.write and self.write.indeterminate:
+            self.outcome = OutcomeUnknown(error.code, error.detail, error.status, self.write.key)
         else:
             self.outcome = NotApplied(error.code, error.detail, error.status)
 
@@ -51,20 +57,22 @@ def _chunks(operations: list[_Pending]) -> Iterator[list[_Pending]]:
 async def _send(transport: Transport, pending: list[_Pending], reconnect: bool,
                 timeout: float | None) -> tuple[list[_Pending], bool]:
     """Sends one request. Returns the operations to retry, and whether to do so on a new connection."""
-    request = Request("POST", "/v1/batch", body={"ops": [each.json for each in pending]}, writes=True,
+    request = Request("POST", "/v1/batch", body={"ops": [each.to_json() for each in pending]}, writes=True,
+                      is_retry=any(each.write and each.write.is_retry for each in pending),
                       hold=transport.attempt_timeout(timeout),  # the node may queue a batch
                       reconnect=reconnect, sends_timeout=False, timeout=timeout)
     response = await transport.send(request)
     again, cut_off = [], None
     with request.decoding():
         for each, result in zip(pending, response.json()["results"], strict=True):
-            each.indeterminate |= each.writes and response.after_indeterminate
+            if each.write and response.after_indeterminate:
+                each.write.fail(True)
             if result["status"] <= 300 or result.get("code") == "not_found":
                 each.outcome = Result.from_json(result)
                 continue
             failed = classify(result["status"], result)
             each.fail(failed.error(failed.indeterminate))
-            if failed.retry is Retry.LATER:
+            if (each.write and each.write.fail_or_renew(failed)) or failed.retry is Retry.LATER:
                 again.append(each)
             if failed.suggests_cut_off:
                 cut_off = failed
@@ -73,22 +81,42 @@ async def _send(transport: Transport, pending: list[_Pending], reconnect: bool,
     return again, cut_off is not None
 
 
+async def _run_chunk(transport: Transport, chunk: list[_Pending], timeout: float | None) -> Error | None:
+    """Gives every operation its outcome. Returns the error if a request failed as a whole.
+
+    Each key sees at most one operation, so all can be in one session. A strong bucket needs distinct idempotency keys,
+    so their births differ.
+    """
+    deadline, pending, reconnect, failure = time.monotonic() + transport.timeout(timeout), chunk, False, None
+    session, writes = transport.sessions.acquire(), []
+    for each in chunk:
+        if each.needs_key:
+            session = session.at(session.birth + 1)
+            each.write = WriteAttempts(session)
+            writes.append(each.write)
+    try:
+        for rounds in itertools.count(1):
+            pending, reconnect = await _send(transport, pending, reconnect, timeout)
+            if not pending or not await transport.back_off(rounds, deadline):
+                break
+    except Error as error:
+        failure = error
+        for each in pending:
+            each.fail(error)
+    if not any(write.indeterminate for write in writes):
+        transport.sessions.release(session)
+    return failure
+
+
 async def run_batch(transport: Transport, bucket: str, operations: Iterable[Op],
                     timeout: float | None) -> list[Result | Error]:
     """See Bucket.batch(). After a request has failed as a whole, the remaining operations are not sent."""
     everything = [_Pending(bucket, operation) for operation in operations]
     stopped: Error | None = None
-    for pending in _chunks(everything):
-        deadline, reconnect = time.monotonic() + transport.timeout(timeout), False
-        try:
-            if stopped:
-                raise NotApplied(stopped.code, f"not sent, because an earlier request failed: {stopped.detail}")
-            for rounds in itertools.count(1):
-                pending, reconnect = await _send(transport, pending, reconnect, timeout)
-                if not pending or not await transport.back_off(rounds, deadline):
-                    break
-        except Error as error:
-            stopped = stopped or error
-            for each in pending:
-                each.fail(error)
+    for chunk in _chunks(everything):
+        if not stopped:
+            stopped = await _run_chunk(transport, chunk, timeout)
+            continue
+        for each in chunk:
+            each.fail(NotApplied(stopped.code, f"not sent, because an earlier request failed: {stopped.detail}"))
     return [each.outcome for each in everything]

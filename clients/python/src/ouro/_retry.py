@@ -23,6 +23,7 @@ class FailedAttempt:
     indeterminate: bool  # of this attempt alone, taken as a write
     status: int = 0
     retry_after: int = 0
+    birth: int = 0  # that attempt_too_old offers for a new key
 
     @property
     def suggests_cut_off(self) -> bool:
@@ -49,6 +50,10 @@ def classify(status: int, document: object, retry_after: int = 0) -> FailedAttem
         code, detail, retryable = str(document["code"]), str(document.get("detail", "")), document["retryable"]
         # An unexpected failure says nothing about how far the write got.
         indeterminate = bool(document["indeterminate"]) or code == "internal"
+        if code == "attempt_too_old":
+            birth = document.get("birth")
+            return FailedAttempt(code, detail, Retry.NEVER, indeterminate, status,
+                                 birth=birth if isinstance(birth, int) else 0)
     else:
         code, detail, retryable = "bad_response", f"HTTP status {status} without an Ouro error document", False
         indeterminate = status >= 500
@@ -62,7 +67,3 @@ def classify(status: int, document: object, retry_after: int = 0) -> FailedAttem
 def backoff_seconds(failures: int) -> float:
     """A random pause of up to 20 ms, doubling to 1 s."""
     return secrets.randbelow(min(10 << min(failures, 7), 1000)) / 1000
-
-
-def new_idempotency_key() -> str:
-    return secrets.token_urlsafe(16)

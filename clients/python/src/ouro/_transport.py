@@ -10,8 +10,9 @@ from ._connections import Connections
 from ._http import HttpResponse, encode_request, exchange
 from ._limiter import Limiter, Permit
 from ._nodes import Node, NodeList
-from ._retry import FailedAttempt, Retry, backoff_seconds, classify, new_idempotency_key
+from ._retry import FailedAttempt, Retry, backoff_seconds, classify
 from ._runtime import NEVER, Limit, Runtime, Stop, Stopped, StreamError, logger
+from ._sessions import SessionPool, WriteAttempts
 from ._tls import TlsSource
 from ._token import TokenSource
 from ._wire import Json
@@ -32,8 +33,11 @@ class Request:
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes | Json | None = None
     writes: bool = False
-    idempotency_key: str | None = None
     sent_before: bool = False  # an attempt outside this call may have been applied
+    idempotent: bool = False  # its first attempt gives it the key of a session, unless it has the caller's
+    write: WriteAttempts | None = None
+    shares_key: bool = False  # later requests use that key too, so its session is not reused
+    is_retry: bool = False  # without `write`: it is sent with Ouro-Retry
     accepted_code: str = ""  # an error code that is a regular response, such as not_found
     hold: float = 0  # how long the node may hold the request besides its timeout, as for a long poll
     long_poll: bool = False  # it waits for an event, and counts against the node's limit of such requests
@@ -44,8 +48,13 @@ class Request:
     stop: Stop = NEVER  # ends the call with Stopped
 
     def make_idempotent(self, key: str | None) -> None:
-        """Makes this a write under `key`, or under a new key."""
-        self.writes, self.sent_before, self.idempotency_key = True, bool(key), key or new_idempotency_key()
+        """Makes this a write under `key`, or under a session's key."""
+        self.writes, self.idempotent, self.sent_before = True, True, bool(key)
+        self.write = WriteAttempts(key) if key else None
+
+    @property
+    def idempotency_key(self) -> str | None:
+        return self.write.key if self.write else None
 
     @contextlib.contextmanager
     def decoding(self) -> Iterator[None]:
@@ -61,6 +70,7 @@ class Request:
         if self.sends_timeout:  # the node's deadline passes first, so that its response says what is known
             query["timeout"] = str(max(round(timeout * 800), 1))
         headers = {"Host": node.host_header, **self.headers, "Idempotency-Key": self.idempotency_key or "",
+                   "Ouro-Retry": "1" if (self.write or self).is_retry else "",
                    "Authorization": token and f"Bearer {token}"}
         body = self.body
         if isinstance(body, dict):
@@ -126,6 +136,7 @@ class Transport:
     def __init__(self, runtime: Runtime, nodes: NodeList, settings: Settings) -> None:
         self.runtime, self.nodes, self._settings = runtime, nodes, settings
         self.closing = Stop()  # set, and replaced, by close()
+        self.sessions = SessionPool()
         self._pools: dict[Node, Connections] = {}
         self._limiter = Limiter(runtime, settings.max_connections)
         self._urgent_limiter = Limiter(runtime, settings.max_connections)
@@ -153,10 +164,14 @@ class Transport:
         while turn := await self._attempt_in_turn(request, excluded, reconnect, deadline):
             node, outcome = turn
             if isinstance(outcome, Response):
+                self._release_session(request)
                 outcome.after_indeterminate = indeterminate
                 return outcome
             last = outcome
             indeterminate |= request.writes and last.indeterminate
+            request.is_retry = request.writes
+            if request.write and request.write.fail_or_renew(last) and time.monotonic() < deadline:
+                continue
             if last.retry is Retry.NEVER:
                 break
             logger.warning("%s %s failed on %s: %s", request.method, request.path, node.url, last.code)
@@ -168,6 +183,7 @@ class Transport:
             waits = last.status == 429 or failures >= len(self.nodes.all())
             if not await self.back_off(failures, deadline, last.retry_after if waits else 0, request.stop):
                 break
+        self._release_session(request)
         raise last.error(indeterminate, request.idempotency_key)
 
     async def back_off(self, failures: int, deadline: float, least: float = 0, stop: Stop = NEVER) -> bool:
@@ -191,6 +207,10 @@ class Transport:
         for pool in self._pools.copy().values():
             pool.close()
 
+    def _release_session(self, request: Request) -> None:
+        if request.write and not request.shares_key:
+            request.write.release(self.sessions)
+
     def _pool(self, node: Node) -> Connections:
         return self._pools.get(node) or self._pools.setdefault(
             node, Connections(self.runtime, node, self._settings.tls, self._settings.max_connections))
@@ -205,6 +225,8 @@ class Transport:
                 return None
             if not (node := self.nodes.pick(excluded)):
                 return None
+            if request.idempotent and not request.write:
+                request.write = WriteAttempts(self.sessions.acquire())
             # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
             outcome = await self._attempt(node, request, reconnect)
             if isinstance(outcome, Response) or outcome.retry is Retry.NEVER:
@@ -235,6 +257,7 @@ class Transport:
             connection = await pool.take(reconnect, limit)
             http = await exchange(connection.stream, message, limit, Limit(limit.seconds + request.hold, limit.stop))
             self._silent_since.pop(node, None)
+            self.sessions.observe(http.headers.get("ouro-time", ""), time.monotonic() - sent)
             outcome = _outcome_of(http, request, node, sent)
             reusable = http.reusable and (
                 isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll))

@@ -193,6 +193,7 @@ class AsyncBucket:
         for body in bodies:
             request = self._patch_request(key, body, options, timeout)
             request.headers["Ouro-Type"] = "set"  # a document would accept the body as a merge patch
+            request.shares_key = len(bodies) > 1
             await self._send(request)
             # Each member records the key, so the requests can share it. Now that it has been sent, a failure is an
             # unknown outcome, as it must be once some members have changed.

@@ -38,9 +38,7 @@ struct Run {
   std::vector<std::string> troubles;
 };
 
-// Everything about the run, the shape of the cluster too, follows from the seed.
-Run simulate(std::uint64_t seed) {
-  SeededRandom shape(seed);
+SimClusterOptions draw_options(std::uint64_t seed, Random& shape) {
   SimClusterOptions options;
   constexpr unsigned sizes[] = {1, 2, 3, 3, 3, 5};
   options.nodes = sizes[shape.below(std::size(sizes))];
@@ -48,6 +46,13 @@ Run simulate(std::uint64_t seed) {
   options.random_encryption = true;
   vary_chunks(options, seed);
   if (seed % 3 == 1 && seed % 7 != 0) close_boots_early(options);
+  return options;
+}
+
+// Everything about the run, the shape of the cluster too, follows from the seed.
+Run simulate(std::uint64_t seed) {
+  SeededRandom shape(seed);
+  SimClusterOptions options = draw_options(seed, shape);
   sim::NemesisOptions trouble;
   trouble.max_down = 1 + shape.below(options.nodes);
 

@@ -5,17 +5,10 @@
 
 namespace ouro::kv {
 
-/// Calls visit(name, help, labels..., member) for each member of Statistics, where `member` is a
-/// pointer to a Counter, a Histogram or a By of them, and `labels` name the labels of the Bys.
-/// Names are without prefix, unit and "_total"; a histogram whose name ends in "_seconds" has
-/// nanoseconds.
+/// A part of for_each_statistic().
 template <class Visit>
-void for_each_statistic(Visit&& visit) {
+void for_each_write_statistic(Visit& visit) {
   using S = Statistics;
-  visit("operations", "Client operations, by outcome.", &S::operations, "op", "outcome");
-  visit("operation_duration_seconds", "Operation latency, by stage.", &S::latency, "op", "stage");
-  visit("indeterminate", "Operations whose outcome is unknown.", &S::indeterminate, "op");
-  visit("siblings_per_read", "Number of sibling values found per read.", &S::siblings_per_read);
   visit("siblings_created", "Writes that left a key with siblings.", &S::siblings_created);
   visit("lww_discarded", "Concurrent values discarded by last-writer-wins.", &S::lww_discarded);
   visit("expired_values", "Values removed because their TTL expired.", &S::expired);
@@ -39,6 +32,20 @@ void for_each_statistic(Visit&& visit) {
         &S::frames_not_relayed);
   visit("write_loop_hops", "Writes passed from one event loop to the loop that owns their key.",
         &S::loop_hops);
+}
+
+/// Calls visit(name, help, labels..., member) for each member of Statistics, where `member` is a
+/// pointer to a Counter, a Histogram or a By of them, and `labels` name the labels of the Bys.
+/// Names are without prefix, unit and "_total"; a histogram whose name ends in "_seconds" has
+/// nanoseconds.
+template <class Visit>
+void for_each_statistic(Visit&& visit) {
+  using S = Statistics;
+  visit("operations", "Client operations, by outcome.", &S::operations, "op", "outcome");
+  visit("operation_duration_seconds", "Operation latency, by stage.", &S::latency, "op", "stage");
+  visit("indeterminate", "Operations whose outcome is unknown.", &S::indeterminate, "op");
+  visit("siblings_per_read", "Number of sibling values found per read.", &S::siblings_per_read);
+  for_each_write_statistic(visit);
 
   visit("digest_mismatches", "Reads for which replicas returned different digests.",
         &S::digest_mismatches);

@@ -1,6 +1,7 @@
 // The whole database in the simulator: nodes crash, disks lose power, networks part, and no
 // acknowledged write is lost. One seed in seven begins with an outage (tests/node/outage.hpp).
 #include "tests/node/backup_workload.hpp"
+#include "tests/node/hot_key_clients.hpp"
 #include "tests/node/outage.hpp"
 #include "tests/node/security_workload.hpp"
 #include "tests/node/sequential_clients.hpp"
@@ -29,9 +30,7 @@ struct Run {
   std::vector<std::string> troubles;
 };
 
-// Everything about the run, the shape of the cluster too, follows from the seed.
-Run simulate(std::uint64_t seed) {
-  SeededRandom shape(seed);
+SimClusterOptions draw_options(std::uint64_t seed, Random& shape) {
   SimClusterOptions options;
   constexpr unsigned sizes[] = {1, 2, 3, 3, 3, 5};
   options.nodes = sizes[shape.below(std::size(sizes))];
@@ -39,6 +38,13 @@ Run simulate(std::uint64_t seed) {
   options.random_encryption = true;
   vary_chunks(options, seed);
   if (seed % 3 == 1 && seed % 7 != 0) close_boots_early(options);
+  return options;
+}
+
+// Everything about the run, the shape of the cluster too, follows from the seed.
+Run simulate(std::uint64_t seed) {
+  SeededRandom shape(seed);
+  SimClusterOptions options = draw_options(seed, shape);
   sim::NemesisOptions trouble;
   trouble.max_down = 1 + shape.below(options.nodes);
 
@@ -49,6 +55,8 @@ Run simulate(std::uint64_t seed) {
   CheckLog log(cluster.clock());
   SequentialClients sequential(cluster, shape.next(), log);
   TypedClients typed(cluster, ~seed, log);
+  HotKeyClients hot(cluster, seed * 31, log);
+  if (seed % 20 == 3 && seed % 7 != 0) hot.run_long_pause();
   const auto work = [&](Duration time) {
     typed.start(time);
     sequential.start(time);
@@ -60,9 +68,11 @@ Run simulate(std::uint64_t seed) {
   sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
                        shape.next(), trouble);
   BackupWorkload backups(cluster, shape.next(), seed % 4 == 0 ? 15s : 0s);
+  hot.start(15s);
   work(15s);
   nemesis.heal();
   typed.finish();
+  hot.finish();
   outage.finish();
   cluster.scheduler().run_for(5s);
   Run run;
@@ -73,6 +83,7 @@ Run simulate(std::uint64_t seed) {
   if (run.wrong.empty()) run.wrong = workload.verify();
   if (run.wrong.empty()) sequential.verify();
   if (run.wrong.empty()) typed.verify();
+  if (run.wrong.empty()) hot.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
   run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
   run.checks = log.counts();
@@ -111,6 +122,7 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   if (seeds.suffice_for("cluster: every check applies", 100)) {
     CHECK(checks.missing(SequentialClients::checks()) == "");
     CHECK(checks.missing(TypedClients::checks()) == "");
+    CHECK(checks.missing(HotKeyClients::checks()) == "");
   }
   if (seeds.suffice_for("cluster: every kind of outage is probed", 200))
     CHECK(Outage::shortcomings(checks, false) == "");

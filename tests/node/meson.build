@@ -6,13 +6,14 @@ sim_cluster = declare_dependency(
     'sim_encryption.cpp',
     'backup_workload.cpp', 'request_scope.cpp',
     'typed_clients.cpp', 'bucket_mirror.cpp', 'typed_history.cpp',
+    '../../src/client/sdk/write_session.cpp',
     dependencies: [node, sim, catch2, spdlog],
     override_options: light_optimization + no_unity.get('sim_cluster', [])),
   dependencies: [node, sim])
 
 # Clients of the random runs that check the order of writes, and availability during a fault.
 sim_clients = declare_dependency(
-  link_with: static_library('sim_clients', 'key_history.cpp', 'outage.cpp', 'quorum_probes.cpp',
+  link_with: static_library('sim_clients', 'hot_key_clients.cpp', 'key_history.cpp', 'outage.cpp', 'quorum_probes.cpp',
     'region_audit.cpp', 'region_operator.cpp', 'region_stage.cpp',
     'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
     dependencies: [sim_cluster, catch2, json],
@@ -30,6 +31,7 @@ suites += {'node': [
     'cluster_test.cpp',
     'hint_test.cpp',
     'key_report_test.cpp',
+    'late_write_test.cpp',
     'list_test.cpp',
     'message_bytes_test.cpp',
     'quorum_test.cpp',

@@ -2,7 +2,6 @@
 
 #include "base/base64.hpp"
 #include "base/text.hpp"
-#include "client/answer.hpp"
 #include "client/sdk/json_codec.hpp"
 #include "client/sdk/target.hpp"
 #include "net/os/system_random.hpp"
@@ -56,10 +55,49 @@ std::optional<FailedAttempt> failure_of_attempt(const Result<net::HttpClientResp
   return classify(document);
 }
 
-Result<client::Answer> answer_of(Result<net::HttpClientResponse> response) {
-  if (!response) return response.error();
-  return client::read_answer(*std::move(response));
+bool has_authorization(const net::HttpClientRequest& http) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
+  return std::ranges::any_of(http.fields, [&lower](const auto& field) {
+    return std::ranges::equal(field.first, std::string_view("authorization"), {}, lower, lower);
+  });
 }
+
+Failure queue_timeout(std::size_t max_connections) {
+  return {Failure::Kind::not_applied, "queue_timeout",
+          "all " + std::to_string(max_connections) +
+              " connections stayed in use: raise max_connections or timeout, or make fewer calls "
+              "at once"};
+}
+
+/// Keeps the idempotency key and Ouro-Retry of a request up to date through its attempts.
+class RequestKey {
+ public:
+  RequestKey(Request& request, SessionSource& sessions) : request_(request), sessions_(sessions) {
+    if (request.idempotent && request.sent_before) write_.emplace(request.idempotency_key);
+  }
+
+  /// Before each attempt. A birth is taken only now, after the wait for a connection.
+  void prepare() {
+    if (request_.idempotent && !write_) write_.emplace(sessions_.acquire());
+    if (!write_) return;
+    request_.idempotency_key = write_->key();
+    request_.is_retry = write_->is_retry();
+  }
+  /// As fail_or_renew(). The operations of a batch have keys of their own.
+  bool fail(const FailedAttempt& failed) {
+    request_.is_retry = request_.writes;
+    return write_ && fail_or_renew(*write_, failed);
+  }
+  void finish() {
+    const std::optional<Session> session = write_ ? write_->reusable() : std::nullopt;
+    if (session && !request_.shares_key) sessions_.release(*session);
+  }
+
+ private:
+  Request& request_;
+  SessionSource& sessions_;
+  std::optional<WriteAttempts> write_;
+};
 
 ClientOptions options_without_discovery(const client::Credentials& credentials) {
   return {.token = credentials.token,
@@ -74,7 +112,8 @@ ClientOptions options_without_discovery(const client::Credentials& credentials) 
 void Request::make_idempotent(const std::string& key) {
   writes = true;
   sent_before = !key.empty();
-  idempotency_key = sent_before ? key : new_idempotency_key();
+  idempotent = true;
+  idempotency_key = key;
 }
 
 std::string new_idempotency_key() {
@@ -100,7 +139,9 @@ Transport::Shared::Shared(ClientOptions given, std::vector<client::Endpoint> see
                           std::function<std::string()> token_provider)
     : options(std::move(given)),
       tokens(options.token, options.token_file, options.log, std::move(token_provider)),
-      pool(std::move(seeds)) {}
+      pool(std::move(seeds), options.max_connections),
+      limiter(options.max_connections),
+      urgent_limiter(options.max_connections) {}
 
 Transport::Transport(ClientOptions options, std::vector<client::Endpoint> seeds)
     : shared_(std::make_shared<Shared>(std::move(options), shuffled(std::move(seeds)), nullptr)),
@@ -126,7 +167,7 @@ void Transport::log(LogLevel level, std::string_view message) const {
   if (options().log) options().log(level, message);
 }
 
-Outcome<Response> Transport::send(const Request& request) {
+Outcome<Response> Transport::send(Request request) {
   const Milliseconds timeout = request.timeout.value_or(timeout_);
   const TimePoint deadline = std::chrono::steady_clock::now() + timeout + request.hold;
   // The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
@@ -134,24 +175,35 @@ Outcome<Response> Transport::send(const Request& request) {
   bool indeterminate = request.sent_before;
   bool reconnect = request.reconnect;
   std::set<std::string> excluded;
-  Failure last;
+  std::optional<Failure> last;
   unsigned failures = 0;
-  while (const std::optional<client::Endpoint> node = shared_->pool.pick(excluded)) {
+  RequestKey key(request, shared_->sessions);
+  while (std::optional<Limiter::Permit> permit = admit(request, deadline)) {
+    // Picked only now: while the request waited, another one may have found that a node hangs.
+    const std::optional<client::Endpoint> node = shared_->pool.pick(excluded);
+    if (!node) break;
+    key.prepare();
     const TimePoint sent = std::chrono::steady_clock::now();
     auto [response, failed] = attempt(*node, request, each_timeout, reconnect);
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
       if (!options().region.empty()) shared_->pool.report_success();
       if (response && options().discover && !request.timeout) discover(*node);
-      if (!failed) return Response{*std::move(response), *node, sent, indeterminate};
     }
+    if (!failed) {
+      key.finish();
+      return Response{*std::move(response), *node, sent, indeterminate, request.idempotency_key};
+    }
+    const bool renewed = key.fail(*failed);
     indeterminate = indeterminate || (request.writes && failed->failure.outcome_unknown());
     last = std::move(failed->failure);
+    if (renewed && std::chrono::steady_clock::now() < deadline) continue;
     if (failed->retry == FailedAttempt::Retry::never) break;
     if (request.cancelled && request.cancelled()) break;
     log(LogLevel::warning,
-        request.method + " " + path_of(request) + " failed on " + node->url() + ": " + last.code);
-    report_failure(*node, last);
-    reconnect = needs_reconnect(last, request.long_poll);
+        request.method + " " + path_of(request) + " failed on " + node->url() + ": " + last->code);
+    report_failure(*node, *last);
+    permit.reset();
+    reconnect = needs_reconnect(*last, request.long_poll);
     if (failed->retry == FailedAttempt::Retry::elsewhere) excluded.insert(node->url());
     // Retry-After speaks for one node, so the others get their turn first. A rate limit is not
     // evaded that way.
@@ -159,39 +211,27 @@ Outcome<Response> Transport::send(const Request& request) {
     const Milliseconds least = waits ? retry_after(*response) : Milliseconds();
     if (!back_off(++failures, deadline, least, request.cancelled)) break;
   }
-  last.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
-  if (indeterminate) last.idempotency_key = request.idempotency_key;
-  return last;
+  key.finish();
+  Failure failure = last ? *std::move(last) : queue_timeout(options().max_connections);
+  failure.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
+  if (indeterminate) failure.idempotency_key = request.idempotency_key;
+  return failure;
 }
 
-Result<client::Answer> Transport::try_node(const client::Endpoint& node, const Request& request) {
-  return answer_of(attempt_with_grace(node, request).response);
+std::optional<Limiter::Permit> Transport::admit(const Request& request, TimePoint deadline) {
+  // A long poll would keep its permit for as long as nothing happens.
+  if (request.long_poll) return Limiter::Permit();
+  Limiter& limiter = request.timeout ? shared_->urgent_limiter : shared_->limiter;
+  return limiter.acquire(deadline);
 }
 
-Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t first) {
-  std::optional<Result<client::Answer>> failure;
-  for (const client::Endpoint& node : shared_->pool.failover_order(first)) {
-    Result<client::Answer> answer = try_node(node, request);
-    shared_->pool.report_responsive(node, answer.has_value());
-    if (!client::worth_another(answer, request.method == "GET" || request.only_reads))
-      return answer;
-    keep_failure(failure, std::move(answer));
-  }
-  return failure.value_or(Error{ErrorCode::invalid_argument, "no node is specified"});
-}
-
-void keep_failure(std::optional<Result<client::Answer>>& kept, Result<client::Answer> latest) {
-  const auto unreachable = [](const Result<client::Answer>& failure) {
-    return !failure && failure.error().code == ErrorCode::unreachable;
-  };
-  if (!kept || unreachable(*kept) || !unreachable(latest)) kept = std::move(latest);
-}
-
-Transport::Attempt Transport::attempt_with_grace(const client::Endpoint& node,
-                                                 const Request& request) {
-  constexpr Milliseconds response_grace = std::chrono::seconds(2);
-  return attempt(node, request, request.timeout.value_or(timeout_) + response_grace,
-                 request.reconnect);
+net::HttpClientRequest Transport::request_to(const client::Endpoint& node) const {
+  net::HttpClientRequest http;
+  http.host = node.host;
+  http.port = node.port;
+  if (node.tls)
+    http.tls = net::HttpClientTls{options().ca_file, options().cert_file, options().key_file};
+  return http;
 }
 
 void Transport::report_failure(const client::Endpoint& node, const Failure& failure) {
@@ -202,10 +242,8 @@ void Transport::report_failure(const client::Endpoint& node, const Failure& fail
 
 Transport::Attempt Transport::attempt(const client::Endpoint& node, const Request& request,
                                       Milliseconds timeout, bool reconnect) {
-  net::HttpClientRequest http;
+  net::HttpClientRequest http = request_to(node);
   http.method = request.method;
-  http.host = node.host;
-  http.port = node.port;
   http.target = request.target;
   // The node's deadline passes first, so that its response says what is known.
   if (request.sends_timeout)
@@ -213,15 +251,19 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
   http.fields = request.headers;
   if (!request.idempotency_key.empty())
     http.fields.emplace_back("Idempotency-Key", request.idempotency_key);
+  if (request.is_retry) http.fields.emplace_back("Ouro-Retry", "1");
   http.body = request.body;
   http.timeout = timeout + request.hold;
   http.response_body_max = response_size_max;
   http.cancelled = request.cancelled;
-  if (node.tls)
-    http.tls = net::HttpClientTls{options().ca_file, options().cert_file, options().key_file};
   const TimePoint start = std::chrono::steady_clock::now();
   NodePool::Connection connection = shared_->pool.take_connection(node, reconnect);
   Result<net::HttpClientResponse> response = send_with_token(*connection.http, std::move(http));
+  if (response) shared_->sessions.observe(response->field("Ouro-Time"), start);
+  if (response && node.tls) shared_->tls_files_worked = true;
+  // Files that worked before are being renewed: one is missing, or the key is still the old one.
+  if (!response && shared_->tls_files_worked && net::is_tls_file_error(response.error()))
+    response = Error{ErrorCode::unreachable, response.error().message};
   std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
   if (response && request.keep_alive &&
       !(failed && needs_reconnect(failed->failure, request.long_poll)))
@@ -238,7 +280,7 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
 Result<net::HttpClientResponse> Transport::send_with_token(net::HttpClient& connection,
                                                            net::HttpClientRequest http) {
   std::string token = shared_->tokens.current();
-  if (token.empty()) return connection.send(http);
+  if (token.empty() || has_authorization(http)) return connection.send(http);
   http.fields.emplace_back("Authorization", "Bearer " + token);
   Result<net::HttpClientResponse> response = connection.send(http);
   if (response && response->status == 401) {

@@ -3,8 +3,10 @@
 
 #include "client/client.hpp"
 #include "client/credentials.hpp"
+#include "client/sdk/limiter.hpp"
 #include "client/sdk/node_pool.hpp"
 #include "client/sdk/retry.hpp"
+#include "client/sdk/session_source.hpp"
 #include "client/sdk/token_source.hpp"
 #include "net/http/http_client.hpp"
 
@@ -35,8 +37,13 @@ struct Request {
 
   bool writes = false;
   bool only_reads = false;  ///< For try_nodes(): it changes nothing, whatever its method.
+  /// For try_nodes(): the caller repeats it after a timeout, so it need not wait for a hung node.
+  bool caller_retries = false;
   std::string idempotency_key{};
   bool sent_before = false;  ///< An attempt outside this call may have been applied.
+  bool idempotent = false;   ///< Without `idempotency_key`, send() gives it the key of a session.
+  bool shares_key = false;   ///< Later requests use that key too, so its session is not reused.
+  bool is_retry = false;     ///< It is sent with Ouro-Retry.
   /// An error code that is a regular response to this request, such as not_found.
   std::string_view accepted_code{};
   /// How long the node may hold the request besides its timeout, as for a long poll.
@@ -46,12 +53,13 @@ struct Request {
   bool reconnect = false;     ///< The first attempt uses a new connection.
   bool keep_alive = true;     ///< The connection is kept for later requests.
   bool sends_timeout = true;  ///< The route takes the attempt's timeout as a query parameter.
-  /// Replaces the client's timeout. Such a request is urgent and never waits for discovery.
+  /// Replaces the client's timeout. Such a request is urgent: it never waits for discovery, or
+  /// behind requests that are not.
   std::optional<Milliseconds> timeout{};
   /// Once it returns true, the call ends within about a second, with any outcome. May be empty.
   std::function<bool()> cancelled{};
 
-  /// Makes this a write under `key`, or under a new key if that is empty.
+  /// Makes this a write under `key`, or under a session's key if that is empty.
   void make_idempotent(const std::string& key);
 };
 
@@ -59,6 +67,7 @@ struct Response : net::HttpClientResponse {
   client::Endpoint node{};
   TimePoint sent{};                  ///< When the successful attempt began.
   bool after_indeterminate = false;  ///< An earlier attempt may have been applied as well.
+  std::string idempotency_key{};     ///< Of that attempt.
 };
 
 /// 128 random bits as text.
@@ -84,15 +93,25 @@ class Transport {
 
   /// The first response that is a success, has siblings, or has the accepted code. Once an attempt
   /// of a write was indeterminate, the failure is outcome_unknown whatever later attempts return.
-  Outcome<Response> send(const Request& request);
+  Outcome<Response> send(Request request);
 
   /// One attempt. It lasts up to two seconds longer than the request's timeout, so that the node's
   /// deadline passes first. The errors are those of net::HttpClient.
   Result<client::Answer> try_node(const client::Endpoint& node, const Request& request);
   /// Fails over without a pause: at most one such attempt on each of nodes(), beginning at index
-  /// `first`. Nodes that gave no response last time come last. Only a read is repeated after an
-  /// unknown outcome. If all fail, returns what keep_failure() kept.
+  /// `first`. Nodes that gave no response last time come last. If all fail, returns what
+  /// keep_failure() kept.
+  ///
+  /// With several nodes, a write is not sent to one that hangs. A read, or a write with an
+  /// idempotency key, leaves a node that begins to hang, and is repeated after an unknown outcome.
+  /// Such a write then succeeds, or returns that outcome.
   Result<client::Answer> try_nodes(const Request& request, std::size_t first = 0);
+
+  enum class Liveness : std::uint8_t { responds, fails, hangs };
+  static constexpr Milliseconds probe_timeout = std::chrono::seconds(2);
+  /// Requests /livez, without the token. A response with any status counts.
+  Liveness probe(const client::Endpoint& node, Milliseconds timeout = probe_timeout,
+                 const std::function<bool()>& cancelled = {});
 
   /// Moves later requests to the next node, and to new connections if this one may be cut off.
   void report_failure(const client::Endpoint& node, const Failure& failure);
@@ -107,6 +126,7 @@ class Transport {
   const ClientOptions& options() const { return shared_->options; }
   Milliseconds timeout() const { return timeout_; }
   Milliseconds attempt_timeout() const { return std::min(timeout_, options().attempt_timeout); }
+  SessionSource& sessions() { return shared_->sessions; }
   std::vector<client::Endpoint> nodes() const { return shared_->pool.nodes(); }
 
  private:
@@ -117,6 +137,10 @@ class Transport {
     const ClientOptions options;
     TokenSource tokens;
     NodePool pool;
+    SessionSource sessions;
+    Limiter limiter;
+    Limiter urgent_limiter;
+    std::atomic<bool> tls_files_worked = false;
     std::atomic<std::uint64_t> closes = 0;
   };
 
@@ -127,7 +151,11 @@ class Transport {
 
   Attempt attempt(const client::Endpoint& node, const Request& request, Milliseconds timeout,
                   bool reconnect);
-  Attempt attempt_with_grace(const client::Endpoint& node, const Request& request);
+  /// Waits for the request's turn. Nothing if the deadline passes first.
+  std::optional<Limiter::Permit> admit(const Request& request, TimePoint deadline);
+  net::HttpClientRequest request_to(const client::Endpoint& node) const;
+  /// try_node(), which ends with a timeout once `node` hangs while another one responds.
+  Result<client::Answer> try_unless_hung(const client::Endpoint& node, Request request);
   /// Sends `http` with the current token, and once more if there is an alternative to a rejected
   /// one.
   Result<net::HttpClientResponse> send_with_token(net::HttpClient& connection,

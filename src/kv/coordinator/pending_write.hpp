@@ -81,11 +81,14 @@ struct PendingWrite {
   std::shared_ptr<const TypedWrite> typed;  ///< For LocalWrite::typed.
   CoordinatorChoice choice;
   std::unique_ptr<LocalObject> elsewhere;  ///< For LocalWrite::elsewhere.
+  Stamp begun;                             ///< For LocalWrite::begun.
   DotSet also_replaces;                    ///< For LocalWrite::also_replaces.
   /// It has taken effect once, and missed a value. This node carries it out again, under a new dot.
   bool repeats = false;
   /// It was decided without a majority of the replicas, and their votes will not correct that.
   bool read_too_few = false;
+  /// A coordinator's clock was past the deadline, so it is forwarded without WriteOrder::not_after.
+  bool clocks_differ = false;
 
   // Commit and replicate.
   Coordinated local;

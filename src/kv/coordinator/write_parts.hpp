@@ -59,6 +59,12 @@ bool has_others(const cluster::Replicas& replicas, NodeId self);
 /// Approximate encoded size.
 std::size_t size_of(const WriteOrder& order);
 
+/// Empty if the idempotency key is opaque, as all are below feature level 4.
+SessionTag session_tag(const WriteTerms& terms, const cluster::View& view);
+/// Whether the write is a first attempt that is older than its timeout, of which `left` remains.
+/// Its client may have sent a retry since, which only a majority is sure to know of.
+bool is_delayed(const SessionTag& tag, WallTime now, Duration left);
+
 /// The order as its coordinator carries it out. Failure: bad_context.
 Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
                                 const WriteDemands& demands);
@@ -72,7 +78,8 @@ Failure nothing_to_remove_from();
 /// With the code on which the origin, of any release, tries the next coordinator.
 Failure left_to_next(Failure failure);
 /// Of a write that its home loop did not queue, or failed to make durable.
-Failure commit_failure(const Error& error, const Placed& placed, const WriteDemands& demands);
+Failure commit_failure(const Error& error, const Lateness& lateness, const Placed& placed,
+                       const WriteDemands& demands);
 /// What to say of a write whose coordinator was asked and did not answer. Nothing: it has certainly
 /// not heard of it.
 std::optional<Failure> lost_on_its_way(const Error& error);

@@ -1,6 +1,7 @@
 #include "kv/coordinator/write_pipeline.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/names.hpp"
 #include "kv/coordinator/catch_up.hpp"
 #include "kv/coordinator/typed_orders.hpp"
@@ -200,6 +201,8 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
     // Only at the origin: a coordinator's view may be older.
     if (auto wrong = check_level(order.terms, placed.view->feature_level()))
       return write->finish(std::move(*wrong));
+    if (order.terms.attempt != Attempt::first && !placed.view->supports(Feature::write_sessions))
+      order.terms.attempt = Attempt::first;
     order.epoch = changed;  // which the coordinator must have reached
     order.last_resort = write->repeats;
     if (!write->repeats && placed.view->has_regions())
@@ -217,10 +220,17 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   if (!demands) return write->finish(demands.error());
   write->demands = *demands;
   write->lookup = write->repeats ? Lookup::none : lookup_of(order, placed, *demands);
+  if (write->lookup == Lookup::reachable && is_delayed(*write)) write->lookup = Lookup::majority;
   Outcome<NodeList> nodes = candidates(*write);
   if (!nodes) return write->finish(nodes.error());
   write->choice = writing::CoordinatorChoice(std::move(*nodes));
   if (!route(write)) stand_in_or_fail(write, quorum_not_met(0, demands->w, false));
+}
+
+bool WritePipeline::is_delayed(const writing::PendingWrite& write) const {
+  const TimeSpan time = with_.clocks.span();
+  return writing::is_delayed(writing::session_tag(write.order.terms, *write.placed.view),
+                             time.earliest, write.deadline - time.at);
 }
 
 Task<void> WritePipeline::plan_at(WritePtr write, Epoch epoch, Failure otherwise) {
@@ -300,7 +310,11 @@ void WritePipeline::fail(const WritePtr& write, const Failure& failure) {
 void WritePipeline::forward(writing::Group group, const Nursery::Ticket& work) {
   OpenSpan span = tracer_.begin(group.writes.front()->order.trace, "forward", SpanKind::client);
   Packer packer = Packer::of_requests(BundleKind::together, group.writes.size());
+  const WallTime not_after = with_.clocks.span().by(group.deadline).earliest;
   for (const WritePtr& write : group.writes) {
+    const bool dated =
+        !write->clocks_differ && write->placed.view->supports(Feature::write_sessions);
+    write->order.not_after = dated ? not_after : 0;
     Message request = write->placed.view->supports(Feature::regions)
                           ? encode(write->order)
                           : encode(with_numeric_quorums(write->order, write->demands));
@@ -339,6 +353,9 @@ void WritePipeline::on_forwarded(writing::GroupCall& call, const Result<Message>
         write->finish(lost ? *lost : writing::unreadable(outcome.error()));
       else if (*outcome)
         write->finish(std::move(*outcome));
+      else if (outcome->error().code == FailureCode::overdue &&
+               !std::exchange(write->clocks_differ, true))
+        forward(writing::group_of_one(write, writing::node_of(group)), call.work);
       else
         reroute(write, outcome->error());
     }
@@ -360,6 +377,8 @@ Task<void> WritePipeline::prepare(WritePtr write) {
       !valid)
     co_return write->finish(valid.error());
   if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(deadline);
+  if (!write->order.terms.idempotency_key.empty())
+    write->begun = with_.homes.stamp_at(placed.arc, with_.time());
   if (!placed.replicas.contains(with_.self)) {
     check(!needs_majority(write->lookup));
     HeldElsewhere held = co_await held_elsewhere(with_, placed, deadline);
@@ -404,9 +423,11 @@ void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
     check(write->placed.replicas.contains(with_.self) != (write->elsewhere != nullptr));
     local->deadline = write->deadline;
     local->time = time;
+    if (write->from_peer) local->not_after = write->order.not_after;
     local->replicated = writing::has_others(write->placed.replicas, with_.self);
     local->also_replaces = write->also_replaces;
     local->typed = write->typed;
+    local->begun = write->begun;
     if (write->elsewhere) local->elsewhere = std::move(*std::exchange(write->elsewhere, nullptr));
     locals.push_back(std::move(*local));
     write->enter(writing::Phase::committing, write->deadline);
@@ -446,7 +467,8 @@ void WritePipeline::on_progress(Commit& commit, std::vector<WriteProgress> repor
     else if (report.announced)  // and this report has overtaken the first
       write->own_answer = std::make_unique<writing::Answer>(std::move(own));
     else
-      reroute(write, writing::commit_failure(own.status.error(), write->placed, write->demands));
+      reroute(write, writing::commit_failure(own.status.error(), report.lateness, write->placed,
+                                             write->demands));
   }
 }
 

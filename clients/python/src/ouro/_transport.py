@@ -1,7 +1,6 @@
 """Sends a request to the cluster: retries, failover and node discovery."""
 import contextlib
 import json
-import ssl
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -9,9 +8,12 @@ from urllib.parse import quote, urlencode
 
 from ._connections import Connections
 from ._http import HttpResponse, encode_request, exchange
+from ._limiter import Limiter, Permit
 from ._nodes import Node, NodeList
-from ._retry import FailedAttempt, Retry, backoff_seconds, classify, new_idempotency_key
+from ._retry import FailedAttempt, Retry, backoff_seconds, classify
 from ._runtime import NEVER, Limit, Runtime, Stop, Stopped, StreamError, logger
+from ._sessions import SessionPool, WriteAttempts
+from ._tls import TlsSource
 from ._token import TokenSource
 from ._wire import Json
 from .errors import NotApplied, OutcomeUnknown
@@ -31,20 +33,28 @@ class Request:
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes | Json | None = None
     writes: bool = False
-    idempotency_key: str | None = None
     sent_before: bool = False  # an attempt outside this call may have been applied
+    idempotent: bool = False  # its first attempt gives it the key of a session, unless it has the caller's
+    write: WriteAttempts | None = None
+    shares_key: bool = False  # later requests use that key too, so its session is not reused
+    is_retry: bool = False  # without `write`: it is sent with Ouro-Retry
     accepted_code: str = ""  # an error code that is a regular response, such as not_found
     hold: float = 0  # how long the node may hold the request besides its timeout, as for a long poll
     long_poll: bool = False  # it waits for an event, and counts against the node's limit of such requests
     reconnect: bool = False  # the first attempt uses a new connection
     sends_timeout: bool = True  # the route takes the attempt's timeout as a query parameter
     timeout: float | None = None  # replaces the client's
-    urgent: bool = False  # it never waits for discovery
+    urgent: bool = False  # it never waits for discovery, or behind requests that are not urgent
     stop: Stop = NEVER  # ends the call with Stopped
 
     def make_idempotent(self, key: str | None) -> None:
-        """Makes this a write under `key`, or under a new key."""
-        self.writes, self.sent_before, self.idempotency_key = True, bool(key), key or new_idempotency_key()
+        """Makes this a write under `key`, or under a session's key."""
+        self.writes, self.idempotent, self.sent_before = True, True, bool(key)
+        self.write = WriteAttempts(key) if key else None
+
+    @property
+    def idempotency_key(self) -> str | None:
+        return self.write.key if self.write else None
 
     @contextlib.contextmanager
     def decoding(self) -> Iterator[None]:
@@ -60,6 +70,7 @@ class Request:
         if self.sends_timeout:  # the node's deadline passes first, so that its response says what is known
             query["timeout"] = str(max(round(timeout * 800), 1))
         headers = {"Host": node.host_header, **self.headers, "Idempotency-Key": self.idempotency_key or "",
+                   "Ouro-Retry": "1" if (self.write or self).is_retry else "",
                    "Authorization": token and f"Bearer {token}"}
         body = self.body
         if isinstance(body, dict):
@@ -108,11 +119,12 @@ def _stream_failure(node: Node, error: StreamError, connected: bool) -> FailedAt
 @dataclass(frozen=True)
 class Settings:
     tokens: TokenSource
-    tls: ssl.SSLContext | None
+    tls: TlsSource
     discover: bool
     timeout: float
     attempt_timeout: float
-    region: str = ""
+    region: str
+    max_connections: int
 
 
 class Transport:
@@ -124,7 +136,10 @@ class Transport:
     def __init__(self, runtime: Runtime, nodes: NodeList, settings: Settings) -> None:
         self.runtime, self.nodes, self._settings = runtime, nodes, settings
         self.closing = Stop()  # set, and replaced, by close()
+        self.sessions = SessionPool()
         self._pools: dict[Node, Connections] = {}
+        self._limiter = Limiter(runtime, settings.max_connections)
+        self._urgent_limiter = Limiter(runtime, settings.max_connections)
         self._silent_since: dict[Node, float] = {}  # the start of the first cancelled attempt since the last response
 
     def timeout(self, own: float | None) -> float:
@@ -144,22 +159,22 @@ class Transport:
         deadline = time.monotonic() + self.timeout(request.timeout) + request.hold
         indeterminate, reconnect, failures = request.sent_before, request.reconnect, 0
         excluded: set[Node] = set()
-        while node := self.nodes.pick(excluded):
-            # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
-            outcome = await self._attempt(node, request, reconnect)
+        last = FailedAttempt("queue_timeout", f"all {self._settings.max_connections} connections stayed in use: "
+                             "raise max_connections or timeout, or make fewer calls at once", Retry.NEVER, False)
+        while turn := await self._attempt_in_turn(request, excluded, reconnect, deadline):
+            node, outcome = turn
             if isinstance(outcome, Response):
-                self.nodes.report_success()
-                await self._discover(node, request)
+                self._release_session(request)
                 outcome.after_indeterminate = indeterminate
                 return outcome
             last = outcome
             indeterminate |= request.writes and last.indeterminate
+            request.is_retry = request.writes
+            if request.write and request.write.fail_or_renew(last) and time.monotonic() < deadline:
+                continue
             if last.retry is Retry.NEVER:
-                self.nodes.report_success()
-                await self._discover(node, request)
                 break
             logger.warning("%s %s failed on %s: %s", request.method, request.path, node.url, last.code)
-            self.report_failure(node, last)
             reconnect = last.needs_reconnect(request.long_poll)
             if last.retry is Retry.ELSEWHERE:
                 excluded.add(node)
@@ -168,6 +183,7 @@ class Transport:
             waits = last.status == 429 or failures >= len(self.nodes.all())
             if not await self.back_off(failures, deadline, last.retry_after if waits else 0, request.stop):
                 break
+        self._release_session(request)
         raise last.error(indeterminate, request.idempotency_key)
 
     async def back_off(self, failures: int, deadline: float, least: float = 0, stop: Stop = NEVER) -> bool:
@@ -191,9 +207,36 @@ class Transport:
         for pool in self._pools.copy().values():
             pool.close()
 
+    def _release_session(self, request: Request) -> None:
+        if request.write and not request.shares_key:
+            request.write.release(self.sessions)
+
     def _pool(self, node: Node) -> Connections:
         return self._pools.get(node) or self._pools.setdefault(
-            node, Connections(self.runtime, node, self._settings.tls))
+            node, Connections(self.runtime, node, self._settings.tls, self._settings.max_connections))
+
+    async def _attempt_in_turn(self, request: Request, excluded: set[Node], reconnect: bool,
+                               deadline: float) -> tuple[Node, Response | FailedAttempt] | None:
+        """Waits for a connection, and only then picks the node. None if the deadline passes, or no node is left."""
+        limiter, permit = self._urgent_limiter if request.urgent else self._limiter, Permit()
+        try:
+            # A long poll would keep its permit for as long as nothing happens.
+            if not request.long_poll and not await limiter.acquire(permit, deadline, request.stop):
+                return None
+            if not (node := self.nodes.pick(excluded)):
+                return None
+            if request.idempotent and not request.write:
+                request.write = WriteAttempts(self.sessions.acquire())
+            # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
+            outcome = await self._attempt(node, request, reconnect)
+            if isinstance(outcome, Response) or outcome.retry is Retry.NEVER:
+                self.nodes.report_success()
+                await self._discover(node, request)
+            else:
+                self.report_failure(node, outcome)
+            return node, outcome
+        finally:
+            limiter.release(permit)
 
     async def _attempt(self, node: Node, request: Request, reconnect: bool) -> Response | FailedAttempt:
         tokens = self._settings.tokens
@@ -214,6 +257,7 @@ class Transport:
             connection = await pool.take(reconnect, limit)
             http = await exchange(connection.stream, message, limit, Limit(limit.seconds + request.hold, limit.stop))
             self._silent_since.pop(node, None)
+            self.sessions.observe(http.headers.get("ouro-time", ""), time.monotonic() - sent)
             outcome = _outcome_of(http, request, node, sent)
             reusable = http.reusable and (
                 isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll))

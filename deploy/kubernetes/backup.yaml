@@ -61,7 +61,18 @@ spec:
           containers:
             - name: prune
               image: ouro
-              args: [backup, prune, /backups/ouro, --keep=7]
+              # The node identifies this cluster's backups if the destination also has others.
+              args:
+                - backup
+                - prune
+                - /backups/ouro
+                - --keep=7
+                - --node=https://ouro.$(POD_NAMESPACE).svc:7070
+                - --ca-file=/etc/ouro/backup/ca.crt
+                - --token-file=/etc/ouro/backup/backup.token
+              env:
+                - name: POD_NAMESPACE
+                  valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
               resources:
                 requests: {cpu: 100m, memory: 256Mi}
               securityContext:
@@ -70,6 +81,7 @@ spec:
                 capabilities: {drop: [ALL]}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
+                - {name: credentials, mountPath: /etc/ouro/backup, readOnly: true}
           volumes:
             - name: backups
               persistentVolumeClaim: {claimName: ouro-backups}

@@ -43,6 +43,12 @@ struct FakeSystem final : AwsSystem {
     variables.insert({{"AWS_WEB_IDENTITY_TOKEN_FILE", "/token"}, {"AWS_ROLE_ARN", "arn:role/r"}});
   }
 
+  void use_container() {
+    variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://127.0.0.1:1/v1/credentials";
+    response.body = R"({"AccessKeyId": "container", "SecretAccessKey": "s", "Token": "t",
+                        "Expiration": "2030-01-01T00:00:00Z"})";
+  }
+
   AwsSection variables{{"HOME", "/h"}};
   std::map<std::string, std::string> files{{"/token", "web.token\n"}};
   std::string output = R"({"Version": 1, "AccessKeyId": "process", "SecretAccessKey": "s"})";
@@ -177,6 +183,76 @@ TEST_CASE("wrong output of a credential process is explained and not quoted") {
     CHECK(mentions(system.key(), problem));
     CHECK(!mentions(system.key(), "s3cret"));
   }
+}
+
+TEST_CASE("AWS_DEFAULT_PROFILE names the profile unless AWS_PROFILE does") {
+  FakeSystem system;
+  system.files["/h/.aws/credentials"] =
+      "[default]\n" + keys("default") + "[a]\n" + keys("a") + "[b]\n" + keys("b");
+  system.variables["AWS_DEFAULT_PROFILE"] = "a";
+  CHECK(system.key() == "a");
+  system.variables["AWS_PROFILE"] = "b";
+  CHECK(system.key() == "b");
+}
+
+/// The URL that would be requested, or the error. Sends nothing.
+std::string container_url(const ContainerSettings& settings) {
+  const Result<net::HttpClientRequest> request = container_request(settings);
+  if (!request) return request.error().message;
+  return (request->tls ? "https " : "http ") + request->host + " " + std::to_string(request->port) +
+         " " + request->target;
+}
+
+TEST_CASE("container credentials come over plain HTTP only from this machine, ECS or EKS") {
+  CHECK(container_url({"/v2/credentials/id", "https://ignored"}) ==
+        "http 169.254.170.2 80 /v2/credentials/id");
+  const std::map<std::string, std::string> allowed{
+      {"http://169.254.170.23/v1/credentials", "http 169.254.170.23 80 /v1/credentials"},
+      {"http://[fd00:ec2::23]/v1/credentials", "http fd00:ec2::23 80 /v1/credentials"},
+      {"http://localhost:81/a/?b=c", "http localhost 81 /a/?b=c"},
+      {"http://127.0.0.2:81", "http 127.0.0.2 81 /"},
+      {"https://agent.example?a", "https agent.example 443 /?a"}};
+  for (const auto& [uri, expected] : allowed) CHECK(container_url({"", uri}) == expected);
+  for (const char* const uri :
+       {"http://agent.example/", "http://169.254.169.254/", "http://127.0.0.1.example/",
+        "http://127.0.0.256/", "http://169.254.170.2.example/"})
+    CHECK(mentions(container_url({"", uri}), "must use https"));
+  for (const char* const uri : {"127.0.0.1/a", "ftp://127.0.0.1/", "http://127.0.0.1@a.example/",
+                                "http://127.0.0.1/a b", "http://"})
+    CHECK(mentions(container_url({"", uri}), "must give a URL"));
+  CHECK(mentions(container_url({".example/"}), "must begin with /"));
+}
+
+TEST_CASE("container credentials are the last choice, and no substitute for a wrong profile") {
+  FakeSystem system;
+  system.use_container();
+  system.files["/h/.aws/config"] = "[profile p]\nregion = r\n[profile half]\naws_access_key_id = a";
+  for (const char* const profile : {"typo", "half"}) {
+    system.variables["AWS_PROFILE"] = profile;
+    CHECK(mentions(system.key(), "no S3 credentials"));
+  }
+  CHECK(system.requests.empty());
+  system.variables["AWS_PROFILE"] = "p";
+  CHECK(system.key() == "container");
+  system.files["/h/.aws/credentials"] = "[p]\n" + keys("file");
+  CHECK(system.key() == "file");
+}
+
+TEST_CASE("the container's token is sent as it is, and that in a file takes precedence") {
+  FakeSystem system;
+  system.use_container();
+  const auto sent = [&system] {
+    REQUIRE(system.key() == "container");
+    const auto& fields = system.requests.back().fields;
+    return setting_of(AwsSection(fields.begin(), fields.end()), "Authorization");
+  };
+  CHECK(sent().empty());
+  system.variables["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = "Basic abc";
+  CHECK(sent() == "Basic abc");
+  system.variables["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] = "/token";
+  CHECK(sent() == "web.token");
+  system.files["/token"] = "a\r\nHost: b";
+  CHECK(mentions(system.key(), "line break"));
 }
 
 constexpr WallTime second = 1'000'000;

@@ -1,4 +1,5 @@
 // Backups that store changes against earlier ones.
+#include "backup/operations/segment_writer.hpp"
 #include "tests/backup/fakes.hpp"
 #include "tests/support/catch.hpp"
 
@@ -40,6 +41,31 @@ struct ChainWorld : BackupWorld {
     return restore(replacing()).has_value() && target.contents() == source.contents();
   }
 };
+
+TEST_CASE("a strong key whose expiry time only jitters is not saved again") {
+  constexpr WallTime expires = 4'000'000'000'000'000, step = strong_expiry_tolerance * 2 / 3;
+  for (const bool strong : {true, false}) {
+    CAPTURE(strong);
+    ChainWorld world(strong);
+    const auto set_expiry = [&world](WallTime time) {
+      for (int i = 0; i < 1000; ++i) world.source.put("b", "key" + std::to_string(i), "v", time);
+    };
+    set_expiry(expires);
+    REQUIRE(world.create().has_value());
+    for (const WallTime time : {expires - step, expires + step}) {
+      set_expiry(time);
+      CHECK((world.create()->bytes_written == 0) == strong);
+    }
+    // Small differences do not add up: each is measured from the time that is stored.
+    set_expiry(expires + 2 * step);
+    CHECK(world.create()->bytes_written > 0);
+    CHECK(world.is_restored());
+    world.source.put("b", "key1", "changed", expires + 2 * step + 1);
+    world.source.put("b", "key2", "v");
+    CHECK(world.create()->bytes_written > 0);
+    CHECK(world.is_restored());
+  }
+}
 
 TEST_CASE("after 1 % of the keys change, a backup writes at most 5 % of the first") {
   for (const bool encrypted : {false, true}) {

@@ -342,9 +342,16 @@ struct BackupWorld {
     options.workers = 1;
     return restore_backup(target, from, options);
   }
+  /// Of the source's backups.
   Result<PruneReport> prune(std::size_t keep) {
+    PruneOptions options{keep};
+    options.own_cluster = [this] { return ClusterIdentity{source.id, source.founding}; };
+    return prune_with(std::move(options));
+  }
+  Result<PruneReport> prune_with(PruneOptions options) {
     Repository at = repository();
-    return prune_backups(at, {keep, false, 1});
+    options.workers = 1;
+    return prune_backups(at, options);
   }
   /// All problems of all backups, or the error.
   std::string problems() {

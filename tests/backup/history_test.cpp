@@ -193,7 +193,7 @@ class History {
   void prune() {
     if (last_.empty()) return;
     maybe_interrupt(100);
-    const auto report = world_.prune(1 + random_.below(2));
+    const auto report = world_.prune_with({.keep = 1 + random_.below(2), .all_clusters = true});
     world_.heal();
     if (report) totals_.pruned += report->deleted.size();
     for (const auto& [founding, name] : last_) REQUIRE(world_.store.objects.contains(name));

@@ -55,6 +55,42 @@ TEST_CASE("a period is counted back from the newest complete backup, and adds to
   CHECK(expired_backups(catalog, {1, 10}) == Ids{"a"});
 }
 
+TEST_CASE("a cluster is named by its founding id, or by a cluster id that no other has") {
+  std::vector catalog{entry("a", 0, 5), entry("b", 7, 5), entry("c", 0, 5)};
+  CHECK(clusters_in(catalog).size() == 1);
+  CHECK(find_cluster(catalog, 1)->founding == 7);
+  catalog.push_back(entry("d", 8, 5));
+  CHECK(find_cluster(catalog, 8)->founding == 8);
+  CHECK(find_cluster(catalog, 1).error().code == ErrorCode::invalid_argument);
+  CHECK(find_cluster(catalog, 9).error().code == ErrorCode::not_found);
+}
+
+TEST_CASE("prune deletes the backups of another cluster only if it is told to") {
+  for (const bool same_cluster_id : {false, true}) {
+    CAPTURE(same_cluster_id);
+    BackupWorld world;
+    MemoryCluster other(world.environment, same_cluster_id ? world.source.id : 2);
+    other.founding = world.source.founding + 1;
+    other.fill("other", 2, "value");
+    const Ids own{world.create()->summary.id, world.create()->summary.id};
+    const Ids others{world.create_of(other)->summary.id, world.create_of(other)->summary.id};
+
+    CHECK(world.prune_with({.keep = 2})->deleted.empty());
+    CHECK(world.prune_with({.keep = 1}).error().code == ErrorCode::invalid_argument);
+    PruneOptions unreachable{1};
+    unreachable.own_cluster = [] { return Error{ErrorCode::unreachable, "down"}; };
+    CHECK(world.prune_with(unreachable).error().code == ErrorCode::unreachable);
+    CHECK(world.store.names("manifests/").size() == 4);
+
+    CHECK(world.prune_with({.keep = 1, .dry_run = true, .all_clusters = true})->deleted ==
+          Ids{own[0], others[0]});
+    CHECK(world.prune_with({.keep = 1, .dry_run = true, .cluster = other.founding})->deleted ==
+          Ids{others[0]});
+    CHECK(world.prune(1)->deleted == Ids{own[0]});
+    CHECK(world.problems().empty());
+  }
+}
+
 TEST_CASE("prune frees a destination that is too full for its lock") {
   for (const bool takes_empty_objects : {true, false}) {
     struct FullStore final : ObjectStore {

@@ -86,7 +86,7 @@ class Backups:
         output_of(node.command("backup", "restore", *self.plain))
         for _ in range(2):
             output_of(node.command("backup", "create", *self.plain))
-        pruned = self.offline("prune", *self.plain, "--keep", 1)
+        pruned = self.offline("prune", *self.plain, "--keep", 1, "--all-clusters")
         self.assertEqual((pruned["deleted"][0], pruned["kept"][0], len(pruned["kept"])), (older, newer, 2))
         self.assertEqual([backup["ok"] for backup in self.offline("verify", *self.plain)["backups"]], [True, True])
 

@@ -61,6 +61,22 @@ class DestinationTest(BackupTest):
         os.lchown(destination / "locks", owner, owner)
         self.assertIn("Permission denied", self.failure(7, "create", destination, *self.flags))
 
+    def test_a_prune_of_a_shared_destination_needs_to_know_its_cluster(self):
+        destination, (_, other_flags) = self.root / "shared", self.single_node("n2")
+        own, other = ([self.backup("create", destination, *flags) for _ in range(2)]
+                      for flags in (self.flags, other_flags))
+        prune = ("prune", destination, "--keep", "1")
+        self.assertIn("2 clusters", self.failure(2, *prune, OURO_NODE=""))
+        self.assertIn("no backup of cluster", self.failure(3, *prune, "--cluster", "1f"))
+        self.failure(2, *prune, "--cluster", "prod")
+        self.failure(2, *prune, "--cluster", own[0]["founding"], "--all-clusters")
+        for flags, backups in ((["--all-clusters"], [own, other]), (other_flags, [other]),
+                               (["--cluster", other[0]["founding"]], [other])):
+            self.assertEqual(self.backup(*prune, "--dry-run", *flags)["deleted"], [each[0]["id"] for each in backups])
+        self.run_backup(0, *prune, OURO_NODE=self.flags[1])
+        self.assertEqual([each["id"] for each in self.backup("list", destination)["backups"]],
+                         [each["id"] for each in (own[1], *other)])
+
     def test_a_mistyped_s3_destination_creates_no_directory(self):
         current = self.root / "current"
         current.mkdir()

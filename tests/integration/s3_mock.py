@@ -117,6 +117,8 @@ class Mock(http.server.ThreadingHTTPServer):
         self.requests.append(request)
         if request.method == "POST":
             return self.rule(request) or self.assume_role(request)
+        if request.path == "/v1/credentials":  # as a container's agent
+            return self.rule(request)
         if not request.has_valid_signature():
             return error(403, "SignatureDoesNotMatch")
         return self.rule(request) or self.serve_bucket(request)

@@ -145,6 +145,36 @@ class MockTest(BackupTest):
         self.failure(7, "list", DESTINATION)
         self.assertEqual(self.s3.requests, [])
 
+    def use_container_agent(self):
+        """The agent issues the key `NAME` for the token `s3cret.NAME`."""
+        agent = self.start_mock()
+        (self.root / ".aws/credentials").unlink()
+        self.environment.update(AWS_CONTAINER_CREDENTIALS_FULL_URI=agent.url + "/v1/credentials",
+                                AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=self.write("token", "s3cret.first", 0o644))
+        return agent
+
+    def test_container_credentials_are_fetched_again_with_the_rotated_token(self):
+        agent = self.use_container_agent()
+
+        def issue(request):
+            key = request.headers["Authorization"].removeprefix("s3cret.")
+            body = {"AccessKeyId": key, "SecretAccessKey": secret_of(key), "Token": token_of(key),
+                    "Expiration": s3_mock.timestamp(3600)}
+            return 503 if len(agent.requests) == 1 else 200, json.dumps(body).encode(), {}
+        agent.rule = issue
+        self.expire_during_backup("first", lambda: self.write("token", "s3cret.second"))
+        self.assertIn("status 503; retrying", self.create())
+        self.assertEqual({(request.method, request.path) for request in agent.requests}, {("GET", "/v1/credentials")})
+        self.assertEqual(self.keys_used(), ["first", "second"])
+
+    def test_a_rejected_container_token_is_neither_shown_nor_sent_elsewhere(self):
+        agent = self.use_container_agent()
+        for response, text in (((400, b"s3cret.first", {}), "status 400"), ((200, b"s3cret", {}), "not a JSON object"),
+                               ((307, b"", {"Location": self.s3.url}), "status 307")):
+            agent.rule = lambda request, fixed=response: fixed
+            self.assertIn(text, self.failure(7, "list", DESTINATION))
+        self.assertEqual((len(agent.requests), self.s3.requests), (3, []))
+
     def test_an_endpoint_with_a_path_works_in_both_addressing_styles(self):
         self.s3.base_path = "/object store/v1"
         endpoint = f"localhost:{self.s3.server_port}"

@@ -88,10 +88,11 @@ Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead reques
   if (!listing) co_return transfer_problem(listing.error());
   RecordPage page;
   if (listing->more) page.cursor = std::move(listing->cursor);
+  const WallTime now = with.clock.wall();
   for (strong::Listed& item : listing->items) {
     if (item.value.lease != 0 && !leased) continue;
     if (item.value.lease != 0) item.value.ttl_ms = 0;
-    const kv::FoundValue value = found_value(std::move(item.value), with.clock.wall());
+    const kv::FoundValue value = found_value(std::move(item.value), now);
     append_record(page.records,
                   {item.key, {{value.content_type, value.meta, value.expires, value.value}}});
   }

@@ -5,6 +5,7 @@
 #include "base/hash.hpp"
 #include "runtime/backup_records.hpp"
 
+#include <algorithm>
 #include <unordered_map>
 #include <utility>
 
@@ -24,11 +25,23 @@ void put_step(std::string& patch, const PatchStep& step) {
   put_sized(patch, step.insert);
 }
 
+/// The encoded records by key.
+std::unordered_map<std::string_view, std::string_view> index_records(std::string_view records) {
+  std::unordered_map<std::string_view, std::string_view> index;
+  for (RecordIterator each(records); each.next();) index.emplace(each.record().key, each.encoded());
+  return index;
+}
+
+bool is_same_within(const RecordValue& a, const RecordValue& b, std::uint64_t tolerance) {
+  return (a.expires == 0) == (b.expires == 0) &&
+         std::max(a.expires, b.expires) - std::min(a.expires, b.expires) <= tolerance &&
+         a.content_type == b.content_type && a.meta == b.meta && a.bytes == b.bytes;
+}
+
 }  // namespace
 
 std::string make_patch(std::string_view earlier, std::string_view records) {
-  std::unordered_map<std::string_view, std::string_view> known;  // encoded records by key
-  for (RecordIterator each(earlier); each.next();) known.emplace(each.record().key, each.encoded());
+  const auto known = index_records(earlier);
   std::string patch;
   put_fixed(patch, hash64(records));
   PatchStep step;
@@ -64,6 +77,24 @@ Result<std::string> apply_patch(std::string_view earlier, std::string_view patch
   if (!reader.finished() || records.size() > chunk_size_max || hash64(records) != expected)
     return Error{ErrorCode::corruption, "it is not a patch for the records before it"};
   return records;
+}
+
+std::string keep_earlier_expiries(std::string_view earlier, std::string_view records,
+                                  std::uint64_t tolerance) {
+  const auto known = index_records(earlier);
+  const auto is_same = [tolerance](const RecordValue& a, const RecordValue& b) {
+    return is_same_within(a, b, tolerance);
+  };
+  std::string kept;
+  kept.reserve(records.size());
+  for (RecordIterator each(records); each.next();) {
+    const auto found = known.find(each.record().key);
+    RecordIterator old(found != known.end() ? found->second : std::string_view());
+    const bool unchanged =
+        old.next() && std::ranges::equal(old.record().values, each.record().values, is_same);
+    kept += unchanged ? old.encoded() : each.encoded();
+  }
+  return kept;
 }
 
 }  // namespace ouro::backup

@@ -28,4 +28,9 @@ constexpr bool is_worth_merging(std::uint64_t patch, std::uint64_t records) {
   return patch <= records / 4;
 }
 
+/// Returns `records`, in which each record that differs from its key's record in `earlier` only by
+/// an expiry time within `tolerance` microseconds is replaced by the earlier record.
+std::string keep_earlier_expiries(std::string_view earlier, std::string_view records,
+                                  std::uint64_t tolerance);
+
 }  // namespace ouro::backup

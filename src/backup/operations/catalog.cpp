@@ -137,6 +137,36 @@ Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, st
                                    chosen.id, chosen.keys, before->id, before->keys)};
 }
 
+std::vector<ClusterIdentity> clusters_in(const std::vector<CatalogEntry>& catalog) {
+  std::vector<ClusterIdentity> clusters;
+  for (const CatalogEntry& entry : catalog) {
+    if (!entry.damage.empty()) continue;
+    const Summary& backup = entry.summary;
+    const auto known = std::ranges::find_if(clusters, [&backup](const ClusterIdentity& cluster) {
+      return cluster.owns(backup) || (cluster.id == backup.cluster && cluster.founding == 0);
+    });
+    if (known == clusters.end())
+      clusters.push_back({backup.cluster, backup.founding});
+    else if (known->founding == 0)
+      known->founding = backup.founding;
+  }
+  return clusters;
+}
+
+Result<ClusterIdentity> find_cluster(const std::vector<CatalogEntry>& catalog, std::uint64_t id) {
+  std::vector<ClusterIdentity> found;
+  for (const ClusterIdentity& cluster : clusters_in(catalog)) {
+    if (cluster.founding != 0 && cluster.founding == id) return cluster;
+    if (cluster.id == id) found.push_back(cluster);
+  }
+  if (found.size() == 1) return found.front();
+  if (found.empty())
+    return Error{ErrorCode::not_found,
+                 fmt::format("there is no backup of cluster {:016x} at the destination", id)};
+  return Error{ErrorCode::invalid_argument,
+               fmt::format("several clusters have the id {:016x}; pass a founding id", id)};
+}
+
 std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog,
                                          Retention retention) {
   struct Newer {  // complete backups

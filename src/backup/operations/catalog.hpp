@@ -58,6 +58,24 @@ struct DefaultBackup {
 Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster,
                                     std::uint64_t founding);
 
+struct ClusterIdentity {
+  std::uint64_t id = 0;
+  std::uint64_t founding = 0;  ///< 0: unknown.
+
+  /// A backup without a founding id counts for every cluster with its cluster id.
+  bool owns(const Summary& backup) const {
+    return backup.cluster == id && (backup.founding == founding || backup.founding == 0);
+  }
+};
+
+/// The clusters that have readable backups, in the order of their first. Backups without a founding
+/// id make a cluster of their own only if no backup with their cluster id has one.
+std::vector<ClusterIdentity> clusters_in(const std::vector<CatalogEntry>& catalog);
+
+/// The cluster with this founding id, or else the only one with this cluster id. Errors: not_found,
+/// and invalid_argument if several match.
+Result<ClusterIdentity> find_cluster(const std::vector<CatalogEntry>& catalog, std::uint64_t id);
+
 /// Which backups of each history are kept: those that either rule selects.
 struct Retention {
   std::size_t count = 1;  ///< The newest complete ones. 0 counts as 1.

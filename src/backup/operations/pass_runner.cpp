@@ -163,8 +163,10 @@ class PassRunner {
   }
 
   SegmentWriter writer_for(std::size_t bucket, TokenRange range) const {
+    const BucketInfo& info = buckets_[bucket].info;
     return {context_.repository, context_.sizes, range,
-            find_segment(context_.previous, buckets_[bucket].info.name, range)};
+            find_segment(context_.previous, info.name, range),
+            info.strong ? strong_expiry_tolerance : 0};
   }
 
   Status store_segment(std::size_t bucket, const RangeRecords& part) const {

@@ -7,6 +7,8 @@
 #include "backup/operations/parallel.hpp"
 #include "base/text.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 
@@ -60,7 +62,32 @@ Status delete_objects(Repository& repository, std::size_t count, unsigned worker
   });
 }
 
-/// The expired backups that no unfinished restore needs.
+/// Removes from `expired` the backups of clusters that this run is not meant for, because their
+/// owners may keep more.
+Status spare_other_clusters(const std::vector<CatalogEntry>& catalog, const PruneOptions& options,
+                            std::vector<std::string>& expired) {
+  if (options.all_clusters) return {};
+  const std::size_t clusters = clusters_in(catalog).size();
+  if (!options.cluster && (clusters <= 1 || expired.empty())) return {};
+  const auto undecided = [clusters](ErrorCode code, const std::string& why) {
+    return Error{code, fmt::format("nothing was deleted: the destination has backups of {} "
+                                   "clusters{}; name yours with --node or --cluster, or pass "
+                                   "--all-clusters",
+                                   clusters, why)};
+  };
+  if (!options.cluster && !options.own_cluster) return undecided(ErrorCode::invalid_argument, "");
+  const Result<ClusterIdentity> own =
+      options.cluster ? find_cluster(catalog, *options.cluster) : options.own_cluster();
+  if (!own && options.cluster) return own.error();
+  if (!own)
+    return undecided(own.error().code,
+                     ", and the node did not identify itself (" + own.error().message + ")");
+  for (const CatalogEntry& entry : catalog)
+    if (!own->owns(entry.summary)) std::erase(expired, entry.summary.id);
+  return {};
+}
+
+/// The expired backups of the chosen clusters that no unfinished restore needs.
 Result<std::vector<std::string>> backups_to_delete(Repository& repository,
                                                    const std::vector<CatalogEntry>& catalog,
                                                    const PruneOptions& options) {
@@ -74,6 +101,8 @@ Result<std::vector<std::string>> backups_to_delete(Repository& repository,
                                       " is dated in the future; --keep-within does not count "
                                       "back from it");
   std::vector<std::string> ids = expired_backups(catalog, retention);
+  if (const Status chosen = spare_other_clusters(catalog, options, ids); !chosen)
+    return chosen.error();
   for (const UnfinishedRestore& restore : *restores)
     if (std::erase(ids, restore.backup) > 0)
       repository.environment().notify("keeping one more backup, because " + restore.description());

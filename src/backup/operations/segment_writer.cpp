@@ -26,8 +26,12 @@ std::string checked_patch(std::string_view earlier, std::string_view records) {
 }  // namespace
 
 SegmentWriter::SegmentWriter(Repository& repository, ChunkSizes sizes, TokenRange range,
-                             const Segment* earlier)
-    : repository_(repository), sizes_(sizes), chunker_(sizes), written_{{range}} {
+                             const Segment* earlier, WallTime expiry_tolerance)
+    : repository_(repository),
+      sizes_(sizes),
+      expiry_tolerance_(expiry_tolerance),
+      chunker_(sizes),
+      written_{{range}} {
   if (earlier == nullptr || earlier->chunks.empty()) return;
   match_ = &earlier->chunks.front();
   for (const Chunk& chunk : earlier->chunks)
@@ -84,6 +88,11 @@ Result<bool> SegmentWriter::store_changes(const Chunk& earlier, std::string_view
   };
   const Result<Repository::ChainContent> chain = repository_.read_chain(earlier, key);
   if (!chain) return do_without(chain.error());
+  std::string aligned;
+  if (expiry_tolerance_ != 0 && chain->records != records) {
+    aligned = keep_earlier_expiries(chain->records, records, expiry_tolerance_);
+    records = aligned;
+  }
   Chunk chunk{earlier.id, earlier.patches, anchors_of(records)};
   std::string patch;
   if (chain->records != records) {

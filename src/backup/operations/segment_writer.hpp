@@ -12,6 +12,10 @@
 
 namespace ouro::backup {
 
+/// A strong bucket reports the time that a key has left, so the expiry time in its record varies
+/// between reads with their latency and the nodes' clocks. In microseconds.
+inline constexpr WallTime strong_expiry_tolerance = 1'000'000;
+
 struct WrittenSegment {
   Segment segment{};
   std::uint64_t chunks_written = 0;  ///< Patches included.
@@ -25,8 +29,10 @@ struct WrittenSegment {
 /// For one thread; borrows its arguments.
 class SegmentWriter {
  public:
-  /// `earlier` is the same range in a backup with the repository's active key, or null.
-  SegmentWriter(Repository& repository, ChunkSizes sizes, TokenRange range, const Segment* earlier);
+  /// `earlier` is the same range in a backup with the repository's active key, or null. A record
+  /// whose expiry time is within `expiry_tolerance` of its earlier one counts as unchanged.
+  SegmentWriter(Repository& repository, ChunkSizes sizes, TokenRange range, const Segment* earlier,
+                WallTime expiry_tolerance = 0);
 
   /// Appends a sequence of records.
   Status add(std::string_view records);
@@ -48,6 +54,7 @@ class SegmentWriter {
 
   Repository& repository_;
   const ChunkSizes sizes_;
+  const WallTime expiry_tolerance_;
   std::unordered_map<std::uint64_t, const Chunk*> anchors_;
   const Chunk* match_ = nullptr;  // the earlier chunk that corresponds to pending_
   std::string pending_;

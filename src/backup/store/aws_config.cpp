@@ -34,7 +34,8 @@ class AwsConfigSearch {
   AwsConfigSearch(const S3Flags& flags, const AwsSystem& system)
       : flags_(flags),
         system_(system),
-        named_profile_(first_nonempty({flags.profile, system.variable("AWS_PROFILE")})),
+        named_profile_(first_nonempty({flags.profile, system.variable("AWS_PROFILE"),
+                                       system.variable("AWS_DEFAULT_PROFILE")})),
         profile_name_(first_nonempty({named_profile_, "default"})),
         named_credentials_path_(first_nonempty(
             {flags.credentials_file, system.variable("AWS_SHARED_CREDENTIALS_FILE")})),
@@ -114,6 +115,13 @@ class AwsConfigSearch {
       return file_credentials(system_, {config_path_, "profile", profile_name_});
     if (profile_.contains("sso_session") || profile_.contains("sso_start_url"))
       return unsupported("single sign-on");
+    const ContainerSettings container{identity_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
+                                      identity_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
+                                      identity_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"),
+                                      identity_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"),
+                                      settings.ca_file};
+    if ((!container.relative_uri.empty() || !container.full_uri.empty()) && !is_profile_mistaken())
+      return container_credentials(system_, container);
     return bad_aws_config(fmt::format(
         "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put "
         "aws_access_key_id and aws_secret_access_key under [{}] in {}; {} has no credentials for "
@@ -134,6 +142,13 @@ class AwsConfigSearch {
 
   bool has_key_variables() const {
     return !variables_.access_key.empty() && !variables_.secret_key.empty();
+  }
+
+  /// Whether a profile without credentials was meant to have some: it has one of the two keys, or
+  /// it was named and does not exist.
+  bool is_profile_mistaken() const {
+    return profile_.contains("aws_access_key_id") || profile_.contains("aws_secret_access_key") ||
+           (profile_name_ != "default" && profile_.empty());
   }
 
   bool has_named_file_keys() const {

@@ -1,5 +1,6 @@
 // Finds the settings and credentials for S3 as the AWS tools do: in flags, then in environment
-// variables, then in a profile of the shared files. Never asks an instance metadata service.
+// variables, then in a profile of the shared files, and last at a container's credential endpoint.
+// Never asks an instance metadata service.
 #pragma once
 
 #include "backup/store/aws_system.hpp"

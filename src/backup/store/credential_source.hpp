@@ -1,4 +1,5 @@
-// The sources of S3 credentials: fixed keys, a profile's keys, a process, and a web identity token.
+// The sources of S3 credentials: fixed keys, a profile's keys, a process, a web identity token, and
+// a container's credential endpoint.
 #pragma once
 
 #include "backup/store/aws_profile.hpp"
@@ -43,5 +44,20 @@ struct WebIdentity {
 };
 /// Calls AssumeRoleWithWebIdentity, with the token in the body. Follows no redirect.
 CredentialSource web_identity_credentials(const AwsSystem& system, const WebIdentity& identity);
+
+/// The values of the variables AWS_CONTAINER_*. Of each pair, the first takes precedence.
+struct ContainerSettings {
+  std::string relative_uri{};
+  std::string full_uri{};
+  std::string token_file{};  ///< Read for each request, because its token is rotated.
+  std::string token{};
+  std::string ca_file{};
+};
+/// The request for credentials, without its token. Plain HTTP is allowed only to this machine and
+/// to the agents of ECS and EKS. Pure. Error invalid_argument does not quote the URI.
+Result<net::HttpClientRequest> container_request(const ContainerSettings& settings);
+/// The container credential provider of the AWS SDKs. Follows no redirect. Errors as above.
+Result<CredentialSource> container_credentials(const AwsSystem& system,
+                                               const ContainerSettings& settings);
 
 }  // namespace ouro::backup

@@ -11,6 +11,8 @@
 #include "cli/terminal_text.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/types/member_key.hpp"
+#include "net/os/this_process.hpp"
+#include "server/config.hpp"
 #include "server/master_keys.hpp"
 
 #include <fmt/format.h>
@@ -120,6 +122,32 @@ int run_backup_restore(BackupArguments& arguments) {
                                               fmt::join(buckets, ", "))));
         };
         return backup::restore_backup(**cluster, repository, options);
+      });
+}
+
+Result<backup::ClusterIdentity> identify_cluster(const Reach& reach,
+                                                 backup::Environment& environment) {
+  const auto cluster = backup_cluster(reach);
+  if (!cluster) return cluster.error();
+  const Result<backup::ClusterInfo> info =
+      backup::with_retries(environment, [&] { return (*cluster)->info(); });
+  if (!info) return info.error();
+  return backup::ClusterIdentity{info->id, info->founding};
+}
+
+int run_backup_prune(BackupArguments& arguments) {
+  backup::PruneOptions& options = arguments.prune;
+  if (options.keep == 0 && options.keep_within_seconds == 0)
+    return print_backup_error({ErrorCode::invalid_argument, "--keep or --keep-within is required"});
+  options.workers = arguments.workers;
+  // A node that merely runs on this machine does not say whose backups the user means.
+  const bool names_node =
+      arguments.reach.connection.node_given || !net::environment("OURO_NODE").empty();
+  return run_on_destination(
+      arguments, [&](backup::Repository& repository, ProcessEnvironment& process) {
+        if (names_node)
+          options.own_cluster = [&] { return identify_cluster(arguments.reach, process); };
+        return backup::prune_backups(repository, options);
       });
 }
 
@@ -246,27 +274,29 @@ void add_backup_prune(CLI::App& group, Chosen& chosen) {
   CLI::App& command = add_backup_command(group, *arguments, "prune",
                                          {"Delete old backups and the chunks that only they use",
                                           "  ouro backup prune /mnt/backups --keep 7"});
-  command
-      .add_option("--keep", arguments->prune.keep,
-                  "Number of complete backups to keep of each cluster")
+  command.add_option("--keep", arguments->prune.keep, "Number of complete backups to keep")
       ->check(CLI::Range(1, 1'000'000));
   const std::map<std::string, std::uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
   // The unit is required and case-sensitive: 7 is not seven seconds, and 6M is not six minutes.
   command
       .add_option("--keep-within", arguments->prune.keep_within_seconds,
-                  "Also keep the backups within this time of each cluster's newest: 36h, 30d")
+                  "Also keep the backups within this time of the cluster's newest: 36h, 30d")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{36'500} * 86'400))
       ->transform(CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::UNIT_REQUIRED, "TIME"));
   command.add_flag("--dry-run", arguments->prune.dry_run, "Show what would be deleted");
-  on_chosen(command, chosen, [arguments] {
-    if (arguments->prune.keep == 0 && arguments->prune.keep_within_seconds == 0)
-      return print_backup_error(
-          {ErrorCode::invalid_argument, "--keep or --keep-within is required"});
-    arguments->prune.workers = arguments->workers;
-    return run_on_destination(*arguments, [&](backup::Repository& repository, ProcessEnvironment&) {
-      return backup::prune_backups(repository, arguments->prune);
-    });
+  CLI::Option* const cluster = command.add_option_function<std::string>(
+      "--cluster",
+      [arguments](const std::string& id) { arguments->prune.cluster = server::parse_hex(id); },
+      "Prune only the cluster with this founding id or cluster id, instead of that of --node");
+  cluster->type_name("ID")->check([](const std::string& id) {
+    return std::string(server::parse_hex(id) ? "" : "must be an id from ouro backup list");
   });
+  command
+      .add_flag("--all-clusters", arguments->prune.all_clusters,
+                "Prune the backups of every cluster at the destination")
+      ->excludes(cluster);
+  add_node(command, arguments->reach);
+  on_chosen(command, chosen, [arguments] { return run_backup_prune(*arguments); });
 }
 
 }  // namespace

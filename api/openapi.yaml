@@ -1374,7 +1374,7 @@ paths:
 
 components:
   securitySchemes:
-    token: { type: http, scheme: bearer, description: "A token from POST /v1/auth/tokens, or a JWT of the configured issuer." }
+    token: { type: http, scheme: bearer, description: "A token from POST /v1/auth/tokens, or a JWT of a configured issuer." }
     certificate: { type: mutualTLS, description: "The user is the certificate's common name, or follows from the setting certificate_users." }
   parameters:
     bucket: { name: bucket, in: path, required: true, schema: { type: string, pattern: "^([A-Za-z0-9._-]{1,255}|~[.]{1,2})$" }, example: users, description: "The buckets . and .. may be written as ~. and ~.., which browsers do not resolve." }

@@ -8,6 +8,11 @@ resources:
   - network.yaml
   - nodes.yaml
   - backup.yaml
+configMapGenerator:
+  # With a constant name, running pods see a change, and `ouro config reload` applies it.
+  - name: ouro-config
+    files: [ouro.toml]
+    options: {disableNameSuffixHash: true}
 images:
   # Set newName to the image in your registry.
   - name: ouro

@@ -1,3 +1,9 @@
+# Needs no role binding: every service account may read the keys that sign service account tokens.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: ouro
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -19,6 +25,7 @@ spec:
       labels:
         app.kubernetes.io/name: ouro
     spec:
+      serviceAccountName: ouro
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
@@ -48,6 +55,7 @@ spec:
           image: ouro
           args:
             - serve
+            - --config=/etc/ouro/config/ouro.toml
             - --name=$(POD_NAME)
             - --bind=0.0.0.0
             - --advertise=$(POD_NAME).ouro-peer.$(POD_NAMESPACE).svc
@@ -103,6 +111,8 @@ spec:
             - {name: data, mountPath: /var/lib/ouro}
             - {name: tls, mountPath: /etc/ouro/tls, readOnly: true}
             - {name: keys, mountPath: /etc/ouro/keys, readOnly: true}
+            - {name: config, mountPath: /etc/ouro/config, readOnly: true}
+            - {name: account, mountPath: /etc/ouro/account, readOnly: true}
       volumes:
         # Each pod gets its own key, which is never stored in a Secret, and is renewed in place.
         - name: tls
@@ -117,6 +127,17 @@ spec:
               csi.cert-manager.io/fs-group: "10001"
         - name: keys
           secret: {secretName: ouro-keys, defaultMode: 288}  # 0440
+        - name: config
+          configMap: {name: ouro-config}
+        # For jwt_jwks_token_file and jwt_jwks_ca_file.
+        - name: account
+          projected:
+            defaultMode: 288  # 0440
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap:
+                  name: kube-root-ca.crt
+                  items: [{key: ca.crt, path: ca.crt}]
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -54,21 +55,40 @@ std::vector<std::string> changed_settings(const security::AccessSettings& before
   return changes;
 }
 
+/// The defaults if there is no issuer of that name.
+security::IssuerSettings issuer_named(const security::IdentitySettings& settings,
+                                      const std::string& name) {
+  const auto found = std::ranges::find(settings.issuers, name, &security::IssuerSettings::name);
+  return found != settings.issuers.end() ? *found : security::IssuerSettings();
+}
+
 /// The same for the settings that give certificates and JWTs their users and roles.
 std::vector<std::string> changed_settings(const security::IdentitySettings& before,
                                           const security::IdentitySettings& after) {
   std::vector<std::string> changes;
-  const auto note = [&changes](const char* name, bool changed) {
-    if (changed) changes.push_back(std::string(name) + " was changed");
-  };
-  note("certificate_users", before.certificate_users != after.certificate_users);
-  note("jwt_issuer", before.jwt.issuer != after.jwt.issuer);
-  note("jwt_audience", before.jwt.audience != after.jwt.audience);
-  note("jwt_jwks", before.jwks.location != after.jwks.location);
-  note("jwt_user_claim", before.jwt.user_claim != after.jwt.user_claim);
-  note("jwt_users", before.jwt.users != after.jwt.users);
-  note("jwt_role_claim", before.jwt.role_claim != after.jwt.role_claim);
-  note("jwt_roles", before.jwt.roles != after.jwt.roles);
+  if (before.certificate_users != after.certificate_users)
+    changes.emplace_back("certificate_users was changed");
+  std::set<std::string> names;
+  for (const auto* const settings : {&before, &after})
+    for (const security::IssuerSettings& issuer : settings->issuers) names.insert(issuer.name);
+  for (const std::string& name : names) {
+    const std::string table = name.empty() ? "" : fmt::format("issuers.{}.", name);
+    const auto note = [&](const char* setting, bool changed) {
+      if (changed) changes.push_back(fmt::format("{}{} was changed", table, setting));
+    };
+    const security::IssuerSettings from = issuer_named(before, name),
+                                   to = issuer_named(after, name);
+    note("jwt_issuer", from.jwt.issuer != to.jwt.issuer);
+    note("jwt_audience", from.jwt.audience != to.jwt.audience);
+    note("jwt_audience_claim", from.jwt.audience_claim != to.jwt.audience_claim);
+    note("jwt_jwks", from.jwks.location != to.jwks.location);
+    note("jwt_user_claim", from.jwt.user_claim != to.jwt.user_claim);
+    note("jwt_users", from.jwt.users != to.jwt.users);
+    note("jwt_role_claim", from.jwt.role_claim != to.jwt.role_claim);
+    note("jwt_split_role_claim", from.jwt.split_role_claim != to.jwt.split_role_claim);
+    note("jwt_roles", from.jwt.roles != to.jwt.roles);
+    note("jwt_max_kib", from.jwt.token_bytes_max != to.jwt.token_bytes_max);
+  }
   return changes;
 }
 
@@ -104,13 +124,27 @@ security::IdentitySettings identity_settings_of(const NodeConfig& config) {
   return config.identity != nullptr ? *config.identity : security::IdentitySettings();
 }
 
-void log_jwks(const security::Trust& trust) {
-  if (trust.problem.empty())
-    spdlog::info(R"(msg="JWT keys loaded" keys={} from={:?})", trust.keys->size(),
-                 trust.settings.jwks.location);
+void log_jwks(const security::IssuerSettings& issuer, const security::KeySet& set) {
+  const std::size_t keys = set.keys != nullptr ? set.keys->size() : 0;
+  if (set.problem.empty())
+    spdlog::info(R"(msg="JWT keys loaded" keys={} from={:?})", keys, issuer.jwks.location);
   else
-    spdlog::warn(R"(msg="cannot load the JWT keys; any previous ones stay" why={:?})",
-                 trust.problem);
+    spdlog::warn(R"(msg="cannot load the JWT keys; any previous ones stay" keys={} why={:?})", keys,
+                 set.problem);
+}
+
+security::JwksKeeper::Parts jwks_parts(const NodeAccess::Parts& parts, const NodeConfig& config,
+                                       security::AccessControl& access) {
+  constexpr std::uint32_t cache_feature_level = 4;
+  return {access.identity,
+          parts.loop.clock(),
+          security::JwksCache(parts.world.files(), config.directory + "/jwks"),
+          [&access] { return access.state()->feature_level >= cache_feature_level; },
+          [&world = parts.world] { return world.make_lane("jwks"); },
+          log_jwks,
+          [](const Error& error) {
+            spdlog::warn(R"(msg="cannot store a copy of the JWT keys" why={:?})", error.message);
+          }};
 }
 
 }  // namespace
@@ -122,9 +156,7 @@ NodeAccess::NodeAccess(Parts parts, const NodeConfig& config)
                with_audit_directory(config)),
       keeper_(keeper_parts(parts, control_)),
       first_identity_(identity_settings_of(config)),
-      jwks_(loop_.executor(),
-            {control_.identity, loop_.clock(),
-             [&world = parts.world] { return world.make_lane("jwks"); }, log_jwks}) {}
+      jwks_(loop_.executor(), jwks_parts(parts, config, control_)) {}
 
 NodeAccess::~NodeAccess() {
   for (security::AuditLog* const log : control_.audit.logs()) log->abandon();

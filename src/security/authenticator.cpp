@@ -128,7 +128,9 @@ Authentication Authenticator::by_jwt(const JwtVerdict& verdict) {
   const std::shared_ptr<const VerifiedJwt>& jwt = verdict.jwt;
   if (jwt == nullptr) return {nullptr, verdict.rejection};
   if (jwt->user.empty())
-    return not_authenticated("the JWT is valid, but jwt_users maps it to no user");
+    return not_authenticated(
+        "the JWT is valid, but jwt_users maps it to no user; a name with characters such as | or + "
+        "needs jwt_escape_users");
   const std::shared_ptr<const cluster::State> state = refresh();
   const auto cached = jwts_.find(jwt->digest);
   if (cached != jwts_.end() && cached->second->jwt == jwt) return {cached->second};
@@ -140,7 +142,11 @@ Authentication Authenticator::by_jwt(const JwtVerdict& verdict) {
   std::vector<std::string> roles = roles_of(state->access, *principal);
   if (user == nullptr && roles.empty())
     return not_authenticated(
-        "the JWT is valid, but its user does not exist and jwt_roles maps it to no existing role");
+        jwt->groups_omitted
+            ? "the JWT is valid, but its user does not exist, and its issuer left out the groups "
+              "because there are too many"
+            : "the JWT is valid, but its user does not exist and jwt_roles maps it to no existing "
+              "role");
   principal->grants = compiled(state->access, std::move(roles));
   if (jwts_.size() >= cached_credentials_max) jwts_.clear();
   jwts_[jwt->digest] = principal;

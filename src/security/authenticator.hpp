@@ -64,6 +64,11 @@ class Authenticator {
   /// leave itself a token for the time when credentials are required.
   const std::shared_ptr<const Principal>& anonymous();
 
+  /// The JWT if by_bearer() has just verified it, even if it names no user; otherwise null.
+  std::shared_ptr<const VerifiedJwt> known_jwt(std::string_view text) {
+    return verifier_.known(text);
+  }
+
   /// Whether the token claims to have been issued after the last epoch that this node has applied.
   bool is_ahead(std::string_view text) const;
 

@@ -108,9 +108,30 @@ Result<Jwk> jwk_in(const Json& entry) {
   return jwk;
 }
 
+std::vector<std::string> words_in(std::string_view text) {
+  std::vector<std::string> words;
+  while (!text.empty()) {
+    const std::string_view word = text.substr(0, text.find(' '));
+    if (!word.empty()) words.emplace_back(word);
+    text.remove_prefix(std::min(word.size() + 1, text.size()));
+  }
+  return words;
+}
+
+void read_mapped_claims(const Json& claims, const JwtSettings& settings, Jwt& jwt) {
+  const Json& verified = member_of(claims, "email_verified");
+  if (settings.user_claim != "email" || verified.is_null() || verified == true ||
+      text_in(verified) == "true")
+    jwt.name = text_in(claim_of(claims, settings.user_claim));
+  const Json& groups = claim_of(claims, settings.role_claim);
+  jwt.groups = settings.split_role_claim && groups.is_string() ? words_in(text_in(groups))
+                                                               : texts_in(groups);
+  jwt.groups_omitted = member_of(claims, "_claim_names").contains(settings.role_claim);
+}
+
 }  // namespace
 
-std::optional<Jwt> parse_jwt(std::string_view text, const JwtSettings& settings) {
+std::optional<Jwt> parse_jwt(std::string_view text, std::span<const IssuerSettings> issuers) {
   if (text.size() > jwt_bytes_max || std::ranges::count(text, '.') != 2) return std::nullopt;
   const std::size_t first = text.find('.'), second = text.rfind('.');
   const Json header = decode_segment(text.substr(0, first));
@@ -125,15 +146,19 @@ std::optional<Jwt> parse_jwt(std::string_view text, const JwtSettings& settings)
   jwt.key_id = text_in(member_of(header, "kid"));
   jwt.signed_part = text.substr(0, second);
   jwt.signature = *std::move(signature);
-  jwt.issuer = text_in(member_of(claims, "iss"));
-  jwt.audiences = texts_in(member_of(claims, "aud"));
+  jwt.subject = text_in(member_of(claims, "sub"));
   jwt.not_before = *not_before;
   jwt.expires = *expires;
-  const Json& verified = member_of(claims, "email_verified");
-  if (settings.user_claim != "email" || verified.is_null() || verified == true ||
-      text_in(verified) == "true")
-    jwt.subject = text_in(claim_of(claims, settings.user_claim));
-  jwt.groups = texts_in(claim_of(claims, settings.role_claim));
+  const std::string issuer = text_in(member_of(claims, "iss"));
+  for (std::size_t i = 0; i < issuers.size() && !jwt.issuer; ++i) {
+    const JwtSettings& settings = issuers[i].jwt;
+    if (settings.issuer != issuer) continue;
+    jwt.known_issuer = true;
+    const std::vector<std::string> audiences = texts_in(claim_of(claims, settings.audience_claim));
+    if (std::ranges::count(audiences, settings.audience) == 0) continue;
+    jwt.issuer = i;
+    read_mapped_claims(claims, settings, jwt);
+  }
   return jwt;
 }
 

@@ -8,13 +8,13 @@
 
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace ouro::security {
 
-inline constexpr std::size_t jwt_bytes_max = 8192;
 inline constexpr std::size_t jwks_bytes_max = 256 << 10;
 inline constexpr std::size_t jwks_keys_max = 100;
 inline constexpr std::size_t jose_depth_max = 16;
@@ -25,17 +25,21 @@ struct Jwt {
   std::string key_id;
   std::string_view signed_part;  ///< A view of the token.
   std::string signature;
-  std::string issuer;
-  std::vector<std::string> audiences;
-  WallTime not_before = 0;
-  WallTime expires = 0;  ///< 0: it has none.
-  /// The value of JwtSettings::user_claim. Empty for an email address that is marked unverified.
   std::string subject;
+  WallTime not_before = 0;
+  WallTime expires = 0;       ///< 0: it has none.
+  bool known_issuer = false;  ///< One of the issuers has its `iss`, whatever the audience.
+  /// The first issuer whose name and audience it has. The rest is read by that issuer's settings.
+  std::optional<std::size_t> issuer;
+  /// The value of JwtSettings::user_claim. Empty for an email address that is marked unverified.
+  std::string name;
   std::vector<std::string> groups;  ///< The values of JwtSettings::role_claim.
+  /// That claim is only referred to (OpenID Connect Core 5.6.2), as by Entra above 200 groups.
+  bool groups_omitted = false;
 };
 
 /// Nothing unless `text` is a JWS in compact form within the limits, without critical extensions.
-std::optional<Jwt> parse_jwt(std::string_view text, const JwtSettings& settings);
+std::optional<Jwt> parse_jwt(std::string_view text, std::span<const IssuerSettings> issuers);
 
 struct Jwk {
   std::string id;         ///< May be empty.

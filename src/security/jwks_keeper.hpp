@@ -1,21 +1,25 @@
-// Loads the JWT issuer's keys, and keeps them current.
+// Loads the keys of the JWT issuers, and keeps them current.
 #pragma once
 
 #include "base/lane.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/task.hpp"
 #include "security/identity_trust.hpp"
+#include "security/jwks_cache.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ouro::security {
 
-/// Loads the key set at the source's interval, and sooner on request or after a failure. If that
-/// fails, the previous keys stay in use. Only a new issuer or location discards them.
+/// Loads each key set at its source's interval, and sooner on request or after a failure. If that
+/// fails, the previous keys stay in use, or after a start those in the cache. Only a new issuer or
+/// location discards them. Each issuer has a lane, so that one that hangs delays no other.
 ///
 /// For use on its loop only. Borrows its parts; close() it before destroying it.
 class JwksKeeper {
@@ -23,32 +27,53 @@ class JwksKeeper {
   struct Parts {
     IdentityTrust& trust;
     Clock& clock;
-    std::function<std::unique_ptr<Lane>()> make_lane;  ///< Called once there is an issuer.
+    JwksCache cache;
+    std::function<bool()> may_store;                   ///< Whether the cache may be written yet.
+    std::function<std::unique_ptr<Lane>()> make_lane;  ///< Called once for each issuer.
     /// Called when the keys or the problem have changed.
-    std::function<void(const Trust&)> changed;
+    std::function<void(const IssuerSettings&, const KeySet&)> changed;
+    std::function<void(const Error&)> cannot_store;  ///< Called for the first of several failures.
   };
   JwksKeeper(const asio::any_io_executor& executor, Parts parts);
 
   /// Applies the settings, and loads the keys again in the background.
   void configure(IdentitySettings settings);
-  /// Waits, for a second at most, until the keys were loaded or that has failed.
+  /// Waits, for a second at most, until all keys were loaded or that has failed.
   Task<void> settle();
-  /// Waits for a load that is under way.
+  /// Waits for the loads that are under way.
   Task<void> close();
 
  private:
-  Task<void> run();
-  Task<void> load();
-  void adopt(const Result<std::string>& text);
+  /// The private state of one issuer's key set.
+  struct Source {
+    std::uint64_t id = 0;               // changes with the issuer or the location
+    std::optional<std::string> text{};  // of its keys
+    Instant due = Instant::max();
+    Instant next_request = Instant::min();  // the earliest load that a token can cause
+    bool requested = false;
+    Instant next_store = Instant::min();  // of an unchanged text, to renew its date
+    bool store_failed = false;
+  };
+  struct Worker {
+    std::unique_ptr<Timer> timer;
+    std::unique_ptr<Lane> lane;
+  };
+  struct Job;
+  struct Outcome;
+
+  Task<void> run(std::size_t issuer);
+  bool is_due(std::size_t issuer, Instant now);
+  Task<void> load(std::size_t issuer);
+  static Outcome perform(const Job& job);
+  void adopt(std::size_t issuer, Instant began, Outcome outcome);
+  void publish();
 
   Parts parts_;
-  Trust trust_;                      // as last published
-  std::optional<std::string> text_;  // of trust_.keys
-  std::uint64_t source_ = 0;         // counts the changes of issuer and location
-  Instant due_ = Instant::max();
+  Trust trust_;                  // as last published
+  std::vector<Source> sources_;  // by issuer
+  std::vector<Worker> workers_;  // by issuer; never shrinks
+  std::uint64_t last_source_ = 0;
   bool closing_ = false;
-  std::unique_ptr<Timer> timer_;
-  std::unique_ptr<Lane> lane_;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 

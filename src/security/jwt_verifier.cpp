@@ -11,8 +11,8 @@
 namespace ouro::security {
 namespace {
 
-/// What a cached token takes besides its text and roles.
-constexpr std::size_t jwt_entry_bytes = 400;
+/// What a cached token takes besides its texts.
+constexpr std::size_t jwt_entry_bytes = 500;
 
 JwtVerdict jwt_rejected(std::string_view reason, Rejection::Kind kind = Rejection::Kind::invalid) {
   return {nullptr, {kind, reason}};
@@ -46,6 +46,19 @@ std::vector<std::string> roles_named_by(const Jwt& jwt, const NameMap& rules) {
   return {roles.begin(), roles.end()};
 }
 
+VerifiedJwt verified_jwt(std::string_view text, const Jwt& jwt, const JwtSettings& settings) {
+  return {.text = std::string(text),
+          .digest = secure_digest(text),
+          .user = settings.users.map(jwt.name),
+          .roles = roles_named_by(jwt, settings.roles),
+          .not_before = jwt.not_before,
+          .expires = jwt.expires,
+          .issuer = settings.issuer,
+          .subject = jwt.subject,
+          .name = jwt.name,
+          .groups_omitted = jwt.groups_omitted};
+}
+
 }  // namespace
 
 JwtVerdict JwtVerifier::verify(std::string_view text, std::string_view source, const Clock& clock) {
@@ -69,30 +82,41 @@ JwtVerdict JwtVerifier::decide(std::string_view text, const std::string& digest,
   return verdict;
 }
 
+std::shared_ptr<const VerifiedJwt> JwtVerifier::known(std::string_view text) {
+  return recall(secure_digest(text));
+}
+
 // The signature is checked last, because it costs the most.
 JwtVerdict JwtVerifier::examine(std::string_view text, const std::string_view* source,
                                 const Clock& clock) {
   constexpr Rejection::Kind unrecognized = Rejection::Kind::unrecognized;
   const std::shared_ptr<const Trust> trust = trust_.current();
-  const JwtSettings& settings = trust->settings.jwt;
-  if (settings.issuer.empty())
+  if (trust->settings.issuers.empty())
     return jwt_rejected("the token is not an Ouro token, and this node has no jwt_issuer",
                         unrecognized);
-  const std::optional<Jwt> jwt = parse_jwt(text, settings);
+  const std::optional<Jwt> jwt = parse_jwt(text, trust->settings.issuers);
   if (!jwt)
-    return jwt_rejected("the token is neither an Ouro token nor a signed JWT of at most 8 KiB",
+    return jwt_rejected("the token is neither an Ouro token nor a signed JWT of at most 24 KiB",
                         unrecognized);
-  if (jwt->issuer != settings.issuer)
+  if (!jwt->known_issuer)
     return jwt_rejected("the issuer of the JWT (iss) is not this node's jwt_issuer", unrecognized);
-  if (std::ranges::count(jwt->audiences, settings.audience) == 0)
-    return jwt_rejected("the audience of the JWT (aud) does not include this node's jwt_audience",
-                        unrecognized);
+  if (!jwt->issuer)
+    return jwt_rejected(
+        "the audience of the JWT (aud) does not include this node's jwt_audience; if the audience "
+        "is in another claim, check jwt_audience_claim",
+        unrecognized);
+  const std::size_t issuer = *jwt->issuer;
+  const JwtSettings& settings = trust->settings.issuers[issuer].jwt;
+  if (text.size() > settings.token_bytes_max)
+    return jwt_rejected("the JWT is larger than this node's jwt_max_kib", unrecognized);
   if (!is_signature_algorithm(jwt->algorithm))
     return jwt_rejected("the algorithm of the JWT (alg) must be RSA, ECDSA or EdDSA");
   const std::string_view problem = problem_with_time(jwt->not_before, jwt->expires, clock.wall());
   if (!problem.empty()) return jwt_rejected(problem);
-  const Jwk* const key = trust->keys != nullptr ? key_for(*jwt, *trust->keys) : nullptr;
-  if (key == nullptr) return {nullptr, reject_unknown_key(*trust, clock.now())};
+  const KeySet& set = trust->key_sets[issuer];
+  const Jwk* const key = set.keys != nullptr ? key_for(*jwt, *set.keys) : nullptr;
+  const std::string_view wanted = jwt->key_id.empty() ? text : std::string_view(jwt->key_id);
+  if (key == nullptr) return {nullptr, reject_unknown_key(*trust, issuer, wanted, clock.now())};
   if (source != nullptr && !may_fail(*source, clock.now()))
     return jwt_rejected("too many JWTs with wrong signatures are arriving: retry",
                         Rejection::Kind::undecided);
@@ -101,27 +125,31 @@ JwtVerdict JwtVerifier::examine(std::string_view text, const std::string_view* s
       ++failures_;
       ++failures_by_source_[std::string(*source)];
     }
-    trust_.request_reload();  // the issuer may have replaced the key and kept its id
+    // Without a key id, a wrong signature is the only sign of a new key.
+    if (jwt->key_id.empty())
+      return {nullptr, reject_unknown_key(*trust, issuer, wanted, clock.now())};
+    trust_.request_reload(issuer);  // the issuer may have replaced the key and kept its id
     return jwt_rejected("the signature of the JWT is wrong");
   }
-  VerifiedJwt verified{std::string(text),
-                       secure_digest(text),
-                       settings.users.map(jwt->subject),
-                       roles_named_by(*jwt, settings.roles),
-                       jwt->not_before,
-                       jwt->expires};
-  return {std::make_shared<const VerifiedJwt>(std::move(verified))};
+  return {std::make_shared<const VerifiedJwt>(verified_jwt(text, *jwt, settings))};
 }
 
-Rejection JwtVerifier::reject_unknown_key(const Trust& trust, Instant now) {
-  if (!trust.problem.empty())
+// An issuer may publish a key at the moment when it first signs with it. Only a load that began
+// after the key was first asked for shows that the issuer does not have it.
+Rejection JwtVerifier::reject_unknown_key(const Trust& trust, std::size_t issuer,
+                                          std::string_view key, Instant now) {
+  const KeySet& set = trust.key_sets[issuer];
+  if (!set.problem.empty())
     return {Rejection::Kind::undecided,
             "this node cannot load the keys of the JWT issuer: use another node, and see ouro "
             "doctor"};
-  if (trust.attempted > now - jwks_reload_interval)
+  const Instant missed =
+      trust_.first_missed(trust.settings.issuers[issuer].name + secure_digest(key), now);
+  trust_.request_reload(issuer);
+  if (set.attempted > missed)
     return {Rejection::Kind::invalid,
-            "the issuer's key set has no key for the id (kid) and algorithm (alg) of the JWT"};
-  trust_.request_reload();
+            "the issuer's key set has no key for the id (kid), algorithm (alg) and signature of "
+            "the JWT"};
   return {Rejection::Kind::undecided, "this node is loading the keys of the JWT issuer: retry"};
 }
 
@@ -140,7 +168,8 @@ std::shared_ptr<const VerifiedJwt> JwtVerifier::recall(const std::string& digest
 }
 
 void JwtVerifier::remember(const std::shared_ptr<const VerifiedJwt>& jwt) {
-  std::size_t bytes = jwt_entry_bytes + jwt->text.size();
+  std::size_t bytes = jwt_entry_bytes + jwt->text.size() + jwt->issuer.size() +
+                      jwt->subject.size() + jwt->name.size();
   for (const std::string& role : jwt->roles) bytes += sizeof(std::string) + role.size();
   if (newer_bytes_ + bytes > generation_bytes_max) {
     older_ = std::exchange(newer_, {});

@@ -24,6 +24,10 @@ struct VerifiedJwt {
   std::vector<std::string> roles;  ///< Sorted and distinct. They need not exist.
   WallTime not_before = 0;
   WallTime expires = 0;
+  std::string issuer;
+  std::string subject;
+  std::string name;             ///< The value of the user claim, before the rules mapped it.
+  bool groups_omitted = false;  ///< See Jwt.
 };
 
 struct JwtVerdict {
@@ -50,6 +54,8 @@ class JwtVerifier {
   /// The same for a token that was valid before, by the present time, settings and keys. The limit
   /// on failures does not apply.
   JwtVerdict verify_again(const VerifiedJwt& jwt, const Clock& clock);
+  /// The token if it was verified recently, or else null. Checks nothing.
+  std::shared_ptr<const VerifiedJwt> known(std::string_view text);
 
   std::size_t cached() const { return newer_.size() + older_.size(); }
 
@@ -60,7 +66,9 @@ class JwtVerifier {
   JwtVerdict decide(std::string_view text, const std::string& digest,
                     const std::string_view* source, const Clock& clock);
   JwtVerdict examine(std::string_view text, const std::string_view* source, const Clock& clock);
-  Rejection reject_unknown_key(const Trust& trust, Instant now);
+  /// `key` names the key that a token needs and the issuer's set lacks.
+  Rejection reject_unknown_key(const Trust& trust, std::size_t issuer, std::string_view key,
+                               Instant now);
   std::shared_ptr<const VerifiedJwt> recall(const std::string& digest);
   void remember(const std::shared_ptr<const VerifiedJwt>& jwt);
   bool may_fail(std::string_view source, Instant now);

@@ -40,6 +40,23 @@ std::optional<std::vector<std::string_view>> match_stars(const std::vector<std::
   return text.empty() ? std::optional(std::move(matches)) : std::nullopt;
 }
 
+std::string escape_match(std::string_view match) {
+  constexpr std::string_view digits = "0123456789ABCDEF";
+  std::string escaped;
+  for (std::size_t i = 0; i < match.size(); ++i) {
+    const char c = match[i];
+    const std::string_view next = match.substr(i + 1, 2);
+    const bool resembles_escape =
+        c == '_' && next.size() == 2 && next.find_first_not_of(digits) == std::string_view::npos;
+    const auto byte = static_cast<unsigned char>(c);
+    if (!resembles_escape && cluster::check_access_name("user", std::string{'x', c}))
+      escaped += c;
+    else
+      escaped.append({'_', digits[byte >> 4], digits[byte & 15]});
+  }
+  return escaped;
+}
+
 Status check_rule(std::string_view pattern, std::string name) {
   const auto wrong = [](const char* why) { return Error{ErrorCode::invalid_argument, why}; };
   if (pattern.empty() || name.empty()) return wrong("a rule has the form PATTERN=NAME");
@@ -59,8 +76,9 @@ Status check_rule(std::string_view pattern, std::string name) {
 
 }  // namespace
 
-Result<NameMap> NameMap::parse(std::string_view rules) {
+Result<NameMap> NameMap::parse(std::string_view rules, bool escape) {
   NameMap map;
+  map.escape_ = escape;
   if (rules.empty()) return map;
   for (const std::string& rule : split_at(',', rules)) {
     if (map.rules_.size() == rules_max)
@@ -83,13 +101,15 @@ bool NameMap::has_only(std::span<const std::string_view> prefixes) const {
   });
 }
 
-std::optional<std::string> NameMap::apply(const Rule& rule, std::string_view text) {
+std::optional<std::string> NameMap::apply(const Rule& rule, std::string_view text) const {
   const auto matches = match_stars(rule.pattern, text);
   if (!matches) return std::nullopt;
   std::string name = rule.name.front();
   for (std::size_t i = 1; i < rule.name.size(); ++i) {
-    const std::string_view match = (*matches)[i - 1];
-    if (i + 1 < rule.name.size() && match.find(rule.name[i].front()) != std::string_view::npos)
+    const std::string_view raw = (*matches)[i - 1];
+    if (raw.size() > cluster::AccessLimits::name_bytes) return std::string();
+    const std::string match = escape_ ? escape_match(raw) : std::string(raw);
+    if (i + 1 < rule.name.size() && match.find(rule.name[i].front()) != std::string::npos)
       return std::string();
     name.append(match).append(rule.name[i]);
   }

@@ -22,7 +22,9 @@ class NameMap {
   static constexpr std::size_t rules_max = 256;
 
   /// `rules` are separated by commas, and may be none. Error invalid_argument quotes the rule.
-  static Result<NameMap> parse(std::string_view rules);
+  /// With `escape`, each byte of a match that a name cannot contain becomes "_" and two upper-case
+  /// hexadecimal digits. So does a "_" before two such digits, which keeps names distinct.
+  static Result<NameMap> parse(std::string_view rules, bool escape = false);
 
   bool empty() const { return rules_.empty(); }
   /// Whether every pattern begins with one of `prefixes`.
@@ -44,9 +46,10 @@ class NameMap {
     bool operator==(const Rule&) const = default;
   };
   /// Nothing if the pattern does not match; empty if it gives no valid name.
-  static std::optional<std::string> apply(const Rule& rule, std::string_view text);
+  std::optional<std::string> apply(const Rule& rule, std::string_view text) const;
 
   std::vector<Rule> rules_;
+  bool escape_ = false;
 };
 
 }  // namespace ouro::security

@@ -1,6 +1,7 @@
 #include "server/config.hpp"
 
 #include "base/suggest.hpp"
+#include "server/identity_config.hpp"
 #include "server/settings.hpp"
 
 #include <fmt/format.h>
@@ -214,8 +215,48 @@ void read_setting(TableReader& reader, const Setting& setting, const toml::node&
   if (!applied) reader.fail(value.source(), applied.error().message);
 }
 
+/// The name becomes part of a file name, and of dotted keys.
+bool is_issuer_name(std::string_view name) {
+  return !name.empty() && name.size() <= 32 &&
+         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-") == name.npos;
+}
+
+std::optional<Error> read_issuers(const toml::table& root, const std::string& file,
+                                  Config& config) {
+  const toml::node* const issuers = root.get("issuers");
+  if (issuers == nullptr) return std::nullopt;
+  const auto malformed = [&](const toml::node& node) {
+    TableReader reader(root, file);
+    reader.fail(node.source(),
+                "write each issuer as a table [issuers.NAME], whose name has up to 32 lower-case "
+                "letters, digits, '_' and '-'");
+    return reader.error();
+  };
+  if (!issuers->is_table()) return malformed(*issuers);
+  std::vector<std::string_view> known;
+  for (const Setting& setting : issuer_settings()) known.push_back(setting.name);
+  for (const auto& [name, entry] : *issuers->as_table()) {
+    const toml::table* const table = entry.as_table();
+    if (table == nullptr || !is_issuer_name(name.str())) return malformed(entry);
+    TableReader reader(*table, file);
+    for (const auto& [key, value] : *table)
+      if (setting_named(key.str()) != nullptr && std::ranges::count(known, key.str()) == 0)
+        reader.fail(value.source(),
+                    fmt::format("move {} above the first table of the file", key.str()));
+    reader.expect(known);
+    Config own;
+    for (const Setting& setting : issuer_settings())
+      if (const toml::node* const value = table->get(setting.name))
+        read_setting(reader, setting, *value, false, own);
+    if (reader.error()) return reader.error();
+    config.issuers[std::string(name.str())] = std::move(own.jwt);
+  }
+  return std::nullopt;
+}
+
 std::optional<Error> read_top(const toml::table& root, const std::string& file, Config& config) {
   std::vector<std::string_view> known(founder_keys.begin(), founder_keys.end());
+  known.emplace_back("issuers");
   for (const Setting& setting : settings()) known.push_back(setting.name);
   TableReader reader(root, file);
   reader.expect(known);
@@ -277,6 +318,7 @@ Result<Config> parse_config(std::string_view text, const std::string& file) try 
   const toml::table root = toml::parse(text, file);
   Config config;
   if (auto error = read_top(root, file, config)) return *std::move(error);
+  if (auto error = read_issuers(root, file, config)) return *std::move(error);
   if (!names_nodes(root)) return config;
   if (auto error = read_cluster(root, file, config.cluster)) return *std::move(error);
   if (auto error = read_nodes(root, file, config.cluster)) return *std::move(error);
@@ -332,6 +374,8 @@ std::string render_config(const Config& config) {
     // What is not set has no form of its own in a file.
     if (!value.empty() || setting.show(Config()) != value) text += toml_line(setting, value);
   }
+  for (const IssuerValue& value : issuer_values(config))
+    text += fmt::format("{}.{}", value.table, toml_line(*value.setting, value.text));
   return config.founds() ? text + "\n" + render_cluster(config.cluster) : text;
 }
 

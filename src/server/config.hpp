@@ -33,6 +33,18 @@ std::string_view name(Origin origin);
 /// With the usual ports.
 cluster::Node default_node();
 
+/// The settings jwt_* of one issuer.
+struct JwtConfig {
+  std::string issuer, audience, audience_claim = "aud";
+  std::string jwks, jwks_ca_file, jwks_token_file;
+  std::string user_claim = "sub", users;
+  std::string role_claim = "groups", roles;
+  bool escape_users = false, split_role_claim = false;
+  std::size_t max_kib = 8;
+
+  bool operator==(const JwtConfig&) const = default;
+};
+
 /// All that `ouro serve` can be told. Each setting is described in server/settings.hpp. What is
 /// absent keeps its default.
 struct Config {
@@ -57,11 +69,9 @@ struct Config {
   std::string admin_token_file;
   std::string admin_token;  ///< What that file held when it was read. No setting: never shown.
   std::size_t auth_max_staleness_seconds = 0;
-  std::string
-      certificate_users;  ///< For this and the next three lines see server/identity_config.hpp.
-  std::string jwt_issuer, jwt_audience, jwt_jwks, jwt_jwks_ca_file, jwt_jwks_token_file;
-  std::string jwt_user_claim = "sub", jwt_users;
-  std::string jwt_role_claim = "groups", jwt_roles;
+  std::string certificate_users;  ///< For this and the next two see server/identity_config.hpp.
+  JwtConfig jwt;
+  std::map<std::string, JwtConfig> issuers;  ///< Of the tables [issuers.NAME].
   std::string audit_output = "files";
   std::string audit_dir;
   std::size_t audit_max_mib = 256;

@@ -1,16 +1,20 @@
 #include "server/identity_config.hpp"
 
+#include "base/text.hpp"
 #include "client/endpoint.hpp"
 #include "cluster/state/rules.hpp"
 #include "net/http/http_client.hpp"
 #include "net/os/secret_file.hpp"
 #include "security/jose_json.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 namespace ouro::server {
@@ -20,59 +24,87 @@ constexpr std::chrono::seconds jwks_file_interval{1};
 constexpr std::chrono::minutes jwks_url_interval{1};
 constexpr std::chrono::seconds jwks_fetch_timeout{5};
 
-template <std::string Config::*Member>
-constexpr Setting identity_text(Setting setting) {
+template <auto Member>
+constexpr Setting jwt_setting(Setting setting) {
+  using Value = std::remove_cvref_t<decltype(std::declval<JwtConfig>().*Member)>;
   setting.live = true;
-  setting.set = [](Config& config, const std::string& text) { config.*Member = text; };
-  setting.show = [](const Config& config) { return config.*Member; };
+  setting.set = [](Config& config, const std::string& text) {
+    if constexpr (std::is_same_v<Value, std::string>)
+      config.jwt.*Member = text;
+    else if constexpr (std::is_same_v<Value, bool>)
+      config.jwt.*Member = text == "true";
+    else
+      config.jwt.*Member = parse_integer<Value>(text).value_or(0);
+  };
+  setting.show = [](const Config& config) { return fmt::format("{}", config.jwt.*Member); };
   return setting;
 }
 
 constexpr std::array identity_rows{
-    identity_text<&Config::certificate_users>(
-        {.name = "certificate_users",
-         .kind = Setting::Kind::list,
-         .value = "RULE",
-         .help = "Rules PATTERN=USER for the URI:, DNS: or CN: names of client certificates. If "
-                 "empty, the common name is the user."}),
-    identity_text<&Config::jwt_issuer>(
+    Setting{.name = "certificate_users",
+            .kind = Setting::Kind::list,
+            .value = "RULE",
+            .help = "Rules PATTERN=USER for the URI:, DNS: or CN: names of client certificates. If "
+                    "empty, the common name is the user.",
+            .live = true,
+            .set = [](Config& config, const std::string& text) { config.certificate_users = text; },
+            .show = [](const Config& config) { return config.certificate_users; }},
+    jwt_setting<&JwtConfig::issuer>(
         {.name = "jwt_issuer",
          .value = "ISSUER",
-         .help = "The iss claim of accepted JWTs. If empty, none is accepted."}),
-    identity_text<&Config::jwt_audience>({.name = "jwt_audience",
-                                          .value = "AUDIENCE",
-                                          .help = "A value that a JWT's aud claim must have."}),
-    identity_text<&Config::jwt_jwks>({.name = "jwt_jwks",
-                                      .value = "SOURCE",
-                                      .help = "File or https URL of the issuer's key set (JWKS)."}),
-    identity_text<&Config::jwt_jwks_ca_file>(
+         .help = "The iss claim of accepted JWTs. Further issuers have tables [issuers.NAME]."}),
+    jwt_setting<&JwtConfig::audience>({.name = "jwt_audience",
+                                       .value = "AUDIENCE",
+                                       .help = "A value that a JWT's audience claim must have."}),
+    jwt_setting<&JwtConfig::audience_claim>({.name = "jwt_audience_claim",
+                                             .value = "CLAIM",
+                                             .help = "The claim that must have jwt_audience."}),
+    jwt_setting<&JwtConfig::jwks>({.name = "jwt_jwks",
+                                   .value = "SOURCE",
+                                   .help = "File or https URL of the issuer's key set (JWKS)."}),
+    jwt_setting<&JwtConfig::jwks_ca_file>(
         {.name = "jwt_jwks_ca_file",
          .value = "FILE",
          .help = "CAs that verify the URL jwt_jwks. If empty, the system's CAs are used."}),
-    identity_text<&Config::jwt_jwks_token_file>(
+    jwt_setting<&JwtConfig::jwks_token_file>(
         {.name = "jwt_jwks_token_file",
          .value = "FILE",
          .help = "File with a bearer token for the URL jwt_jwks."}),
-    identity_text<&Config::jwt_user_claim>(
+    jwt_setting<&JwtConfig::user_claim>(
         {.name = "jwt_user_claim", .value = "CLAIM", .help = "The claim that jwt_users maps."}),
-    identity_text<&Config::jwt_users>({.name = "jwt_users",
-                                       .kind = Setting::Kind::list,
-                                       .value = "RULE",
-                                       .help = "Rules PATTERN=USER that give a JWT its user."}),
-    identity_text<&Config::jwt_role_claim>(
+    jwt_setting<&JwtConfig::users>({.name = "jwt_users",
+                                    .kind = Setting::Kind::list,
+                                    .value = "RULE",
+                                    .help = "Rules PATTERN=USER that give a JWT its user."}),
+    jwt_setting<&JwtConfig::escape_users>(
+        {.name = "jwt_escape_users",
+         .kind = Setting::Kind::truth,
+         .help = "Escape characters that a user name cannot have, such as + as _2B, instead of "
+                 "rejecting the JWT."}),
+    jwt_setting<&JwtConfig::role_claim>(
         {.name = "jwt_role_claim", .value = "CLAIM", .help = "The claim that jwt_roles maps."}),
-    identity_text<&Config::jwt_roles>({.name = "jwt_roles",
-                                       .kind = Setting::Kind::list,
-                                       .value = "RULE",
-                                       .help = "Rules PATTERN=ROLE that give a JWT more roles."}),
+    jwt_setting<&JwtConfig::split_role_claim>(
+        {.name = "jwt_split_role_claim",
+         .kind = Setting::Kind::truth,
+         .help = "Split a string in the role claim at its spaces, as for scope."}),
+    jwt_setting<&JwtConfig::roles>({.name = "jwt_roles",
+                                    .kind = Setting::Kind::list,
+                                    .value = "RULE",
+                                    .help = "Rules PATTERN=ROLE that give a JWT more roles."}),
+    jwt_setting<&JwtConfig::max_kib>({.name = "jwt_max_kib",
+                                      .kind = Setting::Kind::number,
+                                      .least = 1,
+                                      .most = security::jwt_bytes_max >> 10,
+                                      .help = "Size in KiB of the largest accepted JWT."}),
 };
 
 Error bad_identity_setting(std::string message) {
   return {ErrorCode::invalid_argument, std::move(message)};
 }
 
-Status parse_name_map(std::string_view setting, const std::string& text, security::NameMap& into) {
-  Result<security::NameMap> rules = security::NameMap::parse(text);
+Status parse_name_map(std::string_view setting, const std::string& text, security::NameMap& into,
+                      bool escape = false) {
+  Result<security::NameMap> rules = security::NameMap::parse(text, escape);
   if (!rules) return bad_identity_setting(std::string(setting) + ": " + rules.error().message);
   into = *std::move(rules);
   return {};
@@ -81,8 +113,8 @@ Status parse_name_map(std::string_view setting, const std::string& text, securit
 bool is_jwks_url(const std::string& location) { return location.find("://") != std::string::npos; }
 
 /// Errors do not quote the URL, which may hold a password.
-Result<net::HttpClientRequest> jwks_request(const Config& config) {
-  const std::string& url = config.jwt_jwks;
+Result<net::HttpClientRequest> jwks_request(const JwtConfig& config) {
+  const std::string& url = config.jwks;
   const bool https = url.starts_with("https://");
   const std::size_t path = std::min(url.find_first_of("/?#", url.find("://") + 3), url.size());
   const std::string origin = url.substr(0, path);
@@ -100,7 +132,7 @@ Result<net::HttpClientRequest> jwks_request(const Config& config) {
   request.fields.emplace_back("Accept", "application/jwk-set+json, application/json");
   request.timeout = jwks_fetch_timeout;
   request.response_body_max = security::jwks_bytes_max;
-  if (https) request.tls = net::HttpClientTls{config.jwt_jwks_ca_file};
+  if (https) request.tls = net::HttpClientTls{config.jwks_ca_file};
   return request;
 }
 
@@ -121,10 +153,10 @@ Result<std::string> fetch_jwks(net::HttpClientRequest request, const std::string
   return Error{ErrorCode::io, std::move(why)};
 }
 
-Result<security::JwksSource> jwks_source(const Config& config) {
-  const std::string& location = config.jwt_jwks;
+Result<security::JwksSource> jwks_source(const JwtConfig& config) {
+  const std::string& location = config.jwks;
   if (!is_jwks_url(location)) {
-    if (!config.jwt_jwks_ca_file.empty() || !config.jwt_jwks_token_file.empty())
+    if (!config.jwks_ca_file.empty() || !config.jwks_token_file.empty())
       return bad_identity_setting(
           "jwt_jwks_ca_file and jwt_jwks_token_file need a URL in jwt_jwks");
     return security::JwksSource{location, jwks_file_interval, [location] {
@@ -134,36 +166,74 @@ Result<security::JwksSource> jwks_source(const Config& config) {
   const Result<net::HttpClientRequest> request = jwks_request(config);
   if (!request) return request.error();
   return security::JwksSource{location, jwks_url_interval,
-                              [location, request = *request, token = config.jwt_jwks_token_file] {
+                              [location, request = *request, token = config.jwks_token_file] {
                                 return fetch_jwks(request, location, token);
-                              }};
+                              },
+                              true};
 }
 
-Status settle_jwt(const Config& config, security::IdentitySettings& settings) {
-  if (config.jwt_issuer.empty()) {
-    const Config standard;
-    for (const Setting& setting : identity_rows)
-      if (setting.name.starts_with("jwt_") && setting.show(config) != setting.show(standard))
-        return bad_identity_setting(std::string(setting.name) + " needs jwt_issuer");
-    return {};
+/// The settings of `jwt` that differ from their defaults, with their values.
+std::vector<std::pair<const Setting*, std::string>> given_values(const JwtConfig& jwt) {
+  const Config standard;
+  Config config;
+  config.jwt = jwt;
+  std::vector<std::pair<const Setting*, std::string>> values;
+  for (const Setting& setting : issuer_settings())
+    if (std::string text = setting.show(config); text != setting.show(standard))
+      values.emplace_back(&setting, std::move(text));
+  return values;
+}
+
+Status add_issuer(const std::string& name, const JwtConfig& config,
+                  std::vector<security::IssuerSettings>& issuers) {
+  if (config.issuer.empty()) {
+    const auto given = given_values(config);
+    return bad_identity_setting(
+        fmt::format("{} needs jwt_issuer", given.empty() ? "the table" : given[0].first->name));
   }
-  if (config.jwt_audience.empty() || config.jwt_jwks.empty() || config.jwt_users.empty())
+  if (config.audience.empty() || config.jwks.empty() || config.users.empty())
     return bad_identity_setting("jwt_issuer needs jwt_audience, jwt_jwks and jwt_users");
-  if (config.jwt_user_claim.empty() || config.jwt_role_claim.empty())
-    return bad_identity_setting("jwt_user_claim and jwt_role_claim must not be empty");
-  security::JwtSettings& jwt = settings.jwt;
-  jwt = {config.jwt_issuer, config.jwt_audience, config.jwt_user_claim, {}, config.jwt_role_claim};
-  if (Status read = parse_name_map("jwt_users", config.jwt_users, jwt.users); !read) return read;
-  if (Status read = parse_name_map("jwt_roles", config.jwt_roles, jwt.roles); !read) return read;
+  if (config.user_claim.empty() || config.role_claim.empty() || config.audience_claim.empty())
+    return bad_identity_setting(
+        "jwt_user_claim, jwt_role_claim and jwt_audience_claim must not be empty");
+  for (const security::IssuerSettings& other : issuers)
+    if (other.jwt.issuer == config.issuer && other.jwt.audience == config.audience &&
+        other.jwt.audience_claim == config.audience_claim)
+      return bad_identity_setting("another issuer has the same jwt_issuer and jwt_audience");
+  if (issuers.size() == security::jwt_issuers_max)
+    return bad_identity_setting(
+        fmt::format("there are more than {} issuers", security::jwt_issuers_max));
+  security::JwtSettings jwt{.issuer = config.issuer,
+                            .audience = config.audience,
+                            .user_claim = config.user_claim,
+                            .role_claim = config.role_claim,
+                            .audience_claim = config.audience_claim,
+                            .split_role_claim = config.split_role_claim,
+                            .token_bytes_max = config.max_kib << 10};
+  Status read = parse_name_map("jwt_users", config.users, jwt.users, config.escape_users);
+  if (read) read = parse_name_map("jwt_roles", config.roles, jwt.roles);
+  if (!read) return read;
   Result<security::JwksSource> source = jwks_source(config);
   if (!source) return source.error();
-  settings.jwks = *std::move(source);
+  issuers.push_back({name, std::move(jwt), *std::move(source)});
   return {};
 }
 
 }  // namespace
 
 std::span<const Setting> identity_table() { return identity_rows; }
+
+std::span<const Setting> issuer_settings() { return identity_table().subspan(1); }
+
+std::vector<IssuerValue> issuer_values(const Config& config) {
+  std::vector<IssuerValue> values;
+  for (const auto& [name, jwt] : config.issuers) {
+    const std::string table = fmt::format("issuers.{}", name);
+    for (const auto& [setting, text] : given_values(jwt))
+      values.push_back({fmt::format("{}.{}", table, setting->name), table, setting, text});
+  }
+  return values;
+}
 
 Result<std::shared_ptr<const security::IdentitySettings>> identity_settings(const Config& config) {
   constexpr std::array<std::string_view, 3> name_types{"URI:", "DNS:", "CN:"};
@@ -172,8 +242,11 @@ Result<std::shared_ptr<const security::IdentitySettings>> identity_settings(cons
       parse_name_map("certificate_users", config.certificate_users, settings.certificate_users);
   if (status && !settings.certificate_users.has_only(name_types))
     status = bad_identity_setting("certificate_users: each rule must begin with URI:, DNS: or CN:");
-  if (status) status = settle_jwt(config, settings);
+  if (status && config.jwt != JwtConfig()) status = add_issuer("", config.jwt, settings.issuers);
   if (!status) return status.error();
+  for (const auto& [name, jwt] : config.issuers)
+    if (const Status added = add_issuer(name, jwt, settings.issuers); !added)
+      return bad_identity_setting(fmt::format("[issuers.{}]: {}", name, added.error().message));
   return std::make_shared<const security::IdentitySettings>(std::move(settings));
 }
 

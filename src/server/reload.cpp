@@ -1,11 +1,31 @@
 #include "server/reload.hpp"
 
+#include "server/identity_config.hpp"
 #include "server/settings.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <map>
+
 namespace ouro::server {
+namespace {
+
+void take_over_issuers(Config& running, const Config& read, Reload& reload) {
+  std::map<std::string, Reload::Change> values;
+  const auto change_of = [&values](const IssuerValue& value) -> Reload::Change& {
+    const std::string standard = value.setting->show(Config());
+    return values.try_emplace(value.name, Reload::Change{value.name, standard, standard})
+        .first->second;
+  };
+  for (const IssuerValue& value : issuer_values(running)) change_of(value).from = value.text;
+  for (const IssuerValue& value : issuer_values(read)) change_of(value).to = value.text;
+  for (const auto& [name, change] : values)
+    if (change.from != change.to) reload.changed.push_back(change);
+  running.issuers = read.issuers;
+}
+
+}  // namespace
 
 Reload take_over(Config& running, const Config& read) {
   Reload reload;
@@ -22,6 +42,7 @@ Reload take_over(Config& running, const Config& read) {
     running.origins[name] = origin != read.origins.end() ? origin->second : Origin::standard;
     reload.changed.push_back({name, from, to});
   }
+  take_over_issuers(running, read, reload);
   // A node that founded a cluster of its own has no tables that could differ.
   const bool listed = running.cluster.cluster != 0 || read.cluster.cluster != 0;
   if (listed && render_cluster(running.cluster) != render_cluster(read.cluster))

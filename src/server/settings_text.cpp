@@ -1,4 +1,5 @@
 // The settings as text: for reports, configuration files and the manual.
+#include "server/identity_config.hpp"
 #include "server/secret_command.hpp"
 #include "server/settings.hpp"
 
@@ -37,6 +38,11 @@ std::string settings_json(const Config& config) {
          {"origin", name(origin != config.origins.end() ? origin->second : Origin::standard)},
          {"live", setting.live}});
   }
+  for (const IssuerValue& value : issuer_values(config))
+    all.push_back({{"name", value.name},
+                   {"value", value.text},
+                   {"origin", name(Origin::file)},
+                   {"live", value.setting->live}});
   return nlohmann::ordered_json{{"settings", all}}.dump();
 }
 

@@ -9,6 +9,7 @@ import json
 import os
 import re
 import string
+import tomllib
 import unittest
 
 import yaml
@@ -55,6 +56,12 @@ def projected_volume(files, group, mode):
         os.chown(volume / "..1" / name, 0, group)
         (volume / name).symlink_to(f"..data/{name}")
     return volume
+
+
+def projected_names(projection):
+    """The files of a volume of the type projected."""
+    return [item["path"] for source in projection["sources"] for part in source.values()
+            for item in part.get("items", [part])]
 
 
 def persistent_volume(group):
@@ -113,6 +120,18 @@ class Manifests(unittest.TestCase):
                          manifests()["NetworkPolicy", "ouro"]["spec"]["podSelector"]["matchLabels"]):
             self.assertTrue(selector.items() <= labels.items() and not selector.items() <= job.items(), selector)
 
+    def test_the_pods_have_the_files_of_the_manuals_recipe_for_service_accounts(self):
+        manual = (sandbox.CHECKOUT / "docs/operating/identity.md").read_text()
+        recipe = tomllib.loads(re.search("# Kubernetes\n.*?```toml\n(.*?)```", manual, re.S)[1])
+        pod = manifests()["StatefulSet", "ouro"]["spec"]["template"]["spec"]
+        mounts = {mount["name"]: mount["mountPath"] for mount in pod["containers"][0]["volumeMounts"]}
+        modes = {f"{mounts[volume['name']]}/{name}": volume["projected"]["defaultMode"]
+                 for volume in pod["volumes"] if "projected" in volume for name in projected_names(volume["projected"])}
+        self.assertEqual([modes.get(recipe[name]) for name in ("jwt_jwks_ca_file", "jwt_jwks_token_file")], [0o440] * 2)
+        self.assertIn(("ServiceAccount", pod["serviceAccountName"]), manifests())
+        self.assertIn(f"--config={mounts['config']}/ouro.toml", pod["containers"][0]["args"])
+        self.assertIn("ouro.toml", manifests()["ConfigMap", "ouro-config"]["data"])
+
     def test_the_image_tag_is_the_programs_version(self):
         tag = run(sandbox.BINARY, "version").stdout.split()[1]
         for name in ("deploy/Dockerfile", "deploy/compose.yaml", "docs/operating/containers.md"):
@@ -148,6 +167,12 @@ class Pods(unittest.TestCase):
         if "secret" in volume:
             secret = volume["secret"]
             return projected_volume(self.secrets[secret["secretName"]], group, secret.get("defaultMode", 0o644))
+        if "configMap" in volume:
+            files = manifests()["ConfigMap", volume["configMap"]["name"]]["data"]
+            return projected_volume({name: text.encode() for name, text in files.items()}, group, 0o644)
+        if "projected" in volume:
+            projection = volume["projected"]
+            return projected_volume(dict.fromkeys(projected_names(projection), b""), group, projection["defaultMode"])
         if "csi" in volume:
             attributes = volume["csi"]["volumeAttributes"]
             issuer = manifests()["Issuer", attributes["csi.cert-manager.io/issuer-name"]]

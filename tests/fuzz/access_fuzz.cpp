@@ -28,7 +28,9 @@ void try_access_command(const cluster::Command& command) {
 void try_jose(std::string_view text) {
   const std::string segment = encode_base64(text, Base64::url);
   const std::string token = segment + "." + segment + "." + segment;
-  if (const auto jwt = security::parse_jwt(token, {})) check(token.starts_with(jwt->signed_part));
+  static const security::IssuerSettings issuer{.jwt = {.audience = "a", .split_role_claim = true}};
+  if (const auto jwt = security::parse_jwt(token, {&issuer, 1}))
+    check(token.starts_with(jwt->signed_part));
   if (const auto keys = security::parse_jwks(text)) check(keys->size() <= security::jwks_keys_max);
   if (const auto rules = security::NameMap::parse(text))
     check(rules->map(std::string(text.substr(0, text.find('=')))).size() <=

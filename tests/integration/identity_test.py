@@ -80,6 +80,12 @@ class IdentityTest(SecureNodesTest):
     def assert_ends(self, stream):
         self.assertIn(b'event: end\ndata: {"code":"unauthenticated"', stream.read())
 
+    def audit_records(self):
+        """Stops the node, so that its records are written."""
+        self.n1.stop()
+        return [json.loads(line) for path in self.n1.directory.glob("audit/*.jsonl")
+                for line in path.read_text().splitlines()]
+
     def doctor(self):
         return run_ouro("doctor", *self.flags(self.n1)).stdout.decode()
 
@@ -114,7 +120,8 @@ class Jwts(IdentityTest):
             "(alg)": encode({"alg": "none"}) + "." + encode(claims()) + ".",
             "no user": self.key.sign(claims(sub="admin")),
             "does not exist": self.key.sign(claims(sub="system:serviceaccount:prod:other")),
-            "8 KiB": self.key.sign(claims(padding="x" * 8192)),
+            "jwt_max_kib": self.key.sign(claims(padding="x" * 8192)),
+            "24 KiB": self.key.sign(claims(padding="x" * 20_000)),
         }.items():
             answer = self.whoami(token)
             self.assertEqual(answer.status, 401, reason)
@@ -160,7 +167,8 @@ class Jwts(IdentityTest):
         second = Key(self.root, "second")
         replace_file(self.jwks, key_set(second))
         self.assert_ends(lasting)
-        self.assertEqual([self.user_of(token), self.user_of(second.sign(claims()))], [401, "shop"])
+        self.assertEqual(self.user_of(second.sign(claims())), "shop")
+        wait_until(lambda: self.user_of(token) == 401, SECONDS, "the withdrawn key is rejected")
 
     def test_a_key_set_without_a_usable_key_is_reported(self):
         self.jwks.write_text(key_set())
@@ -177,8 +185,9 @@ class Jwts(IdentityTest):
         self.addCleanup(server.close)
         server.status = 500
         replace_file(self.root / "issuer.token", "secret\n")
-        self.start(**{**self.settings, "jwt_jwks": server.url, "jwt_jwks_ca_file": str(own / "ca.crt"),
-                      "jwt_jwks_token_file": str(self.root / "issuer.token")})
+        self.start()
+        self.reconfigure(**{**self.settings, "jwt_jwks": server.url, "jwt_jwks_ca_file": str(own / "ca.crt"),
+                            "jwt_jwks_token_file": str(self.root / "issuer.token")})
         first, second = self.key.sign(claims()), Key(self.root, "second")
         wait_until(lambda: "status 500" in self.doctor(), SECONDS, "doctor reports the outage")
         self.assertEqual(self.whoami(first).json()["code"], "auth_unavailable")
@@ -244,6 +253,8 @@ class Certificates(IdentityTest):
         self.reconfigure(certificate_users=[*rules, "CN:*=*"])
         wait_until(lambda: self.user_of(named) == "admin", SECONDS, "the common name applies")
         self.assertEqual(self.user_of(node), 401)
+        self.assertIn(["DNS:shop.prod.svc", "DNS:admin.prod.svc"],
+                      [record.get("certificate_sans") for record in self.audit_records()])
 
     def test_a_revoked_certificate_loses_its_streams_and_stays_revoked(self):
         self.start(auth="permissive")
@@ -259,9 +270,7 @@ class Certificates(IdentityTest):
         self.assert_ends(stream)
         denied = client.get("k", bucket="orders")
         self.assertEqual((denied.status, denied.headers.get("connection")), (401, "close"))
-        self.n1.stop()
-        records = [json.loads(line) for path in self.n1.directory.glob("audit/*.jsonl")
-                   for line in path.read_text().splitlines()]
+        records = self.audit_records()
         self.assertEqual([record["user"] for record in records if record.get("name") == key], ["admin"])
         self.assertIn(key, [record.get("certificate_key") for record in records if record["event"] == "denial"])
         self.n1.start()

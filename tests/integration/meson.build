@@ -13,6 +13,9 @@ endforeach
 test('identity_test', find_program('python3'), args: ['-B', files('identity_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
+test('jwt_providers_test', find_program('python3'), args: ['-B', files('jwt_providers_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+
 test('audit_test', find_program('python3'), args: ['-B', files('audit_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 

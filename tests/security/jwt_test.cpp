@@ -4,6 +4,7 @@
 #include "security/jwks_keeper.hpp"
 #include "security/jwt_verifier.hpp"
 #include "sim/clock.hpp"
+#include "sim/file_system.hpp"
 #include "sim/lane.hpp"
 #include "sim/run.hpp"
 #include "tests/support/catch.hpp"
@@ -15,6 +16,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::security::jwt_test {
 namespace {
@@ -41,11 +43,11 @@ class Signer {
     return R"({"kty":"OKP","crv":"Ed25519","kid":")" + id_ + R"(","x":")" + url64(bytes) + "\"}";
   }
 
-  /// `more` are further claims, each followed by a comma.
+  /// `more` are further claims, each followed by a comma. They replace the usual ones.
   std::string token(const std::string& more = {}, std::string header = {}) const {
     if (header.empty()) header = R"({"alg":"EdDSA","kid":")" + id_ + "\"}";
     std::string text =
-        url64(header) + "." + url64("{" + more + R"("iss":"i","aud":"a","sub":"u","exp":1e11})");
+        url64(header) + "." + url64(R"({"iss":"i","aud":"a","sub":"u",)" + more + R"("exp":1e11})");
     std::string signature(64, '\0');
     std::size_t size = signature.size();
     const std::shared_ptr<EVP_MD_CTX> context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
@@ -61,44 +63,55 @@ class Signer {
 
 std::string key_set(const std::string& keys) { return R"({"keys":[)" + keys + "]}"; }
 
+/// A node with the issuer "i". To restart it, make another with the same files.
 struct Issuer {
-  Issuer() { configure("here"); }
+  explicit Issuer(std::shared_ptr<sim::FileSystem> disk = std::make_shared<sim::FileSystem>())
+      : files(std::move(disk)) {
+    configure("here");
+  }
   ~Issuer() {
-    lane->run_all();
+    for (sim::QueueLane* const lane : lanes) lane->run_all();
     sim::run(scheduler, life, keeper.close(), 1h);
   }
 
-  void configure(const std::string& location) {
+  IssuerSettings settings(const std::string& location) {
     const auto load = [this] {
       ++loads;
       return served;
     };
-    IdentitySettings settings;
-    settings.jwt = {"i", "a", "sub", must(NameMap::parse("*=*"))};
-    settings.jwks = {location, 60s, load};
-    keeper.configure(std::move(settings));
+    return {"", {"i", "a", "sub", must(NameMap::parse("*=*"))}, {location, 60s, load, true}};
   }
-  void pass(Duration time) {
+  void configure(const std::string& location) { keeper.configure({{}, {settings(location)}}); }
+  /// The first `hung` lanes run nothing.
+  void pass(Duration time, std::size_t hung = 0) {
     for (const Instant end = clock.now() + time; clock.now() < end;) {
       scheduler.run_for(50ms);
-      lane->run_all();
+      for (std::size_t i = hung; i < lanes.size(); ++i) lanes[i]->run_all();
     }
   }
   JwtVerdict verify(const std::string& token, std::string_view source = "10.0.0.1") {
     return verifier.verify(token, source, clock);
   }
+  std::unique_ptr<Lane> make_lane() {
+    auto lane = std::make_unique<sim::QueueLane>();
+    lanes.push_back(lane.get());
+    return lane;
+  }
 
   const Signer first{'a'}, second{'b'};
   Result<std::string> served = key_set(first.jwk());
   unsigned loads = 0;
+  bool may_store = true;
+  std::shared_ptr<sim::FileSystem> files;
   sim::Scheduler scheduler{1};
   sim::Life life = scheduler.new_life();
   sim::SimClock clock{scheduler, life};
-  std::unique_ptr<sim::QueueLane> new_lane = std::make_unique<sim::QueueLane>();
-  sim::QueueLane* lane = new_lane.get();
+  std::vector<sim::QueueLane*> lanes;
   IdentityTrust trust;
   JwksKeeper keeper{scheduler.get_executor(),
-                    {trust, clock, [this] { return std::move(new_lane); }, [](const Trust&) {}}};
+                    {trust, clock, JwksCache(*files, "node/jwks"), [this] { return may_store; },
+                     [this] { return make_lane(); }, [](const IssuerSettings&, const KeySet&) {},
+                     [](const Error&) {}}};
   JwtVerifier verifier{trust};
 };
 
@@ -173,19 +186,129 @@ TEST_CASE("unknown keys have the key set loaded early, but only every few second
   CHECK(issuer.verify(issuer.first.token()).jwt == nullptr);
 }
 
+TEST_CASE("a key that is published just after a load is never called invalid") {
+  for (const std::string header : {"", R"({"alg":"EdDSA"})"}) {
+    for (const bool after_request : {false, true}) {
+      CAPTURE(header, after_request);
+      Issuer issuer;
+      issuer.pass(200ms);
+      if (after_request) issuer.verify(Signer('c').token());
+      issuer.pass(300ms);
+      issuer.served = key_set(issuer.second.jwk());
+      const std::string token = issuer.second.token("", header);
+      const Instant deadline = issuer.clock.now() + (after_request ? 6s : 1s);
+      for (JwtVerdict verdict; (verdict = issuer.verify(token)).jwt == nullptr;) {
+        REQUIRE(verdict.rejection.kind == Kind::undecided);
+        REQUIRE(issuer.clock.now() < deadline);
+        issuer.pass(100ms);
+      }
+    }
+  }
+}
+
+TEST_CASE("a load that was under way when a key was first missed does not make it invalid") {
+  Issuer issuer;
+  issuer.pass(1s);
+  issuer.pass(61s, 1);
+  CHECK(issuer.verify(issuer.second.token()).rejection.kind == Kind::undecided);
+  issuer.scheduler.run_for(50ms);
+  REQUIRE(issuer.lanes[0]->run_one());
+  issuer.pass(1s, 1);
+  CHECK(issuer.verify(issuer.second.token()).rejection.kind == Kind::undecided);
+  issuer.pass(1s);
+  CHECK(issuer.verify(issuer.second.token()).rejection.kind == Kind::invalid);
+}
+
+TEST_CASE("a node that starts while its issuer is down uses the last keys, or awaits keys") {
+  const auto files = std::make_shared<sim::FileSystem>();
+  const auto run_before = [&files](bool may_store) {
+    Issuer before(files);
+    before.may_store = may_store;
+    before.pass(1s);
+    before.served = key_set(before.second.jwk());
+    before.pass(61s);
+  };
+  const auto restart = [&files](const std::string& location) {
+    Issuer after(files);
+    after.served = Error{ErrorCode::unreachable, "down"};
+    after.configure(location);
+    after.pass(1s);
+    CHECK(after.trust.current()->problems() == "down");
+    CHECK(after.verify(after.first.token()).jwt == nullptr);
+    const bool accepts = after.verify(after.second.token()).jwt != nullptr;
+    CHECK(after.trust.current()->awaits_keys == !accepts);
+    return accepts;
+  };
+  run_before(false);
+  CHECK(!restart("here"));
+  run_before(true);
+  CHECK(restart("here"));
+  CHECK(!restart("elsewhere"));
+}
+
+TEST_CASE("an issuer that is added to a running node does not make it await keys") {
+  Issuer issuer;
+  CHECK(issuer.trust.current()->awaits_keys);
+  issuer.pass(1s);
+  issuer.served = Error{ErrorCode::unreachable, "down"};
+  issuer.configure("elsewhere");
+  issuer.pass(1s);
+  CHECK(!issuer.trust.current()->awaits_keys);
+}
+
+TEST_CASE("a stored key set is not used if it is old or damaged") {
+  sim::FileSystem files;
+  const JwksCache cache(files, "node/jwks");
+  const IssuerSettings issuer{"people", {"i"}, {"url"}};
+  REQUIRE(cache.store(issuer, "keys", 5).has_value());
+  CHECK(cache.load(issuer, 5 + JwksCache::age_max) == "keys");
+  CHECK(!cache.load(issuer, 6 + JwksCache::age_max));
+  CHECK(!cache.load({"people", {"other"}, {"url"}}, 5));
+  const std::string path = "node/jwks/issuer-people", bytes = must(files.read_file(path));
+  for (std::size_t at = 0; at < bytes.size(); ++at) {
+    std::string changed = bytes;
+    changed[at] ^= 1;
+    for (const std::string& damaged : {changed, bytes.substr(0, at)}) {
+      REQUIRE(replace_file(files, path, damaged).has_value());
+      CHECK(!cache.load(issuer, 5));
+    }
+  }
+}
+
+TEST_CASE("each issuer has its own keys and rules, and is not delayed by another") {
+  Issuer issuer;
+  IssuerSettings people{"people", {"p", "a", "sub", must(NameMap::parse("*=sso-*"))}};
+  people.jwks = {"there", 60s,
+                 [&issuer]() -> Result<std::string> { return key_set(issuer.second.jwk()); }};
+  issuer.keeper.configure({{}, {issuer.settings("here"), people}});
+  issuer.pass(1s, 1);
+  const JwtVerdict person = issuer.verify(issuer.second.token(R"("iss":"p",)"));
+  REQUIRE(person.jwt != nullptr);
+  CHECK(person.jwt->user == "sso-u");
+  issuer.pass(1s);
+  CHECK(issuer.verify(issuer.first.token()).jwt != nullptr);
+  CHECK(issuer.verify(issuer.second.token()).jwt == nullptr);
+  CHECK(issuer.verify(issuer.first.token(R"("iss":"p",)")).jwt == nullptr);
+  issuer.pass(1s);
+  issuer.keeper.configure({{}, {people}});
+  CHECK(issuer.verify(person.jwt->text).jwt != nullptr);
+  CHECK(issuer.verify(issuer.first.token()).rejection.kind == Kind::unrecognized);
+  issuer.pass(1s);
+}
+
 TEST_CASE("a failed load keeps the keys, and a new location does not") {
   Issuer issuer;
   issuer.pass(1s);
   issuer.served = std::string("<html>");
   issuer.pass(61s);
-  CHECK(issuer.trust.current()->problem.starts_with("here: "));
+  CHECK(issuer.trust.current()->problems().starts_with("here: "));
   CHECK(issuer.verify(issuer.first.token()).jwt != nullptr);
   issuer.configure("elsewhere");
   issuer.pass(1s);
   CHECK(issuer.verify(issuer.first.token()).rejection.kind == Kind::undecided);
   issuer.served = key_set(issuer.first.jwk());
   issuer.pass(6s);
-  CHECK(issuer.trust.current()->problem.empty());
+  CHECK(issuer.trust.current()->problems().empty());
   CHECK(issuer.verify(issuer.first.token()).jwt != nullptr);
 }
 

@@ -3,6 +3,7 @@
 #include "tests/support/catch.hpp"
 #include "tests/support/must.hpp"
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -49,6 +50,22 @@ TEST_CASE("a text for which its rule gives no valid name does not reach a wider 
   CHECK(mapped(rules, {std::string(64, 'a') + "@partner", "kim"}).empty());
   CHECK(mapped("*/*=*-*,*/*=staff", {"a-b/c"}).empty());
   CHECK(mapped(rules, {"kim+db@partner", "kim@partner"}) == "partner-kim");
+}
+
+TEST_CASE("escaping gives each text a name of its own, and is off by default") {
+  const NameMap rules = must(NameMap::parse("*=sso-*", true));
+  const auto name = [&rules](const std::string& text) { return rules.map(text); };
+  CHECK(mapped("*=sso-*", {"auth0|65f0"}).empty());
+  CHECK(name("auth0|65f0") == "sso-auth0_7C65f0");
+  CHECK(name("john_dean@example.com") == "sso-john_dean@example.com");
+  CHECK(name("a:b").empty());
+  CHECK(name(std::string(21, '+')).empty());
+  std::vector<std::string> texts{""};
+  for (std::size_t i = 0; texts[i].size() < 5; ++i)
+    for (const char c : std::string("_|7C5F")) texts.push_back(texts[i] + c);
+  std::set<std::string> names;
+  for (const std::string& text : texts) names.insert(name(text));
+  CHECK(names.size() == texts.size());
 }
 
 TEST_CASE("a malformed rule is an error") {

@@ -22,6 +22,22 @@ TEST_CASE("what may change is taken over, and what may not is named") {
   CHECK(reload_text(reload) == R"(drain_seconds="9" log_level="debug" restart=memory_mib)");
 }
 
+TEST_CASE("the tables of issuers are taken over, reported and written back") {
+  const Result<Config> read =
+      parse_config("[issuers.people]\njwt_users = ['a=b', 'c=d']\njwt_max_kib = 16\n", "file");
+  REQUIRE(read.has_value());
+  Config running;
+  running.issuers["pods"].issuer = "i";
+  CHECK(reload_text(take_over(running, *read)) ==
+        R"(issuers.people.jwt_max_kib="16" issuers.people.jwt_users="a=b,c=d" )"
+        R"(issuers.pods.jwt_issuer="")");
+  CHECK((running.issuers == read->issuers));
+  CHECK((running.jwt == JwtConfig()));
+  const Result<Config> again = parse_config(render_config(running), "file");
+  REQUIRE(again.has_value());
+  CHECK((again->issuers == read->issuers));
+}
+
 TEST_CASE("a list that became empty is empty") {
   Config running;
   running.http_names = {"db.example"};

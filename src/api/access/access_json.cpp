@@ -212,9 +212,12 @@ std::string access_status_json(const security::AccessControl& control, Epoch rev
   if (const Instant confirmed = control.confirmed_at(); confirmed != Instant::min())
     document["confirmed_seconds_ago"] = std::chrono::duration<double>(now - confirmed).count();
   const std::shared_ptr<const security::Trust> trust = control.identity.current();
-  if (!trust->settings.jwt.issuer.empty())
-    document["jwks_keys"] = trust->keys != nullptr ? trust->keys->size() : 0;
-  if (!trust->problem.empty()) document["jwks_error"] = trust->problem;
+  std::size_t fewest_keys = security::jwks_keys_max;
+  for (const security::KeySet& set : trust->key_sets)
+    fewest_keys = std::min(fewest_keys, set.keys != nullptr ? set.keys->size() : 0);
+  if (!trust->key_sets.empty()) document["jwks_keys"] = fewest_keys;
+  if (const std::string problems = trust->problems(); !problems.empty())
+    document["jwks_error"] = problems;
   document["anonymous_requests"] = control.counters.anonymous.value();
   document["audit_dropped"] = control.audit.dropped();
   if (const WallTime at = control.audit.dropped_at(); at != 0)

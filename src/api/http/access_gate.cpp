@@ -184,9 +184,15 @@ void AccessGate::record_refusal(const AuditedRequest& request, const Problem& pr
   record.status = problem.status;
   // The id is public, and shows which revoked or expired token is still in use.
   std::string detail;
-  if (problem.status == 401)
-    if (const auto token = security::parse_token(authorization_of(request.head).token))
+  std::shared_ptr<const security::VerifiedJwt> jwt;
+  if (problem.status == 401) {
+    const std::string_view bearer = authorization_of(request.head).token;
+    if (const auto token = security::parse_token(bearer))
       detail = "presented token " + std::string(token->id);
+    else if (!bearer.empty())
+      jwt = authenticator_.known_jwt(bearer);
+  }
+  record.rejected_jwt = jwt.get();
   if (!detail.empty()) record.detail = detail;
   write_audit(control_, clock_.wall(), &request, record);
 }
@@ -194,7 +200,11 @@ void AccessGate::record_refusal(const AuditedRequest& request, const Problem& pr
 std::string AccessGate::readiness_problem() const {
   if (!enabled()) return {};
   const security::Freshness freshness = control_.freshness(clock_.now());
-  if (freshness == security::Freshness::current) return {};
+  // This stops a rolling restart before no node is left that accepts the issuer's JWTs.
+  if (freshness == security::Freshness::current)
+    return control_.identity.current()->awaits_keys
+               ? "the node has not loaded the keys of a JWT issuer since it started"
+               : "";
   return freshness == security::Freshness::loading
              ? "the node has not loaded the current users and roles"
              : "the node's users and roles are older than auth_max_staleness_seconds";

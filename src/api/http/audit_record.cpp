@@ -2,6 +2,7 @@
 
 #include "api/http/control_escapes.hpp"
 #include "api/http/json_text.hpp"
+#include "api/http/negotiation.hpp"
 #include "api/http/route.hpp"
 #include "base/text.hpp"
 #include "cluster/state/access_rules.hpp"
@@ -10,7 +11,9 @@
 #include "security/authenticator.hpp"
 #include "security/token.hpp"
 
+#include <algorithm>
 #include <array>
+#include <vector>
 
 namespace ouro::api {
 namespace {
@@ -31,16 +34,45 @@ void put_audit_key(std::string& line, const std::string& name, std::string_view 
   put_audit_text(line, name + "_sha256", to_hex(digest));
 }
 
+void put_audit_jwt(std::string& line, const security::VerifiedJwt* jwt) {
+  if (jwt == nullptr) return;
+  put_audit_text(line, "jwt_issuer", jwt->issuer);
+  put_audit_text(line, "jwt_subject", jwt->subject);
+  if (jwt->name != jwt->subject) put_audit_text(line, "jwt_name", jwt->name);
+}
+
+/// The TLS layer bounds their size.
+void put_audit_sans(std::string& line, const std::vector<std::string>& sans) {
+  if (sans.empty()) return;
+  put_json_name(line, "certificate_sans");
+  for (const std::string& san : sans) {
+    line += &san == &sans.front() ? '[' : ',';
+    put_json_text(line, san);
+  }
+  line += ']';
+}
+
+/// Keeps the end of a long list: proxies append to it, and a client chooses how it begins.
+void put_audit_hops(std::string& line, std::string_view name, std::string_view hops) {
+  constexpr std::size_t hops_max = 256;
+  put_audit_text(line, name, hops.substr(hops.size() - std::min(hops.size(), hops_max)));
+}
+
 void put_audit_request(std::string& line, const AuditedRequest& request) {
   constexpr std::size_t method_max = 16;
   const HttpHead& head = request.head;
-  if (const security::Principal* const principal = request.caller.principal())
+  if (const security::Principal* const principal = request.caller.principal()) {
     put_audit_text(line, "token_id", principal->token_id);
+    put_audit_jwt(line, principal->jwt.get());
+  }
   if (head.peer != nullptr) {
     put_audit_text(line, "source", head.peer->address);
     put_audit_text(line, "certificate", head.peer->certificate_name);
     put_audit_text(line, "certificate_key", head.peer->certificate_key);
+    put_audit_sans(line, head.peer->certificate_sans);
   }
+  put_audit_hops(line, "forwarded_for", joined_field(head, "X-Forwarded-For"));
+  put_audit_hops(line, "forwarded", joined_field(head, "Forwarded"));
   put_audit_text(line, "request_id", request.request_id);
   put_audit_text(line, "method", head.method_name.substr(0, method_max));
   // The pattern and not the target, which may hold key names.
@@ -64,6 +96,7 @@ void write_audit(security::AccessControl& control, WallTime now, const AuditedRe
   const std::string_view user = request != nullptr ? request->caller.user() : std::string_view();
   if (user.empty()) line += R"(,"user":null)";
   put_audit_text(line, "user", user);
+  if (user.empty()) put_audit_jwt(line, record.rejected_jwt);
   if (request != nullptr)
     put_audit_request(line, *request);
   else

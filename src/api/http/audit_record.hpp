@@ -12,7 +12,8 @@
 
 namespace ouro::security {
 class AccessControl;
-}
+struct VerifiedJwt;
+}  // namespace ouro::security
 
 namespace ouro::api {
 
@@ -40,6 +41,7 @@ struct AuditRecord {
   std::string_view lease{};  ///< Its id.
   std::string_view name{};   ///< Of the user, role or token.
   std::string_view detail{};
+  const security::VerifiedJwt* rejected_jwt = nullptr;  ///< It is genuine, but gave no access.
 };
 
 /// Queues the record; never waits. `request` is null for what the node does by itself.

@@ -454,7 +454,7 @@ std::vector<AccessFinding> access_findings(const Json& status) {
           {name + " cannot load the keys of the JWT issuer: " + node.value("jwks_error", ""),
            "restore access to jwt_jwks, or correct it and run ouro config reload"});
     else if (node.contains("jwks_keys") && node.at("jwks_keys") == 0)
-      findings.push_back({name + " rejects every JWT, because it has no key of the JWT issuer",
+      findings.push_back({name + " rejects every JWT of an issuer whose key set is empty",
                           "publish the issuer's keys at jwt_jwks, or correct that setting and run "
                           "ouro config reload"});
     if (node.contains("audit_error"))

@@ -4,6 +4,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
 #include "runtime/url.hpp"
+#include "server/identity_config.hpp"
 #include "server/serve.hpp"
 #include "server/settings.hpp"
 
@@ -37,6 +38,10 @@ int show(const ConfigArguments& arguments) {
     if (arguments.origin)
       rows.back().emplace_back(
           name(origin != config->origins.end() ? origin->second : server::Origin::standard));
+  }
+  for (const server::IssuerValue& value : server::issuer_values(*config)) {
+    rows.push_back({value.name, value.text});
+    if (arguments.origin) rows.back().emplace_back(name(server::Origin::file));
   }
   print_text(aligned(rows));
   return done;

@@ -19,7 +19,7 @@ void write_access(Exposition& out, const Instruments& instruments) {
                        control.freshness(now) == security::Freshness::current;
   out.sample(current ? 1 : 0);
   out.gauge("ouro_auth_jwks_error", "1 while the node cannot load the keys of the JWT issuer.");
-  out.sample(control.identity.current()->problem.empty() ? 0 : 1);
+  out.sample(control.identity.current()->problems().empty() ? 0 : 1);
   out.gauge("ouro_auth_revision", "Epoch of the last applied change of users, roles or tokens.");
   out.sample(number(control.state()->access.revision));
   out.counter("ouro_auth_refusals", "Requests and operations refused by access control, by code.");

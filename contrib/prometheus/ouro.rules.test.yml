@@ -269,6 +269,36 @@ tests:
               summary: Writes of region us are 9m 0s late in another region
               fix: Run ouro cluster status, and check the link between the regions
 
+  - name: the region that lags is named also if targets have a label region
+    interval: 1m
+    input_series:
+      - {series: 'ouro_region_lag_seconds{job="ouro",instance="n1",region="west-1",exported_region="us"}', values: "120x20"}
+      - {series: 'ouro_region_lag_seconds{job="ouro",instance="n1",region="west-1",exported_region="ap"}', values: "0.3x20"}
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: OuroRegionLag
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, region: us}
+            exp_annotations:
+              summary: Writes of region us are 2m 0s late in another region
+              fix: Run ouro cluster status, and check the link between the regions
+
+  - name: the versions of the builds are compared, and not a label version of the targets
+    interval: 4m
+    input_series:
+      - {series: 'ouro_build_info{job="mixed",instance="n1",version="v1",exported_version="1"}', values: "1x500"}
+      - {series: 'ouro_build_info{job="mixed",instance="n2",version="v1",exported_version="2"}', values: "1x500"}
+      - {series: 'ouro_build_info{job="same",instance="n1",version="blue",exported_version="1"}', values: "1x500"}
+      - {series: 'ouro_build_info{job="same",instance="n2",version="green",exported_version="1"}', values: "1x500"}
+    alert_rule_test:
+      - eval_time: 30h
+        alertname: OuroVersionsDiffer
+        exp_alerts:
+          - exp_labels: {severity: info, job: mixed}
+            exp_annotations:
+              summary: Nodes have been running different versions for a day
+              fix: Complete the upgrade on all nodes
+
   - name: a backup alerts after eight days, unless a node knows a newer one or the record is cleared
     interval: 1m
     input_series:

@@ -32,8 +32,11 @@ groups:
           summary: "Nodes have been at different metadata epochs for a minute"
           fix: "Run ouro cluster status to find the nodes that are down or behind"
       - alert: OuroRegionLag
-        # The label region names the source of the writes that the instance lacks.
-        expr: max by (job, region) (ouro_region_lag_seconds) > 60
+        # The label region names the source of the writes that the instance lacks. Prometheus renames it to
+        # exported_region if the target has a label region of its own.
+        expr: |
+          max by (job, region)
+            (label_replace(ouro_region_lag_seconds, "region", "$1", "exported_region", "(.+)")) > 60
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -64,7 +67,10 @@ groups:
           summary: "{{ $value | humanizePercentage }} of requests fail with a 5xx status"
           fix: "Run ouro doctor. The failed requests are in the node logs"
       - alert: OuroVersionsDiffer
-        expr: count by (job) (count by (job, version) (ouro_build_info)) > 1
+        # As with region, a target may have a label version of its own.
+        expr: |
+          count by (job) (count by (job, version)
+            (label_replace(ouro_build_info, "version", "$1", "exported_version", "(.+)"))) > 1
         for: 24h
         labels: {severity: info}
         annotations:

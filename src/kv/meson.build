@@ -10,7 +10,6 @@ kv_units = {
     'flow/pace.cpp',
     'flow/peer_watch.cpp',
     'flow/slow_requests.cpp',
-    'flow/statistics.cpp',
     'flow/value_throttle.cpp',
     'model/clock_survey.cpp',
     'model/cluster_clock.cpp',

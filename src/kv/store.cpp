@@ -36,11 +36,6 @@ bool waits_for_other_region(const cluster::View& view, const WriteOrder& order, 
                              [&](auto list) { return std::ranges::any_of(list, is_remote); });
 }
 
-template <class Answer>
-std::optional<Failure> failure_of(const Outcome<Answer>& outcome) {
-  return outcome ? std::nullopt : std::optional<Failure>(outcome.error());
-}
-
 }  // namespace
 
 void Store::connect(const std::vector<Store*>& loops) {
@@ -50,64 +45,43 @@ void Store::connect(const std::vector<Store*>& loops) {
   writes_.connect(std::move(dispatchers));
 }
 
-/// A client's request while it is carried out.
+/// A request while it is carried out.
 struct Store::Followed {
-  Operation operation;
-  const KeyName& name;
+  Served what;
   Journey& journey;
   OpenSpan span;
   Instant began;
 };
 
 // What the request asks of others is a part of the span that begins here.
-Store::Followed Store::follow(Operation operation, const KeyName& name, Journey& journey,
-                              Instant now) {
-  with_.hot_keys.note(name);
+Store::Followed Store::follow(Served what, Journey& journey, Instant now) {
   OpenSpan span = tracer_.begin(journey.trace, "coordinate");
   if (span || journey.trace.known()) journey.trace = span.context();
-  return {operation, name, journey, std::move(span), now};
+  return {what, journey, std::move(span), now};
 }
 
-// Each request of a client passes here once, so here it is counted.
-void Store::count(Followed& request, const std::optional<Failure>& failure) {
+void Store::finish(Followed& request, bool succeeded) {
   const Instant now = with_.loop.clock().now();
   Journey& journey = request.journey;
   journey.coordinate = now - request.began;
-  if (journey.arrived != Instant()) {  // else it is the node's own
-    journey.queue = request.began - journey.arrived;
-    with_.statistics.latency[request.operation][Stage::queue].record(journey.queue);
-  }
-  if (failure) request.span.fail();
-  count_end(request.operation, request.name, request.began, now, failure);
-}
-
-void Store::count_end(Operation operation, const KeyName& name, Instant began, Instant now,
-                      const std::optional<Failure>& failure) {
-  const Duration time = now - began;
-  Statistics& statistics = with_.statistics;
-  statistics.latency[operation][Stage::coordinate].record(time);
-  const bool reads = operation == Operation::get || operation == Operation::scan;
-  with_.governor.served(reads ? Served::read : Served::write, time, now);
-  const Ended ended = !failure ? Ended::ok : ended_with(failure->code);
-  statistics.operations[operation][ended].add();
-  if (failure && failure->indeterminate) statistics.indeterminate[operation].add();
-  if (with_.slow_requests.wants(time))
-    with_.slow_requests.note({with_.loop.clock().wall(), operation, name, time, ended});
+  if (journey.arrived != Instant()) journey.queue = request.began - journey.arrived;
+  if (!succeeded) request.span.fail();
+  with_.governor.served(request.what, journey.coordinate, now);
 }
 
 Continuation Store::start_get(const Get& request, Journey& journey, Outcome<Found>& outcome) {
   const ClusterClock::Reading time = with_.clocks.read();
-  Followed followed = follow(Operation::get, request.name, journey, time.span.at);
+  Followed followed = follow(Served::read, journey, time.span.at);
   Continuation rest = reads_.start(request, time, journey, outcome);
-  if (rest.valid()) return count_when_read(std::move(rest), std::move(followed), outcome);
-  count(followed, failure_of(outcome));
+  if (rest.valid()) return finish_when_read(std::move(rest), std::move(followed), outcome);
+  finish(followed, outcome.has_value());
   return {};
 }
 
-Continuation Store::count_when_read(Continuation read, Followed request,
-                                    const Outcome<Found>& outcome) {
+Continuation Store::finish_when_read(Continuation read, Followed request,
+                                     const Outcome<Found>& outcome) {
   co_await std::move(read);
-  count(request, failure_of(outcome));
+  finish(request, outcome.has_value());
   request.span.end();
 }
 
@@ -160,9 +134,7 @@ Task<Outcome<Written>> Store::remove(Remove request, Journey* journey) {
 Task<Outcome<Written>> Store::write(writing::WritePtr pending, Journey* asked) {
   Journey own;
   Journey& journey = asked != nullptr ? *asked : own;
-  const KeyName name = pending->order.name;
-  const Operation operation = pending->order.removes ? Operation::remove : Operation::put;
-  Followed followed = follow(operation, name, journey, with_.loop.clock().now());
+  Followed followed = follow(Served::write, journey, with_.loop.clock().now());
   pending->order.trace = journey.trace;
   std::vector<writing::WritePtr> writes;
   writes.push_back(std::move(pending));
@@ -172,7 +144,7 @@ Task<Outcome<Written>> Store::write(writing::WritePtr pending, Journey* asked) {
   WriteResult& result = results->peek()->front();
   journey.replica = result.replica;
   journey.storage = result.storage;
-  count(followed, failure_of(result.outcome));
+  finish(followed, result.outcome.has_value());
   co_return std::move(result.outcome);
 }
 
@@ -190,9 +162,7 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
   if (writes.empty()) co_return ManyWritten();
   const OpenSpan span = tracer_.begin(trace, "coordinate");
   std::vector<writing::WritePtr> pending;
-  std::vector<KeyName> names;
   pending.reserve(writes.size());
-  names.reserve(writes.size());
   std::size_t bytes = 0;
   bool remote = false;
   std::shared_ptr<const cluster::View> view = with_.metadata.view();
@@ -201,7 +171,6 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
         std::visit([](auto& each) { return order_of(std::move(each)); }, write), deadline, false));
     WriteOrder& order = pending.back()->order;
     if (span) order.trace = span.context();
-    names.push_back(order.name);
     bytes += size_of_none + order.value.size();
     remote = remote || (view->has_regions() && waits_for_other_region(*view, order, with_.self));
   }
@@ -223,12 +192,9 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
   const Instant now = with_.loop.clock().now();
   ManyWritten outcomes;
   outcomes.reserve(results.size());
-  for (std::size_t i = 0; i < results.size(); ++i) {
-    const auto operation =
-        std::holds_alternative<Put>(writes[i]) ? Operation::put : Operation::remove;
-    with_.hot_keys.note(names[i]);
-    count_end(operation, names[i], began, now, failure_of(results[i].outcome));
-    outcomes.emplace_back(std::move(results[i].outcome));
+  for (WriteResult& result : results) {
+    with_.governor.served(Served::write, now - began, now);
+    outcomes.emplace_back(std::move(result.outcome));
   }
   co_return outcomes;
 }

@@ -14,7 +14,6 @@
 #include "runtime/tracer.hpp"
 
 #include <cstddef>
-#include <optional>
 #include <vector>
 
 namespace ouro::kv {
@@ -54,11 +53,9 @@ class Store final : public Coordinator, public EagerReader, public Together {
   static constexpr std::size_t waiting_max = 1024;                    // batches
 
   struct Followed;
-  Followed follow(Operation operation, const KeyName& name, Journey& journey, Instant now);
-  void count(Followed& request, const std::optional<Failure>& failure);
-  Continuation count_when_read(Continuation read, Followed request, const Outcome<Found>& outcome);
-  void count_end(Operation operation, const KeyName& name, Instant began, Instant now,
-                 const std::optional<Failure>& failure);
+  Followed follow(Served what, Journey& journey, Instant now);
+  void finish(Followed& request, bool succeeded);
+  Continuation finish_when_read(Continuation read, Followed request, const Outcome<Found>& outcome);
   static WriteOrder order_of(Put&& request);
   static WriteOrder order_of(Remove&& request);
   Task<Outcome<Written>> write(writing::WritePtr pending, Journey* asked);

@@ -81,6 +81,7 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
       beat_timer_(on.clock().make_timer()),
       settle_timer_(on.clock().make_timer()),
       queue_timer_(on.clock().make_timer()) {
+  parts.strong->set_sync_latency(index, statistics.latency[kv::Operation::put][kv::Stage::storage]);
   if (index == 0)
     sweep = std::make_unique<kv::BucketSweep>(kv::BucketSweep::Parts{
         parts.db, parts.transfer_lane, on, parts.metadata, parts.administration, governor});
@@ -143,8 +144,6 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                                *homes,
                                nursery,
                                statistics,
-                               hot_keys,
-                               slow_requests,
                                governor,
                                watch,
                                hedges,
@@ -222,6 +221,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
       [&clock = parts_.time.clock(index)] { return clock.span().latest; });
   http->set_gate(gate.get());
   http->set_reader(*store);
+  http->set_recorder(recorder);
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent());

@@ -3,6 +3,7 @@
 
 #include "api/handler.hpp"
 #include "api/http/guard.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
 #include "api/monitoring/vitals/http_counts.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
@@ -127,6 +128,7 @@ class Shard {
   kv::Statistics statistics;
   kv::HotKeys hot_keys;
   kv::SlowRequests slow_requests;
+  api::RequestRecorder recorder{loop.clock(), statistics, hot_keys, slow_requests};
   api::HttpCounts http_counts;
   RequestLog request_log;
   Tracer tracer;

@@ -33,6 +33,7 @@ suites += {'api': [
     'read_only_test.cpp',
     'regions_test.cpp',
     'repair_routes_test.cpp',
+    'request_recorder_test.cpp',
     'router_test.cpp',
     'scan_routes_test.cpp',
     'text_test.cpp',

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include <set>
+#include <vector>
 
 namespace ouro::api::overview_test {
 namespace {
@@ -168,6 +169,43 @@ TEST_CASE("a history that was copied and restored has its old rows before its ne
   CHECK(before.rows_after(1997).fine.size() == 2);
   CHECK(before.rows_after(1997).coarse.empty());
   CHECK(before.rows_after(3000).fine.size() == History::fine_size);
+}
+
+TEST_CASE("history rows of release 0.3.0 are read, and have no region lag") {
+  const json row(std::vector<unsigned>(24, 7U));
+  const json document{{"fine", json::array({row})}, {"coarse", json::array()}};
+  const HistoryRows rows = parse_history_rows(document.dump()).value_or(HistoryRows());
+  REQUIRE(rows.fine.size() == 1);
+  CHECK(rows.fine.front().row[Series::loop_lag_us] == 7);
+  CHECK(rows.fine.front().row[Series::region_lag_us] == 0);
+}
+
+TEST_CASE("a shard is critical once most of its voters are down, stalled or without storage") {
+  Scene scene;
+  cluster::State state = *scene.parts.state;
+  cluster::StrongBucket bucket{.phase = cluster::StrongPhase::active, .shards = {{}, {}}};
+  for (cluster::ShardPlacement& shard : bucket.shards)
+    shard.voters = {NodeId(1), NodeId(2), NodeId(3)};
+  state.strong["s"] = bucket;
+  scene.parts.state = std::make_shared<const cluster::State>(state);
+  const auto outage = [&scene] {
+    const json document = scene.document();
+    for (const json& advice : document["advice"])
+      if (advice["code"] == "shard_no_majority" && advice["severity"] == "critical")
+        return advice["text"].get<std::string>();
+    return std::string();
+  };
+  Vitals vitals;
+  vitals.stalled_shards["s"] = {1};
+  scene.parts.vitals[2].text = vitals_json(vitals);
+  CHECK(outage().empty());
+  scene.kill_two();
+  CHECK(outage().starts_with("shards of bucket s (1 of 2) have no working majority"));
+  vitals.faults = {{"shard_storage", "has trouble", "fix"}};
+  scene.parts.vitals[2].text = vitals_json(vitals);
+  CHECK(outage().starts_with("shards of bucket s (2 of 2)"));
+  scene.parts.vitals[2].text = vitals_of(0);
+  CHECK(outage().empty());
 }
 
 TEST_CASE("malformed history rows are rejected") {

@@ -34,6 +34,10 @@ foreach name : ['backup_destination', 's3_mock']
     env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 endforeach
 
+# What monitoring shows of clients' operations.
+test('operations_test', find_program('python3'), args: ['-B', files('operations_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+
 test('bounds_test', find_program('python3'), args: ['-B', files('bounds_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 test('dashboard_data_test', find_program('python3'), args: ['-B', files('dashboard_data_test.py')],

@@ -84,6 +84,7 @@ class StrongDiskTest(unittest.TestCase):
         corrupt(next(server.directory.glob("strong/manifest-*")))
         server.start()
         self.wait_for_finding(server.node, "shard_forgot")
+        self.wait_for_finding(server.node, "shard_no_majority")
         self.assertEqual(server.node.get("k1", "s", "?timeout=300").status, 503)
         done = run_ouro("bucket", "recover", "s", "--accept-data-loss", "--node", f"127.0.0.1:{server.node.port}")
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -36,11 +36,5 @@ TEST_CASE("statistics by label are counted apart") {
   CHECK(statistics->operations[Operation::get][Ended::timeout].value() == 0);
 }
 
-TEST_CASE("a failure counts as what the client can do about it") {
-  CHECK(ended_with(FailureCode::bad_context) == Ended::refused);
-  CHECK(ended_with(FailureCode::quorum_not_met) == Ended::unavailable);
-  CHECK(ended_with(FailureCode::no_space) == Ended::failed);
-}
-
 }  // namespace
 }  // namespace ouro::kv::statistics_test

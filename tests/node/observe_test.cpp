@@ -52,8 +52,17 @@ struct Seen {
   }
   void put(int count) {
     for (int i = 0; i < count; ++i) {
-      auto task = cluster.put(n1, {"b", "k" + std::to_string(i)}, "v", std::nullopt, 2s);
-      sim::run(cluster.scheduler(), sim::outside, std::move(task), 10s);
+      sim::SimWorld& world = cluster.machine(n1).world();
+      const std::size_t loop = i % 2 == 0 ? 0 : 1;
+      const std::string target = "/v1/kv/b/k" + std::to_string(i);
+      HttpRequest request;
+      request.head.method = HttpMethod::put;
+      request.head.target = target;
+      request.body = SharedBytes("v");
+      request.received = world.loop(loop).clock().now();
+      auto answer = cluster.node(n1).http(loop).answer(request);
+      const auto response = sim::run(cluster.scheduler(), world.life(), std::move(answer), 10s);
+      REQUIRE(response.has_value());
     }
   }
   void settle(Duration time = 3s) { cluster.scheduler().run_for(time); }

@@ -3,6 +3,7 @@
 #include "api/backup/backup_json.hpp"
 #include "api/backup/record_transfer.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/value_meta.hpp"
 #include "base/text.hpp"
@@ -177,6 +178,14 @@ void audit_restored_keys(const Call& call, const RestoreBatch& batch) {
   }
 }
 
+// Backups and restores count as load. Their requests take long by design, and would hide the
+// latency and the hot keys of applications.
+void count_transfer(const Services& with, kv::Operation operation, OperationStatus status,
+                    std::size_t operations = 1) {
+  for (std::size_t i = 0; i < operations && with.recorder != nullptr; ++i)
+    with.recorder->count(operation, status);
+}
+
 Task<std::uint64_t> strong_bucket_size(const Services& with, std::string bucket, Instant deadline) {
   strong::AdminRequest request{std::move(bucket), "", deadline};
   const auto shards = co_await with.strong_admin->status(std::move(request));
@@ -266,6 +275,7 @@ Task<HttpResponse> get_backup_records(Call call) {
                                           ? read_strong(with, query->range, query->leased)
                                           : read_ordinary(with, query->range);
   const Checked<RecordPage> page = co_await std::move(reading);
+  count_transfer(with, kv::Operation::scan, operation_status(page));
   outdated = problem_with_transfer(with, query->range);
   if (outdated) co_return problem_response(*outdated, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
@@ -286,6 +296,7 @@ Task<HttpResponse> post_backup_scan(Call call) {
   if (const auto problem = problem_with_time(with))
     co_return problem_response(*problem, call.asked);
   const Checked<RecordPage> page = co_await read_ordinary(with, std::move(query->range));
+  count_transfer(with, kv::Operation::scan, operation_status(page));
   if (const auto problem = problem_with_time(with))
     co_return problem_response(*problem, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
@@ -313,6 +324,8 @@ Task<HttpResponse> post_backup_records(Call call) {
   auto restore = is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary;
   if (batch.type != cluster::BucketType::value) restore = restore_typed;
   problem = co_await restore(call, batch);
+  count_transfer(with, batch.remove ? kv::Operation::remove : kv::Operation::put,
+                 problem ? operation_status(*problem) : OperationStatus(), batch.records.size());
   if (auto changed = problem_with_transfer(with, query->range)) problem = std::move(changed);
   if (!problem)
     co_return json_response(call.asked, "{\"restored\":" + std::to_string(batch.records.size()) +

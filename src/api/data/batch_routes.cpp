@@ -7,6 +7,7 @@
 #include "api/data/meta_headers.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/header_policy.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
 #include "kv/model/object.hpp"
@@ -73,6 +74,11 @@ Asked asked_of(const Call& batch, const BatchItem& item) {
 Verb verb_of(const BatchItem& item) {
   if (item.method == HttpMethod::get) return Verb::read;
   return item.method == HttpMethod::del ? Verb::remove : Verb::write;
+}
+
+kv::Operation operation_of(const BatchItem& item) {
+  if (item.method == HttpMethod::get) return kv::Operation::get;
+  return item.method == HttpMethod::del ? kv::Operation::remove : kv::Operation::put;
 }
 
 /// The operations do not inherit the request's headers, so one that describes a write is accepted
@@ -212,10 +218,12 @@ Task<void> write_together(const Call& batch, Keys& keys) {
   }
   if (writes.size() < 2) co_return;
   const Instant deadline = batch.request.received + KvTerms().timeout;
+  const OperationTimer timer(batch.services);
   kv::ManyWritten outcomes = co_await batch.services.together->write_together(
       std::move(writes), deadline, batch.asked.trace);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const Place& place = places[i]->second.front();
+    timer.record(operation_of(*place.item), place.item->name, operation_status(outcomes[i]));
     if (outcomes[i] && (outcomes[i]->existed || place.item->method != HttpMethod::del))
       place.result->written = std::move(*outcomes[i]);
     else
@@ -227,8 +235,11 @@ Task<void> write_together(const Call& batch, Keys& keys) {
 /// None of them was begun. (Others were carried out, which the client must hear.)
 void refuse(const Call& batch, const Keys& keys, const Problem& problem) {
   for (const auto& [name, places] : keys)
-    for (const Place& place : places)
+    for (const Place& place : places) {
       place.result->response = problem_response(problem, asked_of(batch, *place.item));
+      if (batch.services.recorder != nullptr)
+        batch.services.recorder->count(operation_of(*place.item), operation_status(problem));
+    }
 }
 
 /// Gives each write that has no idempotency key one made of the batch's and its index.
@@ -270,9 +281,9 @@ Task<HttpResponse> run_batch(Call call) {
   std::vector<Task<void>> operations;
   for (const auto& [name, places] : keys) operations.push_back(carry_out_in_order(batch, places));
   const kv::Outcome<void> done = co_await call.services.batcher.run(std::move(operations));
+  if (!done) refuse(call, keys, problem_of(done.error()));
   if (!done && keys.size() == count)
     co_return problem_response(problem_of(done.error()), call.asked);
-  if (!done) refuse(call, keys, problem_of(done.error()));
   HttpResponse response = json_response(call.asked, results_json(results));
   response.body =
       call.unsent.count(std::move(response.body));  // some of it may have changed things

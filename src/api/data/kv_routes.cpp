@@ -3,6 +3,7 @@
 #include "api/data/typed_operation.hpp"
 #include "api/data/value_response.hpp"
 #include "api/http/digest.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/value_meta.hpp"
 #include "runtime/coroutine.hpp"
@@ -24,6 +25,14 @@ kv::Journey journey_of(const Call& call) { return {call.request.received, call.a
 
 void tell_timing(HttpResponse& response, const kv::Journey& journey, const Call& call) {
   set_timing(response, journey, call.services.clock.now() - call.request.received);
+}
+
+template <class Answer>
+void record_key_operation(const Services& services, kv::Operation operation,
+                          const kv::KeyName& name, const kv::Journey& journey,
+                          const kv::Outcome<Answer>& outcome) {
+  if (services.recorder != nullptr)
+    services.recorder->record(operation, name, journey, operation_status(outcome));
 }
 
 /// A GET or a HEAD. It stays in one place, as the coordinator refers to it if the read has to wait.
@@ -50,6 +59,8 @@ Continuation get_from_coordinator(ValueRead& read, kv::Get get) {
 }
 
 void respond(ValueRead& read, HttpResponse& response) {
+  record_key_operation(read.services, kv::Operation::get,
+                       std::get<kv::Get>(read.order->operation).name, read.journey, read.found);
   KvFields& fields = read.order->fields;
   std::string accept;
   if (read.found && read.found->values.size() > 1) {
@@ -101,7 +112,7 @@ Continuation get_value(Call& call, HttpResponse& response) {
   kv::Get& get = std::get<kv::Get>(read->order->operation);
   kv::EagerReader* const reader = call.services.reader;
   Continuation rest = reader != nullptr ? reader->start_get(get, read->journey, read->found)
-                                        : get_from_coordinator(*read, std::move(get));
+                                        : get_from_coordinator(*read, get);
   if (rest.valid() || !read->order->fields.want_repr_digest.empty())
     return respond_when_read(std::move(read), std::move(rest), response);
   respond(*read, response);
@@ -119,8 +130,10 @@ Task<HttpResponse> put_value(Call call) {
   if (prefers(order->fields.prefer, "return=representation"))
     echo = kv::FoundValue{put.value, put.content_type, {}, 0, 0, put.meta};
   kv::Journey journey = journey_of(call);
+  const kv::KeyName name = put.name;
   const kv::Outcome<kv::Written> written =
       co_await call.services.coordinator.put(std::move(put), &journey);
+  record_key_operation(call.services, kv::Operation::put, name, journey, written);
   HttpResponse response = response_of(written, call.asked);
   // It is a wish, and the client has the value.
   if (echo && written && !call.unsent.refuses(echo->value)) {
@@ -138,8 +151,10 @@ Task<HttpResponse> delete_value(Call call) {
   if (!order) co_return problem_response(order.error(), call.asked);
   kv::Journey journey = journey_of(call);
   kv::Remove remove = std::get<kv::Remove>(std::move(order->operation));
+  const kv::KeyName name = remove.name;
   const kv::Outcome<kv::Written> written =
       co_await call.services.coordinator.remove(std::move(remove), &journey);
+  record_key_operation(call.services, kv::Operation::remove, name, journey, written);
   HttpResponse response = response_of(written, call.asked);
   tell_timing(response, journey, call);
   co_return response;

@@ -4,6 +4,7 @@
 #include "api/data/scan_json.hpp"
 #include "api/data/scan_request.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/coroutine.hpp"
@@ -27,11 +28,23 @@ bool has_limit(const Query& query) {
   return std::ranges::any_of(query, [](const auto& each) { return each.first == "limit"; });
 }
 
+/// Reads a page, and records it as one scan.
+Task<Checked<EncodedPage>> read_recorded_page(const Services& services, std::string bucket,
+                                              PageSource& source, PageRequest request) {
+  const OperationTimer timer(services);
+  const kv::KeyName name{std::move(bucket), ""};
+  Checked<EncodedPage> page = co_await source.read(std::move(request));
+  timer.record(kv::Operation::scan, name, operation_status(page));
+  co_return page;
+}
+
 /// Lines, a page of them at a time: the next is read when the client has taken the last.
 class LineStream final : public HttpBodySource {
  public:
   LineStream(std::unique_ptr<PageSource> source, const Call& call, const PageRequest& first)
       : source_(std::move(source)),
+        services_(call.services),
+        bucket_(call.name.bucket),
         clock_(call.services.clock),
         unsent_(call.unsent),
         time_(first.deadline - call.request.received),
@@ -71,7 +84,7 @@ class LineStream final : public HttpBodySource {
 
   Task<std::optional<Problem>> read(std::string& lines) {
     page_.deadline = clock_.now() + time_;
-    Checked<EncodedPage> page = co_await source_->read(page_);
+    Checked<EncodedPage> page = co_await read_recorded_page(services_, bucket_, *source_, page_);
     if (!page) co_return page.error();
     if (unsent_.refuses(page->text)) co_return problem_of(too_much_unsent());
     lines = std::move(page->text);
@@ -83,6 +96,8 @@ class LineStream final : public HttpBodySource {
   }
 
   std::unique_ptr<PageSource> source_;
+  const Services& services_;
+  std::string bucket_;
   Clock& clock_;
   Unsent unsent_;
   Duration time_;                  // for each page
@@ -135,7 +150,8 @@ Task<HttpResponse> list_response(Call call) {
     response.stream = lines;
     co_return response;
   }
-  Checked<EncodedPage> page = co_await list->source->read(std::move(list->first));
+  Checked<EncodedPage> page = co_await read_recorded_page(call.services, call.name.bucket,
+                                                          *list->source, std::move(list->first));
   if (!page) co_return problem_response(page.error(), call.asked);
   HttpResponse response = json_response(call.asked, std::move(page->text));
   vary_by_accept(response);

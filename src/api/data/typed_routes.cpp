@@ -6,6 +6,7 @@
 #include "api/http/authorize.hpp"
 #include "api/http/digest.hpp"
 #include "api/http/negotiation.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
@@ -32,6 +33,12 @@ struct TypedRequest {
   KvOrder& order;
   kv::Journey& journey;
   kv::Sets sets{call.services.coordinator, call.services.together, call.services.lister};
+  OperationTimer timer{call.services, call.request.received};
+
+  template <class Answer>
+  void record(kv::Operation operation, const kv::Outcome<Answer>& outcome) const {
+    timer.record(operation, call.name, operation_status(outcome));
+  }
 };
 
 /// A digest that was stored, for example by an import, is not that of the rendered value.
@@ -67,6 +74,7 @@ Task<HttpResponse> get_composite(TypedRequest& request, kv::Get get) {
                                       : "the counter does not exist: POST KEY?add=N creates it";
   kv::Outcome<kv::Found> found =
       co_await request.call.services.coordinator.get(std::move(get), &request.journey);
+  request.record(kv::Operation::get, found);
   ignore_date_conditions(request.order.fields);
   co_return co_await rendered_response(request, std::move(found), absent);
 }
@@ -84,6 +92,7 @@ Task<HttpResponse> get_set_member(TypedRequest& request, kv::Get get, std::strin
   const SharedBytes body(set_member_json(member));
   kv::Outcome<kv::Found> found =
       co_await request.sets.find(std::move(get), std::move(member), &request.journey);
+  request.record(kv::Operation::get, found);
   if (found && !found->values.empty()) {
     found->values.front().value = body;
     found->values.front().content_type = "application/json";
@@ -126,6 +135,7 @@ Task<HttpResponse> get_set_page(TypedRequest& request, kv::Get get) {
   list.scope = get.scope;
   if (pr > 0 && pr != kv::majority_of_each) list.r = found.answered;
   const kv::Outcome<kv::Members> page = co_await request.sets.list(std::move(list));
+  request.record(kv::Operation::get, page);
   if (!page) co_return problem_response(problem_of(page.error()), call.asked);
   if (!is_first || page->more || !page->members.empty()) {
     const SharedBytes body(set_page_json(*page));
@@ -178,6 +188,7 @@ Task<HttpResponse> update_composite(TypedRequest& request, kv::Put put) {
   const kv::Update update = put.update;
   const kv::Outcome<kv::Written> written =
       co_await request.call.services.coordinator.put(std::move(put), &request.journey);
+  request.record(kv::Operation::put, written);
   co_return typed_write_response(written, update, request.call.asked);
 }
 
@@ -195,6 +206,7 @@ Task<HttpResponse> update_set(TypedRequest& request, kv::Put put) {
   const std::optional<cluster::Scope> scope = update.terms.scope;
   kv::Outcome<kv::Written> written =
       co_await request.sets.update(std::move(update), &request.journey);
+  request.record(kv::Operation::put, written);
   complete_set_outcome(written, call, scope);
   co_return typed_write_response(written, kv::Update::patch, call.asked);
 }
@@ -207,6 +219,7 @@ Task<HttpResponse> delete_typed(TypedRequest& request, kv::Remove remove) {
       is_set ? request.sets.remove(std::move(remove))
              : request.call.services.coordinator.remove(std::move(remove), &request.journey);
   kv::Outcome<kv::Written> written = co_await std::move(removal);
+  request.record(kv::Operation::remove, written);
   complete_set_outcome(written, request.call, scope);
   co_return response_of(written, request.call.asked);
 }

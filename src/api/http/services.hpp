@@ -39,6 +39,7 @@ using Unready = std::function<std::vector<std::string>()>;
 class NodeDocuments;
 class Observatory;
 class HttpCounts;
+class RequestRecorder;
 struct Trouble;
 
 /// Of one event loop. All outlive its handler and belong to that loop, or may be used from any
@@ -76,7 +77,8 @@ struct Services {
   strong::Service* strong = nullptr;
   strong::Admin* strong_admin = nullptr;
   std::function<TimeState()> time_state = [] { return TimeState::steady; };  ///< Of `clock`.
-  kv::EagerReader* reader = nullptr;  ///< Null: reads go through `coordinator`.
+  kv::EagerReader* reader = nullptr;    ///< Null: reads go through `coordinator`.
+  RequestRecorder* recorder = nullptr;  ///< Null: operations are not recorded.
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

@@ -1,6 +1,7 @@
 // What all routes of strong buckets share: the target of a call, and its failures as problems.
 #pragma once
 
+#include "api/http/request_recorder.hpp"
 #include "api/http/route.hpp"
 #include "strong/service.hpp"
 
@@ -15,6 +16,12 @@ Checked<strong::Target> strong_target(const Call& call);
 strong::Caller strong_caller(const Call& call);
 
 Problem problem_of(const strong::Failure& failure);
+
+template <class Value>
+OperationStatus operation_status(const strong::Outcome<Value>& outcome) {
+  return outcome ? OperationStatus() : operation_status(problem_of(outcome.error()));
+}
+
 /// The problem's response; for a failed precondition, with the current ETag.
 HttpResponse failure_response(const strong::Failure& failure, const Asked& asked);
 /// The same for a call that may name a lease. If it is another user's, the denial is audited.

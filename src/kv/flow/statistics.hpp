@@ -37,7 +37,6 @@ constexpr auto names_of(Ended) {
   return std::to_array<std::string_view>(
       {"ok", "refused", "unavailable", "timeout", "overloaded", "failed"});
 }
-Ended ended_with(FailureCode code);
 
 /// Where the time of an operation goes.
 enum class Stage : std::uint8_t {

@@ -3,9 +3,7 @@
 
 #include "cluster/state/view.hpp"
 #include "kv/flow/governor.hpp"
-#include "kv/flow/hot_keys.hpp"
 #include "kv/flow/peer_watch.hpp"
-#include "kv/flow/slow_requests.hpp"
 #include "kv/flow/statistics.hpp"
 #include "kv/model/cluster_clock.hpp"
 #include "kv/replica/homes.hpp"
@@ -24,8 +22,6 @@ struct Collaborators {
   Homes& homes;
   Nursery& nursery;        ///< For what goes on after the client was answered.
   Statistics& statistics;  ///< To be added to wherever something happens.
-  HotKeys& hot_keys;
-  SlowRequests& slow_requests;
   ForegroundGovernor& governor;
   PeerWatch& watch;
   HedgeBudget& hedges;

@@ -95,7 +95,6 @@ Task<Outcome<Listing>> ListPath::list(List request) {
   const LoopSemaphore::Permit permit =
       co_await lists_.acquire(parts_.with.loop.clock(), weight, now + (request.deadline - now) / 2);
   if (!permit.granted()) co_return too_busy();
-  const Instant began = parts_.with.loop.clock().now();
   Outcome<Listing> listing = Failure();
   while (true) {
     const Epoch epoch = parts_.with.metadata.view()->epoch();
@@ -107,11 +106,6 @@ Task<Outcome<Listing>> ListPath::list(List request) {
     const bool reached = co_await std::move(newer);
     if (!reached) break;
   }
-  Statistics& statistics = parts_.with.statistics;
-  const Ended ended = listing ? Ended::ok : ended_with(listing.error().code);
-  statistics.operations[Operation::scan][ended].add();
-  statistics.latency[Operation::scan][Stage::coordinate].record(parts_.with.loop.clock().now() -
-                                                                began);
   co_return listing;
 }
 

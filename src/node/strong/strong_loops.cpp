@@ -90,6 +90,10 @@ void StrongLoops::set_governor(std::size_t loop, kv::Governor& governor) {
   hosts_.at(loop)->set_governor(governor);
 }
 
+void StrongLoops::set_sync_latency(std::size_t loop, Histogram& histogram) {
+  hosts_.at(loop)->set_sync_latency(histogram);
+}
+
 void StrongLoops::on_each_host(const std::function<void(strong::Host&)>& action) {
   for (const auto& host : hosts_)
     post_to(host->loop().executor(), [action, target = host.get()] { action(*target); });

@@ -12,6 +12,10 @@
 #include <memory>
 #include <vector>
 
+namespace ouro {
+class Histogram;
+}
+
 namespace ouro::cluster {
 class Administration;
 class Metadata;
@@ -58,6 +62,8 @@ class StrongLoops {
 
   /// Call for each loop before attach(). The governor paces that loop's snapshot streams.
   void set_governor(std::size_t loop, kv::Governor& governor);
+  /// Likewise. The histogram receives the time of each durable write of that loop's Raft logs.
+  void set_sync_latency(std::size_t loop, Histogram& histogram);
 
   // These take effect on each loop soon, in the order of the calls.
   void attach(const strong::HostStorage& storage);

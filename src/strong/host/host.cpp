@@ -244,9 +244,14 @@ void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
     reserve_used_ = allowance;  // the next tick leaves these replicas out
     return;
   }
-  auto done = [this, executor = loop().executor()](const Result<engine::Sequence>& written) {
+  auto done = [this, executor = loop().executor(), must_sync,
+               began = context_.now()](const Result<engine::Sequence>& written) {
     const Status outcome = written ? Status() : Status(written.error());
-    post_to(executor, [this, outcome] { finish_write(outcome); });
+    post_to(executor, [this, outcome, must_sync, began] {
+      if (must_sync && context_.sync_latency != nullptr)
+        context_.sync_latency->record(context_.now() - began);
+      finish_write(outcome);
+    });
   };
   const auto durability = must_sync ? engine::Durability::disk : engine::Durability::os;
   const Status queued = context_.db().commit(std::move(batch), durability, std::move(done));

@@ -30,6 +30,7 @@ class Host {
   /// Call both before attach().
   void set_router(Router& router) { context_.router = &router; }
   void set_governor(kv::Governor& governor) { context_.governor = &governor; }
+  void set_sync_latency(Histogram& histogram) { context_.sync_latency = &histogram; }
 
   void attach(HostStorage storage);
   ReplicaSet& replicas() { return replicas_; }

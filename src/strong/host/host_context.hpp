@@ -1,6 +1,7 @@
 // What the replicas on one data loop share.
 #pragma once
 
+#include "base/histogram.hpp"
 #include "cluster/state/view.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/nursery.hpp"
@@ -82,7 +83,8 @@ struct HostContext {
   HostParts parts;
   HostStorage storage;
   Router* router = nullptr;
-  kv::Governor* governor = nullptr;  ///< Paces snapshot streams, with the loop's transfers.
+  kv::Governor* governor = nullptr;   ///< Paces snapshot streams, with the loop's transfers.
+  Histogram* sync_latency = nullptr;  ///< Of durable writes; may be null.
   std::function<void(ShardId)> request_turn;  ///< Advances that replica soon.
   Status writable;                            ///< As this node's databases say.
   bool declines = false;                      ///< This node should not lead.

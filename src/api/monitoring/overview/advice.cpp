@@ -53,6 +53,7 @@ class Rules {
   std::vector<Advice> apply() && {
     unreachable_regions();
     arcs();
+    shards();
     metadata();
     buckets();
     change();
@@ -150,6 +151,24 @@ class Rules {
                     "of their keys fail",
                     now_.arcs.unavailable, now_.arcs.total),
         "ouro cluster status");
+  }
+
+  // The advice on unreachable regions names the buckets that fail because of them.
+  void shards() {
+    std::vector<std::string> affected;
+    const ShardOutage* first = nullptr;
+    for (const ShardOutage& outage : now_.shard_outages) {
+      if (std::ranges::count(now_.regions.unavailable_buckets, outage.bucket) > 0) continue;
+      if (first == nullptr) first = &outage;
+      affected.push_back(
+          fmt::format("{} ({} of {})", outage.bucket, outage.unavailable, outage.shards));
+    }
+    if (first == nullptr) return;
+    say(Severity::critical, "shard_no_majority",
+        fmt::format("shards of {} {} have no working majority of their voters: requests for their "
+                    "keys fail",
+                    affected.size() > 1 ? "buckets" : "bucket", name_list(affected)),
+        shell_command(with_operands({"ouro", "bucket", "shards"}, {first->bucket})));
   }
 
   void metadata() {

@@ -92,6 +92,13 @@ struct RegionSituation {
   kv::RegionBacklog backlog{};  ///< Summed over the nodes.
 };
 
+/// A strong bucket with shards that have no working majority of their voters.
+struct ShardOutage {
+  std::string bucket;
+  std::size_t unavailable = 0;
+  std::size_t shards = 0;  ///< All that the bucket has.
+};
+
 struct Situation {
   std::vector<NodeSituation> nodes;
   ArcHealth arcs;
@@ -110,6 +117,7 @@ struct Situation {
   std::vector<BrokenLink> broken_links{};       ///< Each pair once.
   std::optional<LastBackup> last_backup{};
   RegionSituation regions{};
+  std::vector<ShardOutage> shard_outages{};
 };
 
 /// The most urgent first.

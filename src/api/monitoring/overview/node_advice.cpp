@@ -95,6 +95,8 @@ class SharedFaults {
         if (is_among(faults_that_reject, group.first.code)) return group.first.code;
     if (fault.code == "shard_unavailable" && !situation_.regions.unavailable_buckets.empty())
       return "region_unreachable";
+    if (fault.code == "shard_unavailable" && !situation_.shard_outages.empty())
+      return "shard_no_majority";
     if (fault.code != "shard_degraded") return {};
     for (const NodeSituation& node : situation_.nodes)
       // Release 0.2.0 does not say which voter is missing.

@@ -6,6 +6,7 @@
 #include "api/monitoring/overview/advice.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
 #include "api/monitoring/overview/region_overview.hpp"
+#include "api/monitoring/overview/shard_overview.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/planning/shard_moves.hpp"
@@ -102,6 +103,7 @@ class Overview {
     now_.unreachable_quorums = cluster::unreachable_quorums(
         state, [this](NodeId node) { return is_up(node) || regions_.is_cut_off(node); });
     now_.regions = regions_.situation();
+    now_.shard_outages = shards_.outages(state, [this](NodeId node) { return is_up(node); });
     if (state.change) look_at_change();
     for (const auto& [ends, via] : relays_)
       now_.broken_links.push_back({ends.first, ends.second, via});
@@ -250,6 +252,7 @@ class Overview {
     situation.version = text_at(vitals, "version");
     situation.storage_problem = text_at(vitals, "storage_problem");
     situation.faults = faults_in(vitals);
+    shards_.add_vitals(node, vitals, situation.faults);
     situation.storage_remedy = text_at(vitals, "storage_remedy");
     situation.clock_ahead = told->clock_ahead;
     situation.limits = limits_at(vitals);
@@ -337,6 +340,7 @@ class Overview {
 
   const OverviewParts& parts_;
   RegionOverview regions_;
+  ShardOverview shards_;
   std::map<cluster::RegionId, std::uint64_t> weights_;
   Situation now_;
   std::uint64_t hint_bytes_ = 0;

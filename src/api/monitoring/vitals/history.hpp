@@ -36,12 +36,13 @@ enum class Series : std::uint8_t {
   resident,
   cpu,
   loop_lag_us,
+  region_lag_us,  ///< Behind the region that the node lags most.
 };
 constexpr auto series_names = std::to_array<std::string_view>({
     "get",         "put",        "delete",       "scan",         "get_p50_us",  "get_p99_us",
     "get_p999_us", "put_p50_us", "put_p99_us",   "put_p999_us",  "failures",    "indeterminate",
     "refusals",    "siblings",   "read_repairs", "hints_stored", "hints",       "hints_bytes",
-    "transfers",   "disk_free",  "resident",     "cpu",          "loop_lag_us",
+    "transfers",   "disk_free",  "resident",     "cpu",          "loop_lag_us", "region_lag_us",
 });
 
 class Row {

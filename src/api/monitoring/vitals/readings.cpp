@@ -19,6 +19,8 @@ double microseconds(std::uint64_t nanoseconds) { return static_cast<double>(nano
 void add(Readings& sum, const kv::Statistics& loop) {
   for (const Operation operation : operations) {
     sum.latency[operation] += loop.latency[operation][kv::Stage::coordinate].counts();
+    for (std::size_t i = 0; i < names_of(Ended()).size(); ++i)
+      sum.operations[operation] += loop.operations[operation][static_cast<Ended>(i)].value();
     for (const Ended ended : {Ended::unavailable, Ended::timeout, Ended::overloaded, Ended::failed})
       sum.failures += loop.operations[operation][ended].value();
     sum.indeterminate += loop.indeterminate[operation].value();
@@ -47,7 +49,8 @@ Speed speed_of(const Readings& from, const Readings& to, Operation operation) {
   const HistogramCounts counts = to.latency[operation].since(from.latency[operation]);
   const double seconds = seconds_between(from, to);
   Speed speed;
-  if (seconds > 0) speed.per_second = static_cast<double>(counts.total()) / seconds;
+  const std::uint64_t done = to.operations[operation] - from.operations[operation];
+  if (seconds > 0) speed.per_second = static_cast<double>(done) / seconds;
   speed.p50_us = microseconds(counts.percentile(0.5));
   speed.p99_us = microseconds(counts.percentile(0.99));
   speed.p999_us = microseconds(counts.percentile(0.999));

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <utility>
 
 namespace ouro::api {
@@ -27,6 +28,17 @@ std::vector<RelayedPeer> relayed_peers(const Instruments& instruments) {
     if (target != nullptr && via != nullptr) peers.push_back({target->name, via->name});
   }
   return peers;
+}
+
+std::map<std::string, std::vector<unsigned>> stalled_shards_in(const strong::Report& report) {
+  constexpr std::size_t listed_max = 4096;
+  std::map<std::string, std::vector<unsigned>> stalled;
+  std::size_t listed = 0;
+  for (const strong::ReplicaReport& replica : report.replicas)
+    if ((replica.leaderless || replica.forgot || !replica.problem.empty()) &&
+        ++listed <= listed_max)
+      stalled[replica.bucket].push_back(replica.shard);
+  return stalled;
 }
 
 }  // namespace
@@ -62,6 +74,7 @@ Task<void> Recorder::tick() {
   vitals_.faults = instruments_.faults ? instruments_.faults() : std::vector<NodeFault>();
   for (NodeFault& fault : tls_faults(vitals_.resources.tls, vitals_.now))
     vitals_.faults.push_back(std::move(fault));
+  vitals_.stalled_shards = stalled_shards_in(instruments_.shards());
   vitals_.relayed = relayed_peers(instruments_);
   look_at_storage();
   look_at_regions();
@@ -161,6 +174,10 @@ void Recorder::add_row() {
   row[Series::resident] = static_cast<double>(vitals_.resources.resident);
   row[Series::cpu] = cores_used_;
   row[Series::loop_lag_us] = vitals_.loop_lag_us;
+  Duration region_lag{};
+  for (const RegionLink& link : vitals_.region_links)
+    region_lag = std::max(region_lag, link.lag.value_or(Duration()));
+  row[Series::region_lag_us] = std::chrono::duration<double, std::micro>(region_lag).count();
   vitals_.row = row;
   history_.add(vitals_.now / 1'000'000, row);
 }

@@ -59,6 +59,9 @@ struct Vitals {
   std::uint64_t transferred = 0;    ///< and how many bytes of them have come.
   std::string storage_problem;      ///< Why no writes are taken; empty: they are.
   std::vector<NodeFault> faults;
+  /// By bucket, the shards whose replica here does not run, waits to be readmitted, or has had no
+  /// leader for some seconds.
+  std::map<std::string, std::vector<unsigned>> stalled_shards;
   std::vector<RelayedPeer> relayed;
   std::vector<RegionLink> region_links;
   kv::RegionBacklog region_backlog;

@@ -252,7 +252,7 @@ describe('when nodes fail', () => {
     await hints.getByRole('row').filter({ hasText: 'n3' }).first().waitFor();
     await page.goto(`${demo.nodes[0]}/ui/#/nodes?node=n3`);
     for (const observer of ['n1', 'n2'])
-      await page.locator('.lane').filter({ hasText: observer }).getByRole('img', { name: /alive from .*; dead from/ }).waitFor();
+      await page.locator('.lane').filter({ hasText: observer }).getByRole('img', { name: /alive from .*; down from/ }).waitFor();
     await page.goto(`${demo.nodes[0]}/ui/#/activity?of=logs`);
     await page.getByText(/event=dead/).first().waitFor();
     await page.goto(`${demo.nodes[0]}/ui/#/transfers`);

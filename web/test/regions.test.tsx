@@ -1,8 +1,12 @@
 import { render } from 'preact';
 import { describe, expect, it } from 'vitest';
-import type { RingDocument } from '../src/api/types';
-import { inRegion, nodeColours, regionsWithOwners } from '../src/model/regions';
+import type { Overview, OverviewNode, RingDocument } from '../src/api/types';
+import { inRegion, nodeColours, regionsWithOwners, replicasOf, writerOf } from '../src/model/regions';
 import { lists, ringOf } from '../src/model/ring';
+import { keysText } from '../src/views/Data';
+import { Cells } from '../src/views/Hearing';
+import { Boards } from '../src/views/Metrics';
+import { Arcs } from '../src/views/Overview';
 import { Crossings, RegionLinks } from '../src/views/Regions';
 
 const node = (name: string, region: string) => ({ id: 0, name, region, http: '', peer: '', zone: '', weight: 1, reachable: true, arcs: 1, share: 0.5 });
@@ -32,6 +36,45 @@ describe('regions', () => {
     expect(rows[1]).toContain('down');
     expect(rows[1]).not.toContain('under');
     expect(root.querySelector('b')).toBeNull();
+  });
+
+  it('have counts of their own, and that of the node comes first', () => {
+    const arcs = (full: number) => ({ total: 8, full, quorum: 0, unavailable: 8 - full });
+    const overview = { self: 'u1', arcs: arcs(8), nodes: whole.nodes, regions: [{ name: 'eu', arcs: arcs(0) }, { name: 'us', arcs: arcs(8) }, { name: 'ap', arcs: { ...arcs(0), total: 0 } }] };
+    const root = document.createElement('div');
+    render(<Arcs document={overview as unknown as Overview} />, root);
+    expect([...root.querySelectorAll('.counts')].map((counts) => counts.textContent)).toEqual([
+      "In us, this node's regionfully replicated8at quorum0unavailable0",
+      'In eu, as seen from usfully replicated0at quorum0unavailable8',
+    ]);
+  });
+
+  it('are named with the replicas of a bucket and the writer of a value', () => {
+    expect(replicasOf({ name: 'b', n: 3, regions: '' }, whole)).toBe('eu:3');
+    expect(replicasOf({ name: 'b', n: 4, regions: 'eu:2,us:2' }, whole)).toBe('eu:2,us:2');
+    expect(replicasOf({ name: 'b', n: 3 }, { ...whole, regions: undefined })).toBe('3');
+    const etag = '0000000a000000010000000000000002';
+    expect(writerOf(etag, [{ ...node('u1', 'us'), id: 10 }])).toBe('u1 in us');
+    expect(writerOf(etag, [{ ...node('n1', ''), id: 10 }])).toBe('n1');
+    expect(writerOf(etag, whole.nodes)).toBe('10.1.2');
+    expect(keysText({ name: 'b', type: 'set' }, { keys: 3, accuracy: 'counted', partial: false })).toBe('3 members');
+  });
+
+  it('that are cut off have unknown rows in the connectivity matrix', () => {
+    const root = document.createElement('div');
+    const members = [{ node: 'e1', state: 'dead' as const, degraded: false, since: null, round_trip_us: null }];
+    render(<Cells rows={[{ node: 'e1', stale: true, error: 'unreachable' }, { node: 'u1', stale: false, members }]} />, root);
+    expect([...root.querySelectorAll('tbody tr')].map((row) => row.textContent?.trim())).toEqual(['e1selfunknown', 'u1down for self']);
+  });
+
+  it('have a chart of their lag, beside that of the fullest disk', () => {
+    const root = document.createElement('div');
+    const rows = { e1: { disk_free: 4096, region_lag_us: 2e5 }, u1: { disk_free: 1024, region_lag_us: 3e7 }, u2: { disk_free: 8192, region_lag_us: 1e6 } };
+    render(<Boards moments={[{ at: 1e12, nodes: rows }]} node="" nodes={whole.nodes.slice(0, 4) as unknown as OverviewNode[]} />, root);
+    expect([...root.querySelectorAll('svg[role=img]')].map((chart) => chart.getAttribute('aria-label'))).toEqual([
+      'Free disk space: lowest, now u1 1.0 KiB',
+      'Lag behind other regions: eu 0.2 s, us 30 s',
+    ]);
   });
 
   it('appear in a plan with what crosses the link and the metadata majority', () => {

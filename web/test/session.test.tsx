@@ -33,7 +33,7 @@ it('a user is offered only the views and the keys of their grants', async () => 
   signedIn({ bucket: 'b', prefix: 't1/', verbs: ['read', 'list'] });
   place.value = { view: 'access', query: { bucket: 'b' } };
   render(<App />, root);
-  await vi.waitFor(() => expect(paths.toSorted()).toEqual(['/v1/buckets', '/v1/kv/b?limit=100&prefix=t1%2F']));
+  await vi.waitFor(() => expect(paths.toSorted()).toEqual(['/v1/buckets', '/v1/kv/b?limit=100&prefix=t1%2F', '/v1/ring']));
   expect(texts('nav a')).toEqual(['Data']);
 });
 

@@ -252,6 +252,13 @@ export interface Advice {
   fix: string;
 }
 
+export interface ArcCounts {
+  total: number;
+  full: number;
+  quorum: number;
+  unavailable: number;
+}
+
 export interface Region {
   name: string;
   nodes: number;
@@ -259,6 +266,8 @@ export interface Region {
   /** Whether it alone holds the majority of the metadata votes. */
   majority: boolean;
   reachable: boolean;
+  /** Of this region's ring, as the node that serves the page sees it. All zero if the region owns no arcs. */
+  arcs?: ArcCounts;
 }
 
 /** One direction of a link, as the nodes of `to` report it. */
@@ -277,7 +286,7 @@ export interface Overview {
   epoch: number;
   as_of: string;
   health: { status: 'healthy' | 'degraded' | 'critical'; sentence: string };
-  arcs: { total: number; full: number; quorum: number; unavailable: number };
+  arcs: ArcCounts;
   nodes: OverviewNode[];
   hints?: { count: number; bytes: number; oldest_seconds: number; targets: Record<string, { count: number; bytes: number }> };
   transfers?: { arcs: number; bytes: number | null; remaining_bytes?: number | null; remaining_seconds?: number | null; stalled?: boolean };
@@ -337,7 +346,9 @@ export interface Bucket {
   name: string;
   type?: BucketType;
   n?: number;
+  /** Such as "eu:3,us:2". Empty or absent: `n` replicas in the first region. */
   regions?: string;
+  scope?: string;
   r?: number;
   w?: number;
   conflict?: string;

@@ -60,6 +60,9 @@ export function plural(value: number, one: string, many = `${one}s`): string {
   return `${count(value)} ${value === 1 ? one : many}`;
 }
 
+/** A liveness state as the page names it. The API says "dead" for a node that is down. */
+export const stateName = (state: string): string => (state === 'dead' ? 'down' : state);
+
 /** "n1, n2 and n3" */
 export function listed(names: string[]): string {
   if (names.length < 2) return names.join('');

@@ -147,12 +147,14 @@ function rowsAt(moments: Moment[], i: number): Numbers[] {
   return [...Object.values(nodes), ...missed.map(([, numbers]) => numbers)];
 }
 
-/** The sum (rates) or the greatest (latencies) of a column over the nodes, for every moment. */
-export function series(moments: Moment[], column: string, node = '', combine: 'sum' | 'max' = 'sum'): (number | null)[] {
+export type Combine = 'sum' | 'max' | 'min';
+
+/** The sum (rates), the greatest (latencies) or the least (free space) of a column over the nodes, for every moment. */
+export function series(moments: Moment[], column: string, node = '', combine: Combine = 'sum'): (number | null)[] {
   return moments.map(({ nodes }, i) => {
     const rows = node ? [nodes[node]] : rowsAt(moments, i);
     const values = rows.map((numbers) => numbers?.[column]).filter((value) => value != null);
     if (!values.length) return null;
-    return combine === 'sum' ? values.reduce((a, b) => a + b, 0) : Math.max(...values);
+    return combine === 'sum' ? values.reduce((a, b) => a + b, 0) : Math[combine](...values);
   });
 }

@@ -1,6 +1,7 @@
-// The part of a ring document that belongs to one region.
+// What belongs to which region: parts of the ring, nodes, replicas and writes.
 
-import type { RingDocument, RingNode } from '../api/types';
+import type { Bucket, Overview, RingDocument, RingNode } from '../api/types';
+import { unknown, version } from './format';
 import { colours } from './paint';
 
 /** The regions that have a ring, the first one first. Empty in a cluster without regions. */
@@ -13,6 +14,26 @@ export function inRegion(document: RingDocument, name: string | undefined): Ring
   if (!name) return document;
   const { owners = [], target } = document.regions?.find((region) => region.name === name) ?? {};
   return { ...document, nodes: document.nodes.filter(({ region }) => region === name), owners, target };
+}
+
+/** The region of the node that serves the page. */
+export function ownRegion(overview: Overview | null): string | undefined {
+  return overview?.nodes.find(({ name }) => name === overview.self)?.region;
+}
+
+/** A bucket's replica count: "3" without regions, and otherwise by region, such as "eu:3". */
+export function replicasOf(bucket: Bucket, document: RingDocument | null): string {
+  if (bucket.regions) return bucket.regions;
+  if (bucket.n === undefined) return unknown;
+  const first = document?.regions?.find((region) => region.first);
+  return first ? `${first.name}:${bucket.n}` : String(bucket.n);
+}
+
+/** The node that coordinated a write, such as "n4 in us". The ETag begins with its id. A former member has no name. */
+export function writerOf(etag: string, nodes: RingNode[]): string {
+  const node = etag.length === 32 ? nodes.find(({ id }) => id === parseInt(etag.slice(0, 8), 16)) : undefined;
+  if (!node) return version(etag);
+  return node.region ? `${node.name} in ${node.region}` : node.name;
 }
 
 /** The CSS class of each node, by name. Every region's ring begins with the first color. */

@@ -42,6 +42,11 @@ export function Sign({ mood, children }: Children & { mood: Mood }) {
 
 export const stateMood: Record<string, Mood> = { alive: 'good', suspect: 'warning', dead: 'bad' };
 
+/** In place of what a node would have reported. It says nothing about that node's own view. */
+export function NoReport({ node, error }: { node: string; error?: string }) {
+  return <span class="quiet" title={`No report from ${node}${error ? ` (${error})` : ''}`}>unknown</span>;
+}
+
 /** Why there is nothing to show, or what went wrong. */
 export function Refusal({ problem, what }: { problem: Problem | null; what: string }) {
   if (!problem) return <p class="quiet" role="status">Loading…</p>;

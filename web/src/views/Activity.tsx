@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks';
 import type { Fact, HotKeys, KeyName, Slow } from '../api/types';
 import { keyText } from '../model/bytes';
-import { clock, count, micros } from '../model/format';
+import { clock, count, micros, stateName } from '../model/format';
 import { useAsked } from '../parts/asked';
 import { Panel, Refusal, Select, Sign, Switch, Table, type Mood } from '../parts/basic';
 import { adjust, href, place } from '../router';
@@ -13,7 +13,8 @@ import { Log } from './Log';
 
 // A node leaves out the keys that the user may not list.
 const isHidden = ({ key, key_base64 }: KeyName) => key === undefined && key_base64 === undefined;
-const nameOf = (name: KeyName) => `${name.bucket}/${isHidden(name) ? '(hidden)' : keyText(name)}`;
+// Scans, leases and locks have an empty key.
+const nameOf = (name: KeyName) => (name.key === '' ? name.bucket : `${name.bucket}/${isHidden(name) ? '(hidden)' : keyText(name)}`);
 const linkTo = (name: KeyName) => (isHidden(name) || !mayKey('read', name) ? nameOf(name) : <a href={href('data', { bucket: name.bucket, key: name.key, key_base64: name.key_base64 })}>{nameOf(name)}</a>);
 
 function Events() {
@@ -25,7 +26,7 @@ function Events() {
   const kinds = [...new Set(all.map((fact) => fact.kind))].sort();
   const moods: Record<string, Mood> = { dead: 'bad', suspect: 'warning', hints: 'warning', alive: 'good' };
   return (
-    <Panel title="Events" wide aside={<Select label="Kind" value={kind} onChange={setKind} choices={[{ value: '', label: 'all' }, ...kinds.map((value) => ({ value, label: value }))]} />}>
+    <Panel title="Events" wide aside={<Select label="Kind" value={kind} onChange={setKind} choices={[{ value: '', label: 'all' }, ...kinds.map((value) => ({ value, label: stateName(value) }))]} />}>
       <Table
         label="Events"
         rows={all.filter((fact) => !kind || fact.kind === kind).slice(0, 200)}
@@ -33,7 +34,7 @@ function Events() {
         empty="No events yet."
         columns={[
           { name: 'Time', cell: (fact) => <time title={fact.at}>{clock(fact.at)}</time> },
-          { name: 'Kind', cell: (fact) => fact.kind },
+          { name: 'Kind', cell: (fact) => stateName(fact.kind) },
           { name: 'Event', cell: (fact) => <Sign mood={moods[fact.kind] ?? 'info'}>{fact.text}</Sign> },
         ]}
       />

@@ -5,8 +5,9 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { bucketPath, get } from '../api/client';
 import type { Bucket, BucketSize, Item, KeyName, Listing, UsedBuckets } from '../api/types';
 import { keyText } from '../model/bytes';
-import { bytes, clock, count, unknown } from '../model/format';
+import { bytes, clock, count, plural, unknown } from '../model/format';
 import { grantsFor } from '../model/permissions';
+import { replicasOf } from '../model/regions';
 import { useAsked, type Asked } from '../parts/asked';
 import { Panel, Refusal, Sign, Table, type Column } from '../parts/basic';
 import { go, href, place } from '../router';
@@ -15,6 +16,7 @@ import { mayWrite } from '../state';
 import { useBucketSizes } from './bucketSizes';
 import { StrongBucket } from './StrongBucket';
 import { TypeChooser } from './typed/TypeChooser';
+import { useRing } from './useRing';
 import { Value } from './Value';
 
 const page = 100;
@@ -26,12 +28,16 @@ type BucketList = { defaults: Bucket; buckets: Bucket[] };
 
 const typeOf = (bucket: Bucket | undefined) => bucket?.type ?? 'value';
 
-/** Sampled counts keep three digits. */
-function keysText(size: BucketSize | undefined): string {
+/** Sampled counts keep three digits. The size of a bucket of sets counts their members. */
+export function keysText(bucket: Bucket, size: BucketSize | undefined): string {
   if (size?.keys === undefined) return unknown;
-  if (size.accuracy === 'lower_bound') return `≥ ${count(size.keys)}`;
-  return size.accuracy === 'sampled' ? `≈ ${count(Number(size.keys.toPrecision(3)))}` : `${size.partial ? '≈ ' : ''}${count(size.keys)}`;
+  const sign = size.accuracy === 'lower_bound' ? '≥ ' : size.accuracy === 'sampled' || size.partial ? '≈ ' : '';
+  const keys = size.accuracy === 'sampled' ? Number(size.keys.toPrecision(3)) : size.keys;
+  return sign + (typeOf(bucket) === 'set' ? plural(keys, 'member') : count(keys));
 }
+
+// A strong bucket has no scope.
+const scopeColumn: Column<Bucket> = { name: 'Scope', cell: (bucket) => bucket.scope ?? unknown };
 
 const bytesText = (size: BucketSize | undefined) => (size?.bytes ? `${size.accuracy === 'lower_bound' ? '≥' : '≈'} ${bytes(size.bytes)}` : bytes(size?.bytes));
 
@@ -42,6 +48,7 @@ function Buckets({ chosen, configured: { data, problem } }: { chosen: string; co
   const [name, setName] = useState('');
   const list = useRef<HTMLDivElement>(null);
   const sizes = useBucketSizes(list);
+  const placement = useRing();
   const open = (event: Event) => {
     event.preventDefault();
     const [bucket, ...key] = name.trim().split('/');
@@ -64,9 +71,10 @@ function Buckets({ chosen, configured: { data, problem } }: { chosen: string; co
             empty="No buckets yet. Writing a key creates its bucket."
             columns={[
               { name: 'Bucket', cell: (bucket) => <a href={href('data', { bucket: bucket.name })} data-bucket={bucket.name}>{bucket.name}</a> },
-              { name: 'Keys', number: true, by: ({ name: bucket }) => sizes.get(bucket)?.keys ?? -1, cell: (bucket) => keysText(sizes.get(bucket.name)) },
+              { name: 'Keys', number: true, by: ({ name: bucket }) => sizes.get(bucket)?.keys ?? -1, cell: (bucket) => keysText(bucket, sizes.get(bucket.name)) },
               { name: 'Size', number: true, by: ({ name: bucket }) => sizes.get(bucket)?.bytes ?? -1, cell: (bucket) => bytesText(sizes.get(bucket.name)) },
-              { name: 'n', number: true, cell: (bucket) => bucket.regions || (bucket.n ?? unknown) },
+              { name: 'Replicas', number: true, cell: (bucket) => replicasOf(bucket, placement) },
+              ...(placement?.regions ? [scopeColumn] : []),
               { name: 'Type', by: typeOf, cell: typeOf },
               { name: 'Conflict', cell: (bucket) => (typeOf(bucket) === 'value' ? bucket.conflict ?? unknown : 'merged') },
             ]}

@@ -10,6 +10,7 @@ interface Props {
   pretended: string[];
   onChange: (names: string[]) => void;
   counts: Tally;
+  region?: string;
 }
 
 function verdict(counts: Tally): { mood: 'good' | 'warning' | 'bad'; text: string } {
@@ -19,11 +20,11 @@ function verdict(counts: Tally): { mood: 'good' | 'warning' | 'bad'; text: strin
   return { mood: 'good', text: 'All arcs would be fully replicated.' };
 }
 
-export function FailureLens({ names, really, pretended, onChange, counts }: Props) {
+export function FailureLens({ names, really, pretended, onChange, counts, region }: Props) {
   const toggle = (name: string) => onChange(pretended.includes(name) ? pretended.filter((other) => other !== name) : [...pretended, name]);
   const { mood, text } = verdict(counts);
   return (
-    <Panel title="Simulate failures" aside={pretended.length > 0 && <button type="button" onClick={() => onChange([])}>Clear</button>}>
+    <Panel title={region ? `Simulate failures in ${region}` : 'Simulate failures'} aside={pretended.length > 0 && <button type="button" onClick={() => onChange([])}>Clear</button>}>
       <div class="lens" role="group" aria-label="Nodes to treat as down">
         {names.map((name) => (
           <label key={name}>

@@ -2,22 +2,22 @@
 
 import { useMemo, useState } from 'preact/hooks';
 import type { Liveness } from '../api/types';
-import { clock, duration, micros, plural, unknown } from '../model/format';
+import { clock, duration, micros, plural, stateName, unknown } from '../model/format';
 import { useAsked } from '../parts/asked';
-import { Panel, Refusal, Sign, stateMood, Table } from '../parts/basic';
+import { NoReport, Panel, Refusal, Sign, stateMood, Table } from '../parts/basic';
 
 type Row = Liveness['nodes'][number];
 type Seen = NonNullable<Row['members']>[number];
 
 const table_max = 16; // nodes
 const ago = (since: string | null) => (since ? duration((Date.now() - Date.parse(since)) / 1000) : '');
-const told = ({ state, since, round_trip_us }: Seen) => (state === 'alive' ? micros(round_trip_us) : `${state} for ${ago(since)}`);
+const told = ({ state, since, round_trip_us }: Seen) => (state === 'alive' ? micros(round_trip_us) : `${stateName(state)} for ${ago(since)}`);
 
-function Cells({ rows }: { rows: Row[] }) {
+export function Cells({ rows }: { rows: Row[] }) {
   const cell = (name: string) => (row: Row) => {
     if (row.node === name) return <span class="quiet">self</span>;
     const seen = row.members?.find((member) => member.node === name);
-    if (!seen) return row.error ? <Sign mood="bad">{row.error}</Sign> : unknown;
+    if (!seen) return row.members ? unknown : <NoReport node={row.node} error={row.error} />;
     return <span title={`since ${clock(seen.since)}`}><Sign mood={seen.degraded ? 'warning' : stateMood[seen.state]}>{told(seen)}</Sign></span>;
   };
   return <Table label="Connectivity" rows={rows} id={(row) => row.node} columns={[{ name: 'Seen by', cell: (row) => row.node }, ...rows.map(({ node }) => ({ name: node, cell: cell(node) }))]} />;
@@ -66,7 +66,7 @@ export function Hearing() {
   const { data, problem } = useAsked<Liveness>('/v1/liveness', 2000);
   return (
     <Panel title="Connectivity" wide>
-      <p>Each node's view of its peers, with round-trip times. Rows that disagree indicate a network fault.</p>
+      <p>Each node's view of its peers, with round-trip times. Rows that disagree indicate a network fault. A row is unknown if its node did not report.</p>
       {!data ? <Refusal problem={problem} what="liveness data" /> : data.nodes.length > table_max ? <Squares rows={data.nodes} /> : <Cells rows={data.nodes} />}
     </Panel>
   );

@@ -1,12 +1,12 @@
 // How did it go, in numbers: the last minutes as they come, or the last hours as the nodes remember them.
 
 import { useMemo } from 'preact/hooks';
-import type { History } from '../api/types';
-import { bytes, count, micros, percent, rate } from '../model/format';
+import type { History, OverviewNode } from '../api/types';
+import { bytes, count, duration, micros, percent, rate, unknown } from '../model/format';
 import { latest, remembered, series, type Moment } from '../model/live';
 import { useAsked } from '../parts/asked';
 import { Refusal, Select, Switch } from '../parts/basic';
-import { Chart } from '../parts/Chart';
+import { Chart, type Line } from '../parts/Chart';
 import { adjust, place } from '../router';
 import { may, token } from '../session';
 import { live, overview } from '../state';
@@ -18,7 +18,6 @@ const boards: { title: string; format: (value: number | null | undefined) => str
   { title: 'Pending hints', format: count, columns: ['hints'] },
   { title: 'Arc transfers', format: count, columns: ['transfers'] },
   { title: 'Memory', format: bytes, columns: ['resident'] },
-  { title: 'Free disk space', format: bytes, columns: ['disk_free'] },
   { title: 'CPU', format: percent, columns: ['cpu'] },
   { title: 'Event loop lag', format: micros, columns: ['loop_lag_us'], combine: 'max' },
 ];
@@ -31,16 +30,40 @@ const spans = [
   { value: 'hours', label: '6 h' },
 ] as const;
 
-function Boards({ moments, node }: { moments: Moment[]; node: string }) {
+/** A sum would hide a full disk, so this follows whichever node has least, and names the present one. */
+function diskLine(moments: Moment[], node: string): Line {
+  const free = Object.entries(moments[moments.length - 1]?.nodes ?? {}).flatMap(([name, { disk_free }]) => (disk_free == null ? [] : [{ name, disk_free }]));
+  const [fullest] = free.sort((a, b) => a.disk_free - b.disk_free);
+  return { label: node || `lowest, now ${fullest?.name ?? unknown}`, paint: 'l-1', values: series(moments, 'disk_free', node, 'min') };
+}
+
+/** For each region, the greatest lag among its nodes. */
+function lagLines(moments: Moment[], node: string, nodes: OverviewNode[]): Line[] {
+  const regions = [...new Set(nodes.flatMap(({ region }) => region ?? []))];
+  if (regions.length < 2) return [];
+  return regions.flatMap((region, i) => {
+    const members = new Set(nodes.filter((each) => each.region === region).map(({ name }) => name));
+    if (node && !members.has(node)) return [];
+    const own = moments.map(({ at, nodes: rows }) => ({ at, nodes: Object.fromEntries(Object.entries(rows).filter(([name]) => members.has(name))) }));
+    return [{ label: node || region, paint: `l-${(i % 3) + 1}`, values: series(own, 'region_lag_us', node, 'max').map((lag) => lag && lag / 1e6) }];
+  });
+}
+
+const lagText = (seconds: number | null | undefined) => (seconds != null && seconds < 10 ? `${seconds.toFixed(1)} s` : duration(seconds));
+
+export function Boards({ moments, node, nodes }: { moments: Moment[]; node: string; nodes: OverviewNode[] }) {
   const times = moments.map(({ at }) => at);
   const marks = marksOf(live.value.facts);
   const known = moments[moments.length - 1]?.nodes ?? {};
   const has = (column: string) => Object.values(known).some((numbers) => column in numbers);
+  const lags = lagLines(moments, node, nodes);
   return (
     <div class="traffic">
       {boards.filter(({ columns }) => columns.some(has)).map(({ title, format, columns, combine }) => (
         <Chart key={title} title={title} times={times} format={format} marks={marks} lines={columns.map((column, i) => ({ label: legendOf(column), paint: `l-${i + 1}`, values: series(moments, column, node, combine) }))} />
       ))}
+      {has('disk_free') && <Chart title="Free disk space" times={times} format={bytes} marks={marks} lines={[diskLine(moments, node)]} />}
+      {has('region_lag_us') && lags.length > 0 && <Chart title="Lag behind other regions" times={times} format={lagText} marks={marks} lines={lags} />}
     </div>
   );
 }
@@ -65,7 +88,7 @@ export function Metrics() {
       </div>
       {!past.data && <Refusal problem={past.problem} what="history" />}
       <Traffic moments={moments} facts={live.value.facts} node={node} />
-      <Boards moments={moments} node={node} />
+      <Boards moments={moments} node={node} nodes={overview.value?.nodes ?? []} />
     </div>
   );
 }

@@ -3,7 +3,7 @@
 import type { Configuration } from '../api/types';
 import { duration, plural } from '../model/format';
 import { useAsked } from '../parts/asked';
-import { Panel, Refusal, Sign, Table } from '../parts/basic';
+import { NoReport, Panel, Refusal, Sign, Table } from '../parts/basic';
 import { href, place } from '../router';
 import { live, overview } from '../state';
 import { Hearing } from './Hearing';
@@ -18,7 +18,7 @@ function Settings({ node }: { node: string }) {
   const differs = (name: string, value: string) => data!.nodes.some((other) => other.settings?.some((setting) => setting.name === name && setting.value !== value));
   return (
     <Panel title={`Configuration of ${node}`} wide>
-      {own?.error ? <p><Sign mood="bad">{own.error}</Sign></p> : !own?.settings ? <Refusal problem={problem} what="configuration" /> : (
+      {own?.error ? <p><NoReport node={node} error={own.error} /></p> : !own?.settings ? <Refusal problem={problem} what="configuration" /> : (
         <Table
           label="Configuration"
           rows={own.settings}

@@ -1,12 +1,12 @@
 // Is it healthy? One sentence first, then what it rests on.
 
 import { useMemo } from 'preact/hooks';
-import type { Advice, Overview as Document, OverviewNode, Region } from '../api/types';
+import type { Advice, ArcCounts, Overview as Document, OverviewNode, Region } from '../api/types';
 import { bytes, count, duration, listed, micros, percent, plural, rate, unknown } from '../model/format';
 import { latest } from '../model/live';
 import { classesOf, paintNodes } from '../model/paint';
 import { ringPieces } from '../model/pieces';
-import { inRegion, nodeColours } from '../model/regions';
+import { inRegion, nodeColours, ownRegion } from '../model/regions';
 import { arcState, lists, ringOf } from '../model/ring';
 import { Bar, Copyable, Panel, Sign, stateMood, Table, type Column, type Mood } from '../parts/basic';
 import { Ring } from '../ring/Ring';
@@ -26,16 +26,15 @@ export function isDown(node: OverviewNode): boolean {
 const wordOf = (node: OverviewNode) => (isDown(node) ? 'down' : node.degraded ? 'slow' : node.state);
 const moodOf = (node: OverviewNode) => (isDown(node) ? 'bad' : node.degraded ? 'warning' : stateMood[node.state]);
 
-function Arcs({ arcs, regions, nodes }: { arcs: Document['arcs']; regions: Region[]; nodes: OverviewNode[] }) {
-  const hasData = (region: Region) => nodes.some((node) => node.region === region.name && node.weight > 0);
-  const away = regions.filter((region) => !region.reachable && hasData(region)).map((region) => region.name);
+function Counts({ arcs, title }: { arcs: ArcCounts; title?: string }) {
   const parts = [
     { name: 'fully replicated', value: arcs.full, paint: 'p-full' },
     { name: 'at quorum', value: arcs.quorum, paint: 'p-quorum' },
     { name: 'unavailable', value: arcs.unavailable, paint: 'p-none' },
   ];
   return (
-    <div class="arcs">
+    <div class="counts" role={title ? 'group' : undefined} aria-label={title}>
+      {title && <b>{title}</b>}
       <Bar parts={parts} label={parts.map(({ name, value }) => `${value} ${name}`).join(', ')} />
       <dl>
         {parts.map(({ name, value, paint }) => (
@@ -45,7 +44,22 @@ function Arcs({ arcs, regions, nodes }: { arcs: Document['arcs']; regions: Regio
           </div>
         ))}
       </dl>
-      <p class="quiet">The keys are divided into {count(arcs.total)} partitions, called arcs.{away.length > 0 && ` These counts leave out the replicas in ${listed(away)}.`}</p>
+    </div>
+  );
+}
+
+/** With regions, each has counts of its own, and that of the page's node comes first. */
+export function Arcs({ document }: { document: Document }) {
+  const own = ownRegion(document);
+  const regions = (document.regions ?? []).flatMap(({ name, arcs }) => (arcs?.total ? [{ name, arcs }] : []));
+  const byRegion = (document.regions ?? []).length > 1 && regions.length > 0;
+  regions.sort((a, b) => Number(b.name === own) - Number(a.name === own));
+  return (
+    <div class="arcs">
+      {!byRegion ? <Counts arcs={document.arcs} /> : regions.map(({ name, arcs }) => (
+        <Counts key={name} arcs={arcs} title={name === own ? `In ${name}, this node's region` : `In ${name}, as seen from ${own ?? document.self}`} />
+      ))}
+      <p class="quiet">The keys are divided into {count(document.arcs.total)} partitions, called arcs.</p>
     </div>
   );
 }
@@ -189,7 +203,7 @@ export function Overview() {
         <h1 class={`sentence ${health.status}`} aria-live="polite">
           {health.sentence} {health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
         </h1>
-        <Arcs arcs={document.arcs} regions={regions} nodes={document.nodes} />
+        <Arcs document={document} />
         <Advisor advice={advice} />
         <Owed hints={document.hints} transfers={document.transfers} last_backup={document.last_backup} />
       </div>

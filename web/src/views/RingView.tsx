@@ -1,14 +1,14 @@
 // Where do keys live? Three pictures of the same lists, with one choice.
 
 import { useMemo, useState } from 'preact/hooks';
-import type { ArcFigures, RingDocument } from '../api/types';
+import type { ArcFigures, Located, RingDocument } from '../api/types';
 import { count } from '../model/format';
 import { figureOf, figures, isFigure } from '../model/figures';
 import { classesOf, modes, paintNodes, scaled, type Paint, type PaintMode } from '../model/paint';
 import { matrixPieces, ringPieces } from '../model/pieces';
-import { inRegion, regionsWithOwners } from '../model/regions';
+import { inRegion, ownRegion, regionsWithOwners } from '../model/regions';
 import { arcState, choose, lists, ringOf, tally, tokens, turn, walk, type Ring as Model } from '../model/ring';
-import { useAsked } from '../parts/asked';
+import { useAsked, type Asked } from '../parts/asked';
 import { Select, Switch } from '../parts/basic';
 import { exportPicture } from '../ring/export';
 import { Matrix } from '../ring/Matrix';
@@ -54,7 +54,7 @@ function Legend({ paint, only, onOnly }: LegendProps) {
   );
 }
 
-function Whole({ document, region, regions }: { document: RingDocument; region?: string; regions: string[] }) {
+function Whole({ document, region, regions, located }: { document: RingDocument; region?: string; regions: string[]; located: Asked<Located> }) {
   const { query } = place.value;
   const nodes = (overview.value?.nodes ?? []).filter((node) => !region || node.region === region);
   const encoding = (query.as as Encoding) || 'ring';
@@ -63,7 +63,6 @@ function Whole({ document, region, regions }: { document: RingDocument; region?:
   const [pretended, setPretended] = useState<string[]>([]);
   const [zoom, setZoom] = useState(1);
   const [only, setOnly] = useState(-1);
-  const located = useLocated(query.key);
 
   const model = useMemo(() => ringOf(document), [document.epoch, document.nodes.length]);
   const n = Math.min(Number(query.n) || document.n, model.distinct);
@@ -123,7 +122,7 @@ function Whole({ document, region, regions }: { document: RingDocument; region?:
       }}>
         {encoding === 'ring' && (
           <Ring pieces={pieces} arcs={model.arcs} n={n} states={states} label="Ring of arcs" arc={arc} met={met} paints={arc === null ? [] : all[arc].map((node) => classes(arc, node))} hand={token ? turn(token) : null} marked={moving} onHover={setHovered} onPick={pick} describe={say} zoom={zoom} chosen={chosen}>
-            {zoom < 1.5 && <Middle model={model} arc={arc} full={counts.full} />}
+            {zoom < 1.5 && <Middle model={model} arc={arc} full={counts.full} region={region} />}
           </Ring>
         )}
         {encoding === 'matrix' && <Matrix pieces={pieces} names={model.nodes} states={states} arc={arc} list={arc === null ? [] : all[arc]} onHover={setHovered} onPick={pick} describe={say} />}
@@ -134,17 +133,18 @@ function Whole({ document, region, regions }: { document: RingDocument; region?:
         {query.key && <LocatedKey name={query.key} located={located} />}
         {arc !== null && <ArcDetail model={model} arc={arc} list={all[arc]} paint={classes} figure={figure} write={kind && figures[kind]} state={states[arc]} nodes={nodes} down={down} phase={document.phases?.[arc]} next={document.target?.[arc]} />}
         {arc === null && <Reading n={n} arcs={model.arcs} />}
-        <FailureLens names={model.nodes} really={nodes.filter(isDown).map((node) => node.name)} pretended={pretended} onChange={setPretended} counts={counts} />
+        <FailureLens names={model.nodes} really={nodes.filter(isDown).map((node) => node.name)} pretended={pretended} onChange={setPretended} counts={counts} region={region} />
       </div>
     </div>
   );
 }
 
-function Middle({ model, arc, full }: { model: Model; arc: number | null; full: number }) {
+function Middle({ model, arc, full, region }: { model: Model; arc: number | null; full: number; region?: string }) {
   return (
     <>
       <text class="middle" y="-2">{count(arc ?? full)}</text>
       <text class="middle-small" y="13">of {count(model.arcs)}{arc === null && ' healthy'}</text>
+      {region && <text class="middle-small" y="24">in {region}</text>}
     </>
   );
 }
@@ -161,8 +161,13 @@ function Reading({ n, arcs }: { n: number; arcs: number }) {
 }
 
 export function RingView() {
+  const located = useLocated(place.value.query.key);
   if (!ring.value) return <p class="quiet">Loading…</p>;
   const regions = regionsWithOwners(ring.value);
-  const region = regions.length > 1 ? regions.find((name) => name === place.value.query.region) ?? regions[0] : undefined;
-  return <Whole key={region} document={inRegion(ring.value, region)} region={region} regions={regions} />;
+  // A located key is shown in a region that stores it.
+  const replicas = ring.value.nodes.filter(({ name }) => located.data?.preference_list.includes(name));
+  const candidates = replicas.length ? regions.filter((name) => replicas.some((node) => node.region === name)) : regions;
+  const usual = candidates.find((name) => name === ownRegion(overview.value)) ?? candidates[0] ?? regions[0];
+  const region = regions.length > 1 ? regions.find((name) => name === place.value.query.region) ?? usual : undefined;
+  return <Whole key={region} document={inRegion(ring.value, region)} region={region} regions={regions} located={located} />;
 }

@@ -1,17 +1,17 @@
 // How did the others see this node, and when? Lanes that differ tell of a network that was cut.
 
 import type { Sightings } from '../api/types';
-import { clock, duration } from '../model/format';
+import { clock, duration, stateName } from '../model/format';
 import { lanesOf, windowOf, type Stretch } from '../model/lanes';
 import { useAsked } from '../parts/asked';
-import { Panel, Refusal, Sign, Switch } from '../parts/basic';
+import { NoReport, Panel, Refusal, Switch } from '../parts/basic';
 import { adjust, place } from '../router';
 
 const minute = 60_000;
 const spans = { '10 min': 10 * minute, '1 h': 60 * minute, '1 day': 1440 * minute, all: Infinity };
 type Span = keyof typeof spans;
 
-const told = ({ look, from, to }: Stretch) => `${look} from ${clock(from)}, for ${duration((to - from) / 1000)}`;
+const told = ({ look, from, to }: Stretch) => `${stateName(look)} from ${clock(from)}, for ${duration((to - from) / 1000)}`;
 
 export function Timeline({ node }: { node: string }) {
   const { data, problem } = useAsked<Sightings>(`/v1/sightings?of=${encodeURIComponent(node)}`, 2000);
@@ -25,14 +25,14 @@ export function Timeline({ node }: { node: string }) {
           {lanes.map(({ observer, error, shares }) => (
             <div key={observer} class="lane">
               <b>{observer}</b>
-              {error ? <Sign mood="bad">{error}</Sign> : (
+              {error ? <NoReport node={observer} error={error} /> : (
                 <div class="stretches" role="img" aria-label={shares.map(told).join('; ') || 'no observations'}>
                   {shares.map((stretch) => <i key={stretch.from} class={`see-${stretch.look}`} title={told(stretch)} style={{ left: `${stretch.left * 100}%`, width: `${stretch.width * 100}%` }} />)}
                 </div>
               )}
             </div>
           ))}
-          <p class="times"><time>{clock(from)}</time><span>{(['alive', 'slow', 'suspect', 'dead'] as const).map((look) => <span key={look}><i class={`see-${look}`} />{look}</span>)}</span><time>{clock(now)}</time></p>
+          <p class="times"><time>{clock(from)}</time><span>{(['alive', 'slow', 'suspect', 'dead'] as const).map((look) => <span key={look}><i class={`see-${look}`} />{stateName(look)}</span>)}</span><time>{clock(now)}</time></p>
         </div>
       )}
     </Panel>

@@ -4,7 +4,7 @@ import { post } from '../api/client';
 import type { AntiEntropy, Change, Hints, Incoming, ShardMove, Transfers as Document } from '../api/types';
 import { bytes, count, duration, listed, percent, plural, unknown } from '../model/format';
 import { useAsked } from '../parts/asked';
-import { Act, Bar, Panel, Refusal, Sign, Table } from '../parts/basic';
+import { Act, Bar, NoReport, Panel, Refusal, Sign, Table } from '../parts/basic';
 import { href } from '../router';
 import { may } from '../session';
 import { cluster, soon } from '../state';
@@ -167,7 +167,7 @@ function Comparing() {
           id={(row) => row.node}
           columns={[
             { name: 'Node', cell: (row) => row.node },
-            { name: 'State', cell: (row) => <Sign mood={row.stale ? 'bad' : row.differing_arcs ? 'warning' : 'good'}>{row.error || (row.paused ? 'paused' : row.differing_arcs ? `${plural(row.differing_arcs, 'arc')} out of sync` : 'in sync')}</Sign> },
+            { name: 'State', cell: (row) => (row.error ? <NoReport node={row.node} error={row.error} /> : <Sign mood={row.stale ? 'bad' : row.differing_arcs ? 'warning' : 'good'}>{row.paused ? 'paused' : row.differing_arcs ? `${plural(row.differing_arcs, 'arc')} out of sync` : 'in sync'}</Sign>) },
             { name: 'Rounds', number: true, cell: (row) => count(row.rounds_total) },
             { name: 'Keys repaired', number: true, cell: (row) => count(row.keys_repaired_total) },
             { name: 'Oldest missing', number: true, cell: (row) => (row.oldest_missing_seconds ? duration(row.oldest_missing_seconds) : unknown) },

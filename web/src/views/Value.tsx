@@ -6,6 +6,7 @@ import type { KeyName } from '../api/types';
 import { read, readExactly, remove, write, type Attributes, type Found, type Version } from '../api/values';
 import { keyText, utf8, type Bytes } from '../model/bytes';
 import { bytes, clock, version as versionText } from '../model/format';
+import { writerOf } from '../model/regions';
 import { operands } from '../model/shell';
 import { differing, editableText, hex, indented, isText, lookOf, type Look } from '../model/value';
 import { Act, Command, Panel, Refusal, Sign, Switch } from '../parts/basic';
@@ -14,6 +15,7 @@ import { may, mayKey, token } from '../session';
 import { Counter } from './typed/Counter';
 import { Document } from './typed/Document';
 import { Members } from './typed/Members';
+import { useRing } from './useRing';
 import { ValueEditor, type Draft } from './ValueEditor';
 
 const typedViews = new Map([['document', Document], ['counter', Counter], ['set', Members]]);
@@ -69,6 +71,7 @@ function Shown({ name, version }: { name: KeyName; version: Version }) {
 type Choose = (version: Version) => Promise<void>;
 
 function Siblings({ versions, writable, onKeep, onMerge }: { versions: Version[]; writable: boolean; onKeep: Choose; onMerge: Choose }) {
+  const nodes = useRing()?.nodes ?? [];
   const texts = versions.map((version) => textOf(version));
   return (
     <>
@@ -76,7 +79,7 @@ function Siblings({ versions, writable, onKeep, onMerge }: { versions: Version[]
       <div class="siblings">
         {versions.map((version, i) => (
           <article key={version.etag} aria-label={`Sibling ${i + 1}`}>
-            <header><b>{clock(version.modified)}</b> <code>{versionText(version.etag)}</code></header>
+            <header><b>{clock(version.modified)}</b> <span title={`Version ${versionText(version.etag)}`}>via {writerOf(version.etag, nodes)}</span></header>
             <pre tabIndex={0} role="group" aria-label={`Value ${i + 1}`}>
               {differing(texts[i], texts.filter((_, other) => other !== i)).map(({ line, own }, row) => <span key={row} class={own ? 'own' : ''}>{line || ' '}</span>)}
             </pre>

@@ -95,6 +95,8 @@ enum class Feature : std::uint8_t {
   partitioned_tables,
   /// Arc streams keep their dots out of the arc clock, are filtered and carry the dot log.
   range_streams,
+  /// Nodes keep a copy of each JWT issuer's keys on disk.
+  stored_jwt_keys,
   /// The record of a keyed write holds its client's session, and an entry holds a horizon.
   write_sessions,
 };
@@ -138,6 +140,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::identity_v5:
     case Feature::partitioned_tables:
     case Feature::range_streams:
+    case Feature::stored_jwt_keys:
     case Feature::write_sessions:
       return 4;
   }

@@ -135,11 +135,10 @@ void log_jwks(const security::IssuerSettings& issuer, const security::KeySet& se
 
 security::JwksKeeper::Parts jwks_parts(const NodeAccess::Parts& parts, const NodeConfig& config,
                                        security::AccessControl& access) {
-  constexpr std::uint32_t cache_feature_level = 4;
   return {access.identity,
           parts.loop.clock(),
           security::JwksCache(parts.world.files(), config.directory + "/jwks"),
-          [&access] { return access.state()->feature_level >= cache_feature_level; },
+          [&access] { return supports(access.state()->feature_level, Feature::stored_jwt_keys); },
           [&world = parts.world] { return world.make_lane("jwks"); },
           log_jwks,
           [](const Error& error) {

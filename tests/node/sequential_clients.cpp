@@ -137,7 +137,8 @@ class SequentialClients::Clients {
         .idempotency_key = sent.idempotency_key,
         .scope = key.history.writes[index].attempts.back().scope.scope,
         .attempt = attempt_number(key.history.writes[index].attempts.size())};
-    if (value.empty()) return cluster_.remove(at, {name, sent.context, quorums.w, {}, terms}, timeout);
+    if (value.empty())
+      return cluster_.remove(at, {name, sent.context, quorums.w, {}, terms}, timeout);
     return cluster_.put(
         at,
         {name, SharedBytes(std::string(value)), "text/plain", sent.context, quorums.w, {}, terms},

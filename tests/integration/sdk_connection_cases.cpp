@@ -9,7 +9,6 @@
 #include <filesystem>
 #include <future>
 #include <optional>
-#include <thread>
 #include <vector>
 
 namespace ouro::sdk::sdk_connection_cases {
@@ -55,7 +54,7 @@ TEST_CASE("a full client times out unsent, but serves watches and renewals", "[c
   auto held = std::async(std::launch::async, [&client] {
     return verdict(client.with_timeout(5s).bucket("eventual").get("held"));
   });
-  while (seen().starts_with("0 ")) std::this_thread::sleep_for(10ms);
+  while (seen().starts_with("0 ")) held.wait_for(10ms);
   CHECK(verdict(client.with_timeout(50ms).bucket("eventual").put("queued", "v")) ==
         "not applied: queue_timeout");
   CHECK(verdict(lease.renew()) == "ok");

@@ -1,7 +1,6 @@
-// Transport's calls for requests that need not be safe to repeat: one attempt on each node, and the
-// probes that tell a node that hangs from a request that takes long.
+#include "client/sdk/failover.hpp"
+
 #include "client/answer.hpp"
-#include "client/sdk/transport.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -10,7 +9,8 @@
 namespace ouro::sdk {
 namespace {
 
-constexpr Milliseconds response_grace = std::chrono::seconds(2);
+using Liveness = Transport::Liveness;
+
 /// The silence of an attempt after which its node is probed.
 constexpr Milliseconds probe_interval = std::chrono::seconds(1);
 
@@ -31,64 +31,39 @@ void keep_failure(std::optional<Result<client::Answer>>& kept, Result<client::An
   if (!kept || unreachable(*kept) || !unreachable(latest)) kept = std::move(latest);
 }
 
-Result<client::Answer> Transport::try_node(const client::Endpoint& node, const Request& request) {
-  const Milliseconds timeout = request.timeout.value_or(timeout_) + response_grace;
-  Result<net::HttpClientResponse> response =
-      attempt(node, request, timeout, request.reconnect).response;
-  if (!response) return response.error();
-  return client::read_answer(*std::move(response));
-}
-
-Transport::Liveness Transport::probe(const client::Endpoint& node, Milliseconds timeout,
-                                     const std::function<bool()>& cancelled) {
-  net::HttpClientRequest http = request_to(node);
-  http.target = "/livez";
-  http.timeout = timeout;
-  http.cancelled = cancelled;
-  const TimePoint start = std::chrono::steady_clock::now();
-  NodePool::Connection connection = shared_->pool.take_connection(node, false);
-  if (connection.http->send(http)) {
-    shared_->pool.return_connection(node, std::move(connection));
-    return Liveness::responds;
-  }
-  // By the time, because a connection attempt that times out has the error of a refused one.
-  const bool timed_out = std::chrono::steady_clock::now() - start >= timeout * 9 / 10;
-  return timed_out ? Liveness::hangs : Liveness::fails;
-}
-
-Result<client::Answer> Transport::try_unless_hung(const client::Endpoint& node, Request request) {
+Result<client::Answer> Failover::try_unless_hung(const client::Endpoint& node, Request request) {
   const std::function<bool()> cancelled = std::move(request.cancelled);
   const auto is_alternative = [&](const client::Endpoint& other) {
     return other.url() != node.url() &&
-           probe(other, probe_timeout, cancelled) == Liveness::responds;
+           transport_.probe(other, Transport::probe_timeout, cancelled) == Liveness::responds;
   };
   TimePoint next_probe = std::chrono::steady_clock::now() + probe_interval * 9 / 10;
   bool hung = false;
   request.cancelled = [&] {
     if (hung || (cancelled && cancelled())) return true;
     if (std::chrono::steady_clock::now() < next_probe) return false;
-    hung = probe(node, probe_timeout, cancelled) == Liveness::hangs &&
-           std::ranges::any_of(shared_->pool.failover_order(0), is_alternative);
+    hung = transport_.probe(node, Transport::probe_timeout, cancelled) == Liveness::hangs &&
+           std::ranges::any_of(pool_.failover_order(0), is_alternative);
     next_probe = std::chrono::steady_clock::now() + probe_interval;
     return hung || (cancelled && cancelled());
   };
-  Result<client::Answer> answer = try_node(node, request);
+  Result<client::Answer> answer = transport_.try_node(node, request);
   if (answer || !hung || answer.error().code == ErrorCode::unreachable) return answer;
   return Error{ErrorCode::timeout, node.url() + " stopped responding"};
 }
 
-Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t first) {
+Result<client::Answer> Failover::run(const Request& request, std::size_t first) {
   struct Candidate {
     client::Endpoint node;
     bool hung_before = false;
   };
   std::deque<Candidate> candidates;
-  for (client::Endpoint& node : shared_->pool.failover_order(first))
+  for (client::Endpoint& node : pool_.failover_order(first))
     candidates.push_back({std::move(node)});
   const bool has_choice = candidates.size() > 1;
   const bool reads = request.method == "GET" || request.only_reads;
   const bool repeatable = reads || !request.idempotency_key.empty();
-  const Milliseconds patience = request.timeout.value_or(timeout_) + response_grace;
+  const Milliseconds patience = transport_.timeout_with_grace(request);
   std::optional<Result<client::Answer>> failure, unknown;
   bool any_responded = false;
   for (; !candidates.empty(); candidates.pop_front()) {
@@ -96,8 +71,9 @@ Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t 
     // If no node responds, those that seemed to hang get the whole timeout: they may only be slow.
     if (hung_before && any_responded) break;
     if (has_choice && !reads &&
-        probe(node, hung_before ? patience : probe_timeout, request.cancelled) == Liveness::hangs) {
-      shared_->pool.report_responsive(node, false);
+        transport_.probe(node, hung_before ? patience : Transport::probe_timeout,
+                         request.cancelled) == Liveness::hangs) {
+      pool_.report_responsive(node, false);
       keep_failure(failure, Error{ErrorCode::unreachable,
                                   node.url() + " does not respond; the request was not sent"});
       if (!hung_before) candidates.push_back({node, true});
@@ -105,8 +81,8 @@ Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t 
     }
     const bool may_leave = has_choice && (repeatable || request.caller_retries);
     Result<client::Answer> answer =
-        may_leave ? try_unless_hung(node, request) : try_node(node, request);
-    shared_->pool.report_responsive(node, answer.has_value());
+        may_leave ? try_unless_hung(node, request) : transport_.try_node(node, request);
+    pool_.report_responsive(node, answer.has_value());
     any_responded = any_responded || answer.has_value();
     if (answer && answer->ok()) return answer;
     const bool in_doubt = !reads && may_have_applied(answer);

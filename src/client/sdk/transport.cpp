@@ -2,6 +2,8 @@
 
 #include "base/base64.hpp"
 #include "base/text.hpp"
+#include "client/answer.hpp"
+#include "client/sdk/failover.hpp"
 #include "client/sdk/json_codec.hpp"
 #include "client/sdk/target.hpp"
 #include "net/os/system_random.hpp"
@@ -193,6 +195,39 @@ net::HttpClientRequest Transport::request_to(const client::Endpoint& node) const
   if (node.tls)
     http.tls = net::HttpClientTls{options().ca_file, options().cert_file, options().key_file};
   return http;
+}
+
+Milliseconds Transport::timeout_with_grace(const Request& request) const {
+  constexpr Milliseconds response_grace = std::chrono::seconds(2);
+  return request.timeout.value_or(timeout_) + response_grace;
+}
+
+Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t first) {
+  return Failover(*this, shared_->pool).run(request, first);
+}
+
+Result<client::Answer> Transport::try_node(const client::Endpoint& node, const Request& request) {
+  Result<net::HttpClientResponse> response =
+      attempt(node, request, timeout_with_grace(request), request.reconnect).response;
+  if (!response) return response.error();
+  return client::read_answer(*std::move(response));
+}
+
+Transport::Liveness Transport::probe(const client::Endpoint& node, Milliseconds timeout,
+                                     const std::function<bool()>& cancelled) {
+  net::HttpClientRequest http = request_to(node);
+  http.target = "/livez";
+  http.timeout = timeout;
+  http.cancelled = cancelled;
+  const TimePoint start = std::chrono::steady_clock::now();
+  NodePool::Connection connection = shared_->pool.take_connection(node, false);
+  if (connection.http->send(http)) {
+    shared_->pool.return_connection(node, std::move(connection));
+    return Liveness::responds;
+  }
+  // By the time, because a connection attempt that times out has the error of a refused one.
+  const bool timed_out = std::chrono::steady_clock::now() - start >= timeout * 9 / 10;
+  return timed_out ? Liveness::hangs : Liveness::fails;
 }
 
 void Transport::report_failure(const client::Endpoint& node, const Failure& failure) {

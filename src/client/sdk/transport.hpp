@@ -93,6 +93,7 @@ class Transport {
   /// One attempt. It lasts up to two seconds longer than the request's timeout, so that the node's
   /// deadline passes first. The errors are those of net::HttpClient.
   Result<client::Answer> try_node(const client::Endpoint& node, const Request& request);
+  Milliseconds timeout_with_grace(const Request& request) const;
   /// Fails over without a pause: at most one such attempt on each of nodes(), beginning at index
   /// `first`. Nodes that gave no response last time come last. If all fail, returns what
   /// keep_failure() kept.
@@ -147,8 +148,6 @@ class Transport {
   /// Waits for the request's turn. Nothing if the deadline passes first.
   std::optional<Limiter::Permit> admit(const Request& request, TimePoint deadline);
   net::HttpClientRequest request_to(const client::Endpoint& node) const;
-  /// try_node(), which ends with a timeout once `node` hangs while another one responds.
-  Result<client::Answer> try_unless_hung(const client::Endpoint& node, Request request);
   /// Sends `http` with the current token, and once more if there is an alternative to a rejected
   /// one.
   Result<net::HttpClientResponse> send_with_token(net::HttpClient& connection,

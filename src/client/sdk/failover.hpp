@@ -1,0 +1,27 @@
+// Failover for requests that need not be safe to repeat.
+#pragma once
+
+#include "client/sdk/node_pool.hpp"
+#include "client/sdk/transport.hpp"
+
+#include <cstddef>
+
+namespace ouro::sdk {
+
+/// Implements Transport::try_nodes(): one attempt on each node, with probes that tell a node that
+/// hangs from a request that takes long. It lives for one call.
+class Failover {
+ public:
+  Failover(Transport& transport, NodePool& pool) : transport_(transport), pool_(pool) {}
+
+  Result<client::Answer> run(const Request& request, std::size_t first);
+
+ private:
+  /// One attempt, which ends with a timeout once `node` hangs while another one responds.
+  Result<client::Answer> try_unless_hung(const client::Endpoint& node, Request request);
+
+  Transport& transport_;
+  NodePool& pool_;
+};
+
+}  // namespace ouro::sdk

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 
 #include <cerrno>
+#include <cstdint>
 #include <utility>
 
 namespace ouro::net {
@@ -22,6 +23,9 @@ using tcp = asio::ip::tcp;
 
 /// Connections over the bound that get a proper answer at the same time; more are just closed.
 constexpr std::size_t refusals_max = 64;
+/// Connections that are accepted in one turn of the loop. A turn of a busy loop is long, and with
+/// one per turn a new client would wait that long for each client before it.
+constexpr std::size_t accepts_per_turn = 1024;
 
 Error listen_error(const HttpServerOptions& options, std::string_view step,
                    const error_code& error) {
@@ -132,15 +136,18 @@ class HttpServer::Impl : public std::enable_shared_from_this<HttpServer::Impl> {
             return;
           }
           self->admit(std::move(socket));
+          self->admit_waiting(accepts_per_turn - 1);
           self->accept();
         });
   }
 
   /// Who has connected already would be turned away by the system together with the listener.
-  void admit_all() {
+  void admit_all() { admit_waiting(SIZE_MAX); }
+
+  void admit_waiting(std::size_t most) {
     error_code error;
     acceptor_.non_blocking(true, error);
-    while (!error) {
+    for (; !error && most > 0; --most) {
       tcp::socket socket(acceptor_.get_executor());
       acceptor_.accept(socket, error);
       if (!error) admit(std::move(socket));

@@ -1,6 +1,9 @@
 #include "tests/net/http_fixture.hpp"
 #include "tests/support/catch.hpp"
 
+#include <deque>
+#include <functional>
+#include <future>
 #include <string>
 
 namespace http_server_test {
@@ -31,6 +34,22 @@ TEST_CASE("one connection serves many requests") {
   std::size_t connections = 0;
   fixture.on_loop([&] { connections = fixture.server().connection_count(); });
   CHECK(connections == 1);
+}
+
+TEST_CASE("clients that connect while the loop is busy are accepted together") {
+  Fixture fixture;
+  std::deque<Raw> clients;
+  std::promise<std::size_t> accepted;
+  std::function<void(int)> count_after = [&](int turns) {
+    if (turns == 0) return accepted.set_value(fixture.server().connection_count());
+    asio::post(fixture.loop(), [&count_after, turns] { count_after(turns - 1); });
+  };
+  fixture.on_loop([&] {
+    for (int i = 0; i < 100; ++i) clients.emplace_back(fixture.port());
+    count_after(10);
+  });
+  CHECK(accepted.get_future().get() == 100);
+  fixture.on_loop([] {});  // until count_after() has returned
 }
 
 TEST_CASE("pipelined requests are answered in order and in one write") {

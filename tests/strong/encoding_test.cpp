@@ -39,8 +39,9 @@ TEST_CASE("a row or request has format 2 only if it uses one of its members") {
   CHECK(hex(to_bytes(state)) == "80000102030405010607080901010a");
   CHECK(from_bytes<StateRow>(SharedBytes(to_bytes(state))).value().anchor.boot_origin == 9);
   CHECK(format_of_state_row(to_bytes(state)) == 1);
-  CHECK(hex(to_bytes(HoldRow{{1, 2, 3, 4}, 5, {{}, "", {{{"A", "B"}, true, false}}}})) ==
-        "80000102030405000001014101420100");
+  CHECK(
+      hex(to_bytes(HoldRow{{1, 2, 3, 4}, 5, {{}, "", {{{"A", "B"}, true, RangeDetail::keys}}}})) ==
+      "80000102030405000001014101420100");
   CHECK(hex(to_bytes(ValueRow{1, {{"t", SharedBytes(std::string("v"))}}})) == "010101740176");
 
   Txn txn = txn_of({put_op("key", "value")});

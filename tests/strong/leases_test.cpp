@@ -222,6 +222,32 @@ TEST_CASE("once a lease has ended no request sees its keys, although their rows 
   CHECK(events.groups[0].events[0].etag == 0);
 }
 
+TEST_CASE("the rows of ended leases neither fill a range nor hide its other keys", "[existence]") {
+  FakeBucket bucket(2, false, {.feature_level = 4});
+  std::vector<std::string> keys;
+  for (unsigned i = 0; i <= 2 * existence_keys_max; ++i) keys.push_back(bucket.key_in(1, i));
+  std::ranges::sort(keys);
+  bool share_a_lease = false;
+  SECTION("many keys of one lease") { share_a_lease = true; }
+  SECTION("more leases than a shard returns") { share_a_lease = false; }
+  const Revision shared = grant(bucket, 1);
+  for (std::size_t i = 0; i + 1 < keys.size(); ++i)
+    bucket.start(leased_put(keys[i], share_a_lease ? shared : grant(bucket, 1)));
+  const Txn any{.compare = {{.range = TxnRange()}}};
+  CHECK(got<TxnResult>(bucket.start(any)).succeeded);
+  bucket.delays = delays_collection;
+  bucket.advance(1100ms);
+  if (share_a_lease) CHECK(!got<TxnResult>(bucket.start(any)).succeeded);
+  bucket.start(txn_of({put_op(keys.back(), "kept")}));
+  if (share_a_lease)
+    CHECK(got<TxnResult>(bucket.start(any)).succeeded);
+  else
+    CHECK(state_of(bucket.start(any)) == "key_busy");
+  bucket.delays = nullptr;
+  bucket.advance(10s);
+  CHECK(got<TxnResult>(bucket.start(any)).succeeded);
+}
+
 TEST_CASE("the rows of an ended lease do not cost another key its value", "[lease_values]") {
   FakeBucket bucket(2);
   const Revision lease = grant(bucket, 1);

@@ -116,6 +116,30 @@ TEST_CASE("ranges with too many keys fail the transaction, and nothing is delete
   CHECK(bucket.quiescent());
 }
 
+Compare any_in(std::string prefix) { return {.range = TxnRange{std::move(prefix)}}; }
+
+TEST_CASE("whether a range has a key is known for any size, from level 4", "[existence]") {
+  for (const unsigned shards : {1, 3}) {
+    CAPTURE(shards);
+    FakeBucket bucket(shards);
+    fill(bucket, txn_range_keys_max + 1);
+    bucket.start(txn_of({put_op("q/1", "1"), put_op("q/2", "2")}));
+    Txn reading{.compare = {any_in("p/"), any_in("none/"), any_in("q/")},
+                .otherwise = {get_all({"q/"})}};
+    CHECK(state_of(bucket.start(reading)) == "txn_too_large");
+    bucket.around.feature_level = 4;
+    const TxnResult result = got<TxnResult>(bucket.start(reading));
+    CHECK(result.compared == std::vector<bool>{true, false, true});
+    CHECK(contents(result.results.at(0)) == "q/1=1 q/2=2 ");
+    const Txn writing{.compare = {any_in("p/")}, .then = {put_op("seen", "yes")}};
+    CHECK(got<TxnResult>(bucket.start(writing)).succeeded);
+    CHECK(bucket.read("seen") == "yes");
+    reading.otherwise = {remove_all({"p/"})};
+    CHECK(state_of(bucket.start(reading)) == "txn_too_large");
+    CHECK(bucket.quiescent());
+  }
+}
+
 TEST_CASE("a range is rejected where it has no meaning") {
   Txn txn = txn_of({get_all({})});
   CHECK(!check_txn(txn));

@@ -81,7 +81,8 @@ void Coordinator::read_home(const UniqueId& id) {
 void Coordinator::gathered(const UniqueId& id, ShardRead read) {
   Attempt& attempt = running_.at(id);
   attempt.reads.push_back(std::move(read));
-  if (!is_conclusive(attempt.reads) && attempt.reads.size() < attempt.plan.shards.size())
+  if (!is_conclusive(attempt.plan, attempt.reads) &&
+      attempt.reads.size() < attempt.plan.shards.size())
     return prepare_next(attempt);
   std::vector<Revision> leases = leases_of(attempt);
   if (term_.shard() == 0 || leases.empty()) return decide(take(id));
@@ -90,7 +91,7 @@ void Coordinator::gathered(const UniqueId& id, ShardRead read) {
 
 std::vector<Revision> Coordinator::leases_of(const Attempt& attempt) const {
   if (attempt.done || !term_.journal.extended()) return {};
-  return leases_named_by(attempt.reads);
+  return leases_named_by(attempt.plan, attempt.reads);
 }
 
 void Coordinator::ask_for_leases(Attempt& attempt, std::vector<Revision> leases) {

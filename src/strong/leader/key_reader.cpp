@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace ouro::strong {
@@ -20,9 +21,26 @@ KeyState key_state_of(KeyRow row, bool with_value, std::uint64_t& wanted_size) {
   return {std::move(row), size};
 }
 
+using FoundKeys = std::map<std::string, KeyState, std::less<>>;
+
+/// Adds the keys that RangeDetail::existence asks for.
+Status scan_for_existence(const Rows& rows, const KeyRange& range, FoundKeys& found) {
+  std::set<Revision> leases;
+  const auto visit = [&](std::string_view row_name, const SharedBytes& stored) {
+    std::optional<KeyRow> row = from_bytes<KeyRow>(stored);
+    if (!row) return ScanStep::corrupt;
+    const Revision lease = row->lease;
+    if (!leases.insert(lease).second) return ScanStep::next;
+    std::uint64_t wanted_size = 0;
+    found.emplace(row_name.substr(1), key_state_of(std::move(*row), false, wanted_size));
+    return lease == 0 || leases.size() == existence_keys_max ? ScanStep::stop : ScanStep::next;
+  };
+  return scan_rows(rows, rows_of(range), nullptr, visit);
+}
+
 /// Stops once the keys exceed the limits of a transaction.
 Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& reads) {
-  std::map<std::string, KeyState, std::less<>> found;
+  FoundKeys found;
   std::uint64_t wanted_size = 0, key_bytes = 0;
   const auto visit = [&](std::string_view row_name, const SharedBytes& stored) {
     const std::string_view key = row_name.substr(1);
@@ -37,9 +55,17 @@ Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& read
     key_bytes += key.size();
     return ScanStep::next;
   };
-  for (const NamedRange& named : reads.ranges)
+  for (const NamedRange& named : reads.ranges) {
+    if (named.detail == RangeDetail::existence) continue;
     if (const Status scanned = scan_rows(rows, rows_of(named.range), nullptr, visit); !scanned)
       return scanned.error();
+  }
+  // Last, because their keys have no values and do not count toward the limits.
+  for (const NamedRange& named : reads.ranges) {
+    if (named.detail != RangeDetail::existence) continue;
+    if (const Status scanned = scan_for_existence(rows, named.range, found); !scanned)
+      return scanned.error();
+  }
   std::vector<RangedKey> ranged;
   ranged.reserve(found.size());
   for (auto& [key, state] : found) ranged.push_back({key, std::move(state)});

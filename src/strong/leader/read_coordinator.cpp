@@ -57,7 +57,8 @@ void ReadCoordinator::hold_next(const Shared& reading) {
       return give_up(reading, participant_failure(next.shard, std::move(response)));
     reading->reads.push_back(std::move(held->read));
     reading->held.push_back({held->hold, held->position});
-    if (reading->held.size() < reading->plan.shards.size() && !is_conclusive(reading->reads))
+    if (reading->held.size() < reading->plan.shards.size() &&
+        !is_conclusive(reading->plan, reading->reads))
       return hold_next(reading);
     ask_for_leases(reading);
   };
@@ -67,7 +68,7 @@ void ReadCoordinator::hold_next(const Shared& reading) {
 }
 
 void ReadCoordinator::ask_for_leases(const Shared& reading) {
-  const EndedCall request{leases_named_by(reading->reads), reading->range};
+  const EndedCall request{leases_named_by(reading->plan, reading->reads), reading->range};
   if (!term_.journal.extended() || (request.leases.empty() && !request.range))
     return release_all(reading);
   // If this very term holds shard 0, the release of that hold confirms what it knows.

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -59,11 +60,14 @@ bool passes(const Compare& compare, const RangeResult& range) {
   return equal == (compare.op == Compare::Op::equal);
 }
 
-bool exceeds_range_limits(std::span<const ShardRead> reads) {
+bool exceeds_range_limits(const TxnPlan& plan, std::span<const ShardRead> reads) {
   std::size_t keys = 0, bytes = 0;
-  for (const ShardRead& read : reads) {
-    keys += read.ranged.size();
-    for (const RangedKey& each : read.ranged) bytes += each.key.size();
+  for (std::size_t part = 0; part < reads.size(); ++part) {
+    for (const RangedKey& each : reads[part].ranged) {
+      if (!plan.shards[part].reads.is_enumerated(each.key)) continue;
+      ++keys;
+      bytes += each.key.size();
+    }
   }
   return keys > txn_range_keys_max || bytes > txn_range_key_bytes_max;
 }
@@ -97,7 +101,7 @@ Failure located(Failure failure, std::string_view item, std::size_t index) {
 class TxnRun {
  public:
   TxnRun(const TxnPlan& plan, std::span<const ShardRead> reads, const Environment& environment)
-      : reads_(reads), environment_(environment) {
+      : plan_(plan), reads_(reads), environment_(environment) {
     for (std::size_t part = 0; part < reads.size(); ++part) {
       const ReadSet& named = plan.shards[part].reads;
       for (std::size_t at = 0; at < named.keys.size(); ++at)
@@ -112,7 +116,7 @@ class TxnRun {
     if (auto failure = check_preconditions(txn)) return std::move(*failure);
     TxnResult result;
     for (const Compare& compare : txn.compare) {
-      const Outcome<bool> passed = compare.range ? passes(compare, summarize(*compare.range))
+      const Outcome<bool> passed = compare.range ? compare_range(compare, *compare.range)
                                                  : passes(compare, slots_.at(compare.key).row);
       if (!passed) return located(passed.error(), "compare", result.compared.size());
       result.compared.push_back(*passed);
@@ -177,6 +181,30 @@ class TxnRun {
     return summary;
   }
 
+  Outcome<bool> compare_range(const Compare& compare, const TxnRange& range) {
+    const RangeResult summary = summarize(range);
+    if (summary.count == 0 && compare.target == Compare::Target::exists &&
+        may_hide_keys(keys_of(range)))
+      return Failure{FailureCode::key_busy,
+                     "the range begins with the keys of many ended leases; retry once they have "
+                     "been removed"};
+    return passes(compare, summary);
+  }
+
+  /// Whether a shard may have stopped reading the range at existence_keys_max.
+  bool may_hide_keys(const KeyRange& range) const {
+    for (std::size_t part = 0; part < reads_.size(); ++part) {
+      std::set<Revision> leases;
+      bool sampled = false;
+      for (const RangedKey& each : reads_[part].ranged)
+        if (range.contains(each.key)) leases.insert(each.state.row.lease);
+      for (const NamedRange& named : plan_.shards[part].reads.ranges)
+        sampled = sampled || named.detail == RangeDetail::existence;
+      if (sampled && leases.size() >= existence_keys_max) return true;
+    }
+    return false;
+  }
+
   Value value_in(const Slot& slot) const {
     Value value = value_of(slot.row, reads_[slot.part].time);
     if (slot.ttl_ms != 0) value.ttl_ms = slot.ttl_ms;
@@ -203,7 +231,7 @@ class TxnRun {
   }
 
   std::optional<Failure> check_preconditions(const Txn& txn) const {
-    if (exceeds_range_limits(reads_))
+    if (exceeds_range_limits(plan_, reads_))
       return Failure{FailureCode::txn_too_large,
                      "the ranges of the transaction have more than " +
                          std::to_string(txn_range_keys_max) + " keys, or more than " +
@@ -320,6 +348,7 @@ class TxnRun {
     }
   }
 
+  const TxnPlan& plan_;
   std::span<const ShardRead> reads_;
   const Environment& environment_;
   Slots slots_;
@@ -353,13 +382,13 @@ bool Evaluation::has_effect() const {
   return !detached.empty() || std::ranges::any_of(parts, &Part::has_effect);
 }
 
-bool is_conclusive(std::span<const ShardRead> reads) {
-  return reads.back().receipt || exceeds_range_limits(reads);
+bool is_conclusive(const TxnPlan& plan, std::span<const ShardRead> reads) {
+  return reads.back().receipt || exceeds_range_limits(plan, reads);
 }
 
-std::vector<Revision> leases_named_by(std::span<const ShardRead> reads) {
+std::vector<Revision> leases_named_by(const TxnPlan& plan, std::span<const ShardRead> reads) {
   std::vector<Revision> leases;
-  if (is_conclusive(reads)) return leases;
+  if (is_conclusive(plan, reads)) return leases;
   for (const ShardRead& read : reads) {
     for (const KeyState& state : read.keys)
       if (state.row.lease != 0) leases.push_back(state.row.lease);
@@ -383,6 +412,8 @@ Evaluation evaluate(const Txn& txn, const TxnPlan& plan, std::span<const ShardRe
     evaluation.outcome = std::move(*outcome);
   else
     evaluation.outcome = outcome.error();
+  // A receipt would give the same failure to the retry.
+  if (!outcome && outcome.error().code == FailureCode::key_busy) return evaluation;
   for (std::size_t part = 0; part < reads.size(); ++part) {
     const std::string& id = plan.shards[part].reads.receipt;
     if (id.empty()) continue;

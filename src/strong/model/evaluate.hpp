@@ -43,10 +43,10 @@ struct Evaluation {
 
 /// Whether the outcome is known without the remaining shards: `reads` has a receipt, or its ranges
 /// have too many keys.
-bool is_conclusive(std::span<const ShardRead> reads);
+bool is_conclusive(const TxnPlan& plan, std::span<const ShardRead> reads);
 
 /// The leases that the rows name, ascending. None if is_conclusive().
-std::vector<Revision> leases_named_by(std::span<const ShardRead> reads);
+std::vector<Revision> leases_named_by(const TxnPlan& plan, std::span<const ShardRead> reads);
 
 /// `reads` has an element for each shard of the plan, or is_conclusive(). An existing receipt is
 /// replayed. Otherwise the outcome is added as a receipt, if the plan has one.

@@ -14,6 +14,7 @@ constexpr bool is_known(FailureCode code) {
 constexpr bool is_known(Compare::Target target) { return target <= Compare::Target::count; }
 constexpr bool is_known(Compare::Op op) { return op <= Compare::Op::greater_equal; }
 constexpr bool is_known(Operation::Kind kind) { return kind <= Operation::Kind::remove; }
+constexpr bool is_known(RangeDetail detail) { return detail <= RangeDetail::existence; }
 constexpr bool is_known(LeaseCall::Action action) { return action <= LeaseCall::Action::revoke; }
 
 // What clients send and receive.
@@ -67,7 +68,7 @@ void fields(auto& io, KeyRow& v) {
 }
 void fields(auto& io, ReceiptRow& v) { io(v.fingerprint, v.outcome); }
 void fields(auto& io, NamedKey& v) { io(v.key, v.exclusive, v.with_value); }
-void fields(auto& io, NamedRange& v) { io(v.range, v.exclusive, v.with_values); }
+void fields(auto& io, NamedRange& v) { io(v.range, v.exclusive, v.detail); }
 void fields(auto& io, ReadSet& v) {
   io(v.keys, v.receipt);
   io.added(v.ranges);

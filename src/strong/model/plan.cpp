@@ -84,17 +84,22 @@ std::optional<Failure> check_operation(const Operation& operation) {
 struct RangeUse {
   const TxnRange* range = nullptr;
   bool exclusive = false;
-  bool with_values = false;
+  RangeDetail detail = RangeDetail::keys;
 };
 
-std::vector<RangeUse> ranges_of(const Txn& txn) {
+std::vector<RangeUse> ranges_of(const Txn& txn, bool reads_existence = false) {
   std::vector<RangeUse> uses;
-  for (const Compare& compare : txn.compare)
-    if (compare.range) uses.push_back({&*compare.range});
+  for (const Compare& compare : txn.compare) {
+    const bool probes = reads_existence && compare.target == Compare::Target::exists;
+    if (compare.range)
+      uses.push_back({&*compare.range, false, probes ? RangeDetail::existence : RangeDetail::keys});
+  }
   for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
     for (const Operation& operation : *branch) {
       const bool gets = operation.kind == Operation::Kind::get;
-      if (operation.range) uses.push_back({&*operation.range, !gets, gets && !operation.keys_only});
+      const RangeDetail detail =
+          gets && !operation.keys_only ? RangeDetail::values : RangeDetail::keys;
+      if (operation.range) uses.push_back({&*operation.range, !gets, detail});
     }
   }
   return uses;
@@ -109,12 +114,13 @@ ReadSet& reads_in(TxnPlan& plan, std::uint32_t shard) {
 }
 
 void plan_range(const RangeUse& use, const KeyLayout& layout, TxnPlan& plan) {
-  const NamedRange named{keys_of(*use.range), use.exclusive, use.with_values};
+  const NamedRange named{keys_of(*use.range), use.exclusive, use.detail};
   for (const std::uint32_t shard : layout.shards_of(use.range->prefix)) {
     ReadSet& reads = reads_in(plan, shard);
     reads.ranges.push_back(named);
     for (NamedKey& key : reads.keys)
-      key.with_value = key.with_value || (named.with_values && named.range.contains(key.key));
+      key.with_value =
+          key.with_value || (use.detail == RangeDetail::values && named.range.contains(key.key));
   }
 }
 
@@ -246,7 +252,7 @@ std::uint32_t home_of(const Txn& txn, const KeyLayout& layout) {
   return home;
 }
 
-TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout) {
+TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence) {
   std::vector<NamedKey> keys;
   keys.reserve(txn.compare.size() + txn.then.size() + txn.otherwise.size());
   for (const Compare& compare : txn.compare) {
@@ -263,7 +269,7 @@ TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout) {
     }
   }
   TxnPlan plan = plan_keys(std::move(keys), traits_of(txn), layout);
-  for (const RangeUse& use : ranges_of(txn)) plan_range(use, layout, plan);
+  for (const RangeUse& use : ranges_of(txn, reads_existence)) plan_range(use, layout, plan);
   if (plan.traits.writes && !txn.idempotency_key.empty()) {
     // Not at home: a request with the same keys but without a fence must find the same receipt.
     const ReadSet& home = plan.shards[0].reads;

@@ -59,8 +59,8 @@ struct TxnPlan {
   TxnTraits traits{};
 };
 
-/// Requires a valid transaction.
-TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout);
+/// Requires a valid transaction. `reads_existence`: the shards know RangeDetail::existence.
+TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence = false);
 
 /// The plan of a transaction over `keys`, which may repeat.
 TxnPlan plan_keys(std::vector<NamedKey> keys, TxnTraits traits, const KeyLayout& layout);

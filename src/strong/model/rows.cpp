@@ -42,7 +42,13 @@ KeyRange keys_of(const TxnRange& range) {
 
 bool ReadSet::wants_value_in_range(std::string_view key) const {
   return std::ranges::any_of(ranges, [key](const NamedRange& named) {
-    return named.with_values && named.range.contains(key);
+    return named.detail == RangeDetail::values && named.range.contains(key);
+  });
+}
+
+bool ReadSet::is_enumerated(std::string_view key) const {
+  return std::ranges::any_of(ranges, [key](const NamedRange& named) {
+    return named.detail != RangeDetail::existence && named.range.contains(key);
   });
 }
 

@@ -126,10 +126,21 @@ struct NamedKey {
 };
 
 /// A range that a transaction names.
+/// A shard returns at most this many keys for RangeDetail::existence.
+constexpr std::size_t existence_keys_max = 32;
+
+enum class RangeDetail : std::uint8_t {
+  keys,
+  values,
+  /// Only enough keys to show that one exists: the first of each lease, which may have ended, up to
+  /// the first without a lease. From feature level 4.
+  existence,
+};
+
 struct NamedRange {
   KeyRange range{};
   bool exclusive = false;
-  bool with_values = false;
+  RangeDetail detail = RangeDetail::keys;
 };
 
 /// What a transaction holds and reads in one shard.
@@ -139,6 +150,8 @@ struct ReadSet {
   std::vector<NamedRange> ranges{};  ///< They may overlap each other and the keys.
 
   bool wants_value_in_range(std::string_view key) const;
+  /// Whether the key is in a range of which all keys are read.
+  bool is_enumerated(std::string_view key) const;
 };
 
 /// The holds of a prepared attempt.

@@ -1,5 +1,6 @@
 #include "backup/http_cluster.hpp"
 
+#include "backup/environment.hpp"
 #include "client/sdk/transport.hpp"
 #include "runtime/url.hpp"
 
@@ -52,8 +53,10 @@ Result<T> parse_response(const Result<std::string>& response,
 
 class HttpCluster final : public Cluster {
  public:
-  HttpCluster(std::vector<client::Endpoint> nodes, const client::Credentials& credentials)
-      : in_flight_(nodes.size()), transport_(std::move(nodes), credentials) {}
+  HttpCluster(const client::Client& client, std::function<bool()> interrupted)
+      : in_flight_(client.transport().nodes().size()),
+        transport_(client.transport()),
+        interrupted_(std::move(interrupted)) {}
 
   Result<ClusterInfo> info() override {
     return parse_response<ClusterInfo>(send("GET", "/v1/backup"), [](const nlohmann::json& json) {
@@ -210,14 +213,17 @@ class HttpCluster final : public Cluster {
                          .target = target,
                          .body = std::string(body),
                          .only_reads = target.starts_with(scan_path),
+                         .caller_retries = true,
                          .sends_timeout = false,
-                         .timeout = cluster_request_timeout};
+                         .timeout = cluster_request_timeout,
+                         .cancelled = interrupted_};
     if (!body.empty()) request.headers.emplace_back("Content-Type", content_type);
     // A node reports the generation that a drop or a creation through it has produced. Another
     // node might still report the previous one.
     Result<client::Answer> answer = target.starts_with("/v1/backup/buckets/")
                                         ? transport_.try_nodes(request)
                                         : try_least_busy(request);
+    if (!answer && interrupted_()) return interruption();
     if (!answer && answer.error().code == ErrorCode::corruption)  // not a damaged backup
       return Error{ErrorCode::io, answer.error().message};
     if (!answer) return answer.error();
@@ -241,13 +247,14 @@ class HttpCluster final : public Cluster {
   std::mutex mutex_;                 // guards in_flight_
   std::vector<unsigned> in_flight_;  // by node
   sdk::Transport transport_;
+  const std::function<bool()> interrupted_;
 };
 
 }  // namespace
 
-std::unique_ptr<Cluster> make_http_cluster(std::vector<client::Endpoint> nodes,
-                                           const client::Credentials& credentials) {
-  return std::make_unique<HttpCluster>(std::move(nodes), credentials);
+std::unique_ptr<Cluster> make_http_cluster(const client::Client& client,
+                                           std::function<bool()> interrupted) {
+  return std::make_unique<HttpCluster>(client, std::move(interrupted));
 }
 
 }  // namespace ouro::backup

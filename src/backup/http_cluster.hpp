@@ -2,16 +2,16 @@
 #pragma once
 
 #include "backup/cluster.hpp"
-#include "client/credentials.hpp"
-#include "client/endpoint.hpp"
+#include "client/client.hpp"
 
+#include <functional>
 #include <memory>
-#include <vector>
 
 namespace ouro::backup {
 
-/// Parallel requests are spread over `nodes`, and fail over between them.
-std::unique_ptr<Cluster> make_http_cluster(std::vector<client::Endpoint> nodes,
-                                           const client::Credentials& credentials);
+/// Parallel requests are spread over the client's nodes, and fail over between them. Once
+/// `interrupted` returns true, they end within about a second; it is called on any thread.
+std::unique_ptr<Cluster> make_http_cluster(const client::Client& client,
+                                           std::function<bool()> interrupted);
 
 }  // namespace ouro::backup

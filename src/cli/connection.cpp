@@ -1,6 +1,7 @@
 #include "cli/connection.hpp"
 
 #include "cli/report.hpp"
+#include "client/sdk/transport.hpp"
 #include "cluster/state/rules.hpp"
 #include "net/os/secret_file.hpp"
 #include "net/os/this_process.hpp"
@@ -126,6 +127,20 @@ Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flag
   connection.nodes = *std::move(endpoints);
   if (by_default) connection.nodes.front().tls = has_tls_files;
   return connection;
+}
+
+std::string failover_key(const client::Client& client) {
+  return client.transport().nodes().size() > 1 ? sdk::new_idempotency_key() : "";
+}
+
+std::size_t move_hung_nodes_last(Connection& connection) {
+  std::vector<client::Endpoint>& nodes = connection.nodes;
+  if (nodes.size() == 1) return 1;
+  sdk::Transport transport(nodes, connection.credentials);
+  const auto hung = std::ranges::stable_partition(nodes, [&](const client::Endpoint& node) {
+    return transport.probe(node) != sdk::Transport::Liveness::hangs;
+  });
+  return nodes.size() - hung.size();
 }
 
 }  // namespace ouro::cli

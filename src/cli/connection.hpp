@@ -2,9 +2,11 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "client/client.hpp"
 #include "client/credentials.hpp"
 #include "client/endpoint.hpp"
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,5 +39,13 @@ struct Connection {
 /// which then never crosses a network in the clear unless the user wrote http://.
 /// Errors: invalid_argument, which never quotes a secret.
 Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flags);
+
+/// A new idempotency key, with which a write can be repeated on another node. Empty if the client
+/// has only one node: a key costs the cluster a read.
+std::string failover_key(const client::Client& client);
+
+/// Moves the nodes that hang to the end, and returns the number of the others. A single node is not
+/// probed. For commands that choose their nodes themselves.
+std::size_t move_hung_nodes_last(Connection& connection);
 
 }  // namespace ouro::cli

@@ -206,15 +206,23 @@ class HttpClientTest(unittest.TestCase):
                 named.requests.clear()
                 self.ouro(7, *command, stdin=RECORD, OURO_NODE=nodes, OURO_TOKEN=TOKEN)
                 self.assertGreaterEqual(len(named.requests), 4)
-                self.assertEqual({headers["Authorization"] for _, _, headers in named.requests}, {f"Bearer {TOKEN}"})
+                for _, path, headers in named.requests:
+                    self.assertEqual(headers["Authorization"], None if path == "/livez" else f"Bearer {TOKEN}")
                 self.assertNotIn("/v1/ring", [path for _, path, _ in named.requests])
                 self.assertEqual(member.requests, [])
 
-    def test_an_import_does_not_repeat_a_batch_whose_response_is_lost(self):
+    def test_an_import_repeats_a_batch_whose_response_is_lost_only_with_its_idempotency_key(self):
         first, second = self.server(), self.server()
         first.respond = lambda request: (200, {}, b"{}") if request.command == "GET" else None
+        self.ouro(6, "import", "-", "--node", first.address, stdin=RECORD)
+        self.assertEqual(batches(first), 1)
+        first.requests.clear()
+        second.respond = lambda _: full_problem(403, "forbidden")
         self.ouro(6, "import", "-", "--node", f"{first.address},{second.address}", stdin=RECORD)
-        self.assertEqual((batches(first), batches(second)), (1, 0))
+        keys = [headers["Idempotency-Key"] for _, path, headers in first.requests + second.requests
+                if path == "/v1/batch"]
+        self.assertEqual((batches(first), batches(second), len(set(keys) - {None})), (1, 1, 1))
+        self.assertEqual(keys[0], keys[1])
 
     def test_an_import_stops_at_a_read_only_node_as_a_put_does(self):
         first, second = self.server(), self.server()

@@ -2,6 +2,7 @@
 """`ouro lock`: mutual exclusion, signals, renewals and the loss of the lease."""
 import os
 import pathlib
+import pty
 import signal
 import socket
 import subprocess
@@ -13,6 +14,9 @@ from cluster import ClusterTest, has_open_files, wait_until
 SECONDS = 60
 # A command whose child ignores TERM. It writes the ids of both to the file "pids".
 STUBBORN = "(trap '' TERM; while :; do sleep 1; done) & echo $$ $! > pids.new; mv pids.new pids; wait"
+# Workers in the command's group, in a session of their own, and orphaned. Each ends once "done" exists.
+WORKER = "sh -c 'echo $$ >> pids; until [ -e done ]; do sleep 0.1; done'"
+WORKERS = f"{WORKER} & setsid {WORKER} & (setsid {WORKER} &); "
 
 
 class Relay:
@@ -61,12 +65,12 @@ class Lock(ClusterTest):
         self.folder = pathlib.Path(self.temporary) / self.name
         self.folder.mkdir()
 
-    def start(self, script, *options, nodes=None):
+    def start(self, script, *options, nodes=None, **more):
         ouro = str(pathlib.Path(cluster.OURO).resolve())
         process = subprocess.Popen(
             [ouro, "lock", "jobs", self.name, *options, "--", "sh", "-c", script], cwd=self.folder,
             env={**os.environ, "OURO": ouro, "OURO_NODE": nodes or self.address}, stdin=subprocess.DEVNULL,
-            preexec_fn=lambda: [signal.signal(each, signal.SIG_DFL) for each in (signal.SIGINT, signal.SIGHUP)])
+            preexec_fn=lambda: [signal.signal(each, signal.SIG_DFL) for each in (signal.SIGINT, signal.SIGHUP)], **more)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process
@@ -144,6 +148,65 @@ class Lock(ClusterTest):
             (self.folder / f"done{name}").touch()
             self.assertEqual(process.wait(SECONDS), 7)
             self.assertIsNone(self.holder())
+
+    def start_workers(self, rest, *options, **more):
+        """The process, and the ids of its three workers."""
+        for name in ("pids", "done"):
+            (self.folder / name).unlink(missing_ok=True)
+        self.addCleanup((self.folder / "done").touch)
+        process = self.start(WORKERS + rest, *options, **more)
+        wait_until(lambda: len(self.await_file("pids").split()) == 3, SECONDS, "the workers start")
+        return process, self.await_file("pids").split()
+
+    def test_the_lock_is_kept_for_the_workers_that_outlive_the_command(self):
+        for ending, code in (("exit 3", 3), ("kill -KILL $$", 128 + signal.SIGKILL)):
+            process, pids = self.start_workers(ending, stderr=subprocess.PIPE, text=True)
+            with process.stderr:
+                self.assertIn("is kept until these processes end", process.stderr.readline())
+                self.assertEqual(self.start("true", "--wait", "0").wait(SECONDS), 4)
+                (self.folder / "done").touch()
+                self.assertEqual(process.wait(SECONDS), code)
+            self.assertEqual((self.holder(), any(map(has_open_files, pids))), (None, False))
+
+    def test_no_worker_is_left_when_a_signal_has_freed_the_lock(self):
+        for number in (signal.SIGTERM, signal.SIGINT, signal.SIGKILL):
+            for send in (os.kill, os.killpg):
+                with self.subTest(number=number, send=send):
+                    process, pids = self.start_workers("wait", "--ttl", "600", start_new_session=True)
+                    send(process.pid, number)
+                    wait_until(lambda: self.holder() is None, SECONDS, "the lock is released")
+                    self.assertFalse(any(map(has_open_files, pids)))
+
+    def test_no_worker_is_left_when_the_process_that_renews_is_killed(self):
+        process, pids = self.start_workers("echo $PPID > parent.new; mv parent.new parent; wait")
+        os.kill(int(self.await_file("parent")), signal.SIGKILL)
+        self.assertEqual(process.wait(SECONDS), 128 + signal.SIGKILL)
+        self.assertFalse(any(map(has_open_files, pids)))
+
+    def test_a_revoked_lease_ends_the_workers_outside_the_group(self):
+        process, pids = self.start_workers("exit 0", "--ttl", "4")
+        self.assertEqual(self.node.ask("DELETE", f"/v1/leases/jobs/{self.holder()['lease']}").status, 204)
+        self.assert_ends_with_its_group(process, " ".join(pids))
+
+    def test_the_command_reads_the_terminal_and_ctrl_c_ends_its_workers(self):
+        for rest, code in (("wait", 128 + signal.SIGINT), ("exit 0", 0)):
+            (self.folder / "pids").unlink(missing_ok=True)
+            ouro, script = pathlib.Path(cluster.OURO).resolve(), f"read line && {{ {WORKERS} {rest}; }}"
+            pid, terminal = pty.fork()
+            if pid == 0:
+                os.chdir(self.folder)
+                signal.signal(signal.SIGINT, signal.SIG_DFL)
+                os.execv(ouro, [ouro, "lock", "jobs", self.name, "--node", self.address, "--", "sh", "-c", script])
+            self.addCleanup(os.close, terminal)
+            os.write(terminal, b"go\n")
+            wait_until(lambda: len(self.await_file("pids").split()) == 3, SECONDS, "the workers start")
+            shown = b""
+            while code == 0 and b"is kept" not in shown:
+                shown += os.read(terminal, 4096)
+            os.write(terminal, b"\x03")
+            wait_until(lambda: not has_open_files(pid), SECONDS, "ouro lock exits")
+            self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), code)
+            self.assertEqual((self.holder(), any(map(has_open_files, self.await_file("pids").split()))), (None, False))
 
     def test_a_revoked_lease_ends_the_whole_group(self):
         process = self.start(STUBBORN, "--ttl", "4")

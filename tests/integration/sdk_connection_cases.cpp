@@ -50,7 +50,7 @@ TEST_CASE("a full client times out unsent, but serves watches and renewals", "[c
   const Client client = bounded_client(1);
   script("pass*");
   Lease lease = Lease::grant(client.bucket("strong"), {.ttl = 600s}).value();
-  script("hang*", "GET /v1/kv/eventual/held");
+  script("hang*", "GET /v1/kv/eventual");
   auto held = std::async(std::launch::async, [&client] {
     return verdict(client.with_timeout(5s).bucket("eventual").get("held"));
   });
@@ -60,6 +60,7 @@ TEST_CASE("a full client times out unsent, but serves watches and renewals", "[c
   CHECK(verdict(lease.renew()) == "ok");
   CHECK(verdict(client.with_timeout(2s).bucket("eventual").watch()) == "ok");
   CHECK(held.get() == "not applied: timeout");
+  script("pass*");
   CHECK(client.bucket("eventual").get("queued").value().values.empty());
 }
 

@@ -63,9 +63,9 @@ int run_on_destination(const BackupArguments& arguments, const Operation& operat
 }
 
 Result<std::unique_ptr<backup::Cluster>> backup_cluster(const Reach& reach) {
-  const Result<Connection> connection = connect(reach.nodes, reach.connection);
-  if (!connection) return connection.error();
-  auto cluster = backup::make_http_cluster(connection->nodes, connection->credentials);
+  const Result<client::Client> client = client_for(reach);
+  if (!client) return client.error();
+  auto cluster = backup::make_http_cluster(*client, ProcessEnvironment::was_interrupted);
   // A wrong address or token fails at once, without the retries of a running operation.
   if (const auto info = cluster->info(); !info && info.error().code != ErrorCode::busy)
     return info.error();

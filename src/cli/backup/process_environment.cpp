@@ -23,6 +23,17 @@ Duration read_system_clock(clockid_t clock) {
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
+/// A request to a destination that hangs cannot be cancelled. Exiting is as safe as being killed.
+void exit_unless_stopped_soon() {
+  std::thread([] {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1800));
+    say_error(
+        "interrupted",
+        "repeat the command; it first waits until this run's lock on the destination expires");
+    net::end_process(failed);
+  }).detach();
+}
+
 }  // namespace
 
 std::string backup_progress_line(const std::string& phase, std::uint64_t done, std::uint64_t total,
@@ -115,17 +126,23 @@ void ProcessEnvironment::run(backup::DestinationLock& lock,
     operation();
     finished = true;
   });
+  // Not on this thread, which must take signals while the destination hangs.
+  std::thread renewer([&] {
+    for (; !finished; std::this_thread::sleep_for(std::chrono::milliseconds(20)))
+      static_cast<void>(lock.keep());  // the operation's next step reports a lapse
+  });
   while (!finished) {
     if (signals.wait(std::chrono::milliseconds(20)) == Signal::stop) {
       const bool again = interrupted_.exchange(true);
+      if (!again) exit_unless_stopped_soon();
       if (asking_) lock.release();
       if (again || asking_) net::end_process(failed);
       notify("stopping; interrupt again to exit at once");
     }
-    static_cast<void>(lock.keep());  // the operation's next step reports a lapse
     draw();
   }
   worker.join();
+  renewer.join();
   erase_line();
 }
 

@@ -24,12 +24,13 @@ class ProcessEnvironment final : public backup::Environment {
   WallTime wall() const override;
   void wait(Duration time) override;
   bool interrupted() override { return interrupted_; }
+  static bool was_interrupted() { return interrupted_; }
   void notify(const std::string& message) override;
   void progress(const char* phase, std::uint64_t done, std::uint64_t total) override;
 
-  /// Runs `operation` on another thread, while this one renews the lock and shows progress. The
-  /// first SIGINT or SIGTERM asks the operation to stop, and a second one ends the process. Call
-  /// from the main thread.
+  /// Runs `operation` on another thread, and meanwhile renews the lock and shows progress. The
+  /// first SIGINT or SIGTERM asks the operation to stop. The process ends within two seconds of it,
+  /// or at a second signal. Call from the main thread.
   void run(backup::DestinationLock& lock, const std::function<void()>& operation);
 
   /// Asks the user. For the operation's thread.
@@ -39,7 +40,7 @@ class ProcessEnvironment final : public backup::Environment {
   void draw();
   void erase_line();
 
-  std::atomic<bool> interrupted_ = false;
+  static inline std::atomic<bool> interrupted_ = false;  // signals come to the whole process
   std::atomic<bool> asking_ = false;
 
   std::mutex mutex_;  // guards the rest

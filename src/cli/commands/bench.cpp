@@ -173,8 +173,12 @@ int check_access(const BenchArguments& arguments, const Connection& connection) 
 }
 
 int bench(const BenchArguments& arguments) {
-  const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
+  Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
   if (!connection) return tell_failure(connection.error(), false);
+  std::vector<client::Endpoint>& nodes = connection->nodes;
+  for (const std::size_t usable = move_hung_nodes_last(*connection);
+       usable > 0 && nodes.size() > usable; nodes.pop_back())
+    say("warning: " + nodes.back().url() + " does not respond, and is left out");
   if (const int code = check_access(arguments, *connection); code != done) return code;
   const client::SessionMaker sessions = sessions_of(arguments, *connection);
   client::LoadOptions options = options_of(arguments, *connection);

@@ -4,6 +4,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
+#include "client/sdk/transport.hpp"
 
 #include <fmt/format.h>
 
@@ -129,19 +130,20 @@ Request Request::post(std::string target, const Json& document) {
 }
 
 Result<client::Client> client_for(const Reach& reach) {
+  if (reach.client) return *reach.client;
   const Result<Connection> connection = connect(reach.nodes, reach.connection);
   if (!connection) return connection.error();
-  return client::Client(connection->nodes, connection->credentials);
+  return reach.client.emplace(connection->nodes, connection->credentials);
 }
 
 int with_client(const Reach& reach, const Request& request,
                 const std::function<int(client::Client&)>& run, const std::string& body_file) {
+  if (!reach.curl) {
+    Result<client::Client> client = client_for(reach);
+    return client ? run(*client) : tell_failure(client.error(), false);
+  }
   const Result<Connection> connection = connect(reach.nodes, reach.connection);
   if (!connection) return tell_failure(connection.error(), false);
-  if (!reach.curl) {
-    client::Client client(connection->nodes, connection->credentials);
-    return run(client);
-  }
   const Result<std::string> line = curl_line(request, *connection, body_file);
   if (!line) return tell_failure(line.error(), false);
   print_text(*line + "\n");
@@ -150,8 +152,19 @@ int with_client(const Reach& reach, const Request& request,
 
 Result<client::Answer> ask(client::Client& client, const Reach& reach, const Request& request) {
   const Waiting waiting("waiting for " + request.method + " " + request.target);
-  return client.send(request.method, request.target, request.body, request.fields,
-                     std::chrono::milliseconds(reach.timeout_ms));
+  sdk::Request sent{.method = request.method,
+                    .target = request.target,
+                    .body = request.body,
+                    .sends_timeout = false,
+                    .timeout = std::chrono::milliseconds(reach.timeout_ms)};
+  if (request.takes_idempotency_key) sent.idempotency_key = failover_key(client);
+  for (const auto& field : request.fields) {
+    if (request.takes_idempotency_key && field.first == "Idempotency-Key")
+      sent.idempotency_key = field.second;
+    else
+      sent.headers.push_back(field);
+  }
+  return client.transport().try_nodes(sent);
 }
 
 int exit_code_of(const Result<client::Answer>& answer, bool writes) {

@@ -52,6 +52,8 @@ struct Reach {
   bool json = false;
   bool curl = false;
   ConnectionFlags connection{};
+  /// Set by client_for(), so that all steps of a command know which nodes hang.
+  mutable std::optional<client::Client> client{};
 };
 /// --node, --timeout, --json, --curl.
 void add_reach(CLI::App& command, Reach& reach);
@@ -77,6 +79,9 @@ struct Request {
   std::string target;
   std::string body{};
   std::vector<std::pair<std::string, std::string>> fields{};
+  /// The route takes an Idempotency-Key. With several nodes, ask() adds one unless `fields` has it,
+  /// and so can repeat the write on another node.
+  bool takes_idempotency_key = false;
 
   /// With a JSON body.
   static Request post(std::string target, const Json& document);

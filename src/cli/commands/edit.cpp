@@ -74,7 +74,9 @@ class Draft {
 class KeyRevision {
  public:
   KeyRevision(const Connection& connection, const EditArguments& arguments)
-      : arguments_(arguments), batches_(connection, arguments.reach.timeout_ms) {}
+      : arguments_(arguments),
+        batches_(client::Client(connection.nodes, connection.credentials),
+                 arguments.reach.timeout_ms) {}
 
   /// Returns an exit code. A key that does not exist has no values.
   int read(bool may_be_absent) {
@@ -137,7 +139,8 @@ class KeyRevision {
   int write_if_same(const StoredValue& value) {
     sdk::Request request{.method = "PUT",
                          .target = client::key_target(arguments_.bucket, arguments_.key, {}),
-                         .body = value.bytes};
+                         .body = value.bytes,
+                         .idempotency_key = sdk::new_idempotency_key()};
     auto& fields = request.headers;
     if (values_.empty())
       fields.emplace_back("If-None-Match", "*");

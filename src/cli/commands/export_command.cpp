@@ -31,12 +31,12 @@ struct ExportArguments : ScanArguments {
 /// its keys are read again in batches. So are the members of sets, whose pages have no expiry.
 class BucketExporter {
  public:
-  BucketExporter(const ExportArguments& arguments, const Connection& connection,
-                 BatchClient& batches, OutputFile& file)
+  BucketExporter(const ExportArguments& arguments, client::Client client, BatchClient& batches,
+                 OutputFile& file)
       : arguments_(arguments),
         file_(file),
         batches_(batches),
-        client_(connection.nodes, connection.credentials),
+        client_(std::move(client)),
         progress_("exporting keys of " + arguments.bucket, 0) {}
 
   /// Both return false after reporting a failure.
@@ -140,11 +140,10 @@ class BucketExporter {
 };
 
 /// For a bucket of which nothing was exported: why its name may be wrong, or nothing.
-std::optional<std::string> doubt_about_bucket(BatchClient& batches, const Connection& connection,
+std::optional<std::string> doubt_about_bucket(BatchClient& batches, client::Client& client,
                                               const ExportArguments& arguments) {
   const std::optional<Json> properties = batches.bucket_properties(arguments.bucket);
   if (properties && properties->value("configured", false)) return std::nullopt;
-  client::Client client(connection.nodes, connection.credentials);
   const UsedBucketNames used = fetch_used_buckets(client, arguments.reach);
   if (used.names.contains(arguments.bucket)) return std::nullopt;
   return fmt::format("bucket \"{}\" {}", arguments.bucket,
@@ -159,15 +158,15 @@ bool holds_data(const std::string& file) {
 }
 
 int run_export(const ExportArguments& arguments) {
-  const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
-  if (!connection) return tell_failure(connection.error(), false);
-  BatchClient batches(*connection, arguments.reach.timeout_ms);
+  Result<client::Client> client = client_for(arguments.reach);
+  if (!client) return tell_failure(client.error(), false);
+  BatchClient batches(*client, arguments.reach.timeout_ms);
   const Result<std::unique_ptr<OutputFile>> file = OutputFile::open(arguments.file);
   if (!file) return tell_failure(file.error(), false);
   std::uint64_t written = 0;
   std::string type;
   {
-    BucketExporter exporter(arguments, *connection, batches, **file);
+    BucketExporter exporter(arguments, *client, batches, **file);
     const auto add = [&exporter, &type](const Json& item) { return exporter.add(item, type); };
     const int listed = for_each_key(arguments, arguments.snapshot, add, &type);
     if (listed == done) exporter.flush();
@@ -176,7 +175,7 @@ int run_export(const ExportArguments& arguments) {
     written = exporter.written();
   }
   std::optional<std::string> doubt;
-  if (written == 0) doubt = doubt_about_bucket(batches, *connection, arguments);
+  if (written == 0) doubt = doubt_about_bucket(batches, *client, arguments);
   if (doubt && holds_data(arguments.file)) {
     say_error(*doubt + "; " + arguments.file + " was not replaced",
               "check the name with ouro bucket list, or delete the file first");

@@ -56,7 +56,7 @@ std::optional<Error> import_records(RecordReader& reader, Importer& importer) {
       importer.flush();
       return record ? std::nullopt : std::optional(record.error());
     }
-    if (!importer.add(**std::move(record))) return std::nullopt;
+    if (!importer.add(**std::move(record)) || importer.unavailable_line()) return std::nullopt;
     progress.set(importer.stored());
   }
 }
@@ -64,9 +64,9 @@ std::optional<Error> import_records(RecordReader& reader, Importer& importer) {
 int run_import(const ImportArguments& arguments) {
   Result<ImportOptions> options = import_options(arguments);
   if (!options) return tell_failure(options.error(), false);
-  const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
-  if (!connection) return tell_failure(connection.error(), false);
-  Importer importer(BatchClient(*connection, arguments.reach.timeout_ms), arguments.dry_run);
+  const Result<client::Client> client = client_for(arguments.reach);
+  if (!client) return tell_failure(client.error(), false);
+  Importer importer(BatchClient(*client, arguments.reach.timeout_ms), arguments.dry_run);
   options->bucket_type = [&importer](const std::string& bucket) {
     return importer.type_of(bucket);
   };
@@ -78,6 +78,10 @@ int run_import(const ImportArguments& arguments) {
     return failed;
   }
   const std::optional<Error> error = import_records(**reader, importer);
+  if (const std::optional<std::uint64_t> line = importer.unavailable_line())
+    say_error("the import stopped at line " + std::to_string(*line) +
+                  ", because the cluster cannot take writes now",
+              "check it with ouro cluster status, and run the import again");
   say_lines(importer.summary());
   if (error) say_error(escaped(error->message) + " (the rest of the file was not read)", "");
   return error && importer.exit_code() == done ? failed : importer.exit_code();

@@ -4,6 +4,7 @@
 #include "base/base64.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "cli/commands/delete_prefix.hpp"
 #include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -27,17 +28,18 @@ Result<std::string> read_value(const std::string& typed) {
   return net::read_user_file(typed.substr(1));
 }
 
+const char* method_of(KeyCommand::What what) {
+  using What = KeyCommand::What;
+  return what == What::get   ? "GET"
+         : what == What::put ? "PUT"
+         : what == What::del ? "DELETE"
+                             : "PATCH";
+}
+
 Result<client::Answer> perform(const KeyCommand& command, client::Client& client) {
-  const client::Options options = key_options(command);
-  if (command.what == KeyCommand::What::get)
-    return client.get(command.bucket, command.key, options);
-  if (command.what == KeyCommand::What::del)
-    return client.remove(command.bucket, command.key, options);
   Result<std::string> value = read_value(command.value);
   if (!value) return value.error();
-  if (command.what == KeyCommand::What::put)
-    return client.put(command.bucket, command.key, *std::move(value), options);
-  Request request = key_request(command, "PATCH");
+  Request request = key_request(command, method_of(command.what));
   request.body = *std::move(value);
   return ask(client, command.reach, request);
 }
@@ -131,16 +133,13 @@ std::string curl_body_file(const std::string& typed) {
 
 /// What perform() sends.
 Request curl_request(const KeyCommand& command) {
-  using What = KeyCommand::What;
-  Request request = key_request(command, command.what == What::get   ? "GET"
-                                         : command.what == What::put ? "PUT"
-                                         : command.what == What::del ? "DELETE"
-                                                                     : "PATCH");
+  Request request = key_request(command, method_of(command.what));
   if (curl_body_file(command.value).empty()) request.body = command.value;
   return request;
 }
 
 int run_key_command(const KeyCommand& command) {
+  if (command.prefix) return delete_prefix(command);
   const auto run = [&command](client::Client& client) {
     return report_key_response(perform(command, client), command);
   };
@@ -163,6 +162,22 @@ void add_write_conditions(CLI::App& command, KeyCommand& key, bool puts) {
       ->excludes(if_match);
   command.add_option("--lease", key.lease, "Delete the key when this lease ends (strong buckets)")
       ->type_name("ID");
+}
+
+/// Lets `del` take --prefix in place of KEY.
+void add_prefix_option(CLI::App& command, KeyCommand& key) {
+  CLI::Option* const prefix =
+      command.add_option("--prefix", key.prefix, "Delete all keys with this prefix; not atomic");
+  prefix->type_name("TEXT");
+  for (const char* const name :
+       {"KEY", "--context", "--if-match", "--fence", "--idempotency-key", "--curl", "--verbose"})
+    prefix->excludes(command.get_option(name));
+  const CLI::Option* const single = command.get_option("KEY")->required(false);
+  command.parse_complete_callback([prefix, single] {
+    if (prefix->count() + single->count() == 0) throw CLI::RequiredError("KEY or --prefix");
+    if (prefix->count() > 0 && prefix->results().front().empty())
+      throw CLI::ValidationError("--prefix is empty; ouro bucket truncate deletes all keys");
+  });
 }
 
 void add_key_command(CLI::App& app, Chosen& chosen, const std::string& word,
@@ -200,6 +215,10 @@ void add_key_command(CLI::App& app, Chosen& chosen, const std::string& word,
                    "Print details, such as the context, to standard error");
   command.add_flag("--json", key.reach.json, "Print the response as JSON, including the context");
   add_curl(command, key.reach);
+  if (what == KeyCommand::What::del) {
+    add_prefix_option(command, key);
+    command.footer(command.get_footer() + "\n  ouro del sessions --prefix tenant7/");
+  }
   on_chosen(command, chosen, arguments, run_key_command);
 }
 
@@ -236,6 +255,7 @@ Request key_request(const KeyCommand& command, std::string method) {
   const client::Options options = key_options(command);
   Request request{std::move(method), client::key_target(command.bucket, command.key, options)};
   request.fields = options.fields;
+  request.takes_idempotency_key = request.method != "GET";
   if (options.context) request.fields.emplace_back("Ouro-Context", *options.context);
   if (options.content_type) request.fields.emplace_back("Content-Type", *options.content_type);
   if (options.ttl_seconds)
@@ -320,7 +340,7 @@ void add_key_commands(CLI::App& app, Chosen& chosen) {
   add_key_command(app, chosen, "get", "Read a value and write its bytes to standard output",
                   What::get);
   add_key_command(app, chosen, "put", "Store a value", What::put);
-  add_key_command(app, chosen, "del", "Delete a key", What::del);
+  add_key_command(app, chosen, "del", "Delete a key, or all keys with a prefix", What::del);
 }
 
 }  // namespace ouro::cli

@@ -33,6 +33,7 @@ struct KeyCommand {
   std::string idempotency_key{};
   std::string needed_type = "document";  ///< What to suggest if the bucket holds plain values.
   std::string scope{};
+  std::optional<std::string> prefix{};  ///< For del, in place of `key`.
 };
 
 client::Options key_options(const KeyCommand& command);

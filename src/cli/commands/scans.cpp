@@ -25,6 +25,7 @@ std::string first_target(const ScanArguments& scan, bool values) {
   add("start", scan.start);
   add("end", scan.end);
   add("scope", scan.scope);
+  add("consistency", scan.consistency);
   if (values) target += "&values=1";
   if (scan.reverse) target += "&reverse=1";
   if (scan.partial) target += "&partial=1";
@@ -79,7 +80,7 @@ int for_each_key(const ScanArguments& scan, bool values,
     const Result<client::Answer> answer = ask(*client, scan.reach, {"GET", target});
     if (!answer || !answer->ok()) {
       const int code = tell_failure(answer, false);
-      if (answer && answer->code == "quorum_not_met")
+      if (answer && answer->code == "quorum_not_met" && scan.offers_partial)
         say("hint: --partial returns the available keys; some may be missing");
       return code;
     }

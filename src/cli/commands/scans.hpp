@@ -16,6 +16,8 @@ struct ScanArguments {
   std::optional<std::uint64_t> limit;
   bool values = false, reverse = false, partial = false;
   bool snapshot = false;  ///< All pages show one cut of a strong bucket.
+  std::string consistency{};
+  bool offers_partial = true;  ///< The command has --partial.
 };
 /// BUCKET, --prefix, --start, --end, --limit, --partial, --scope.
 void add_range(CLI::App& command, ScanArguments& arguments);

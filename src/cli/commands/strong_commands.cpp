@@ -33,6 +33,7 @@ std::string strong_path(const StrongArguments& arguments, const char* area,
 }
 
 Request with_idempotency_key(Request request, const StrongArguments& arguments) {
+  request.takes_idempotency_key = true;
   if (!arguments.idempotency_key.empty())
     request.fields.emplace_back("Idempotency-Key", arguments.idempotency_key);
   return request;

@@ -68,6 +68,7 @@ bool may_succeed_elsewhere(const Result<client::Answer>& answer) {
 int watch(const WatchArguments& arguments) {
   Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
   if (!connection) return tell_failure(connection.error(), false);
+  move_hung_nodes_last(*connection);
   WatchFailover nodes(*std::move(connection));
   Reach reach = arguments.reach;
   reach.timeout_ms = wait_ms + poll_overhead_ms;

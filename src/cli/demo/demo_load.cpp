@@ -78,10 +78,7 @@ DemoLoad::~DemoLoad() {
 
 void DemoLoad::run(std::vector<client::Endpoint> nodes, unsigned per_second) {
   std::vector<client::Client> clients;
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    clients.emplace_back(nodes, credentials_);
-    std::ranges::rotate(nodes, nodes.begin() + 1);
-  }
+  std::chrono::steady_clock::time_point next_renewal;
   Shop shop(1);
   std::map<std::string, std::string> seen;  // contexts by cart: as many as there are carts
   const auto interval = std::chrono::nanoseconds(1s) / per_second;
@@ -89,6 +86,16 @@ void DemoLoad::run(std::vector<client::Endpoint> nodes, unsigned per_second) {
   for (std::size_t turn = 0; !ending_; ++turn) {
     std::this_thread::sleep_until(due);
     due = std::max(due + interval, std::chrono::steady_clock::now() - lateness_max);
+    // A client stays away from a node that has failed, so new ones bring a restarted node its
+    // share.
+    if (due >= next_renewal) {
+      next_renewal = due + 10s;
+      clients.clear();
+      for (std::size_t i = 0; i < nodes.size(); ++i) {
+        clients.emplace_back(nodes, credentials_);
+        std::ranges::rotate(nodes, nodes.begin() + 1);
+      }
+    }
     Shop::Request request = shop.next();
     const bool changes = !request.cart.empty() && request.method == "PUT";
     if (changes && seen.contains(request.cart))

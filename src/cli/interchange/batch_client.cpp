@@ -15,10 +15,16 @@
 namespace ouro::cli {
 namespace {
 
-/// Six attempts, with pauses that add up to three seconds.
+/// Six attempts, with pauses that add up to three seconds. Attempts that take long to fail end
+/// sooner: none begins later than `patience` after the first failure.
 template <class Attempt, class IsTransient>
-auto retry_batch(const Attempt& attempt, const IsTransient& is_transient) {
-  const auto pause = [](std::chrono::milliseconds time) {
+auto retry_batch(std::chrono::milliseconds patience, const Attempt& attempt,
+                 const IsTransient& is_transient) {
+  using Clock = std::chrono::steady_clock;
+  Clock::time_point end = Clock::time_point::max();
+  const auto pause = [&end, patience](std::chrono::milliseconds time) {
+    end = std::min(end, Clock::now() + std::max(patience, std::chrono::milliseconds(5000)));
+    if (Clock::now() + time > end) return false;
     pause_for(time);
     return true;
   };
@@ -31,7 +37,7 @@ Result<client::Answer> BatchClient::send(sdk::Request request) {
   const Waiting waiting("waiting for " + request.method + " " + request.target);
   request.sends_timeout = false;
   request.timeout = std::max(timeout_, request.timeout.value_or(timeout_));
-  return transport_.try_nodes(request);
+  return client_.transport().try_nodes(request);
 }
 
 std::optional<Json> BatchClient::bucket_properties(const std::string& bucket) {
@@ -46,9 +52,10 @@ std::optional<Json> BatchClient::bucket_properties(const std::string& bucket) {
 std::optional<Json> BatchClient::post(const std::string& body, std::size_t count, bool writes) {
   sdk::Request request{"POST", "/v1/batch", {{"Content-Type", "application/json"}}, body};
   request.only_reads = !writes;
-  Result<client::Answer> answer =
-      retry_batch([&] { return send(request); },
-                  [](const Result<client::Answer>& last) { return last && last->retryable; });
+  if (writes) request.idempotency_key = failover_key(client_);
+  Result<client::Answer> answer = retry_batch(
+      timeout_, [&] { return send(request); },
+      [](const Result<client::Answer>& last) { return last && last->retryable; });
   if (answer && answer->ok()) {
     Json document = parse_response(answer->body);
     if (document.contains("results") && document["results"].size() == count)
@@ -84,7 +91,7 @@ std::optional<std::vector<Json>> BatchClient::run(const std::vector<std::string>
     return true;
   };
   const auto is_stalled = [&pending](bool responded) { return responded && !pending.empty(); };
-  if (!retry_batch(run_while_progressing, is_stalled)) return std::nullopt;
+  if (!retry_batch(timeout_, run_while_progressing, is_stalled)) return std::nullopt;
   return results;
 }
 
@@ -102,6 +109,7 @@ Result<client::Answer> BatchClient::send_parts(const std::string& bucket,
   const std::string path = "/v1/backup/records/" + percent_encode(bucket, false);
   sdk::Request request{"POST", path + query, {{"Content-Type", "application/octet-stream"}}};
   request.timeout = std::chrono::seconds(70);  // longer than the route's own deadline
+  request.caller_retries = true;
   Result<client::Answer> answer = client::Answer();
   for (const std::string& part : parts) {
     request.body = part;
@@ -120,11 +128,12 @@ std::optional<client::Answer> BatchClient::restore(const std::string& bucket,
   if (is_counter)
     query +=
         "&restore=" + std::to_string(std::hash<std::string>()(sdk::new_idempotency_key()) | 1U);
-  Result<client::Answer> answer =
-      retry_batch([&] { return send_parts(bucket, parts, query); },
-                  [](const Result<client::Answer>& last) {
-                    return last && (last->retryable || last->indeterminate);
-                  });
+  Result<client::Answer> answer = retry_batch(
+      timeout_, [&] { return send_parts(bucket, parts, query); },
+      [](const Result<client::Answer>& last) {
+        return last ? last->retryable || last->indeterminate
+                    : last.error().code == ErrorCode::timeout;
+      });
   if (answer) return *std::move(answer);
   exit_code_ = tell_failure(answer, true);
   return std::nullopt;

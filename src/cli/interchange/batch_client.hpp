@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::cli {
@@ -20,8 +21,8 @@ constexpr std::size_t client_batch_bytes = std::size_t{1} << 20;
 
 class BatchClient {
  public:
-  BatchClient(const Connection& connection, unsigned timeout_ms)
-      : transport_(connection.nodes, connection.credentials), timeout_(timeout_ms) {}
+  BatchClient(client::Client client, unsigned timeout_ms)
+      : client_(std::move(client)), timeout_(timeout_ms) {}
 
   /// Sends any request, with failover and without retries. Its own timeout applies if it is longer.
   Result<client::Answer> send(sdk::Request request);
@@ -52,7 +53,7 @@ class BatchClient {
                                     const std::vector<std::string>& parts,
                                     const std::string& query);
 
-  sdk::Transport transport_;
+  client::Client client_;
   std::chrono::milliseconds timeout_;
   int exit_code_ = 0;
 };

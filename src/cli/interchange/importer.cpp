@@ -67,14 +67,16 @@ void Importer::count_stored(const Origin& origin) {
   stored_members_ += origin.members;
 }
 
-void Importer::note_failure(const client::Answer& answer) {
+void Importer::note_failure(const Origin& origin, const client::Answer& answer) {
   if (answer.status == 403) failure_code_ = denied;
+  if (!answer.retryable && !answer.indeterminate) return;
+  unavailable_line_ = std::min(origin.line, unavailable_line_.value_or(origin.line));
 }
 
 bool Importer::check_result(const Origin& origin, const Json& result) {
   const client::Answer answer = answer_of_result(result);
   if (answer.ok()) return true;
-  note_failure(answer);
+  note_failure(origin, answer);
   reject(origin, fmt::format("{} ({} {})", answer.detail, answer.status, answer.code));
   return false;
 }
@@ -313,7 +315,7 @@ bool Importer::restore(const ImportRecord& record, const BucketLimits& limits) {
     ++stored_;
     return true;
   }
-  note_failure(*answer);
+  note_failure({record.line, record.key}, *answer);
   reject({record.line, record.key},
          fmt::format(
              "{} failed: {} ({} {})",

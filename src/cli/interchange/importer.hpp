@@ -28,6 +28,10 @@ class Importer {
 
   std::uint64_t stored() const { return stored_; }
 
+  /// The line of the first record that failed because the cluster stayed unavailable. The import
+  /// must then stop: every further batch would wait for its retries too.
+  std::optional<std::uint64_t> unavailable_line() const { return unavailable_line_; }
+
   /// Such as "imported 2 keys, 1 skipped as expired".
   std::string summary() const;
 
@@ -72,8 +76,9 @@ class Importer {
   bool run_counter_step(std::vector<QueuedWrite>& writes, std::string QueuedWrite::*step,
                         unsigned accepted_status);
   void count_stored(const Origin& origin);
-  /// Sets the exit code for a missing permission. All other rejections exit with 1.
-  void note_failure(const client::Answer& answer);
+  /// Notes an unavailable cluster, and sets the exit code for a missing permission. All other
+  /// rejections exit with 1.
+  void note_failure(const Origin& origin, const client::Answer& answer);
   bool write_after_read(const ImportRecord& record, const BucketLimits& limits);
   /// The cluster's feature level, or 0 if this user cannot restore now.
   unsigned restore_level();
@@ -98,6 +103,7 @@ class Importer {
   std::uint64_t stored_members_ = 0;  // part of stored_
   std::uint64_t rejections_ = 0;      // one can cover many members
   int failure_code_ = 0;
+  std::optional<std::uint64_t> unavailable_line_;
 };
 
 }  // namespace ouro::cli

@@ -1,6 +1,8 @@
 #include "cli/lock/locked_run.hpp"
 
 #include "cli/exit_code.hpp"
+#include "cli/lock/descendants.hpp"
+#include "cli/lock/launcher.hpp"
 #include "cli/lock/process_group.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
@@ -8,7 +10,11 @@
 #include "net/os/this_process.hpp"
 #include "runtime/url.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <csignal>
 #include <ctime>
 #include <utility>
 
@@ -107,8 +113,9 @@ class LeaseKeeper {
 
 class LockedRun {
  public:
-  LockedRun(const LockArguments& arguments, const Connection& connection)
+  LockedRun(const LockArguments& arguments, const Connection& connection, Pid launcher)
       : arguments_(arguments),
+        launcher_(launcher),
         transport_(connection.nodes, connection.credentials),
         bucket_(percent_encode(arguments.bucket, false)),
         ttl_(std::chrono::seconds(arguments.ttl_seconds)),
@@ -131,7 +138,10 @@ class LockedRun {
   int wait_until(Uptime due) {
     if (keeper_) due = std::min(due, keeper_->poll());
     // The wait does not count a suspension of the machine, so it is kept short.
-    return wait_for_signal(std::min<Uptime>(due - uptime(), 250ms));
+    int signal = wait_for_signal(std::min<Uptime>(due - uptime(), 250ms));
+    if (has_died(launcher_)) signal = SIGKILL;
+    interrupted_ = interrupted_ || signal != 0;
+    return signal;
   }
 
   /// Nothing at the deadline, after a signal, or if no node can be reached before there is a lease.
@@ -220,27 +230,56 @@ class LockedRun {
     variables.push_back("OURO_LEASE=" + lease_);
     const Status started = group.start(arguments_.command, std::move(variables));
     if (!started) return tell_failure(started.error(), false);
-    while (!keeper_->is_lost()) {
-      if (const std::optional<int> code = group.exit_code()) return *code;
-      if (const int signal = wait_until(keeper_->stop_time())) group.relay(signal);
-    }
+    if (const std::optional<int> code = await_job(group)) return *code;
     group.terminate();
     const Uptime kill_time = uptime() + keeper_->grace();
-    while (uptime() < kill_time && (!group.exit_code() || group.has_members()))
-      wait_for_signal(10ms);
+    while (uptime() < kill_time && group.has_members()) wait_for_signal(10ms);
     if (group.has_members()) group.kill();
-    while (!group.exit_code()) wait_for_signal(100ms);
     return report_loss(keeper_->loss());
+  }
+
+  /// The command's exit code, once no process of the job is left. Nothing if the lease is lost.
+  std::optional<int> await_job(ProcessGroup& group) {
+    Uptime notice_time = Uptime::max();
+    bool command_ended = false, got_sigint = false;
+    while (!keeper_->is_lost()) {
+      const bool is_left = group.has_members();
+      if (const std::optional<int> code = group.exit_code()) {
+        if (!std::exchange(command_ended, true)) {
+          // From a terminal, Ctrl-C goes straight to the command.
+          got_sigint = got_sigint || code == 128 + SIGINT;
+          interrupted_ = interrupted_ || got_sigint;
+          notice_time = uptime() + 1s;
+        }
+        if (!is_left) return code;
+        // A shell makes its background processes ignore INT.
+        if (std::exchange(got_sigint, false)) group.terminate();
+      }
+      if (uptime() >= notice_time) {
+        notice_time = Uptime::max();
+        say(fmt::format("the command has exited; lock {} is kept until these processes end: {}",
+                        arguments_.name, fmt::join(descendants(), ", ")));
+      }
+      const int signal = wait_until(keeper_->stop_time());
+      got_sigint = got_sigint || signal == SIGINT;
+      if (signal != 0) group.relay(signal);
+    }
+    return std::nullopt;
   }
 
   /// Frees the lock, or the place in its queue. False if the lease had ended already.
   bool revoke() {
     if (keeper_->has_ended()) return false;
-    signal_ = 0;
     sdk::HedgedCall request = hedged_call(
-        transport_, {.method = "DELETE", .target = keeper_->target(), .timeout = timeout_}, 1s);
+        transport_, {.method = "DELETE", .target = keeper_->target(), .timeout = timeout_},
+        interrupted_ ? 300ms : 1000ms);
     keeper_.reset();
-    const auto response = complete(request, uptime() + std::min(lost_ ? 1s : ttl_, timeout_));
+    Uptime deadline = uptime() + std::min(lost_ ? 1s : ttl_, timeout_);
+    std::optional<sdk::HedgedCall::Response> response;
+    while (!(response = request.poll(uptime())) && uptime() < deadline) {
+      if (interrupted_) deadline = std::min(deadline, uptime() + 1500ms);
+      wait_until(std::min(deadline, request.next_attempt()));
+    }
     if (!response && !lost_)
       say("warning: the lease could not be revoked; the lock is released when it expires");
     // After several attempts, a 404 may be the work of an earlier one.
@@ -248,6 +287,7 @@ class LockedRun {
   }
 
   const LockArguments& arguments_;
+  Pid launcher_;
   sdk::Transport transport_;
   std::string bucket_;  // percent-encoded
   Uptime ttl_;
@@ -255,7 +295,8 @@ class LockedRun {
   std::string lease_;
   std::string token_;
   std::optional<LeaseKeeper> keeper_;
-  int signal_ = 0;  // received while no command runs
+  int signal_ = 0;            // received while no command runs
+  bool interrupted_ = false;  // by any signal, so that the process should exit soon
   bool lost_ = false;
 };
 
@@ -265,8 +306,10 @@ void run_with_lock(const LockArguments& arguments) {
   const Result<Connection> connection = connect(arguments.reach.nodes, arguments.reach.connection);
   if (!connection) net::end_process(tell_failure(connection.error(), false));
   block_relayed_signals();
+  const Result<Pid> launcher = fork_supervisor();
+  if (!launcher) net::end_process(tell_failure(launcher.error(), false));
   // Attempts may still run on detached threads, so static objects must not be destroyed.
-  net::end_process(LockedRun(arguments, *connection).run());
+  net::end_process(LockedRun(arguments, *connection, *launcher).run());
 }
 
 }  // namespace ouro::cli

@@ -19,8 +19,9 @@ struct LockArguments {
   std::vector<std::string> command;
 };
 
-/// Takes the lock under a lease of its own, runs the command, and revokes the lease. Exits with the
-/// command's code, or with `conflict` if the lock stays taken or the lease is lost.
+/// Takes the lock under a lease of its own, runs the command, and revokes the lease once no process
+/// of the job is left. Exits with the command's code, or with `conflict` if the lock stays taken or
+/// the lease is lost.
 [[noreturn]] void run_with_lock(const LockArguments& arguments);
 
 }  // namespace ouro::cli

@@ -1,5 +1,6 @@
 #include "cli/lock/process_group.hpp"
 
+#include "cli/lock/descendants.hpp"
 #include "cli/terminal_text.hpp"
 
 #include <sys/prctl.h>
@@ -11,6 +12,7 @@
 #include <csignal>
 #include <cstring>
 #include <string_view>
+#include <utility>
 
 namespace ouro::cli {
 namespace {
@@ -86,13 +88,21 @@ int wait_for_signal(std::chrono::milliseconds timeout) {
   return number == SIGTERM || number == SIGINT || number == SIGHUP ? number : 0;
 }
 
-ProcessGroup::~ProcessGroup() {
-  if (has_terminal_) tcsetpgrp(STDIN_FILENO, getpgrp());
+ProcessGroup::~ProcessGroup() { return_terminal(); }
+
+void ProcessGroup::return_terminal() {
+  // If the caller was killed, its shell has taken the terminal already.
+  if (std::exchange(has_terminal_, false) &&
+      (tcgetpgrp(STDIN_FILENO) == leader_ || killpg(tcgetpgrp(STDIN_FILENO), 0) != 0))
+    tcsetpgrp(STDIN_FILENO, caller_group_);
 }
 
 Status ProcessGroup::start(std::vector<std::string> command, std::vector<std::string> variables) {
   std::vector<std::string> environment = with_environment(std::move(variables));
-  has_terminal_ = tcgetpgrp(STDIN_FILENO) == getpgrp();
+  caller_group_ = getpgrp();
+  has_terminal_ = tcgetpgrp(STDIN_FILENO) == caller_group_;
+  setpgid(0, 0);
+  adopt_orphans();
   const Launch launch{pointers_to(command), pointers_to(environment),
                       "error: cannot execute " + escaped(command.front()) + "\n", getpid(),
                       has_terminal_};
@@ -105,25 +115,45 @@ Status ProcessGroup::start(std::vector<std::string> command, std::vector<std::st
   return {};
 }
 
-std::optional<int> ProcessGroup::exit_code() {
+bool ProcessGroup::reap_children() {
   int status = 0;
-  if (exit_code_ || waitpid(leader_, &status, WNOHANG | WUNTRACED) != leader_) return exit_code_;
-  if (WIFEXITED(status)) exit_code_ = WEXITSTATUS(status);
-  if (WIFSIGNALED(status)) exit_code_ = 128 + WTERMSIG(status);
-  // After Ctrl-Z the stopped group would keep both the lock and the terminal.
-  if (WIFSTOPPED(status) && WSTOPSIG(status) == SIGTSTP && has_terminal_) relay(SIGCONT);
+  Pid child = 0;
+  while ((child = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+    if (child != leader_ || exit_code_) continue;
+    if (WIFEXITED(status)) exit_code_ = WEXITSTATUS(status);
+    if (WIFSIGNALED(status)) exit_code_ = 128 + WTERMSIG(status);
+    // After Ctrl-Z the stopped group would keep both the lock and the terminal.
+    if (WIFSTOPPED(status) && WSTOPSIG(status) == SIGTSTP && has_terminal_) relay(SIGCONT);
+  }
+  if (exit_code_) return_terminal();  // Ctrl-C must reach the processes outside the group too
+  return child == 0;
+}
+
+std::optional<int> ProcessGroup::exit_code() {
+  reap_children();
   return exit_code_;
 }
 
-bool ProcessGroup::has_members() const { return leader_ > 0 && killpg(leader_, 0) == 0; }
+bool ProcessGroup::has_members() { return reap_children(); }
 
 void ProcessGroup::relay(int signal) const {
   if (leader_ <= 0) return;
-  killpg(leader_, signal);
-  killpg(leader_, SIGCONT);
+  // Once the group is empty, another process can get its number.
+  const std::set<Pid> job = descendants();
+  const auto is_in_group = [this](Pid pid) { return getpgid(pid) == leader_; };
+  const bool has_group = !exit_code_ || job.empty() || std::ranges::any_of(job, is_in_group);
+  for (const int each : {signal, SIGCONT}) {
+    if (has_group) killpg(leader_, each);
+    for (const Pid pid : job)
+      if (!is_in_group(pid)) ::kill(pid, each);
+  }
 }
 
 void ProcessGroup::terminate() const { relay(SIGTERM); }
-void ProcessGroup::kill() const { relay(SIGKILL); }
+
+void ProcessGroup::kill() const {
+  relay(SIGKILL);
+  kill_descendants();
+}
 
 }  // namespace ouro::cli

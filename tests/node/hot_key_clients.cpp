@@ -207,7 +207,7 @@ class HotKeyClients::Clients {
     return cluster_.put(at, std::move(put), timeout);
   }
 
-  Task<bool> read_all() {
+  Task<void> read_all() {
     for (const Key& key : keys_) {
       const std::optional<NodeId> at = some_node();
       std::optional<kv::Outcome<kv::Found>> found;
@@ -221,7 +221,6 @@ class HotKeyClients::Clients {
       else
         verify_values(key, values);
     }
-    co_return true;
   }
 
   void verify_sum(const Key& key, const std::vector<std::string>& values) {

@@ -94,7 +94,9 @@ struct Cluster {
     const auto reply =
         sim::run(world.scheduler(), machine.life(),
                  loop.peers().call(to, PeerLane::foreground, kv::encode(order), deadline), 1s);
-    return reply && *reply && kv::decode_write_reply(**reply).value().has_value();
+    if (!reply || !*reply) return false;
+    const Result<kv::Outcome<kv::Written>> outcome = kv::decode_write_reply(**reply);
+    return outcome && outcome->has_value();
   }
 
   sdk::Session new_session() { return {++sessions, world.clock().wall()}; }
@@ -113,7 +115,9 @@ struct Cluster {
     REQUIRE(world.wait(2min, [this] { return world.whole(); }));
     const auto read =
         sim::run(world.scheduler(), sim::outside, world.get(NodeId{1}, name, 3, 3s), 10s);
-    const kv::Found found = read.value().value().value();
+    const kv::Outcome<kv::Found> outcome = read.value().value();
+    REQUIRE(outcome.has_value());
+    const kv::Found& found = *outcome;
     return found.values.empty() ? "absent" : std::string(found.values.front().value.view());
   }
 

@@ -48,6 +48,7 @@ x-shared:
     Ouro-Type: &type { schema: { enum: [document, counter, set] }, description: "The bucket's type, unless that is value." }
     Ouro-Replicas: { required: true, schema: { type: string, pattern: "^[0-9]+/[0-9]+$" }, description: "Replicas that responded, out of all replicas." }
     Ouro-Primaries: { required: true, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of the responding replicas are primaries. }
+    Ouro-Missed: &missed { schema: { type: string }, example: "n3, n6", description: "Of a scan or a set: nodes that could not be consulted and are enough to hold all copies of a write, so keys may be missing." }
     Ouro-Epoch: { required: true, schema: { type: string, pattern: "^[0-9]+$" } }
     Ouro-Siblings: { schema: { type: string, pattern: "^[0-9]+$" }, description: "The number of concurrent values, if there are several." }
     Server-Timing: { schema: { type: string, pattern: "(^|, )total;dur=[0-9.]+$" }, description: "Latency in milliseconds for the stages queue, coordinate, replica, storage and total. The stages overlap." }
@@ -254,7 +255,7 @@ paths:
         - { name: snapshot, in: query, schema: { enum: ["0", "1"] }, description: "Strong buckets: all pages show one moment, and items include meta and lease. A snapshot that is lost, or idle for 60 s, gives 410." }
         - { name: reverse, in: query, schema: { enum: ["0", "1"] } }
         - { name: order, in: query, schema: { enum: [key, token] } }
-        - { name: partial, in: query, schema: { enum: ["0", "1"] }, description: "If 1 and fewer than r replicas respond, use the available replicas and hints, and mark the response as partial." }
+        - { name: partial, in: query, schema: { enum: ["0", "1"] }, description: "If 1 and fewer than r replicas respond and have caught up, use the available replicas and hints, and mark the response as partial." }
         - { $ref: "#/components/parameters/r" }
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/scope" }
@@ -262,7 +263,7 @@ paths:
       responses:
         "200":
           description: A page of keys. With application/x-ndjson, one item per line to the end of the range. If a limit ends the stream earlier, the last line has "more" and the cursor. If a later page fails, the last line has "problem" (code, detail, retryable, cursor), and the body is cut off.
-          headers: { Ouro-Type: *type }
+          headers: { Ouro-Type: *type, Ouro-Missed: *missed }
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Listing" }
@@ -611,6 +612,7 @@ paths:
                   nodes_down: { type: integer, description: How many of them this node cannot reach. }
                   feature_level: { type: integer }
                   unreachable: { type: array, items: { type: string }, description: Members that this node cannot reach and that are not declared lost. }
+                  restoring: { type: array, items: { type: string }, description: The buckets in which restores have locked keys. Absent if there are none. }
                   regions:
                     type: array
                     description: The first region, then the others. Absent in a cluster without named regions.
@@ -727,6 +729,37 @@ paths:
         "204": { description: No backup is recorded. }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/restores/{id}:
+    parameters: [{ name: id, in: path, required: true, schema: { type: string }, example: 5f3a9c01d27be461, description: "A random 64-bit number other than 0, in hexadecimal." }]
+    put:
+      operationId: put_restore
+      tags: [backup]
+      summary: Lock keys for a restore
+      description: >-
+        Until the restore is deleted, other requests for these keys give 503 restoring. Adds to the locks that the restore has, and takes over
+        those of other restores that cover no other keys. A bucket has at most 64 locks. Needs feature level 4.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [buckets]
+              properties:
+                buckets: { type: array, minItems: 1, maxItems: 1000, items: { type: object, required: [name], properties: { name: { type: string } } } }
+                prefix_base64: { type: string, description: "Only the stored keys with this prefix. Absent or empty: the whole buckets." }
+      responses:
+        "204": { description: The keys are locked. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_restore
+      tags: [backup]
+      summary: Unlock the keys of a restore
+      responses:
+        "204": { description: The restore has no locks. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/buckets:
     get:
       operationId: get_backup_buckets
@@ -780,6 +813,8 @@ paths:
       tags: [backup]
       summary: Configure a bucket for a restore
       description: The same as PUT /v1/buckets/{bucket}, for a user with the verb backup.
+      parameters:
+        - { name: replace, in: query, schema: { type: string }, description: "The id of the restore that has locked the whole bucket. Deletes all keys in the same step; omitted properties are the defaults. Needs feature level 4." }
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
       responses:
         "200": *bucket
@@ -829,6 +864,7 @@ paths:
         - { name: repeated, in: query, schema: { enum: [0, 1] }, description: "1: read each key first, to replace what an earlier attempt wrote." }
         - { name: append, in: query, schema: { enum: [0, 1] }, description: "1: add the values as siblings, to restore a large key in parts. After an error, start again with its first part." }
         - { name: remove, in: query, schema: { enum: [0, 1] }, description: "1: delete the keys of the records, and ignore their values." }
+        - { name: locked, in: query, schema: { enum: [0, 1] }, description: "1: the sender has locked the keys. Otherwise locked keys give 503 restoring." }
         - { name: restore, in: query, schema: { type: integer }, description: "A random 64-bit id, the same in all attempts of one restore. A counter is set once for each id. 0: none." }
       requestBody: { required: true, content: { application/octet-stream: {} }, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
       responses:
@@ -1057,7 +1093,7 @@ paths:
                   keys: { type: integer }
                   bytes: { type: integer, description: "Of the keys and their values, for one replica and before compression." }
                   accuracy: { enum: [counted, sampled, lower_bound], description: How the number of keys was obtained. }
-                  partial: { type: boolean, description: "A node or shard did not report, and the result is extrapolated from the others." }
+                  partial: { type: boolean, description: "A node or shard did not report, and the result is extrapolated from the others; or hints wait for delivery." }
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/hot-keys:
     get: { operationId: get_hot_keys, tags: [node], summary: Get the most requested keys, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
@@ -1586,7 +1622,7 @@ components:
       type: object
       required: [items, more]
       properties:
-        partial: { type: boolean, description: "Too few replicas responded for some arcs, so keys may be missing and deleted keys may be included." }
+        partial: { type: boolean, description: "Too few replicas responded or have caught up for some arcs, so keys may be missing and deleted keys may be included." }
         items:
           type: array
           items:

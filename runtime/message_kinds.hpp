@@ -91,6 +91,8 @@ enum class ScanKind : std::uint16_t {
   whole_page = 65,
   buckets = 66,
   buckets_reply = 67,
+  backlog = 68,
+  backlog_reply = 69,
 };
 
 enum class FeedKind : std::uint16_t {

@@ -31,6 +31,7 @@ struct ClusterInfo {
   TimeState time_state = TimeState::steady;  ///< Also if the node does not report it.
   unsigned nodes_down = 0;                   ///< Of `nodes`.
   std::vector<RegionInfo> regions{};         ///< The first region comes first. Empty: it has none.
+  std::vector<std::string> restoring{};      ///< The buckets in which restores have locked keys.
 
   /// False if the two are known to describe different clusters.
   bool may_be(const ClusterInfo& other) const {
@@ -79,6 +80,7 @@ struct RecordBatch {
   bool append = false;           ///< The values become siblings of those that their keys have.
   bool remove = false;           ///< The keys are deleted. Needs feature level 3.
   std::uint64_t restore_id = 0;  ///< RestoreJournal::restore_id in a bucket of counters, or 0.
+  bool locked = false;           ///< The caller has locked the keys. Needs feature level 4.
 };
 
 /// Cluster::configure() of an empty bucket.
@@ -115,6 +117,14 @@ class Cluster {
   virtual Status configure(const std::string& bucket, const std::string& properties) = 0;
   /// Deletes all keys. Succeeds if there is no such bucket.
   virtual Status drop(const std::string& bucket, bool keep_properties) = 0;
+  /// Clients cannot use the keys with `prefix` in these buckets, at most 1000, until unlock(). This
+  /// and the next two need feature level 4.
+  virtual Status lock(std::uint64_t restore, const std::string& prefix,
+                      std::span<const std::string> buckets) = 0;
+  virtual Status unlock(std::uint64_t restore) = 0;
+  /// drop() and configure() in one step, of a bucket that `restore` has locked as a whole.
+  virtual Status replace(std::uint64_t restore, const std::string& bucket,
+                         const std::string& properties) = 0;
   /// Returns how many of the keys were left out because they have expired.
   virtual Result<std::uint64_t> write(const RecordBatch& batch) = 0;
 };

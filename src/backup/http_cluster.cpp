@@ -1,5 +1,6 @@
 #include "backup/http_cluster.hpp"
 
+#include "base/base64.hpp"
 #include "client/sdk/transport.hpp"
 #include "runtime/url.hpp"
 
@@ -16,6 +17,7 @@ namespace {
 /// Longer than the routes' own deadlines.
 constexpr std::chrono::seconds cluster_request_timeout{70};
 constexpr std::string_view scan_path = "/v1/backup/scan";
+constexpr std::string_view restores_path = "/v1/backup/restores/";
 
 Error error_of(const client::Answer& answer) {
   if (answer.code == "no_such_route")
@@ -52,8 +54,7 @@ Result<T> parse_response(const Result<std::string>& response,
 
 class HttpCluster final : public Cluster {
  public:
-  HttpCluster(std::vector<client::Endpoint> nodes, const client::Credentials& credentials)
-      : in_flight_(nodes.size()), transport_(std::move(nodes), credentials) {}
+  explicit HttpCluster(Sender sender) : sender_(std::move(sender)) {}
 
   Result<ClusterInfo> info() override {
     return parse_response<ClusterInfo>(send("GET", "/v1/backup"), [](const nlohmann::json& json) {
@@ -70,6 +71,7 @@ class HttpCluster final : public Cluster {
       info.nodes_down = json.value("nodes_down", static_cast<unsigned>(info.unreachable.size()));
       for (const nlohmann::json& region : json.value("regions", nlohmann::json::array()))
         info.regions.push_back({region.at("name"), region.at("nodes"), region.at("nodes_down")});
+      info.restoring = json.value("restoring", std::vector<std::string>());
       return info;
     });
   }
@@ -191,11 +193,31 @@ class HttpCluster final : public Cluster {
     return !dropped && dropped.error().code == ErrorCode::not_found ? Status() : dropped;
   }
 
+  Status lock(std::uint64_t restore, const std::string& prefix,
+              std::span<const std::string> buckets) override {
+    nlohmann::json body{{"prefix_base64", encode_base64(prefix, Base64::standard)}};
+    for (const std::string& name : buckets) body["buckets"].push_back({{"name", name}});
+    return status_of(send("PUT", fmt::format("{}{:016x}", restores_path, restore),
+                          body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)));
+  }
+
+  Status unlock(std::uint64_t restore) override {
+    return status_of(send("DELETE", fmt::format("{}{:016x}", restores_path, restore)));
+  }
+
+  Status replace(std::uint64_t restore, const std::string& bucket,
+                 const std::string& properties) override {
+    return status_of(
+        send("PUT", fmt::format("{}?replace={:016x}", bucket_path("buckets", bucket), restore),
+             properties));
+  }
+
   Result<std::uint64_t> write(const RecordBatch& batch) override {
     std::string target =
         fmt::format("{}?generation={}{}{}{}", bucket_path("records", batch.bucket),
                     batch.generation, batch.repeated ? "&repeated=1" : "",
                     batch.append ? "&append=1" : "", batch.remove ? "&remove=1" : "");
+    if (batch.locked) target += "&locked=1";
     if (batch.restore_id != 0) target += fmt::format("&restore={}", batch.restore_id);
     return parse_response<std::uint64_t>(
         send("POST", target, batch.records, "application/octet-stream"),
@@ -213,11 +235,7 @@ class HttpCluster final : public Cluster {
                          .sends_timeout = false,
                          .timeout = cluster_request_timeout};
     if (!body.empty()) request.headers.emplace_back("Content-Type", content_type);
-    // A node reports the generation that a drop or a creation through it has produced. Another
-    // node might still report the previous one.
-    Result<client::Answer> answer = target.starts_with("/v1/backup/buckets/")
-                                        ? transport_.try_nodes(request)
-                                        : try_least_busy(request);
+    Result<client::Answer> answer = sender_(request);
     if (!answer && answer.error().code == ErrorCode::corruption)  // not a damaged backup
       return Error{ErrorCode::io, answer.error().message};
     if (!answer) return answer.error();
@@ -225,6 +243,24 @@ class HttpCluster final : public Cluster {
     return std::move(answer->body);
   }
 
+  Sender sender_;
+};
+
+/// Spreads requests over the nodes.
+class NodeSender {
+ public:
+  NodeSender(std::vector<client::Endpoint> nodes, const client::Credentials& credentials)
+      : in_flight_(nodes.size()), transport_(std::move(nodes), credentials) {}
+
+  // A node reports the generation that a drop or a creation through it has produced. Another
+  // node might still report the previous one. The same holds for locks.
+  Result<client::Answer> send(const sdk::Request& request) {
+    const bool in_order = request.target.starts_with("/v1/backup/buckets/") ||
+                          request.target.starts_with(restores_path);
+    return in_order ? transport_.try_nodes(request) : try_least_busy(request);
+  }
+
+ private:
   /// Begins with the first of the nodes that have the fewest requests in flight.
   Result<client::Answer> try_least_busy(const sdk::Request& request) {
     std::unique_lock lock(mutex_);
@@ -247,7 +283,12 @@ class HttpCluster final : public Cluster {
 
 std::unique_ptr<Cluster> make_http_cluster(std::vector<client::Endpoint> nodes,
                                            const client::Credentials& credentials) {
-  return std::make_unique<HttpCluster>(std::move(nodes), credentials);
+  const auto sender = std::make_shared<NodeSender>(std::move(nodes), credentials);
+  return make_http_cluster([sender](const sdk::Request& request) { return sender->send(request); });
+}
+
+std::unique_ptr<Cluster> make_http_cluster(Sender sender) {
+  return std::make_unique<HttpCluster>(std::move(sender));
 }
 
 }  // namespace ouro::backup

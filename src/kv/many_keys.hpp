@@ -23,6 +23,7 @@ class ManyKeys {
     engine::Db& db;
     Lane& lane;             ///< For lists and watches alone.
     std::uint64_t run = 0;  ///< Names this loop in this run of the node. Not 0.
+    const HintReader& hints;
   };
   explicit ManyKeys(Parts parts)
       : source_({parts.db,
@@ -34,7 +35,8 @@ class ManyKeys {
                  {},
                  &parts.with.reader.rebuilding()}),
         batches_(parts.with.loop.clock(), parts.with.nursery),
-        lists_({parts.with, source_}, parts.coordinator, batches_),
+        surveyor_({parts.with, parts.db, parts.lane, parts.hints}),
+        lists_({parts.with, source_}, parts.coordinator, batches_, surveyor_),
         changes_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),
                   parts.with.self, parts.run}),
         watches_(parts.with, changes_, source_, parts.coordinator),
@@ -45,6 +47,7 @@ class ManyKeys {
   Watcher& watcher() { return watches_; }
   BackupPath& backup_source() { return backups_; }
   PageSource& page_source() { return source_; }
+  Surveyor& surveyor() { return surveyor_; }
   FeedSource& feed_source() { return changes_; }
 
   /// Nobody waits for changes any more. Before the nursery is closed.
@@ -53,6 +56,7 @@ class ManyKeys {
  private:
   PageSource source_;
   BatchPath batches_;
+  Surveyor surveyor_;
   ListPath lists_;
   FeedSource changes_;
   WatchPath watches_;

@@ -48,6 +48,7 @@ struct WriteTerms {
   /// The value takes over the expiry of the values that it replaces, if there are any.
   bool keep_ttl = false;
   std::optional<cluster::Scope> scope{};  ///< Where W and `pw` are counted.
+  bool restoring = false;                 ///< Sent by the restore that has locked the key.
 };
 
 /// What a Put does with its value. Failure wrong_type if the bucket's type lacks the operation.
@@ -89,6 +90,7 @@ struct Get {
   Instant deadline;
   std::optional<unsigned> pr{};  ///< How many of them must be primaries; default: the bucket's.
   std::optional<cluster::Scope> scope{};  ///< Where `r` and `pr` count; default: the bucket's.
+  bool restoring = false;                 ///< As WriteTerms::restoring.
 };
 
 /// One of the values that a key has at the same time.
@@ -128,7 +130,7 @@ struct Written {
 enum class FailureCode : std::uint8_t {
   invalid_argument =
       1,              ///< The request makes no sense (r or w out of range, bad bucket name, ...).
-  bad_context,        ///< The context is damaged or of another key.
+  bad_context,        ///< The context is damaged, or of another key or cluster.
   quorum_not_met,     ///< Too few replicas answered well.
   timeout,            ///< The deadline passed first.
   overloaded,         ///< A bound was reached; nothing was done.
@@ -143,6 +145,7 @@ enum class FailureCode : std::uint8_t {
   bad_body,           ///< The value is not what the operation takes, such as a JSON object.
   too_large,          ///< A document or a set update would exceed a limit.
   overflow,           ///< A counter would leave the signed 64-bit range.
+  restoring,          ///< A restore has locked the key. Never sent to a peer.
 };
 
 /// Why a request has no good answer, and what is known of its effect.

@@ -208,6 +208,7 @@ Task<Outcome<Members>> Sets::list(MemberList request) {
     if (!page) break;
     found.members = members_in(*page);
     found.more = page->more;
+    if (!page->missed.empty()) found.missed = std::move(page->missed);
     found.cursor = list.cursor = std::move(page->cursor);
   } while (found.members.empty() && found.more);
   co_return found;

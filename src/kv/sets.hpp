@@ -43,6 +43,7 @@ struct Members {
   std::vector<std::string> members;
   bool more = false;
   std::string cursor;
+  std::vector<std::string> missed{};  ///< As Listing::missed.
 };
 
 /// For use on the loop of its parts, which it borrows. It has no state, and must outlive its tasks.

@@ -52,7 +52,7 @@ class BucketSizeCache {
       cached = sizes_.find(key);
     }
     if (cached == sizes_.end()) co_return std::string("{}");
-    co_return api::bucket_part_json(cached->second.size);
+    co_return api::bucket_part_json(cached->second.size, cached->second.had_hints);
   }
 
  private:
@@ -60,12 +60,14 @@ class BucketSizeCache {
   struct Entry {
     kv::BucketSize size;
     Instant expires;
+    bool had_hints = false;
   };
 
   Task<void> measure(Key key, std::shared_ptr<const cluster::View> view) {
     auto work = [&db = from_.db, view, key, self = from_.self, now = from_.clock.wall()] {
       return kv::estimate_bucket_size(db, *view, {key.first, self, now});
     };
+    const bool had_hints = from_.hints.any();
     measuring_.insert(key);
     auto measurement = on_lane<kv::BucketSize>(from_.lane, std::move(work));
     const Result<kv::BucketSize> size = co_await std::move(measurement);
@@ -77,7 +79,7 @@ class BucketSizeCache {
       sizes_.erase(std::ranges::min_element(sizes_, {}, expiry));
     const bool counted = size->accuracy == kv::SizeAccuracy::counted;
     const Duration lifetime = counted ? counted_size_lifetime : sampled_size_lifetime;
-    sizes_[key] = {*size, from_.clock.now() + lifetime};
+    sizes_[key] = {*size, from_.clock.now() + lifetime, had_hints};
   }
 
   BucketSizeSources from_;

@@ -5,6 +5,7 @@
 #include "base/lane.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
+#include "kv/hints/hint_reader.hpp"
 #include "runtime/clock.hpp"
 
 namespace ouro::node {
@@ -19,6 +20,7 @@ struct BucketSizeSources {
   const cluster::Metadata& metadata;
   NodeId self;
   const StrongLoops& shards;
+  const kv::HintReader& hints;
 };
 
 /// An eventually consistent bucket is measured on request, and the result is cached. While two

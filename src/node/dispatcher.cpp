@@ -41,6 +41,7 @@ auto ignoring_sender(Target& target) {
 Dispatcher::Dispatcher(Parts parts) : parts_(parts), handlers_{refuse_kind} {
   add(kv::ReplicaService::is_request, ignoring_sender(parts_.store.replica()));
   add(kv::PageSource::is_request, ignoring_sender(parts_.many.page_source()));
+  add(kv::Surveyor::is_request, ignoring_sender(parts_.many.surveyor()));
   add(kv::FeedSource::is_request, ignoring_sender(parts_.many.feed_source()));
   add(kv::BackupPath::is_request, ignoring_sender(parts_.many.backup_source()));
   add(kv::is_hint_request, ignoring_sender(parts_.with.hints));

@@ -153,7 +153,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   store = std::make_unique<kv::Store>(with, tracer);
   const std::uint64_t run = (std::uint64_t{parts_.self.boot} + 1) * parts_.map.loops + index;
   many = std::make_unique<kv::ManyKeys>(
-      kv::ManyKeys::Parts{with, *store, parts_.db, parts_.list_lane, run});
+      kv::ManyKeys::Parts{with, *store, parts_.db, parts_.list_lane, run, hints->reader()});
   repair_door = std::make_unique<kv::RepairDoor>(with, node_repair);
   examiner = std::make_unique<kv::Examiner>(with);
   std::vector<const api::NodeDocuments*> all;
@@ -239,7 +239,7 @@ void Shard::build_background(const kv::HintCollaborators& with) {
   lost_dots = std::make_unique<kv::LostDotCloser>(leading, home, parts_.reader.rebuilding());
   if (index != 0) return;  // a node needs the rest once
   provide_bucket_sizes(documents, {parts_.db, parts_.transfer_lane, loop.clock(), parts_.metadata,
-                                   parts_.self.node, *parts_.strong});
+                                   parts_.self.node, *parts_.strong, hints->reader()});
   closer = std::make_unique<kv::BootCloser>(leading);
   kv::NameCloser::Limits limits;
   limits.kept = parts_.repair.old_names;

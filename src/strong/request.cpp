@@ -42,8 +42,9 @@ std::string_view name(FailureCode code) {
                                        "no_space",
                                        "storage",
                                        "quorum_not_met",
-                                       "expiry_unconfirmed"};
-  static_assert(names.size() == static_cast<std::size_t>(FailureCode::expiry_unconfirmed));
+                                       "expiry_unconfirmed",
+                                       "restoring"};
+  static_assert(names.size() == static_cast<std::size_t>(FailureCode::restoring));
   return names.at(static_cast<std::size_t>(code) - 1);
 }
 

@@ -71,6 +71,7 @@ enum class FailureCode : std::uint8_t {
   storage,               ///< A row could not be read: an I/O error or corruption.
   quorum_not_met,        ///< 503: a watch cannot learn of changes. No leader sends it.
   expiry_unconfirmed,    ///< 503: a key is past its expiry, which cannot be logged yet.
+  restoring,             ///< 503: a restore has locked the keys. No leader sends it.
 };
 
 /// The name of the enumerator.

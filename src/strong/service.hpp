@@ -15,6 +15,7 @@ namespace ouro::strong {
 struct Target {
   std::string bucket{};
   Instant deadline{};
+  bool restoring = false;  ///< Sent by a restore or a backup, to which restore locks do not apply.
 };
 
 struct Acquire {

@@ -124,6 +124,7 @@ struct MemoryCluster final : Cluster {
   void wipe() {
     buckets.clear();
     cuts.clear();
+    locks.clear();
     era = 0;
     ++founding;
   }
@@ -139,10 +140,13 @@ struct MemoryCluster final : Cluster {
 
   Result<ClusterInfo> info() override {
     return environment.step("info", [&] {
+      std::vector<std::string> restoring;
+      restoring.reserve(locks.size());
+      for (const auto& [name, restore] : locks) restoring.push_back(name);
       return Result<ClusterInfo>(ClusterInfo{id, environment.true_time() + clock_ahead, era, 3,
                                              level, down, reports_founding ? founding : 0,
                                              time_state, static_cast<unsigned>(down.size()),
-                                             regions});
+                                             regions, restoring});
     });
   }
   Result<bool> encrypts_at_rest() override { return encrypts; }
@@ -265,10 +269,34 @@ struct MemoryCluster final : Cluster {
       return Status();
     });
   }
+  Status lock(std::uint64_t restore, const std::string&,
+              std::span<const std::string> names) override {
+    check(level >= 4);
+    return environment.step("lock", [&] {
+      for (const std::string& name : names) locks[name] = restore;
+      return Status();
+    });
+  }
+  Status unlock(std::uint64_t restore) override {
+    return environment.step("unlock", [&] {
+      std::erase_if(locks, [restore](const auto& lock) { return lock.second == restore; });
+      return Status();
+    });
+  }
+  Status replace(std::uint64_t restore, const std::string& name,
+                 const std::string& properties) override {
+    check(locks.at(name) == restore);
+    return environment.step("replace " + name, [&] {
+      const bool strong = properties.find("strong") != std::string::npos;
+      buckets[name] = {{}, properties, buckets[name].generation + 1, strong ? ++era : 0};
+      return Status();
+    });
+  }
   Result<std::uint64_t> write(const RecordBatch& batch) override {
     return environment.step("write " + batch.bucket, [&]() -> Result<std::uint64_t> {
       Bucket& to = buckets[batch.bucket];
       if (to.generation != batch.generation) return Error{ErrorCode::stale_epoch, "truncated"};
+      if (locks.contains(batch.bucket) && !batch.locked) return Error{ErrorCode::busy, "restoring"};
       if (!down.empty() && to.properties.find(R"("w":3)") != std::string::npos)
         return Error{ErrorCode::busy, "quorum not met: nothing was done; try again"};
       if (to.era != 0 && to.properties.ends_with(R"("value_max":1})"))
@@ -307,6 +335,7 @@ struct MemoryCluster final : Cluster {
   std::map<std::string, Bucket> buckets;
   std::map<std::string, Bucket> cuts;  ///< The latest of each strong bucket.
   std::map<std::string, std::set<std::uint64_t>> restore_ids;  ///< Of each bucket's writes.
+  std::map<std::string, std::uint64_t> locks;  ///< The restore that has locked each bucket.
   std::uint64_t era = 0;
   std::string access = "{}";
   std::vector<std::string> down;

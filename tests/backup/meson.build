@@ -9,6 +9,7 @@ suites += {'backup': [
     'operations_test.cpp',
     'passes_test.cpp',
     'regions_test.cpp',
+    'restore_locks_test.cpp',
     'retention_test.cpp',
     's3_test.cpp',
     'safe_restore_test.cpp',

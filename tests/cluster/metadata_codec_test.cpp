@@ -63,7 +63,10 @@ std::vector<CommandBody> every_command() {
           RecordBackup{{"id", "s3://backups/a", 1, 2, 3, 4}},
           RetireSlots{70000},
           RenameRegion{"default", "eu"},
-          LoseRegion{"us", true}};
+          LoseRegion{"us", true},
+          BeginRestore{7, "a/", {"b", "c"}},
+          EndRestore{7},
+          ReplaceBucket{"b", 7, {}}};
 }
 
 State busy_state() {

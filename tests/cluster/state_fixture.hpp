@@ -53,11 +53,11 @@ inline Registration level_3_registration(std::uint64_t instance, Boot boot = 1) 
   return newer;
 }
 
-/// A cluster at `level` whose members support feature level 3.
+/// A cluster at `level` whose members support feature level 3, or `level` if that is higher.
 inline State founded_at(std::uint32_t level, std::uint32_t nodes, std::uint32_t arcs = 16) {
   Founding newer = founding(nodes, arcs);
   newer.feature_level = level;
-  for (Founder& founder : newer.founders) founder.member.features.max = 3;
+  for (Founder& founder : newer.founders) founder.member.features.max = std::max(level, 3U);
   Result<State> state = found(newer);
   REQUIRE(state.has_value());
   return *std::move(state);

@@ -109,6 +109,47 @@ class OnlineBackupTest(BackupTest):
             self.backup("restore", destination, *flags, "--bucket", bucket, "--as", f"{bucket}-copy")
             self.assertEqual(contents(node, f"{bucket}-copy"), contents(node, bucket))
 
+    def test_keys_stay_locked_after_an_interrupted_restore_until_another_one_finishes(self):
+        (node, flags), destination = self.single_node("n1"), self.root / "backups"
+        self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong"}').status, 201)
+        for bucket in "bs":
+            node.put("a/1", "saved", bucket=bucket)
+        self.backup("create", destination, *flags)
+        locks = {"buckets": [{"name": "b"}, {"name": "s"}], "prefix_base64": encoded(b"a/")}
+        self.assertEqual(node.ask("PUT", "/v1/backup/restores/1f", json.dumps(locks)).status, 204)
+        self.assertEqual(node.ask("GET", "/v1/backup").json()["restoring"], ["b", "s"])
+        for bucket in "bs":
+            for answer in (node.get("a/1", bucket), node.put("a/2", "v", bucket=bucket), node.delete("a/1", bucket),
+                           node.ask("GET", f"/v1/kv/{bucket}")):
+                self.assertEqual((answer.status, answer.json()["code"]), (503, "restoring"))
+                self.assertIn("/v1/backup/restores/000000000000001f", answer.json()["detail"])
+            self.assertEqual(node.put("z", "v", bucket=bucket).status, 201)
+            self.assertEqual(node.ask("GET", f"/v1/kv/{bucket}?start=b").status, 200)
+        self.assertEqual(node.ask("PUT", "/v1/backup/buckets/b?replace=1f", "{}").status, 409)
+
+        self.backup("restore", destination, *flags, "--bucket", "s", "--yes")
+        self.assertEqual((node.get("a/1", "s").body, node.get("a/1", "b").status), (b"saved", 503))
+        self.assertEqual(node.ask("DELETE", "/v1/backup/restores/1f").status, 204)
+        self.assertEqual(node.get("a/1", "b").body, b"saved")
+        self.assertEqual(node.ask("DELETE", "/v1/backup/restores/0").status, 400)
+        self.assertEqual(node.ask("PUT", "/v1/backup/restores/1f", '{"buckets":[1]}').status, 400)
+
+    def test_an_export_fails_while_replicas_lack_their_hints_and_a_backup_is_complete(self):
+        demo = self.demo(5)
+        node, flags = demo.nodes[0], ["--node", f"127.0.0.1:{demo.nodes[0].port}"]
+        self.assertEqual(cluster.run_ouro("hints", "pause", *flags).returncode, 0)
+        for name in "n4", "n5":
+            demo.kill(name)
+        for i in range(60):
+            cluster.wait_until(lambda i=i: node.put(f"key{i}", "v", bucket="b").status < 300, 60, "a write")
+        for name in "n4", "n5":
+            demo.start_node(name)
+        cluster.wait_until(lambda: b"caught up" in node.ask("GET", "/v1/kv/b").body, 60, "both nodes respond")
+        self.assertEqual(cluster.run_ouro("export", "b", *flags).returncode, 5)
+        self.assertEqual(self.backup("create", self.root / "backups", *flags)["keys"], 60)
+        self.assertEqual(cluster.run_ouro("hints", "resume", *flags).returncode, 0)
+        cluster.wait_until(lambda: len(cluster.run_ouro("export", "b", *flags).stdout.splitlines()) == 60, 60, "export")
+
     def test_a_restore_by_prefix_replaces_only_those_keys(self):
         (node, flags), destination = self.single_node("n1"), self.root / "backups"
         buckets = {"plain": '{"require_context":true}', "strong": '{"conflict":"strong","shards":2}'}

@@ -93,6 +93,7 @@ suites += {'kv': [
     'home_traces_test.cpp',
     'clock_survey_test.cpp',
     'write_quorum_test.cpp',
+    'scan/replica_survey_test.cpp',
     'scan/resume_position_test.cpp',
     'write_groups_test.cpp',
     'range_streams_test.cpp',

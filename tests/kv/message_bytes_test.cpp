@@ -8,6 +8,7 @@
 #include "kv/repair/key_notes.hpp"
 #include "kv/repair/old_names.hpp"
 #include "kv/repair/scrub_sums.hpp"
+#include "kv/scan/backlog.hpp"
 #include "kv/scan/name_wire.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/storage/arc_sizes.hpp"
@@ -148,6 +149,9 @@ TEST_CASE("scan messages keep their bytes") {
                 "00/"
                 "0165020161050600000000000000020102030000400000000000858080808080808080010706017401"
                 "76016207080000000000000000 0 2");
+  request(BacklogQuery{"b", 2, 3, {NodeId(4)}}, decode_backlog_query, "68 01620201030104/ 0 2");
+  check_message(Result<Backlog>(Backlog{{NodeId(4)}, false, true}), encode_backlog, decode_backlog,
+                "69 00010402/ 0 2");
   request(BucketQuery{true, "p"}, decode_bucket_query, "66 010170/ 0 2");
   check_message(Result<BucketReply>(BucketReply{{"a", "b"}, "n"}), encode_bucket_reply,
                 decode_bucket_reply, "67 00/016e0201610162 0 2");

@@ -111,7 +111,8 @@ TEST_CASE("a position too large for a token is stored, and is too old once that 
   REQUIRE(client.poll());
   REQUIRE(client.counts.size() < 1010);
   const std::string stored = client.cursor;
-  const Result<kv::FeedCursor> decoded = kv::decode_cursor(stored, "polled", "");
+  const Result<kv::FeedCursor> decoded =
+      kv::decode_cursor(cluster::unmarked_cursor(stored), "polled", "");
   REQUIRE((decoded && decoded->base));
   client.poll_until_quiet();
   CHECK(client.counts.size() == 1010);
@@ -119,7 +120,9 @@ TEST_CASE("a position too large for a token is stored, and is too old once that 
 
   kv::FeedCursor orphan = *decoded;
   ++orphan.base->id;
-  CHECK(client.ask(kv::encode_cursor(orphan, "polled", "")).resync);
+  const auto view = client.cluster.node(client.cluster.nodes().front()).metadata().view();
+  CHECK(client.ask(view->founding_mark().mark_cursor(kv::encode_cursor(orphan, "polled", "")))
+            .resync);
 }
 
 TEST_CASE("a cursor outlasts a slow rolling restart, and all boots are closed afterwards") {

@@ -113,7 +113,7 @@ class Watching {
       const std::uint64_t name = kv::place(view, named(key)).key_hash;
       kv::DotSet covered;
       for (const kv::ChangeEvent& event : told_[key])
-        covered.add(*kv::decode_context(event.context, name));
+        covered.add(*kv::decode_context(event.context, name, {}));
       for (const kv::Dot& dot : dots)
         if (!covered.contains(dot))
           text += "a write of " + key + " was acknowledged and not told; ";
@@ -150,7 +150,7 @@ class Watching {
           text += key + " has the wrong number of values; ";
         if (!event.values.empty() && event.values.front().etag != event.etag)
           text += key + " has the ETag of another value; ";
-        const kv::DotSet context = *kv::decode_context(event.context, name);
+        const kv::DotSet context = *kv::decode_context(event.context, name, {});
         std::set<std::string> present;
         for (const kv::FoundValue& value : event.values) {
           const auto known = written_as_.try_emplace(key + value.etag, value.value.view()).first;

@@ -295,8 +295,8 @@ TEST_CASE("a forged cursor or context reaches no key outside the grant") {
     list.start = "m";
     list.end = "n";
     list.reverse = reverse;
-    const std::string cursor =
-        kv::encode_cursor({true, view->bucket("b").generation, reverse ? "zz" : "a"}, list);
+    const std::string cursor = view->founding_mark().mark_cursor(
+        kv::encode_cursor({true, view->bucket("b").generation, reverse ? "zz" : "a"}, list));
     const std::string query = (reverse ? "reverse=1&cursor=" : "cursor=") + cursor;
     const Received page = c.send(n2, {HttpMethod::get, "/v1/kv/b?start=m&end=n&" + query, token});
     CHECK(page.document().at("items").size() == 2);
@@ -307,7 +307,7 @@ TEST_CASE("a forged cursor or context reaches no key outside the grant") {
   for (const NodeId node : c.world.nodes())
     everything.add(kv::Interval{{node, c.world.node(node).identity().boot}, 1, 1000});
   const auto own = kv::place(view, {"b", "m1"});
-  const std::string context = kv::encode_context(own.key_hash, everything);
+  const std::string context = kv::context_token(own, everything);
   CHECK(c.send(n1, {HttpMethod::put, "/v1/kv/b/m1?w=3", token, "w", context}).status < 300);
   std::string victim = "v";
   while (kv::place(view, {"b", victim}).arc != own.arc) victim += 'v';

@@ -142,7 +142,7 @@ TEST_CASE("a range read applies a hinted delete, and names the node that is down
 
 TEST_CASE("a range read returns all siblings, and fails without a read quorum") {
   Fixture f;
-  const std::string nothing_seen = kv::encode_context(f.place("k").key_hash, kv::DotSet());
+  const std::string nothing_seen = kv::context_token(f.place("k"), kv::DotSet());
   REQUIRE(f.put("k", "first", nothing_seen));
   REQUIRE(f.put("k", "", nothing_seen));
   const auto contents = f.read_all(1);

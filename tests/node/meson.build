@@ -31,6 +31,7 @@ suites += {'node': [
     'hint_test.cpp',
     'key_report_test.cpp',
     'list_test.cpp',
+    'list_sim_test.cpp',
     'message_bytes_test.cpp',
     'readiness_test.cpp',
     'registration_test.cpp',
@@ -54,6 +55,7 @@ suites += {'node': [
     'disk_failure_test.cpp',
     'directory_sim_test.cpp',
     'founding_test.cpp',
+    'rebuild_sim_test.cpp',
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',
@@ -80,4 +82,4 @@ suites += {'node': [
     'region_write_test.cpp',
     'narrow_link_test.cpp',
     'change_progress_test.cpp',
-  ), [sim_cluster, sim_clients, campaign, json]]}
+  ), [sim_cluster, sim_clients, campaign, backup, json]]}

@@ -81,6 +81,10 @@ TEST_CASE("later commands and optional fields keep their bytes") {
   command(RaiseEra{900, "b"}, "142 1e01016f6384070162/ 0 1");
   command(RecordBackup{{"i", "d", 1, 2, 3, 4}}, "142 1f01016f630169016401020304/ 0 1");
   command(RetireSlots{300}, "142 2001016f63ac02/ 0 1");
+  command(BeginRestore{7, "p", {"b"}}, "142 2301016f6307000000000000000170010162/ 0 1");
+  command(EndRestore{7}, "142 2401016f630700000000000000/ 0 1");
+  command(ReplaceBucket{"b", 7, properties()},
+          "142 2501016f6301620700000000000000010203040502010001000607080901700c/ 0 1");
 }
 
 TEST_CASE("a snapshot in which every field is set keeps its bytes") {

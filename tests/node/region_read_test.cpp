@@ -196,7 +196,8 @@ TEST_CASE("a stored watch position is usable in another region only while the li
   const NodeId in_us = s.first_in("us");
   std::string whole = "now";
   CHECK(watch(s, in_us, whole).empty());
-  const Result<kv::FeedCursor> position = kv::decode_cursor(whole, "b", "");
+  const Result<kv::FeedCursor> position =
+      kv::decode_cursor(cluster::unmarked_cursor(whole), "b", "");
   REQUIRE((position && position->region));
   // Stores the position as CursorIssuer stores one that is too large for a token.
   const kv::CursorBase base{1, position->made};
@@ -204,7 +205,8 @@ TEST_CASE("a stored watch position is usable in another region only while the li
                              kv::CursorIssuer::base_bucket, *position->region),
                          std::to_string(base.stored) + "-1"};
   REQUIRE(s.run(s.world.put(in_us, name, whole, std::nullopt, s.timeout)));
-  const std::string token = kv::encode_cursor(kv::relative_to(*position, *position, base), "b", "");
+  const std::string token = s.world.node(in_us).metadata().view()->founding_mark().mark_cursor(
+      kv::encode_cursor(kv::relative_to(*position, *position, base), "b", ""));
   const auto resume = [&](NodeId at) {
     std::string cursor = token;
     return watch(s, at, cursor);

@@ -33,6 +33,9 @@ class Members {
   Iterator begin() { return Iterator(*this); }
   std::default_sentinel_t end() const { return {}; }
 
+  /// As Scan::missed().
+  const std::string& missed() const { return missed_; }
+
  private:
   friend class Bucket;
 
@@ -43,6 +46,7 @@ class Members {
   std::string target_;
   std::deque<std::string> page_;
   std::string cursor_;
+  std::string missed_;
   bool more_ = true;
 };
 

@@ -51,6 +51,9 @@ class Scan {
   /// For a snapshot of a watched bucket, once next() has succeeded: the WatchOptions::since that
   /// delivers exactly the later changes.
   const std::string& since() const { return since_; }
+  /// If not empty, a page so far was read without these nodes, which may hold the only copies of
+  /// some keys. The names are separated by ", ".
+  const std::string& missed() const { return missed_; }
 
  private:
   friend class Bucket;
@@ -63,6 +66,7 @@ class Scan {
   std::deque<Item> page_;
   std::string cursor_;
   std::string since_;
+  std::string missed_;
   bool more_ = true;
 };
 

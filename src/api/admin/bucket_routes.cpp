@@ -5,11 +5,12 @@
 #include "api/admin/shard_sizes.hpp"
 #include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/restore_id.hpp"
 #include "api/http/routes.hpp"
+#include "cluster/planning/bucket_edit.hpp"
 #include "cluster/planning/bucket_trial.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/access_rules.hpp"
-#include "cluster/state/rules.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
@@ -30,6 +31,8 @@ using namespace std::chrono_literals;
 constexpr Duration command_time = 10s;
 constexpr Duration looking_time = 5s;
 constexpr Duration announcing_time = 1s;
+constexpr Duration strong_change_time = 30s;
+constexpr Duration sealing_poll = 50ms;
 
 /// Carries out a command, and waits until this node works by it: who reads the answer may count on
 /// it here.
@@ -43,23 +46,6 @@ Task<Result<cluster::Applied>> carry_out(const Call& call, cluster::CommandBody 
   if (applied) call.caller.describe_change(applied->what);
   if (applied) co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
   co_return applied;
-}
-
-bool has_type(const Services& with, const std::string& name) {
-  return cluster::bucket(*with.administration.state(), name).type != cluster::BucketType::value;
-}
-
-/// A node rejects an operation that the type in its own view lacks, without contacting a replica
-/// whose fence would make it catch up. So a change of type waits for the other nodes.
-Task<void> announce_type(const Services& with, Epoch epoch) {
-  return with.administration.announce(epoch, with.clock.now() + announcing_time);
-}
-
-/// Rejects an impossible type before the bucket is searched for keys and its writes are suspended.
-Status check_typed_bucket(const Services& with, const cluster::SetBucket& set) {
-  if (set.properties.type == cluster::BucketType::value) return {};
-  if (const Status valid = cluster::check_properties(set.properties); !valid) return valid;
-  return cluster::check_level({set, {}}, with.administration.state()->feature_level);
 }
 
 HttpResponse problem_with_bucket(const Error& error, const Asked& asked) {
@@ -89,25 +75,13 @@ std::vector<std::string> silent_nodes(const Services& with, const std::string& b
                                       [&with](NodeId node) { return with.reachable(node); });
 }
 
-Error may_have_keys(const std::string& bucket, const std::vector<std::string>& silent) {
-  std::string names;
-  for (const std::string& name : silent) names += (names.empty() ? "" : ", ") + name;
-  return {ErrorCode::busy, "unreachable nodes (" + names +
-                               ") may hold the only copies of keys in " + bucket +
-                               ", which would be lost: try again when all nodes are up, or declare "
-                               "lost those that will not return (ouro cluster lost NAME)"};
-}
-
 Error cannot_look(const std::string& bucket, const kv::Failure& failure) {
   return {ErrorCode::busy, "cannot determine whether " + bucket +
                                " has keys, which this change depends on: " + failure.detail +
                                ". Try again"};
 }
 
-/// Whether the bucket has keys. Error busy if that cannot be found out: because somebody who is
-/// there does not tell, or because `unseen` nodes are silent, which may have some among themselves.
-Task<Result<cluster::BucketContent>> content_of(const Services& with, std::string bucket,
-                                                std::size_t unseen) {
+Task<cluster::KeySearch> search_keys(const Services& with, std::string bucket) {
   kv::List list;
   list.r = cluster::bucket(*with.administration.state(), bucket).n;
   list.bucket = bucket;
@@ -116,118 +90,150 @@ Task<Result<cluster::BucketContent>> content_of(const Services& with, std::strin
   // All replicas that are there, and whoever may stand in for them: the only copy may be a hint.
   list.partial = list.kept = true;
   list.deadline = with.clock.now() + looking_time;
-  std::vector<std::string> silent = silent_nodes(with, bucket);
+  cluster::KeySearch search{.silent = silent_nodes(with, bucket)};
   while (true) {
     const kv::Outcome<kv::Listing> page = co_await with.lister.list(list);
-    if (!page) co_return cannot_look(bucket, page.error());
-    if (!page->items.empty()) co_return cluster::BucketContent::some;
+    if (!page) search.failure = cannot_look(bucket, page.error());
+    search.found = page && !page->items.empty();
+    if (!page || search.found) co_return search;
     if (!page->more) break;
     list.cursor = page->cursor;
   }
   // Who came back meanwhile may have been asked for nothing, and who went for a part.
   for (std::string& name : silent_nodes(with, bucket))
-    if (std::ranges::find(silent, name) == silent.end()) silent.push_back(std::move(name));
-  if (silent.size() >= unseen) co_return may_have_keys(bucket, silent);
-  if (!silent.empty()) co_return cluster::BucketContent::unseen;
-  co_return cluster::BucketContent::nothing;
-}
-
-/// Lets the writes go on that wait since `hold`.
-Task<void> release(const Call& call, Epoch hold) {
-  cluster::CommandBody command = cluster::HoldBucket{call.name.bucket, hold};
-  // The leader does it a little later otherwise.
-  static_cast<void>(co_await carry_out(call, std::move(command)));
-}
-
-/// Finds out what the cluster must know to configure the bucket. One that seems to have no keys is
-/// looked at again while writes to it wait, if it would begin anew: what came in between would be
-/// lost. Error: that cannot be found out, or one of the cluster; nothing waits then.
-Task<Status> look_into(const Call& call, cluster::SetBucket& set) {
-  const Services& with = call.services;
-  const cluster::BucketProperties present = cluster::bucket(*with.administration.state(), set.name);
-  if (!cluster::depends_on_keys(present, set.properties)) co_return Status();
-  const std::size_t unseen =
-      cluster::unseen_from(*with.administration.state(), set.name, set.properties);
-  Result<cluster::BucketContent> content = co_await content_of(with, set.name, unseen);
-  const bool stays = same_place(present, set.properties);
-  // Nothing can be lost then: other quorums only come later where there are keys.
-  if (!content && stays) content = cluster::BucketContent::some;
-  if (!content) co_return content.error();
-  set.content = *content;
-  // What silent nodes have stays where it is.
-  if (stays && set.content == cluster::BucketContent::unseen)
-    set.content = cluster::BucketContent::nothing;
-  if (stays || set.content == cluster::BucketContent::some) co_return Status();
-  cluster::CommandBody hold = cluster::HoldBucket{set.name};
-  const Result<cluster::Applied> held = co_await carry_out(call, std::move(hold));
-  if (!held) co_return held.error();
-  set.hold = held->epoch;
-  content = co_await content_of(with, set.name, unseen);
-  if (content) {
-    set.content = *content;
-    co_return Status();
-  }
-  co_await release(call, set.hold);
-  co_return content.error();
+    if (std::ranges::count(search.silent, name) == 0) search.silent.push_back(std::move(name));
+  co_return search;
 }
 
 Task<Result<bool>> has_eventual_keys(const Services& with, std::string bucket) {
-  const Result<cluster::BucketContent> content = co_await content_of(with, std::move(bucket), 1);
+  const cluster::KeySearch search = co_await search_keys(with, bucket);
+  const Result<cluster::BucketContent> content = cluster::content_of(bucket, search, 1);
   if (!content) co_return content.error();
   co_return *content == cluster::BucketContent::some;
 }
 
 strong::AdminRequest strong_admin_request(const Call& call) {
-  constexpr Duration strong_change_time = 30s;
   return {call.name.bucket, origin_of(call), call.services.clock.now() + strong_change_time};
 }
 
 /// A creation or drop that times out may be recorded already, and then continues.
-HttpResponse problem_with_strong_change(Error error, const Asked& asked) {
+Error strong_change_error(Error error) {
   if (error.code == ErrorCode::timeout) error.code = ErrorCode::connection_lost;
-  return problem_with_bucket(error, asked);
+  return error;
 }
 
-Task<HttpResponse> create_strong_bucket(Call call, cluster::BucketProperties properties) {
+Task<Status> create_strong_bucket(const Call& call, cluster::BucketProperties properties) {
   const Services& with = call.services;
   strong::KeyCheck has_keys = [&with, bucket = call.name.bucket] {
     return has_eventual_keys(with, bucket);
   };
   const Status created = co_await with.strong_admin->create(
       strong_admin_request(call), std::move(properties), std::move(has_keys));
-  if (!created) co_return problem_with_strong_change(created.error(), call.asked);
+  if (!created) co_return strong_change_error(created.error());
   call.caller.describe_change("strong bucket " + call.name.bucket + " was created");
-  const auto state = with.administration.state();
-  co_return json_response(call.asked, bucket_json(*state, call.name.bucket), 201);
+  co_return Status();
 }
 
-Task<HttpResponse> drop_strong_bucket(Call call) {
+Task<Status> drop_strong_bucket(const Call& call) {
   const Status dropped = co_await call.services.strong_admin->drop(strong_admin_request(call));
-  if (!dropped) co_return problem_with_strong_change(dropped.error(), call.asked);
+  if (!dropped) co_return strong_change_error(dropped.error());
   call.caller.describe_change("strong bucket " + call.name.bucket + " was dropped");
-  co_return new_response(204, call.asked);
+  co_return Status();
+}
+
+Task<Status> replace_strong_bucket(const Call& call, cluster::CommandBody command) {
+  const Services& with = call.services;
+  const std::string& name = call.name.bucket;
+  const Instant deadline = with.clock.now() + strong_change_time;
+  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
+  if (!applied) co_return applied.error();
+  auto state = with.administration.state();
+  while (state->epoch < applied->epoch || state->successors.contains(name)) {
+    if (with.clock.now() >= deadline || with.shutdown.stop_requested())
+      co_return Error{
+          ErrorCode::connection_lost,
+          "bucket " + name + " is still being replaced: every shard needs a leader to be sealed"};
+    co_await sleep_until(with.clock, with.clock.now() + sealing_poll);
+    state = with.administration.state();
+  }
+  if (!cluster::is_configured(*state, name) ||
+      (state->strong.contains(name) &&
+       state->strong.at(name).phase != cluster::StrongPhase::active))
+    co_return Error{ErrorCode::busy,
+                    "bucket " + name + " was dropped, and not replaced: try again"};
+  co_await with.administration.announce(state->epoch, with.clock.now() + announcing_time);
+  co_return Status();
+}
+
+/// A node rejects an operation that the type in its own view lacks, without contacting a replica
+/// whose fence would make it catch up. So a change of type waits for the other nodes, and so does
+/// the release of restore locks.
+bool needs_announcement(const cluster::State& state, const cluster::BucketEdit& edit) {
+  return edit.properties.type != cluster::BucketType::value ||
+         cluster::bucket(state, edit.name).type != cluster::BucketType::value ||
+         state.restore_locks.contains(edit.name);
+}
+
+/// Executes the steps of cluster::next_bucket_step(). `progress.hold` is 0 afterwards unless writes
+/// are still suspended.
+Task<Status> take_steps(const Call& call, const cluster::BucketEdit& edit,
+                        cluster::EditProgress& progress) {
+  using Kind = cluster::BucketStep::Kind;
+  const Services& with = call.services;
+  while (true) {
+    const auto state = with.administration.state();
+    Result<cluster::BucketStep> step = cluster::next_bucket_step(*state, edit, progress);
+    if (!step) co_return step.error();
+    if (step->kind == Kind::create_strong)
+      co_return co_await create_strong_bucket(call, edit.properties);
+    if (step->kind == Kind::seal && edit.kind == cluster::BucketEdit::Kind::drop)
+      co_return co_await drop_strong_bucket(call);
+    if (step->kind == Kind::seal) co_return co_await replace_strong_bucket(call, step->command);
+    if (step->kind == Kind::search) {
+      progress.search = co_await search_keys(with, edit.name);
+      continue;
+    }
+    const Result<cluster::Applied> applied = co_await carry_out(call, step->command);
+    if (!applied) co_return applied.error();
+    if (step->kind == Kind::prepare) {
+      progress.note_prepared(step->command, applied->epoch);
+      continue;
+    }
+    if (applied->changed) progress.hold = 0;
+    if (needs_announcement(*state, edit))
+      co_await with.administration.announce(applied->epoch, with.clock.now() + announcing_time);
+    co_return Status();
+  }
+}
+
+Task<Status> edit_bucket(const Call& call, cluster::BucketEdit edit) {
+  cluster::EditProgress progress;
+  const Status edited = co_await take_steps(call, edit, progress);
+  if (progress.hold == 0) co_return edited;
+  cluster::CommandBody release = cluster::HoldBucket{edit.name, progress.hold};
+  // If this fails, the leader does it a little later.
+  static_cast<void>(co_await carry_out(call, std::move(release)));
+  co_return edited;
 }
 
 /// A plan assumes that the bucket has keys. Only an empty one can change its type or placement, so
 /// such a change is planned from the state in which it is already made.
 Task<Result<std::shared_ptr<const cluster::State>>> state_to_plan_from(
-    const Services& with, const cluster::SetBucket& set) {
+    const Services& with, const cluster::BucketEdit& edit) {
   const auto state = with.administration.state();
-  const cluster::BucketProperties present = cluster::bucket(*state, set.name);
-  const cluster::BucketProperties& wanted = set.properties;
-  if ((present.type == wanted.type && present.placement == wanted.placement) ||
-      state->strong.contains(set.name) || wanted.conflicts == cluster::Conflicts::strong)
+  const Result<cluster::BucketStep> first = cluster::next_bucket_step(*state, edit, {});
+  if (!first) co_return first.error();
+  const cluster::BucketProperties present = cluster::bucket(*state, edit.name);
+  if (first->kind != cluster::BucketStep::Kind::search ||
+      (present.type == edit.properties.type && present.placement == edit.properties.placement))
     co_return state;
-  const std::size_t unseen = cluster::unseen_from(*state, set.name, wanted);
-  const Result<cluster::BucketContent> content = co_await content_of(with, set.name, unseen);
-  if (!content) co_return content.error();
-  if (*content == cluster::BucketContent::some) co_return state;
+  const cluster::KeySearch search = co_await search_keys(with, edit.name);
   cluster::BucketTrial trial(*state, {});
-  if (const Status tried = trial.configure(set.name, wanted); !tried) co_return tried.error();
+  if (const Status tried = trial.run(edit, search); !tried) co_return tried.error();
   co_return std::make_shared<const cluster::State>(trial.state());
 }
 
-Task<HttpResponse> plan_bucket(const Call& call, cluster::SetBucket set) {
+Task<HttpResponse> plan_bucket(const Call& call, cluster::BucketEdit set) {
   constexpr Duration planning_time = 60s;
   const Services& with = call.services;
   const auto state = with.administration.state();
@@ -276,34 +282,31 @@ Task<HttpResponse> put_defaults(Call call) {
 
 Task<HttpResponse> put_bucket(Call call) {
   const Services& with = call.services;
+  cluster::BucketEdit edit{cluster::BucketEdit::Kind::configure, call.name.bucket};
+  if (const std::string* const restore = query_value(call, "replace")) {
+    const Checked<std::uint64_t> id = read_restore_id(*restore);
+    if (!id) co_return problem_response(id.error(), call.asked);
+    edit.kind = cluster::BucketEdit::Kind::replace;
+    edit.restore = *id;
+  }
+  // A replacement inherits nothing from the bucket, so it is read like one without a name.
   Checked<cluster::BucketProperties> wanted =
-      parse_properties(call.request.body.view(), *with.administration.state(), call.name.bucket);
+      parse_properties(call.request.body.view(), *with.administration.state(),
+                       edit.restore != 0 ? std::string() : edit.name);
   if (!wanted) co_return problem_response(wanted.error(), call.asked);
-  cluster::SetBucket set{call.name.bucket, *std::move(wanted)};
-  if (const Status possible = check_typed_bucket(with, set); !possible)
-    co_return problem_with_bucket(possible.error(), call.asked);
+  edit.properties = *std::move(wanted);
   bool dry_run = false;
   if (const std::string* const flag = query_value(call, "dry_run"))
     if (const auto problem = read_flag("dry_run", *flag, dry_run))
       co_return problem_response(*problem, call.asked);
-  if (dry_run) co_return co_await plan_bucket(call, std::move(set));
-  const bool is_strong = is_strong_bucket(with, call.name.bucket);
-  if (!is_strong && set.properties.conflicts == cluster::Conflicts::strong)
-    co_return co_await create_strong_bucket(std::move(call), std::move(set.properties));
-  const unsigned status =
-      cluster::is_configured(*with.administration.state(), call.name.bucket) ? 200 : 201;
-  const bool typed = set.properties.type != cluster::BucketType::value || has_type(with, set.name);
-  Status looked;
-  if (!is_strong) looked = co_await look_into(call, set);
-  if (!looked) co_return problem_with_bucket(looked.error(), call.asked);
-  const Epoch hold = set.hold;
-  cluster::CommandBody command = std::move(set);
-  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
-  if (hold != 0 && !(applied && applied->changed)) co_await release(call, hold);
-  if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
-  if (typed) co_await announce_type(with, applied->epoch);
+  if (dry_run) co_return co_await plan_bucket(call, std::move(edit));
+  const bool creates = !cluster::is_configured(*with.administration.state(), edit.name) ||
+                       (edit.properties.conflicts == cluster::Conflicts::strong &&
+                        !is_strong_bucket(with, edit.name));
+  const Status edited = co_await edit_bucket(call, std::move(edit));
+  if (!edited) co_return problem_with_bucket(edited.error(), call.asked);
   const auto state = with.administration.state();
-  co_return json_response(call.asked, bucket_json(*state, call.name.bucket), status);
+  co_return json_response(call.asked, bucket_json(*state, call.name.bucket), creates ? 201 : 200);
 }
 
 Task<HttpResponse> delete_bucket(Call call) {
@@ -316,24 +319,9 @@ Task<HttpResponse> delete_bucket(Call call) {
     co_return problem_response(Problem(400, "bad_parameter", "keep must be \"properties\""),
                                call.asked);
   if (*keeps) co_return co_await truncate_bucket(std::move(call));
-  if (is_strong_bucket(call.services, call.name.bucket))
-    co_return co_await drop_strong_bucket(std::move(call));
-  if (!cluster::is_configured(*call.services.administration.state(), call.name.bucket)) {
-    // It goes by the defaults, and is there for as long as it has keys.
-    const Result<cluster::BucketContent> content =
-        co_await content_of(call.services, call.name.bucket, 1);
-    if (!content || *content == cluster::BucketContent::some)
-      co_return co_await truncate_bucket(std::move(call));
-    const Error unknown{ErrorCode::not_found,
-                        "there is no bucket " + call.name.bucket +
-                            ": it has neither keys nor properties, so there is nothing to drop"};
-    co_return problem_with_bucket(unknown, call.asked);
-  }
-  const bool typed = has_type(call.services, call.name.bucket);
-  cluster::CommandBody command = cluster::DropBucket{call.name.bucket};
-  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
-  if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
-  if (typed) co_await announce_type(call.services, applied->epoch);
+  cluster::BucketEdit edit{cluster::BucketEdit::Kind::drop, call.name.bucket};
+  const Status dropped = co_await edit_bucket(call, std::move(edit));
+  if (!dropped) co_return problem_with_bucket(dropped.error(), call.asked);
   co_return new_response(204, call.asked);
 }
 

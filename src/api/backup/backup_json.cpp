@@ -6,6 +6,7 @@
 #include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
+#include "base/base64.hpp"
 #include "runtime/backup_records.hpp"
 
 #include <algorithm>
@@ -52,6 +53,7 @@ std::string backup_info_json(const cluster::State& state, const cluster::View& v
       document["regions"].push_back(Json{
           {"name", cluster::region_name(state, region)}, {"nodes", all}, {"nodes_down", down}});
     }
+  for (const auto& [name, locks] : state.restore_locks) document["restoring"].push_back(name);
   if (state.last_backup) document["last_backup"] = last_backup_json(*state.last_backup, now);
   return dump_json(document);
 }
@@ -112,6 +114,29 @@ std::string restore_check_json(const Status& possible, const std::string& bucket
                 {"temporary", possible.error().code == ErrorCode::busy}};
   if (!bucket.empty()) document["bucket"] = bucket;
   return dump_json(document);
+}
+
+Checked<cluster::BeginRestore> parse_restore_locks(std::string_view body) {
+  cluster::BeginRestore restore;
+  const auto take = [&restore](const std::string&, nlohmann::json item) {
+    JsonReader bucket(std::move(item));
+    if (restore.buckets.size() == cluster::restore_lock_buckets_max)
+      bucket.fail("at most " + std::to_string(restore.buckets.size()) +
+                  " buckets can be locked at once");
+    restore.buckets.push_back(bucket.text("name"));
+    return bucket.problem();
+  };
+  JsonReader reader(body, take);
+  reader.objects("buckets");
+  if (reader.has("prefix_base64")) {
+    Result<std::string> prefix = decode_base64(reader.text("prefix_base64"), Base64::standard);
+    if (prefix)
+      restore.prefix = *std::move(prefix);
+    else
+      reader.fail(R"("prefix_base64" is not base64)");
+  }
+  if (auto problem = reader.problem()) return *std::move(problem);
+  return restore;
 }
 
 Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime now) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/http/problem.hpp"
+#include "cluster/state/commands.hpp"
 #include "cluster/state/state.hpp"
 #include "kv/backup/backup_source.hpp"
 #include "runtime/time_state.hpp"
@@ -41,6 +42,9 @@ struct RestoreStep {
 Checked<std::vector<RestoreStep>> parse_restore_steps(std::string_view body);
 /// The response to that request. `bucket`: the one that failed, if any.
 std::string restore_check_json(const Status& possible, const std::string& bucket);
+
+/// The body of PUT /v1/backup/restores/{id}, without the id. Problem: bad_body.
+Checked<cluster::BeginRestore> parse_restore_locks(std::string_view body);
 
 /// The body of PUT /v1/backup/last. Times after `now` become `now`. Problem: bad_body.
 Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime now);

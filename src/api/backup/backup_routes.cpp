@@ -3,6 +3,7 @@
 #include "api/backup/backup_json.hpp"
 #include "api/backup/record_transfer.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/restore_id.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/value_meta.hpp"
 #include "base/text.hpp"
@@ -24,6 +25,8 @@ namespace {
 constexpr Duration backup_request_time = std::chrono::seconds(30);
 /// Less than the command line's default timeout, so that it receives the reason for a failure.
 constexpr Duration backup_record_time = std::chrono::seconds(8);
+/// How long a change of restore locks waits for the other reachable nodes to learn of it.
+constexpr Duration lock_announcement_time = std::chrono::seconds(2);
 
 struct BackupQuery {
   kv::RangeRead range{};
@@ -32,6 +35,7 @@ struct BackupQuery {
   bool remove = false;
   bool empty = false;
   bool leased = false;
+  bool locked = false;
   std::uint64_t restore_id = 0;
 };
 
@@ -54,7 +58,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     }
     const bool is_token = name == "first" || name == "last";
     const bool is_flag = name == "repeated" || name == "append" || name == "remove" ||
-                         name == "empty" || name == "leased";
+                         name == "empty" || name == "leased" || name == "locked";
     const auto parsed = parse_integer<std::uint64_t>(text, is_token ? 16 : 10);
     if (!parsed || (is_flag && *parsed > 1)) {
       const char* const wanted = is_flag ? " must be 0 or 1" : " must be a number";
@@ -67,6 +71,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     if (name == "remove") query.remove = number == 1;
     if (name == "empty") query.empty = number == 1;
     if (name == "leased") query.leased = number == 1;
+    if (name == "locked") query.locked = number == 1;
     if (name == "generation") range.generation = number;
     if (name == "limit") range.limit = number;
     if (name == "restore") query.restore_id = number;
@@ -188,7 +193,7 @@ Task<std::uint64_t> strong_bucket_size(const Services& with, std::string bucket,
 
 /// Commits a change of the metadata, and responds with 204 once this node has applied it.
 Task<HttpResponse> commit_backup_command(const Call& call, cluster::CommandBody command,
-                                         Duration timeout) {
+                                         Duration timeout, bool announce = false) {
   const Services& with = call.services;
   const Instant deadline = with.clock.now() + timeout;
   Task<Result<cluster::Applied>> committing =
@@ -197,6 +202,9 @@ Task<HttpResponse> commit_backup_command(const Call& call, cluster::CommandBody 
   if (!applied) co_return problem_response(problem_of(applied.error(), true), call.asked);
   call.caller.describe_change(applied->what);
   co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
+  if (announce)
+    co_await with.administration.announce(applied->epoch,
+                                          with.clock.now() + lock_announcement_time);
   co_return new_response(204, call.asked);
 }
 
@@ -306,6 +314,7 @@ Task<HttpResponse> post_backup_records(Call call) {
   if (problem) co_return problem_response(*problem, call.asked);
   batch.type = with.metadata.view()->bucket(batch.bucket).type;
   batch.restore_id = query->restore_id;
+  batch.locked = query->locked;
   if (with.metadata.view()->has_regions()) batch.scope = cluster::Scope::each;
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
@@ -329,6 +338,23 @@ Task<HttpResponse> post_backup_era(Call call) {
   cluster::CommandBody command = cluster::RaiseEra{static_cast<cluster::Era>(
       std::min<std::uint64_t>(*above, std::numeric_limits<cluster::Era>::max()))};
   co_return co_await commit_backup_command(call, std::move(command), backup_request_time);
+}
+
+Task<HttpResponse> put_restore(Call call) {
+  Checked<cluster::BeginRestore> restore = parse_restore_locks(call.request.body.view());
+  if (!restore) co_return problem_response(restore.error(), call.asked);
+  const Checked<std::uint64_t> id = read_restore_id(call.name.key);
+  if (!id) co_return problem_response(id.error(), call.asked);
+  restore->restore = *id;
+  cluster::CommandBody command = *std::move(restore);
+  co_return co_await commit_backup_command(call, std::move(command), backup_request_time, true);
+}
+
+Task<HttpResponse> delete_restore(Call call) {
+  const Checked<std::uint64_t> id = read_restore_id(call.name.key);
+  if (!id) co_return problem_response(id.error(), call.asked);
+  cluster::CommandBody command = cluster::EndRestore{*id};
+  co_return co_await commit_backup_command(call, std::move(command), backup_record_time, true);
 }
 
 Task<HttpResponse> put_last_backup(Call call) {

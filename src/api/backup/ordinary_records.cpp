@@ -1,7 +1,6 @@
 // Restores keys into an eventually consistent bucket through the ordinary write path.
 #include "api/backup/record_transfer.hpp"
 #include "base/feature.hpp"
-#include "kv/model/context.hpp"
 #include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -19,6 +18,7 @@ kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::stri
   put.meta = value.meta;
   put.deadline = batch.deadline;
   put.terms.scope = batch.scope;
+  put.terms.restoring = batch.locked;
   put.ttl_seconds = batch.ttl_of(value);
   if (with.metadata.view()->supports(Feature::restored_expiry))
     put.terms.restored_expiry = value.expires;
@@ -34,6 +34,7 @@ kv::Put record_put(const RestoreBatch& batch, const BackupRecord& record, std::s
   put.context = std::move(context);
   put.deadline = batch.deadline;
   put.terms.scope = batch.scope;
+  put.terms.restoring = batch.locked;
   return put;
 }
 
@@ -44,10 +45,9 @@ Task<void> write_values(const Services& with, const RestoreBatch& batch, const B
                         std::optional<Problem>& problem) {
   if (problem) co_return;
   const kv::KeyName name{batch.bucket, std::string(record.key)};
-  std::string context =
-      kv::encode_context(kv::place(with.metadata.view(), name).key_hash, kv::DotSet());
+  std::string context = kv::context_token(kv::place(with.metadata.view(), name), kv::DotSet());
   if (!batch.append) {
-    kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope};
+    kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope, batch.locked};
     const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
     if (found) context = found->context;
     if (!found) problem = problem_of(found.error());
@@ -78,7 +78,7 @@ Task<void> remove_values(const Services& with, const RestoreBatch& batch,
                          const BackupRecord& record, std::optional<Problem>& problem) {
   if (problem) co_return;
   const kv::KeyName name{batch.bucket, std::string(record.key)};
-  kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope};
+  kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope, batch.locked};
   const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
   if (!found) {
     problem = problem_of(found.error());
@@ -86,6 +86,7 @@ Task<void> remove_values(const Services& with, const RestoreBatch& batch,
   }
   kv::Remove remove{name, found->context, std::nullopt, batch.deadline};
   remove.terms.scope = batch.scope;
+  remove.terms.restoring = batch.locked;
   const kv::Outcome<kv::Written> removed = co_await with.coordinator.remove(std::move(remove));
   if (!removed) problem = problem_of(removed.error());
 }

@@ -26,6 +26,7 @@ struct RestoreBatch {
   std::uint64_t restore_id = 0;  ///< The same in all attempts of one restore. 0: none.
   /// `each` in a cluster with regions, so that `local` reads find the keys in every region.
   std::optional<cluster::Scope> scope{};
+  bool locked = false;  ///< The sender holds the restore lock of the keys.
 
   SharedBytes bytes_of(const RecordValue& value) const {
     return body.part(static_cast<std::size_t>(value.bytes.data() - body.view().data()),

@@ -22,12 +22,14 @@ cluster::BucketTrial begin_trial(const Services& with) {
 }
 
 Status try_step(cluster::BucketTrial& trial, const RestoreStep& step) {
-  if (step.drop)
+  const bool replaces =
+      step.drop && supports(trial.state().feature_level, Feature::bucket_replacement);
+  if (step.drop && !replaces)
     if (Status dropped = trial.drop(step.bucket); !dropped) return dropped;
   const Checked<cluster::BucketProperties> wanted =
-      parse_properties(step.properties, trial.state(), step.bucket);
+      parse_properties(step.properties, trial.state(), replaces ? std::string() : step.bucket);
   if (!wanted) return Error{ErrorCode::invalid_argument, wanted.error().detail};
-  return trial.configure(step.bucket, *wanted);
+  return replaces ? trial.replace(step.bucket, *wanted) : trial.configure(step.bucket, *wanted);
 }
 
 }  // namespace

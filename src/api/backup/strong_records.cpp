@@ -68,8 +68,8 @@ Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch
   std::vector<Task<void>> operations;
   operations.reserve(transactions.size());
   for (strong::Txn& txn : transactions)
-    operations.push_back(
-        execute_restoring(*with.strong, {batch.bucket, batch.deadline}, std::move(txn), problem));
+    operations.push_back(execute_restoring(
+        *with.strong, {batch.bucket, batch.deadline, batch.locked}, std::move(txn), problem));
   const kv::Outcome<void> ran = co_await with.batcher.run(std::move(operations));
   if (!ran) co_return problem_of(ran.error());
   co_return problem;
@@ -82,7 +82,7 @@ Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead reques
   list.limit = request.limit;
   list.values = list.snapshot = true;
   list.cursor = std::move(request.cursor);
-  strong::Target target{std::move(request.bucket), request.deadline};
+  strong::Target target{std::move(request.bucket), request.deadline, true};
   strong::Outcome<strong::Listing> listing =
       co_await with.strong->list(std::move(target), std::move(list));
   if (!listing) co_return transfer_problem(listing.error());
@@ -99,7 +99,7 @@ Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead reques
 }
 
 Task<Checked<bool>> is_strong_empty(const Services& with, std::string bucket, Instant deadline) {
-  const strong::Target target{std::move(bucket), deadline};
+  const strong::Target target{std::move(bucket), deadline, true};
   strong::List list;
   list.limit = 1;
   for (bool more = true; more;) {

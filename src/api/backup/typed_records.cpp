@@ -21,6 +21,7 @@ kv::Put typed_put(const RestoreBatch& batch, const BackupRecord& record) {
   put.meta = value.meta;
   put.deadline = batch.deadline;
   put.terms.scope = batch.scope;
+  put.terms.restoring = batch.locked;
   put.terms.restored_expiry = value.expires;
   // Two attempts that miss each other both survive. Equal documents and members merge into one,
   // but two shares of a counter would add up.
@@ -36,6 +37,7 @@ Task<void> change_typed_key(const Services& with, const RestoreBatch& batch,
     kv::Remove remove{
         {batch.bucket, std::string(record.key)}, std::nullopt, std::nullopt, batch.deadline};
     remove.terms.scope = batch.scope;
+    remove.terms.restoring = batch.locked;
     const kv::Outcome<kv::Written> removed = co_await with.coordinator.remove(std::move(remove));
     if (!removed) problem = problem_of(removed.error());
     co_return;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ouro::api {
 
@@ -22,8 +23,12 @@ struct EncodedPage {
   std::string text;
   std::size_t items = 0;
   bool more = false;
-  std::string cursor;  ///< If `more`.
+  std::string cursor;                 ///< If `more`.
+  std::vector<std::string> missed{};  ///< As kv::Listing::missed.
 };
+
+/// Sets Ouro-Missed, unless `missed` is empty.
+void set_missed(HttpResponse& response, const std::vector<std::string>& missed);
 
 /// Reads one range of one bucket. For use on the request's loop, one call at a time. It does not
 /// refer to the request, and the loop's services outlive it.

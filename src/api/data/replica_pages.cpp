@@ -2,6 +2,7 @@
 #include "api/data/page_source.hpp"
 #include "api/data/scan_json.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/url.hpp"
 
 #include <utility>
 
@@ -30,7 +31,7 @@ class ReplicaPages final : public PageSource {
     std::string text = (request.lines ? listing_lines : listing_json)(*listing, list_.values);
     if (request.lines && listing->partial) text += partial_line();
     co_return EncodedPage{std::move(text), listing->items.size(), listing->more,
-                          std::move(listing->cursor)};
+                          std::move(listing->cursor), std::move(listing->missed)};
   }
 
  private:
@@ -39,6 +40,13 @@ class ReplicaPages final : public PageSource {
 };
 
 }  // namespace
+
+void set_missed(HttpResponse& response, const std::vector<std::string>& missed) {
+  std::string names;
+  for (const std::string& name : missed)
+    names.append(names.empty() ? "" : ", ").append(percent_encode(name, false));
+  if (!names.empty()) response.set("Ouro-Missed", names);
+}
 
 std::unique_ptr<PageSource> replica_pages(const Services& services, kv::List list) {
   return std::make_unique<ReplicaPages>(services.lister, std::move(list));

@@ -27,6 +27,14 @@ bool has_limit(const Query& query) {
   return std::ranges::any_of(query, [](const auto& each) { return each.first == "limit"; });
 }
 
+/// The header of the stream has promised a complete list.
+Problem missed_midway() {
+  return problem_of(kv::Failure{kv::FailureCode::quorum_not_met,
+                                "nodes that may hold the only copies of keys stopped responding "
+                                "during the scan: resume it from the cursor",
+                                true});
+}
+
 /// Lines, a page of them at a time: the next is read when the client has taken the last.
 class LineStream final : public HttpBodySource {
  public:
@@ -40,6 +48,8 @@ class LineStream final : public HttpBodySource {
 
   /// Reads the first page: a list that cannot begin is told as any other failure.
   Task<std::optional<Problem>> begin() { return read(ready_); }
+  /// Of the first page, after begin().
+  std::vector<std::string> missed() const { return missed_.value_or(std::vector<std::string>()); }
 
   Task<Result<SharedBytes>> next() override {
     std::string lines = std::exchange(ready_, std::string());
@@ -73,6 +83,8 @@ class LineStream final : public HttpBodySource {
     page_.deadline = clock_.now() + time_;
     Checked<EncodedPage> page = co_await source_->read(page_);
     if (!page) co_return page.error();
+    if (!missed_) missed_ = page->missed;
+    if (missed_->empty() && !page->missed.empty()) co_return missed_midway();
     if (unsent_.refuses(page->text)) co_return problem_of(too_much_unsent());
     lines = std::move(page->text);
     if (limited_) page_.limit -= std::min(page_.limit, page->items);
@@ -91,6 +103,7 @@ class LineStream final : public HttpBodySource {
   std::string ready_;              // that next() has not given yet
   std::optional<Problem> broken_;  // why there are no more
   bool ended_ = false;
+  std::optional<std::vector<std::string>> missed_;  // of the first page
 };
 
 /// A snapshot shows the metadata of values.
@@ -132,12 +145,14 @@ Task<HttpResponse> list_response(Call call) {
     const auto lines = std::make_shared<LineStream>(std::move(list->source), call, list->first);
     const std::optional<Problem> problem = co_await lines->begin();
     if (problem) co_return problem_response(*problem, call.asked);
+    set_missed(response, lines->missed());
     response.stream = lines;
     co_return response;
   }
   Checked<EncodedPage> page = co_await list->source->read(std::move(list->first));
   if (!page) co_return problem_response(page.error(), call.asked);
   HttpResponse response = json_response(call.asked, std::move(page->text));
+  set_missed(response, page->missed);
   vary_by_accept(response);
   call.unsent.count(response, call.asked);
   co_return response;

@@ -1,5 +1,6 @@
 // Every request for one key of a bucket whose type is document, counter or set.
 #include "api/data/kv_terms.hpp"
+#include "api/data/page_source.hpp"
 #include "api/data/scan_request.hpp"
 #include "api/data/set_json.hpp"
 #include "api/data/typed_operation.hpp"
@@ -136,6 +137,7 @@ Task<HttpResponse> get_set_page(TypedRequest& request, kv::Get get) {
   HttpResponse response = co_await rendered_response(request, std::move(found),
                                                      "the set does not exist: it has no members");
   drop_last_modified(response);
+  set_missed(response, page->missed);
   co_return response;
 }
 

@@ -42,6 +42,8 @@ Meaning meaning_of(kv::FailureCode code) {
       return {413, "value_too_large"};
     case kv::FailureCode::overflow:
       return {409, "overflow"};
+    case kv::FailureCode::restoring:
+      return {503, "restoring"};
   }
   return {500, "internal"};
 }

@@ -50,6 +50,8 @@ Task<HttpResponse> get_backup_records(Call call);
 Task<HttpResponse> post_backup_records(Call call);
 Task<HttpResponse> post_backup_scan(Call call);
 Task<HttpResponse> post_backup_era(Call call);
+Task<HttpResponse> put_restore(Call call);
+Task<HttpResponse> delete_restore(Call call);
 Task<HttpResponse> put_last_backup(Call call);
 Task<HttpResponse> delete_last_backup(Call call);
 

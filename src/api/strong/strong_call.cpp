@@ -58,6 +58,8 @@ Problem problem_for(strong::FailureCode code, const std::string& detail) {
       return {503, "key_busy", detail};
     case Code::expiry_unconfirmed:
       return {503, "expiry_unconfirmed", detail};
+    case Code::restoring:
+      return {503, "restoring", detail};
     case Code::timeout:
       return {504, "timeout", detail};
     case Code::no_space:

@@ -105,6 +105,10 @@ class BackupRun {
   }
 
   Status warn_of_restores() {
+    if (!info_.restoring.empty())
+      environment_.notify(fmt::format(
+          "warning: this backup may lack keys, because the restore of bucket {} is unfinished",
+          fmt::join(info_.restoring, ", ")));
     const Result<std::vector<UnfinishedRestore>> restores = unfinished_restores(repository_);
     if (!restores) return is_unusable(restores.error()) ? Status() : restores.error();
     for (const UnfinishedRestore& restore : *restores)

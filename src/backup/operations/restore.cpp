@@ -8,6 +8,7 @@
 #include "backup/operations/restore_access.hpp"
 #include "backup/operations/restore_checks.hpp"
 #include "backup/operations/restore_comparison.hpp"
+#include "backup/operations/restore_guard.hpp"
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/verify.hpp"
@@ -30,7 +31,8 @@ class RestoreRun {
       : cluster_(cluster),
         repository_(repository),
         environment_(repository.environment()),
-        options_(options) {}
+        options_(options),
+        guard_(cluster, environment_) {}
 
   Result<RestoreReport> run() {
     // Checked before locking, which would create a mistyped directory.
@@ -48,15 +50,14 @@ class RestoreRun {
     Status status = choose_backup(*ids);
     if (status && options_.access) status = check_access();
     if (status) status = survey();
-    if (status && !report_.resumed) status = prepare_buckets();
+    if (status)
+      status =
+          report_.resumed ? guard_.lock(info_, manifest_.buckets, options_) : prepare_buckets();
     if (status) status = load_chunks();
     if (status) status = finish();
     if (status) return report_;
-    if (!emptied_.empty())
-      environment_.notify(
-          fmt::format("warning: the earlier keys of bucket {} were deleted, and the restore is "
-                      "incomplete; repeat the command with --yes to finish it",
-                      fmt::join(emptied_, ", ")));
+    if (!changed_ && !guard_.took_over()) static_cast<void>(guard_.unlock());  // else it warns
+    guard_.warn_of_failure();
     return changed_ ? as_incomplete(status.error()) : status.error();
   }
 
@@ -255,15 +256,12 @@ class RestoreRun {
                  "backup " + journal_.backup + " is damaged; nothing was changed"};
   }
 
-  Status prepare_buckets() {
-    const Result<std::vector<BucketState>> states = targets(true);
+  Result<RestorePlan> plan() {
+    Result<std::vector<BucketState>> states = targets(true);
     if (!states) return states.error();
-    const Result<std::vector<std::string>> occupied = occupied_buckets(*states);
+    Result<std::vector<std::string>> occupied = occupied_buckets(*states);
     if (!occupied) return occupied.error();
     journal_.into_empty = occupied->empty();
-    // A new id, because deleted counters keep the idempotency records of earlier restores.
-    if (std::ranges::any_of(manifest_.buckets, holds_counters))
-      journal_.restore_id = environment_.next() | 1;
     std::vector<BucketSetup> setups(states->size());
     for (std::size_t i = 0; i < states->size(); ++i) {
       if (is_kept((*states)[i])) continue;
@@ -272,24 +270,47 @@ class RestoreRun {
       if (!setup) return setup.error();
       setups[i] = *std::move(setup);
     }
-    Status status = check_replacement(*occupied);
-    // These can be refused, so they come before anything is deleted.
-    if (status) status = check_writes(*states);
-    if (status) status = check_setups(cluster_, environment_, setups);
+    return RestorePlan{*std::move(states), *std::move(occupied), std::move(setups)};
+  }
+
+  /// Everything that can be refused comes before anything is deleted.
+  Result<RestorePlan> plan_and_lock() {
+    Result<RestorePlan> first = plan();
+    if (!first) return first;
+    // A new id, because deleted counters keep the idempotency records of earlier restores.
+    if (std::ranges::any_of(manifest_.buckets, holds_counters))
+      journal_.restore_id = environment_.next() | 1;
+    Status status = check_replacement(first->occupied);
+    if (status) status = check_writes(first->states);
+    if (status) status = check_setups(cluster_, environment_, first->setups);
     if (status)
       status = raise_era(cluster_, environment_,
                          era_to_exceed(manifest_, options_.buckets.empty(), info_));
+    if (status) status = guard_.lock(info_, manifest_.buckets, options_);
+    if (!status) return status.error();
+    if (!guard_.is_locked() || first->occupied.size() == first->states.size()) return first;
+    // Until they were locked, clients could write to the buckets that were found empty.
+    Result<RestorePlan> second = plan();
+    if (second && !std::ranges::includes(first->occupied, second->occupied))
+      status = check_replacement(second->occupied);
+    return status ? second : status.error();
+  }
+
+  Status prepare_buckets() {
+    const Result<RestorePlan> planned = plan_and_lock();
+    if (!planned) return planned.error();
     // From here on, prune keeps the backup, and a repeated restore knows which one it was.
-    if (status) status = save_journal();
+    Status status = save_journal();
     if (!status) return status;
-    for (std::size_t i = 0; i < states->size(); ++i) {
-      const BucketState& state = (*states)[i];
+    for (std::size_t i = 0; i < planned->states.size(); ++i) {
+      const BucketState& state = planned->states[i];
       if (!is_kept(state)) {
-        status = prepare(setups[i], state);
-      } else if (std::ranges::binary_search(*occupied, state.info.name)) {
+        changed_ = changed_ || planned->setups[i].steps != Preparation();
+        status = guard_.prepare(planned->setups[i], state);
+      } else if (std::ranges::binary_search(planned->occupied, state.info.name)) {
         changed_ = true;
-        emptied_.push_back(state.info.name);
-        status = keys_of(state).remove_keys();
+        guard_.note_emptied(state.info.name);
+        status = keys_of(state).remove_keys(guard_.is_locked());
       }
       if (!status) return cannot_restore(state.info.name, status.error());
     }
@@ -317,23 +338,6 @@ class RestoreRun {
       if (!fits) return fits;
     }
     return check_strong_creation(created, *now);
-  }
-
-  Status prepare(const BucketSetup& bucket, const BucketState& target) {
-    for (const std::string& warning : bucket.warnings) environment_.notify(warning);
-    const Preparation& steps = bucket.steps;
-    Status status;
-    if (steps != Preparation()) changed_ = true;
-    if (steps.drop || steps.truncate)
-      status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
-    if (status && !target.empty) emptied_.push_back(bucket.name);
-    if (!status || !steps.configure) return status;
-    status = retried([&] { return cluster_.configure(bucket.name, bucket.properties); });
-    if (!status && steps.drop && target.info.configured)
-      environment_.notify("warning: bucket " + bucket.name +
-                          " was dropped and may now be an ordinary bucket with the default "
-                          "properties; keep its clients stopped until the restore has finished");
-    return status;
   }
 
   Status load_chunks() {
@@ -395,6 +399,7 @@ class RestoreRun {
     std::uint64_t keys = 0, expired = 0;
     for (RecordIterator each(*records); each.next();) ++keys;
     RecordBatch batch{bucket, journal_.generations[task.bucket], {}, repeated};
+    batch.locked = guard_.is_locked();
     if (holds_counters(source)) batch.restore_id = journal_.restore_id;
     for (const std::string_view part : *batches) {
       if (cancelled) return interruption();
@@ -448,6 +453,8 @@ class RestoreRun {
           retried([&] { return cluster_.configure(bucket.info.name, properties->final); });
       if (!set) return cannot_restore(bucket.info.name, set.error());
     }
+    // Before the users are imported, which may take the permission away.
+    if (Status unlocked = guard_.unlock(); !unlocked) return unlocked;
     if (options_.access)
       if (Status set = retried([&] { return cluster_.import_access(access_.json); }); !set)
         return set;
@@ -462,6 +469,7 @@ class RestoreRun {
   Repository& repository_;
   Environment& environment_;
   const RestoreOptions& options_;
+  RestoreGuard guard_;
   ClusterInfo info_;
   Duration began_{};
   bool writable_ = false;
@@ -470,8 +478,7 @@ class RestoreRun {
   const MasterKey* key_ = nullptr;
   std::string doubt_;  // see DefaultBackup
   std::optional<SelectionSurvey> survey_;
-  bool changed_ = false;              // this run may have changed the cluster
-  std::vector<std::string> emptied_;  // buckets whose keys this run has deleted
+  bool changed_ = false;  // this run may have changed the cluster
 
   std::mutex mutex_;  // guards the rest while workers run
   std::vector<ChunkTask> tasks_;

@@ -69,6 +69,13 @@ struct BucketSetup {
 Result<BucketSetup> plan_setup(const BucketInfo& source, const BucketState& target,
                                const ClusterInfo& cluster, bool by_prefix);
 
+/// What a restore will do to its buckets.
+struct RestorePlan {
+  std::vector<BucketState> states{};
+  std::vector<std::string> occupied{};  ///< The names of those that have keys to replace, in order.
+  std::vector<BucketSetup> setups{};    ///< One for each of `states`.
+};
+
 /// Whether the target can create the strong buckets among `buckets` now. Errors: unsupported for
 /// its feature level; busy if a member is unreachable.
 Status check_strong_creation(const std::vector<BucketBackup>& buckets, const ClusterInfo& target);

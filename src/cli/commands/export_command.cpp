@@ -52,9 +52,10 @@ class BucketExporter {
     std::vector<std::string> operations;
     operations.reserve(items.size());
     for (const Json& item : items) operations.push_back(read_operation(item));
-    const std::optional<std::vector<Json>> results = batches_.run(operations, false);
+    std::optional<std::vector<Json>> results = batches_.run(operations, false);
     if (!results) return fail(batches_.exit_code());
     for (std::size_t i = 0; i < items.size(); ++i) {
+      if (!confirm_absence(items[i], (*results)[i])) return fail(batches_.exit_code());
       const client::Answer answer = answer_of_result((*results)[i]);
       if (answer.status == 404) continue;  // deleted since it was listed
       if (answer.status != 200 && answer.status != 300) {
@@ -80,10 +81,35 @@ class BucketExporter {
            flush();
   }
 
+  static Result<std::string> key_of(const Json& item) {
+    if (item.contains("key")) return item.value("key", "");
+    return decode_base64(item.value("key_base64", ""), Base64::standard);
+  }
+
+  /// A listed key that is not found was deleted, or else the read chose other replicas than the
+  /// scan did. If any replica has it, `result` is replaced. False after reporting a failure.
+  bool confirm_absence(const Json& item, Json& result) {
+    const Result<std::string> key = key_of(item);
+    if (!key || answer_of_result(result).status != 404) return true;
+    client::Options options;
+    options.consistency = "all";
+    options.scope = arguments_.scope;
+    std::string target = client::key_target(arguments_.bucket, *key, options);
+    if (item.contains("member"))
+      target = with_query_parameter(target, "member", item.value("member", ""));
+    // This fails if a replica is down, and then the read had no other choice than the scan.
+    const Result<client::Answer> all = ask(client_, arguments_.reach, {"GET", target});
+    if (!all || (all->status != 200 && all->status != 300)) return true;
+    Json operation = Json::parse(read_operation(item));
+    operation.erase("r");
+    operation["consistency"] = "all";
+    std::optional<Json> again = batches_.run_one(operation.dump(), false);
+    if (again) result = *std::move(again);
+    return again.has_value();
+  }
+
   bool add_set(Json item) {
-    const Result<std::string> key =
-        item.contains("key") ? Result<std::string>(item.value("key", ""))
-                             : decode_base64(item.value("key_base64", ""), Base64::standard);
+    const Result<std::string> key = key_of(item);
     if (!key) return fail(tell_failure(key.error(), false));
     client::Options options;
     options.timeout = std::chrono::milliseconds(std::min(arguments_.reach.timeout_ms, 60'000U));
@@ -95,6 +121,7 @@ class BucketExporter {
           item["member"] = member;
           return enqueue(item);
         });
+    if (last && !accept_missed(*last, !arguments_.partial, warned_)) return fail(unavailable);
     // A set that is not found was emptied since it was listed.
     if (last && (last->ok() || last->status == 404)) return exit_code_ == done;
     return fail(tell_failure(last, false, "the export is incomplete; run it again",
@@ -137,6 +164,7 @@ class BucketExporter {
   std::size_t listed_bytes_ = 0;
   std::uint64_t written_ = 0;
   int exit_code_ = done;
+  bool warned_ = false;
 };
 
 /// For a bucket of which nothing was exported: why its name may be wrong, or nothing.
@@ -192,6 +220,7 @@ int run_export(const ExportArguments& arguments) {
 
 void add_export(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<ExportArguments>();
+  arguments->must_be_complete = true;
   CLI::App& command = add_command(app, "export", "Export a bucket as newline-delimited JSON",
                                   "  ouro export cities --file cities.ndjson\n"
                                   "  ouro export accounts --snapshot --file accounts.ndjson");

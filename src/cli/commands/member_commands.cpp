@@ -96,6 +96,7 @@ int list_members(const MemberArguments& arguments) {
     };
     const Result<client::Answer> last =
         for_each_member(client, arguments.reach, request.target, print);
+    if (bool warned = false; last) accept_missed(*last, false, warned);
     if (!last || !last->ok()) return report_key_failure(last, arguments);
     return written ? done : failed;
   });

@@ -28,9 +28,14 @@ std::string with_query_parameter(std::string target, const char* name, const std
 Result<client::Answer> for_each_member(client::Client& client, const Reach& reach,
                                        const std::string& first_target,
                                        const std::function<bool(const std::string&)>& each) {
+  std::string missed;
   for (std::string target = first_target;;) {
     Result<client::Answer> answer = ask(client, reach, {"GET", target});
     if (!answer) return answer;
+    if (missed.empty())
+      missed = answer->field("Ouro-Missed");
+    else
+      answer->fields.emplace_back("Ouro-Missed", missed);
     // Other buckets respond with the key's value, which can look like a page.
     const bool was_read = answer->status < 400 || answer->status == 404;
     if (was_read && bucket_type_of(*answer) != "set") {

@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <utility>
 
 namespace ouro::cli {
 namespace {
@@ -66,6 +67,18 @@ std::string for_standard_output(std::string text) {
   return text;
 }
 
+bool accept_missed(const client::Answer& page, bool must_be_complete, bool& warned) {
+  const std::string_view missed = page.field("Ouro-Missed");
+  if (missed.empty()) return true;
+  const std::string text =
+      "keys may be missing, because their only copies may be on " + escaped(std::string(missed));
+  if (must_be_complete)
+    say_error(text, "retry when these nodes are up, or pass --partial");
+  else if (!std::exchange(warned, true))
+    say("warning: " + text);
+  return !must_be_complete;
+}
+
 int for_each_key(const ScanArguments& scan, bool values,
                  const std::function<bool(const Json&)>& each, std::string* type) {
   Result<client::Client> client = client_for(scan.reach);
@@ -96,6 +109,7 @@ int for_each_key(const ScanArguments& scan, bool values,
           "");
       warned = true;
     }
+    if (!accept_missed(*answer, scan.must_be_complete && !scan.partial, warned)) return unavailable;
     for (const Json& item : page.at("items")) {
       if (scan.limit && seen == *scan.limit) return done;
       ++seen;

@@ -16,6 +16,8 @@ struct ScanArguments {
   std::optional<std::uint64_t> limit;
   bool values = false, reverse = false, partial = false;
   bool snapshot = false;  ///< All pages show one cut of a strong bucket.
+  /// Fail instead of warning if a page has Ouro-Missed, unless `partial` is set.
+  bool must_be_complete = false;
 };
 /// BUCKET, --prefix, --start, --end, --limit, --partial, --scope.
 void add_range(CLI::App& command, ScanArguments& arguments);
@@ -29,6 +31,9 @@ std::string listed_value(const Json& item);
 /// Stored text for standard output: escaped on a terminal, and unchanged for a program that reads
 /// it.
 std::string for_standard_output(std::string text);
+
+/// If a page has Ouro-Missed, reports that, unless `warned`. False if the command must fail.
+bool accept_missed(const client::Answer& page, bool must_be_complete, bool& warned);
 
 /// Calls each(item) for every key until it says no, or until `limit` were seen. `values`: the items
 /// have them. Says what went wrong, and returns the exit code. `type`, if given, receives the

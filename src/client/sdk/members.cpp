@@ -10,7 +10,8 @@ Outcome<std::optional<std::string>> Members::next() {
   while (page_.empty() && more_) {
     std::string target = target_;
     add_parameter(target, "cursor", cursor_);
-    const Outcome<std::optional<std::string>> body = read_from_set(*transport_, std::move(target));
+    const Outcome<std::optional<std::string>> body =
+        read_from_set(*transport_, std::move(target), &missed_);
     if (!body) return body.error();
     Outcome<MembersPage> page = MembersPage();
     if (*body) page = decode_members_page(**body);

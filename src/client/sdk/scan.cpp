@@ -17,6 +17,7 @@ Outcome<std::optional<Item>> Scan::next() {
     page_ = std::move(page->items);
     more_ = page->more;
     cursor_ = std::move(page->cursor);
+    if (missed_.empty()) missed_ = response->field("Ouro-Missed");
     if (since_.empty()) since_ = std::move(page->since);
   }
   if (page_.empty()) return std::optional<Item>();

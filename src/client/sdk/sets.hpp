@@ -19,7 +19,8 @@ Outcome<std::vector<std::string>> member_bodies(std::string_view field,
                                                 std::vector<std::string> members);
 
 /// The body of a GET of a set or a member, or nothing if that does not exist. Fails with wrong_type
-/// in any other bucket.
-Outcome<std::optional<std::string>> read_from_set(Transport& transport, std::string target);
+/// in any other bucket. `missed` receives Ouro-Missed, if the response has it.
+Outcome<std::optional<std::string>> read_from_set(Transport& transport, std::string target,
+                                                  std::string* missed = nullptr);
 
 }  // namespace ouro::sdk

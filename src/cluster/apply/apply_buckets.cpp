@@ -195,6 +195,19 @@ void begin_anew(State& state, BucketProperties& properties) {
   fence_all(state);
 }
 
+Status install_bucket(State& state, const std::string& name, BucketProperties properties) {
+  if (Status checked = check_properties(properties); !checked) return checked;
+  if (Status room = check_names(state, name); !room) return room;
+  if (Status placed = check_new_layout(state, state.defaults, properties); !placed) return placed;
+  end_change_of(state, name);
+  state.held.erase(name);
+  properties.former = 0;
+  take_layout(state, state.defaults, properties);
+  begin_anew(state, properties);
+  state.buckets[name] = Bucket{std::move(properties), false};
+  return {};
+}
+
 BucketProperties& properties_of(State& state, const std::string& bucket) {
   return bucket.empty() ? state.defaults : state.buckets[bucket].properties;
 }
@@ -252,12 +265,15 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
 Result<Applied> carry_out(State& state, const DropBucket& drop, const Origin& origin) {
   if (state.strong.contains(drop.name)) return drop_strong_bucket(state, drop.name, origin);
   const auto at = state.buckets.find(drop.name);
-  if (at == state.buckets.end())
+  const bool locked = state.restore_locks.contains(drop.name);
+  if (at == state.buckets.end() && !locked)
     return refuse(ErrorCode::not_found, "no bucket " + drop.name + " is configured");
   const std::string what = "bucket " + drop.name + " was dropped";
-  if (at->second.dropped) return already(state, what);
+  if (!locked && at->second.dropped) return already(state, what);
+  if (const Status room = check_names(state, drop.name); !room) return room.error();
 
   begin(state);
+  if (locked) state.restore_locks.edit().erase(drop.name);
   end_change_of(state, drop.name);
   BucketProperties left;
   begin_anew(state, left);

@@ -106,7 +106,17 @@ Result<Applied> drop_strong_bucket(State& state, const std::string& name, const 
 Status check_not_strong(const State& state, const std::string& name);
 /// Error invalid_argument if a node would have too many shard replicas.
 Status check_shard_room(const State& state);
-/// Forgets the strong buckets that are being dropped and have no shard that could still serve.
+/// Forgets the strong buckets that are being dropped and have no shard that could still serve, and
+/// installs their successors.
 void complete_drops(State& state, const Origin& origin);
+
+Result<Applied> carry_out(State& state, const BeginRestore& restore, const Origin& origin);
+Result<Applied> carry_out(State& state, const EndRestore& restore, const Origin& origin);
+Result<Applied> carry_out(State& state, const ReplaceBucket& replace, const Origin& origin);
+Result<Applied> replace_strong_bucket(State& state, const ReplaceBucket& replace,
+                                      const Origin& origin);
+/// Empties an eventually consistent bucket, and gives it eventually consistent properties. Call it
+/// after begin(). An error changes nothing.
+Status install_bucket(State& state, const std::string& name, BucketProperties properties);
 
 }  // namespace ouro::cluster::apply_parts

@@ -120,6 +120,7 @@ void drop_buckets_stored_only_in(State& state, RegionId region, const Origin& or
     const auto strong = state.strong.find(name);
     if (strong != state.strong.end() && strong->second.phase != StrongPhase::creating)
       state.strong.edit().erase(name);
+    state.successors.erase(name);
     BucketProperties left;
     begin_anew(state, left);
     state.buckets[name] = Bucket{std::move(left), true};

@@ -60,15 +60,15 @@ Status check_shard_regions(const State& state, const BucketProperties& propertie
   return invalid("all nodes of the first region were declared lost: replace them, or set regions");
 }
 
+/// Call it after begin().
 void activate_strong(State& state, const CreateStrong& create) {
-  const Epoch epoch = begin(state);
   BucketProperties properties = within_strong_limits(create.properties);
   properties.former = 0;
   properties.layout_family = assign_layout_family(state, properties.regions);
   begin_anew(state, properties);
   StrongBucket bucket;
   bucket.phase = StrongPhase::active;
-  bucket.since = epoch;
+  bucket.since = state.epoch;
   bucket.first_era = bucket.era = ++state.era;
   bucket.shards.resize(properties.shards);
   for (ShardPlacement& shard : bucket.shards) shard.group = bucket.era;
@@ -88,6 +88,7 @@ Status check_creation(const State& state, const CreateStrong& create) {
   if (state.held.contains(create.name) || is_changing(state, create.name))
     return refuse(ErrorCode::busy, "bucket " + create.name + " is being changed: try again later");
   State trial = state;
+  begin(trial);
   activate_strong(trial, create);
   return check_shard_room(trial);
 }
@@ -101,6 +102,36 @@ Result<Applied> suspend_name(State& state, const CreateStrong& create) {
   state.strong[create.name].since = begin(state);
   fence_all(state);
   Applied applied = untold(state, "bucket " + create.name + " is suspended");
+  applied.change_ended = settle(state);
+  return applied;
+}
+
+/// Makes the name of a sealed bucket an unconfigured one.
+void forget_strong(State& state, const std::string& name) {
+  state.strong.edit().erase(name);
+  BucketProperties left;
+  begin_anew(state, left);
+  state.buckets[name] = Bucket{std::move(left), true};
+}
+
+/// For a name that forget_strong() has freed in this epoch. It has taken no eventually consistent
+/// write, so a strong successor needs no suspension.
+Status install_successor(State& state, const std::string& name,
+                         const BucketProperties& properties) {
+  if (properties.conflicts != Conflicts::strong) return install_bucket(state, name, properties);
+  const CreateStrong create{name, CreateStep::activate, 0, properties};
+  Status checked = check_creation(state, create);
+  if (checked) activate_strong(state, create);
+  return checked;
+}
+
+Applied seal_shards(State& state, const std::string& name, const Origin& origin, std::string what) {
+  const Epoch epoch = begin(state);
+  StrongBucket& bucket = state.strong[name];
+  if (std::exchange(bucket.phase, StrongPhase::dropping) != StrongPhase::dropping)
+    bucket.since = epoch;
+  Applied applied = told(state, origin, std::move(what));
+  complete_drops(state, origin);
   applied.change_ended = settle(state);
   return applied;
 }
@@ -165,14 +196,23 @@ Result<Applied> drop_strong_bucket(State& state, const std::string& name, const 
   const StrongBucket& known = state.strong.at(name);
   if (known.phase == StrongPhase::creating) return strong_bucket_busy(name, known);
   const std::string what = "strong bucket " + name + " is being dropped";
-  if (known.phase == StrongPhase::dropping) return already(state, what);
-  StrongBucket& bucket = state.strong[name];
-  bucket.phase = StrongPhase::dropping;
-  bucket.since = begin(state);
-  Applied applied = told(state, origin, what);
-  complete_drops(state, origin);
-  applied.change_ended = settle(state);
-  return applied;
+  const bool was_replaced = state.successors.erase(name) > 0;
+  if (known.phase == StrongPhase::dropping && !was_replaced) return already(state, what);
+  return seal_shards(state, name, origin, what);
+}
+
+Result<Applied> replace_strong_bucket(State& state, const ReplaceBucket& replace,
+                                      const Origin& origin) {
+  const StrongBucket& known = state.strong.at(replace.name);
+  if (known.phase == StrongPhase::creating) return strong_bucket_busy(replace.name, known);
+  State trial = state;
+  begin(trial);
+  forget_strong(trial, replace.name);
+  if (const Status fits = install_successor(trial, replace.name, replace.properties); !fits)
+    return fits.error();
+  state.successors[replace.name] = replace.properties;
+  return seal_shards(state, replace.name, origin,
+                     "strong bucket " + replace.name + " is being replaced");
 }
 
 void complete_drops(State& state, const Origin& origin) {
@@ -184,11 +224,12 @@ void complete_drops(State& state, const Origin& origin) {
     if (bucket.phase == StrongPhase::dropping && std::ranges::all_of(bucket.shards, is_silent))
       names.push_back(name);
   for (const std::string& name : names) {
-    state.strong.edit().erase(name);
-    BucketProperties left;
-    begin_anew(state, left);
-    state.buckets[name] = Bucket{std::move(left), true};
-    told(state, origin, "bucket " + name + " was dropped");
+    forget_strong(state, name);
+    const auto successor = state.successors.extract(name);
+    if (successor.empty()) state.restore_locks.edit().erase(name);
+    // If a limit was reached since the replacement began, the name stays locked.
+    const bool replaced = !successor.empty() && install_successor(state, name, successor.mapped());
+    told(state, origin, "bucket " + name + (replaced ? " was replaced" : " was dropped"));
   }
 }
 
@@ -207,6 +248,7 @@ Result<Applied> carry_out(State& state, const CreateStrong& create, const Origin
     return untold(state, "the creation of bucket " + create.name + " was cancelled");
   }
   if (const Status checked = check_creation(state, create); !checked) return checked.error();
+  begin(state);
   activate_strong(state, create);
   Applied applied =
       told(state, origin, strong_summary(state, create.name, bucket(state, create.name)));

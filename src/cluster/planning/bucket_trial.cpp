@@ -19,50 +19,79 @@ Error needs_unreachable_nodes(const std::vector<std::string>& nodes) {
 
 }  // namespace
 
-Status BucketTrial::drop(const std::string& name) {
-  if (state_.strong.contains(name)) {
-    std::vector<ShardPlacement>& shards = state_.strong[name].shards;
-    for (const ShardName& stopped : shard_outage(state_, down_).unavailable)
-      if (stopped.bucket == name && !has_lost_majority(state_, shards.at(stopped.shard)))
-        return Error{ErrorCode::busy,
-                     "dropping it needs a majority of shard " + std::to_string(stopped.shard) +
-                         ": start its nodes, or declare them lost (ouro cluster lost)"};
-    for (ShardPlacement& shard : shards) shard.sealed = true;
-    // So that the command below completes a drop that is under way.
-    if (StrongPhase& phase = state_.strong[name].phase; phase == StrongPhase::dropping)
-      phase = StrongPhase::active;
+Status BucketTrial::run(const BucketEdit& edit, const KeySearch& search) {
+  EditProgress progress;
+  while (true) {
+    const Result<BucketStep> step = next_bucket_step(state_, edit, progress);
+    if (!step) return step.error();
+    switch (step->kind) {
+      case BucketStep::Kind::search:
+        progress.search = search;
+        break;
+      case BucketStep::Kind::prepare:
+        if (Status prepared = execute(step->command); !prepared) return prepared;
+        progress.note_prepared(step->command, state_.epoch);
+        break;
+      case BucketStep::Kind::commit:
+        return execute(step->command);
+      case BucketStep::Kind::seal:
+        return seal(edit.name, step->command);
+      case BucketStep::Kind::create_strong:
+        return create_strong(std::get<CreateStrong>(step->command));
+    }
   }
-  return is_configured(state_, name) ? execute(DropBucket{name}) : execute(TruncateBucket{name});
+}
+
+Status BucketTrial::drop(const std::string& name) {
+  return run({BucketEdit::Kind::drop, name}, {.found = true});
 }
 
 Status BucketTrial::configure(const std::string& name, const BucketProperties& properties) {
-  if (state_.strong.contains(name)) return execute(SetBucket{name, properties});
-  if (properties.conflicts == Conflicts::strong) return create_strong(name, properties);
-  const BucketProperties present = bucket(state_, name);
-  const std::vector<std::string> missing =
+  const std::vector<std::string> silent =
       unreachable_holders(state_, name, [this](NodeId node) { return !down_.contains(node); });
-  const bool moves = !same_place(present, properties);
-  if (depends_on_keys(present, properties) &&
-      missing.size() >= unseen_from(state_, name, properties)) {
-    if (moves) return needs_unreachable_nodes(missing);
-    // New quorums then take effect through a change, of which one can run at a time.
-    Status set = execute(SetBucket{name, properties, BucketContent::some});
-    return !set && set.error().code == ErrorCode::busy ? needs_unreachable_nodes(missing) : set;
-  }
-  if (moves)
-    if (Status held = execute(HoldBucket{name}); !held) return held;
-  return execute(SetBucket{name, properties, BucketContent::nothing});
+  const bool was_changing = state_.change.has_value();
+  Status configured = run({BucketEdit::Kind::configure, name, properties}, {.silent = silent});
+  // The change in the way may exist only in this trial, and only because of the silent nodes.
+  if (!configured && configured.error().code == ErrorCode::busy && was_changing && !silent.empty())
+    return needs_unreachable_nodes(silent);
+  return configured;
 }
 
-Status BucketTrial::create_strong(const std::string& name, const BucketProperties& properties) {
-  Status suspended = execute(CreateStrong{name, CreateStep::suspend, 0, properties});
-  if (!suspended) return suspended;
+Status BucketTrial::replace(const std::string& name, const BucketProperties& properties) {
+  constexpr std::uint64_t restore = 1;
+  if (Status locked = execute(BeginRestore{restore, "", {name}}); !locked) return locked;
+  if (Status replaced = run({BucketEdit::Kind::replace, name, properties, restore}, {}); !replaced)
+    return replaced;
+  return execute(EndRestore{restore});
+}
+
+// Plays the part of the shards' leaders.
+Status BucketTrial::seal(const std::string& name, CommandBody command) {
+  const StrongBucket old = state_.strong.at(name);
+  for (const ShardName& stopped : shard_outage(state_, down_).unavailable)
+    if (stopped.bucket == name && !has_lost_majority(state_, old.shards.at(stopped.shard)))
+      return Error{ErrorCode::busy,
+                   "dropping it needs a majority of shard " + std::to_string(stopped.shard) +
+                       ": start its nodes, or declare them lost (ouro cluster lost)"};
+  Status status = execute(std::move(command));
+  const auto remains = [&] {
+    return state_.strong.contains(name) && state_.strong.at(name).first_era == old.first_era;
+  };
+  for (unsigned shard = 0; status && shard < old.shards.size() && remains(); ++shard)
+    status = execute(ReportShard{name, shard, old.shards[shard].group, 0, true});
+  return status;
+}
+
+// Plays the part of the members, all of which must confirm the suspension.
+Status BucketTrial::create_strong(CreateStrong create) {
+  if (Status suspended = execute(create); !suspended) return suspended;
   std::vector<std::string> missing;
   for (const auto& [id, known] : state_.members)
     if (down_.contains(id) && !known.lost) missing.push_back(known.name);
   if (!missing.empty()) return needs_unreachable_nodes(missing);
-  const Epoch since = state_.strong.at(name).since;
-  return execute(CreateStrong{name, CreateStep::activate, since, properties});
+  create.step = CreateStep::activate;
+  create.since = state_.strong.at(create.name).since;
+  return execute(std::move(create));
 }
 
 Status BucketTrial::execute(CommandBody body) {

@@ -73,6 +73,14 @@ void fields(auto& io, RenameRegion& v) {
 void fields(auto& io, LoseRegion& v) {
   io(at_most(v.region, StateLimits::name_bytes), v.accept_data_loss);
 }
+void fields(auto& io, BeginRestore& v) {
+  io(fixed_width(v.restore), at_most(v.prefix, restore_prefix_bytes_max),
+     sequence_of(v.buckets, restore_lock_buckets_max, bucket_name_field));
+}
+void fields(auto& io, EndRestore& v) { io(fixed_width(v.restore)); }
+void fields(auto& io, ReplaceBucket& v) {
+  io(bucket_name_field(v.name), fixed_width(v.restore), v.properties);
+}
 
 /// What follows the kind and the form. A decoder's body already has the right alternative.
 void fields(auto& io, Command& v) {

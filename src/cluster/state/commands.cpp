@@ -48,7 +48,10 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"record_backup", Feature::backup_status},
      {"retire_slots", Feature::bucket_types},
      {"rename_region", Feature::regions},
-     {"lose_region", Feature::regions}}};
+     {"lose_region", Feature::regions},
+     {"begin_restore", Feature::bucket_replacement},
+     {"end_restore", Feature::bucket_replacement},
+     {"replace_bucket", Feature::bucket_replacement}}};
 
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))

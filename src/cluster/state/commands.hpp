@@ -140,7 +140,7 @@ struct SetBucket {
   Epoch hold = 0;  ///< Of the HoldBucket since which `content` is known; 0: there was none.
 };
 
-/// What it held is seen no more. The name goes back to the defaults.
+/// What it held is seen no more. The name goes back to the defaults, and loses its restore locks.
 struct DropBucket {
   std::string name;
 };
@@ -266,13 +266,35 @@ struct LoseRegion {
   bool accept_data_loss = false;  ///< Required.
 };
 
+/// Locks the keys with `prefix` in each bucket (restore_locks.hpp). It takes over the locks of
+/// other restores that cover no other keys, so that a repeated restore ends an interrupted one.
+struct BeginRestore {
+  std::uint64_t restore = 0;
+  std::string prefix{};
+  std::vector<std::string> buckets{};
+};
+
+/// Removes all locks of the restore.
+struct EndRestore {
+  std::uint64_t restore = 0;
+};
+
+/// Replaces a bucket that `restore` has locked with an empty one. The name never goes by the
+/// defaults in between: a strong bucket is replaced in the epoch in which its last shard is sealed.
+/// Only a strong bucket can be replaced with a strong one; others need CreateStrong.
+struct ReplaceBucket {
+  std::string name{};
+  std::uint64_t restore = 0;
+  BucketProperties properties{};
+};
+
 using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
                  DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
                  CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
                  CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots,
-                 RenameRegion, LoseRegion>;
+                 RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket>;
 
 struct Command {
   CommandBody body;

@@ -160,6 +160,8 @@ Result<State> found(const Founding& founding) {
   state.defaults = founding.defaults;
   state.defaults.generation = 1;
   state.feature_level = founding.feature_level;
+  state.requires_founding_mark =
+      founding.founding_id != 0 && supports(founding.feature_level, Feature::founded_tokens);
   for (const Founder& founder : founding.founders) {
     Member member = founder.member;
     member.registered = member.instance == 0 ? 0 : 1;
@@ -279,6 +281,17 @@ BucketProperties bucket(const State& state, std::string_view name) {
   properties.generation = at->second.properties.generation;
   if (!takes_values(at->second.properties)) properties.value_max = 0;
   return properties;
+}
+
+Status check_restore_lock(const State& state, const std::string& bucket, std::uint64_t restore) {
+  const auto at = state.restore_locks.find(bucket);
+  if (at != state.restore_locks.end() && std::ranges::count(at->second, RestoreLock{restore}) > 0)
+    return {};
+  return Error{
+      ErrorCode::stale_epoch,
+      "bucket " + bucket +
+          " is not locked by this restore: it was dropped, or the restore was abandoned or "
+          "taken over"};
 }
 
 SharedMap<BucketProperties> bucket_properties(const State& state) {

@@ -247,6 +247,11 @@ struct State {
   std::uint16_t next_region = 1;  ///< Ids from here on were never given.
   /// The layouts that have had a shared family; the family of `layouts[i]` is layout_family(i + 1).
   std::vector<Layout> layouts;
+  /// It was founded at a level with Feature::founded_tokens, so older forms are not its own.
+  bool requires_founding_mark = false;
+  SharedMap<std::vector<RestoreLock>> restore_locks;  ///< By bucket; no entry is empty.
+  /// What strong buckets that are being dropped by ReplaceBucket become once they are sealed.
+  std::map<std::string, BucketProperties, std::less<>> successors;
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };
@@ -304,6 +309,8 @@ const Action* running_action(const State& state, NodeId node);
 
 /// What counts for a bucket, whether it was ever configured or not.
 BucketProperties bucket(const State& state, std::string_view name);
+/// Error stale_epoch unless that restore has locked the whole bucket.
+Status check_restore_lock(const State& state, const std::string& bucket, std::uint64_t restore);
 /// Every bucket that differs from the defaults, dropped ones (by their generation) too: what
 /// View::bucket must know.
 SharedMap<BucketProperties> bucket_properties(const State& state);

@@ -34,6 +34,7 @@ class Checker {
     check_epochs();
     check_staged();
     check_buckets();
+    check_restores();
     check_counter_slots();
     for (const auto& [name, bucket] : state_.strong) check_strong(name, bucket);
     // A ring can be made of sound tables only.
@@ -227,6 +228,16 @@ class Checker {
                        !is_internal_family(own) && families.insert(own).second),
           "bucket " + name + " has a family never given, or another's");
     }
+  }
+
+  void check_restores() {
+    for (const auto& [name, locks] : state_.restore_locks)
+      expect(check_bucket_name(name) && !locks.empty() &&
+                 std::ranges::count(locks, std::uint64_t{0}, &RestoreLock::restore) == 0,
+             "bucket " + name + " is locked by no restore");
+    for (const auto& [name, properties] : state_.successors)
+      expect(state_.strong.contains(name) && state_.strong.at(name).phase == StrongPhase::dropping,
+             "bucket " + name + " has a successor and is not being dropped");
   }
 
   void check_counter_slots() {

@@ -52,6 +52,9 @@ void fields(auto& io, StrongBucket& v) {
   io(at_most(v.phase, StrongPhase::dropping), v.since, v.first_era, v.era, v.recovered_era,
      at_most(v.shards, shards_max));
 }
+void fields(auto& io, RestoreLock& v) {
+  io(fixed_width(v.restore), at_most(v.prefix, restore_prefix_bytes_max));
+}
 void fields(auto& io, CounterSlot& v) {
   io(v.number, v.node, v.boot, v.since, v.previous_node, v.previous_boot);
 }
@@ -114,7 +117,10 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool regional = !state.regions.empty() || state.next_region != 1 || !state.layouts.empty();
+  const bool restoring = !state.restore_locks.empty() || !state.successors.empty();
+  const bool marked = restoring || state.requires_founding_mark;
+  const bool regional =
+      marked || !state.regions.empty() || state.next_region != 1 || !state.layouts.empty();
   const bool slotted = regional || state.first_slot != 0 || !state.counter_slots.empty();
   const bool revokes = slotted || !state.access.revocations.empty();
   const bool backed_up = revokes || state.last_backup.has_value();
@@ -144,6 +150,11 @@ void fields(auto& io, State& state) {
   if (io.trailing(slotted))
     io(state.first_slot, at_most(state.counter_slots, StateLimits::counter_slots));
   if (io.trailing(regional)) regions_fields(io, state);
+  if (io.trailing(marked)) io(state.requires_founding_mark);
+  if (io.trailing(restoring))
+    io(map_of(state.restore_locks, StateLimits::bucket_names, bucket_name_field,
+              at_most(restore_locks_per_bucket_max)),
+       map_of(state.successors, StateLimits::bucket_names, bucket_name_field));
 }
 
 std::string encode_state(const State& state) {

@@ -67,7 +67,9 @@ View view_of(const State& state, const View* previous) {
   add_buckets(parts, state, previous);
   parts.changed_at = state.changed_at;
   parts.feature_level = state.feature_level;
+  parts.founding_mark = {state.founding_id, state.feature_level, state.requires_founding_mark};
   parts.strong = state.strong;
+  parts.restore_locks = state.restore_locks;
   parts.counter_slots = current_counter_slots(state);
   parts.closed_boots = latest_closing(state, previous);
   parts.former_members = former_members(state, previous);

@@ -209,6 +209,11 @@ const StrongBucket* View::strong(std::string_view name) const {
   return at != parts_.strong.end() ? &at->second : nullptr;
 }
 
+RestoreLocks View::restore_locks(std::string_view bucket) const {
+  const auto at = parts_.restore_locks.find(bucket);
+  return at == parts_.restore_locks.end() ? RestoreLocks() : RestoreLocks(at->second);
+}
+
 bool View::is_past(std::string_view name, std::uint64_t generation) const {
   const BucketProperties& present = bucket(name);
   return generation < present.generation && !is_former(present, generation);

@@ -4,7 +4,9 @@
 #include "base/feature.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/state/founding_mark.hpp"
 #include "cluster/state/regions.hpp"
+#include "cluster/state/restore_locks.hpp"
 #include "cluster/state/shared_map.hpp"
 #include "cluster/state/strong_bucket.hpp"
 #include "ring/preference_table.hpp"
@@ -205,6 +207,8 @@ struct ViewParts {
   std::map<NodeId, RegionId> former_members = {};
   /// The latest closing of boots; null if there was none.
   std::shared_ptr<const ClosedBoots> closed_boots = {};
+  FoundingMark founding_mark = {};
+  SharedMap<std::vector<RestoreLock>> restore_locks = {};  ///< By bucket.
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -221,6 +225,7 @@ class View {
   /// Every member supports this level: see base/feature.hpp.
   std::uint32_t feature_level() const { return parts_.feature_level; }
   bool supports(Feature feature) const { return ouro::supports(parts_.feature_level, feature); }
+  const FoundingMark& founding_mark() const { return parts_.founding_mark; }
   /// Of the first region, like target(). All regions have as many arcs.
   const ring::Ring& ring() const { return parts_.ring; }
   const std::optional<ring::Ring>& target() const { return parts_.target; }
@@ -268,6 +273,8 @@ class View {
   const BucketProperties& bucket(std::string_view name, std::uint64_t generation) const;
   /// Null unless the bucket is strong or about to be. The eventually consistent paths reject it.
   const StrongBucket* strong(std::string_view name) const;
+  bool has_restore_locks() const { return !parts_.restore_locks.empty(); }
+  RestoreLocks restore_locks(std::string_view bucket) const;
   /// Were the bucket's keys of this generation dropped?
   bool is_past(std::string_view bucket, std::uint64_t generation) const;
   Terms terms(std::string_view bucket, ring::Arc arc) const;

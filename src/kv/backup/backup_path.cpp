@@ -259,7 +259,7 @@ struct NamesCursor {
   }
 
   bool decode(const std::string& text) {
-    const Result<std::string> bytes = decode_base64(text, Base64::url);
+    const Result<std::string> bytes = decode_base64(cluster::unmarked_cursor(text), Base64::url);
     Reader reader(bytes ? *bytes : std::string_view());
     query.hints = reader.varint_up_to(1) == 1;
     node = reader.fixed<std::uint32_t>();
@@ -329,6 +329,8 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
   Result<RangeWalk> walk = RangeWalk::resume(request);
   if (!walk) co_return invalid_request(walk.error().message);
   const Collaborators& with = parts_.with;
+  if (!with.metadata.view()->founding_mark().accepts_cursor(request.cursor))
+    co_return foreign_cursor();
   Clock& clock = with.loop.clock();
   const LoopSemaphore::Permit permit =
       co_await reads_.acquire(clock, 1, clock.now() + (request.deadline - clock.now()) / 2);
@@ -351,7 +353,7 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
     if (all_dropped || walk->done() || output.keys_left == 0 ||
         output.bytes >= record_page_size / 2 || clock.now() >= enough) {
       RecordPage page{{}, walk->token(), missed.names(*view), {}, missed.region_names()};
-      if (!all_dropped) page.cursor = walk->cursor();
+      if (!all_dropped) page.cursor = view->founding_mark().mark_cursor(walk->cursor());
       if (single)
         page.records = std::move(output.records[0]);
       else
@@ -376,12 +378,13 @@ Task<Outcome<BucketNames>> BackupPath::buckets(std::string cursor, cluster::Scop
   Clock& clock = parts_.with.loop.clock();
   const Instant enough = clock.now() + backup_page_time;
   const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
+  if (!view->founding_mark().accepts_cursor(cursor)) co_return foreign_cursor();
   MissedNodes missed(parts_.with);
   std::set<std::string> names;
   BucketNames page;
   while (at.settle(*view)) {
     if (names.size() >= names_enough || clock.now() >= enough) {
-      page.cursor = at.encode();
+      page.cursor = view->founding_mark().mark_cursor(at.encode());
       break;
     }
     const NodeId node{at.node};

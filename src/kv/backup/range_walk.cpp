@@ -147,7 +147,8 @@ Result<RangeWalk> RangeWalk::resume(const RangeRead& request) {
   walk.position_ = token_bytes(request.first);
   if (request.last + 1 != 0) walk.end_ = token_bytes(request.last + 1);
   if (request.cursor.empty()) return walk;
-  const Result<std::string> bytes = decode_base64(request.cursor, Base64::url);
+  const Result<std::string> bytes =
+      decode_base64(cluster::unmarked_cursor(request.cursor), Base64::url);
   Reader reader(bytes ? *bytes : std::string_view());
   walk.width_ = reader.varint_up_to(walk_width_max);
   walk.keys_ = reader.varint_up_to(list_limit_max);

@@ -162,10 +162,9 @@ Outcome<Written> PendingWrite::tally_outcome() const {
   written.existed = local.existed;
   written.siblings = static_cast<unsigned>(local.siblings);
   if (placed.bucket->type == cluster::BucketType::value)
-    written.context =
-        fits_token(local.context)
-            ? encode_context(placed.key_hash, local.context)
-            : encode_context(placed.key_hash, client_context(local.context, DotSet{local.dot}));
+    written.context = fits_token(local.context)
+                          ? context_token(placed, local.context)
+                          : context_token(placed, client_context(local.context, DotSet{local.dot}));
   if (!order.removes) written.etag = local.typed ? local.typed->etag : to_string(local.dot);
   if (!order.removes && local.typed) written.sum = local.typed->sum;
   written.acknowledged = static_cast<unsigned>(counts.acknowledged);

@@ -162,10 +162,9 @@ Found found_of(const Placed& placed, const Object& object, const DotSet& context
     for (const Sibling* sibling : shown(object.live, placed.bucket->conflicts, as_of))
       found.values.push_back({sibling->value, sibling->content_type, to_string(sibling->dot),
                               date_of(*sibling), sibling->expires, sibling->meta});
-    found.context =
-        fits_token(context)
-            ? encode_context(placed.key_hash, context)
-            : encode_context(placed.key_hash, client_context(context, live_dots(object)));
+    found.context = fits_token(context)
+                        ? context_token(placed, context)
+                        : context_token(placed, client_context(context, live_dots(object)));
   } else if (std::optional<FoundValue> value = rendered(object.live, as_of)) {
     found.values.push_back(*std::move(value));
   }

@@ -77,6 +77,10 @@ bool ReadPath::try_locally(Read& read, const TimeSpan& time) {
   const Placed& placed = question.placed = place(with_.metadata.view(), name);
   // What this replica does for the reads of other nodes is counted as they ask.
   if (first_attempt && placed.replicas.contains(with_.self)) load_.read(placed.arc);
+  if (auto locked = check_restore(*placed.view, name); locked && !read.request.restoring) {
+    read.outcome = *std::move(locked);
+    return true;
+  }
   question.lists.clear();
   question.global = false;
   const Outcome<ReadDemands> demands =

@@ -135,7 +135,8 @@ Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
   write.data_key = placed.data_key;
   write.last_resort = order.last_resort;
   if (order.context) {
-    Result<DotSet> context = decode_context(*order.context, placed.key_hash);
+    Result<DotSet> context =
+        decode_context(*order.context, placed.key_hash, placed.view->founding_mark());
     if (!context) return bad_context(context.error());
     write.context = std::move(*context);
   }

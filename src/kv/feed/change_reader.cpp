@@ -368,7 +368,8 @@ KeyChange ChangeReader::change_of(MergedKey key, const DotSet& seen) const {
   DotSet context = seen;
   context.add(key.rest);
   context.add(live);
-  event.context = encode_context(hash64(key.data_key), client_context(context, live));
+  event.context =
+      encode_context(hash64(key.data_key), client_context(context, live), view_->founding_mark());
   const std::optional<ListItem> item = list_item(std::move(key), properties().conflicts, wall);
   event.exists = item.has_value();
   if (!item) return change;

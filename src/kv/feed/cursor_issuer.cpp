@@ -61,7 +61,7 @@ Task<Outcome<std::string>> CursorIssuer::issue(FeedCursor position, Instant dead
     std::string token = encode_cursor_v1(position, bucket_, prefix_);
     if (fits_request_line(token)) co_return token;
   }
-  std::string whole = encode_cursor(position, bucket_, prefix_);
+  std::string whole = encode(position);
   if (whole.size() <= token_size_max) co_return whole;
   if (std::optional<std::string> token = relative_token(position)) co_return *std::move(token);
 
@@ -80,7 +80,7 @@ Task<Outcome<std::string>> CursorIssuer::issue(FeedCursor position, Instant dead
   if (!written) co_return base_failure(written.error(), "store");
   const FeedCursor relative = relative_to(position, position, reference);
   base_.emplace(Base{reference, std::move(whole), std::move(bucket)});
-  co_return encode_cursor(relative, bucket_, prefix_);
+  co_return encode(relative);
 }
 
 Task<Outcome<FeedCursor>> CursorIssuer::resolve(std::string token, Instant deadline) {
@@ -118,17 +118,25 @@ std::optional<std::string> CursorIssuer::relative_token(const FeedCursor& positi
   if (base_->bucket != bucket_for(position)) return std::nullopt;
   const Outcome<FeedCursor> base = decode(base_->encoded);
   if (!base || base->arc_count != position.arc_count) return std::nullopt;
-  std::string token =
-      encode_cursor(relative_to(position, *base, base_->reference), bucket_, prefix_);
+  std::string token = encode(relative_to(position, *base, base_->reference));
   if (token.size() > token_size_max) return std::nullopt;
   return token;
 }
 
+std::string CursorIssuer::encode(const FeedCursor& cursor) const {
+  return with_.metadata.view()->founding_mark().mark_cursor(
+      encode_cursor(cursor, bucket_, prefix_));
+}
+
 Outcome<FeedCursor> CursorIssuer::decode(std::string_view token) const {
-  const std::size_t arcs = with_.metadata.view()->ring().arc_count();
+  const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+  const std::size_t arcs = view->ring().arc_count();
   const std::size_t limit = std::max(DotSet::interval_count_max, arcs * intervals_per_arc_max);
-  Result<FeedCursor> cursor = decode_cursor(token, bucket_, prefix_, limit);
+  Result<FeedCursor> cursor =
+      decode_cursor(cluster::unmarked_cursor(token), bucket_, prefix_, limit);
   if (!cursor) return invalid_request(cursor.error().message);
+  if (!view->founding_mark().accepts_cursor(token))
+    return base_unusable(cluster::foreign_cursor_text);
   return *std::move(cursor);
 }
 

@@ -33,7 +33,8 @@ class CursorIssuer {
   Task<Outcome<std::string>> issue(FeedCursor position, Instant deadline);
 
   /// Returns the position that `token` stands for. Failures: invalid_argument, cursor_too_old if
-  /// its base has expired or is in another region that does not respond, and those of a read.
+  /// it is of another founding, if its base has expired or is in another region that does not
+  /// respond, and those of a read.
   Task<Outcome<FeedCursor>> resolve(std::string token, Instant deadline);
 
  private:
@@ -45,6 +46,7 @@ class CursorIssuer {
 
   bool fits_request_line(const std::string& token) const;
   std::optional<std::string> relative_token(const FeedCursor& position) const;
+  std::string encode(const FeedCursor& cursor) const;
   Outcome<FeedCursor> decode(std::string_view token) const;
   std::string bucket_for(const FeedCursor& cursor) const;
   unsigned majority_for(const KeyName& name) const;

@@ -32,6 +32,9 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
   const auto view = context_.with.metadata.view();
   if (view->strong(request.bucket) != nullptr) co_return strong_bucket(request.bucket);
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
+  // The bucket may be watched again once its properties are restored.
+  if (auto locked = check_restore(*view, {request.bucket, request.prefix}))
+    co_return *std::move(locked);
   if (!bucket.watch) co_return not_watched(request.bucket);
   // A client moves between nodes, and those of earlier releases would leave the values out.
   if (request.values) {

@@ -12,12 +12,18 @@ namespace ouro::kv {
 namespace {
 
 constexpr char context_version = 1;
+/// Has the founding tag in place of the upper half of the key's hash, and so the same size.
+constexpr char marked_context_version = 2;
 constexpr std::uint64_t context_seed = 0x636f6e74657874;  // sets tokens apart from other hashes
 constexpr std::size_t fixed_size = 1 + sizeof(std::uint64_t) + sizeof(std::uint32_t);
 constexpr std::size_t dots_size_max = context_size_max / 4 * 3 - fixed_size;
 
 std::uint32_t checksum_of(std::string_view bytes) {
   return static_cast<std::uint32_t>(hash64(bytes, context_seed));
+}
+
+std::uint64_t owner_of_context(std::uint64_t key_hash, cluster::FoundingMark::Tag tag) {
+  return tag ? (std::uint64_t{*tag} << 32) | static_cast<std::uint32_t>(key_hash) : key_hash;
 }
 
 Error damaged_context() {
@@ -34,18 +40,21 @@ bool fits_token(const DotSet& context) {
   return bytes.size() <= dots_size_max;
 }
 
-std::string encode_context(std::uint64_t key_hash, const DotSet& context) {
+std::string encode_context(std::uint64_t key_hash, const DotSet& context,
+                           const cluster::FoundingMark& mark) {
   constexpr std::size_t usual_size = 256;
   std::string bytes;
   bytes.reserve(usual_size);
-  bytes.push_back(context_version);
-  put_fixed(bytes, key_hash);
+  const cluster::FoundingMark::Tag tag = mark.issued();
+  bytes.push_back(tag ? marked_context_version : context_version);
+  put_fixed(bytes, owner_of_context(key_hash, tag));
   context.encode(bytes);
   put_fixed(bytes, checksum_of(bytes));
   return encode_base64(bytes, Base64::url);
 }
 
-Result<DotSet> decode_context(std::string_view token, std::uint64_t key_hash) {
+Result<DotSet> decode_context(std::string_view token, std::uint64_t key_hash,
+                              const cluster::FoundingMark& mark) {
   if (token.size() > context_size_max)
     return Error{ErrorCode::invalid_argument, "the context has " + std::to_string(token.size()) +
                                                   " characters, more than " +
@@ -59,11 +68,18 @@ Result<DotSet> decode_context(std::string_view token, std::uint64_t key_hash) {
     return damaged_context();
   Reader reader(content);
   const auto version = reader.fixed<char>();
-  if (version != context_version)
+  if (version != context_version && version != marked_context_version)
     return Error{ErrorCode::unsupported,
                  "the context has version " + std::to_string(int{version}) +
-                     ", but this node supports only version 1: read the key again"};
-  if (reader.fixed<std::uint64_t>() != key_hash)
+                     ", but this node supports only up to 2: read the key again"};
+  const auto owner = reader.fixed<std::uint64_t>();
+  cluster::FoundingMark::Tag tag;
+  if (version == marked_context_version) tag = static_cast<std::uint32_t>(owner >> 32);
+  if (!mark.accepts(tag))
+    return Error{ErrorCode::invalid_argument,
+                 "the context was issued by another cluster, or before this one was rebuilt: read "
+                 "the key again and use its context"};
+  if (owner != owner_of_context(key_hash, tag))
     return Error{ErrorCode::invalid_argument,
                  "the context belongs to another key: read this key and use its context"};
   Result<DotSet> context = DotSet::decode(reader);

@@ -40,6 +40,15 @@ Failure strong_bucket(const std::string& bucket) {
   return failure;
 }
 
+Failure being_restored(const std::string& bucket, const cluster::RestoreLock& lock) {
+  return {FailureCode::restoring, cluster::restoring_text(bucket, lock), true};
+}
+
+Failure foreign_cursor() {
+  return {FailureCode::cursor_too_old,
+          std::string(cluster::foreign_cursor_text) + ": start without a cursor"};
+}
+
 Failure quorum_not_met(std::size_t acknowledged, std::size_t needed, bool indeterminate) {
   Failure failure = counted(FailureCode::quorum_not_met, acknowledged, needed, indeterminate);
   failure.detail =

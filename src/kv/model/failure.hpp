@@ -5,6 +5,7 @@
 #include "kv/request.hpp"
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 namespace ouro::kv {
@@ -14,6 +15,19 @@ Failure invalid_request(std::string what);
 
 /// The bucket is strong, or is being made so, and the request came to the wrong path.
 Failure strong_bucket(const std::string& bucket);
+
+/// A restore is replacing the keys of the request.
+Failure being_restored(const std::string& bucket, const cluster::RestoreLock& lock);
+/// That failure if the key is locked.
+inline std::optional<Failure> check_restore(const cluster::View& view, const KeyName& name) {
+  if (!view.has_restore_locks()) return std::nullopt;
+  const auto* const lock = cluster::lock_of_key(view.restore_locks(name.bucket), name.key);
+  if (lock == nullptr) return std::nullopt;
+  return being_restored(name.bucket, *lock);
+}
+
+/// The cursor is of another founding (cluster::FoundingMark).
+Failure foreign_cursor();
 
 /// `acknowledged` of `needed` replicas have a write (or answered a read) and no more will.
 Failure quorum_not_met(std::size_t acknowledged, std::size_t needed, bool indeterminate);

@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "cluster/state/families.hpp"
+#include "kv/model/context.hpp"
 #include "kv/model/types/member_key.hpp"
 
 #include <algorithm>
@@ -59,6 +60,10 @@ Placed place(std::shared_ptr<const cluster::View> view, const KeyName& name) {
     placed.replicas.joint = placed.replicas.writes;
   placed.view = std::move(view);
   return placed;
+}
+
+std::string context_token(const Placed& placed, const DotSet& context) {
+  return encode_context(placed.key_hash, context, placed.view->founding_mark());
 }
 
 std::optional<ArcId> parted(const cluster::View& view, ArcId arc, std::string_view data_key) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/state/view.hpp"
+#include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/request.hpp"
 
@@ -32,6 +33,9 @@ std::optional<Failure> check_name(const KeyName& name);
 
 /// `name` must be valid.
 Placed place(std::shared_ptr<const cluster::View> view, const KeyName& name);
+
+/// The token of `context` for a client of this key.
+std::string context_token(const Placed& placed, const DotSet& context);
 
 /// Where a key is counted now that was once counted in `arc`, if its bucket has parted from that
 /// family since (cluster/state/families.hpp); else nothing.

@@ -1,6 +1,5 @@
 #include "kv/repair/former_keys.hpp"
 
-#include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/shown.hpp"
@@ -153,7 +152,7 @@ Task<Outcome<void>> FormerKeys::write_anew(const Key& key, const Sibling& value)
   const WallTime now = parts_.with.time();
   if (expired(value, now)) co_return too_late(0, 1, false);  // move_key() decides next time
   // It replaces nothing, and is refused if the bucket was truncated meanwhile.
-  const std::string context = encode_context(key.present.key_hash, DotSet());
+  const std::string context = context_token(key.present, DotSet());
   Put put{key.name, value.value, value.content_type, context, std::nullopt, deadline};
   put.meta = value.meta;
   put.ttl_seconds = seconds_left(value, now);

@@ -18,7 +18,8 @@ namespace {
 PageOrder part_of(const PageOrder& order, const std::vector<ring::Arc>& arcs, bool bearer) {
   PageOrder part = order;
   part.arcs = arcs;
-  part.values = order.values && bearer;
+  // The value of a single key may be on any one of them.
+  part.values = order.values && (bearer || order.keys == 1);
   return part;
 }
 LookOrder part_of(const LookOrder& order, const std::vector<ring::Arc>&, bool) { return order; }
@@ -37,6 +38,11 @@ struct ArcReader::Window {
       std::size_t sum = 0;
       for (const ScanQuorum& quorum : open) sum += quorum.needed;
       return sum;
+    }
+    bool is_open(NodeId node) const {
+      return std::ranges::any_of(open, [node](const ScanQuorum& quorum) {
+        return std::ranges::count(quorum.replicas, node) > 0;
+      });
     }
   };
   std::vector<Wanted> arcs;  // those behind what somebody could not reach any more are cut off
@@ -168,6 +174,15 @@ Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const clus
           corruption_;
   }
   if (failure) co_return std::move(*failure);
+  for (Window::Wanted& arc : window.arcs) {
+    if (coverage_.survey().is_clear()) break;
+    const auto responded = [&arc](NodeId node) { return !arc.is_open(node); };
+    const Completeness verdict = coverage_.judge(quorums(arc.arc), responded);
+    if (verdict == Completeness::lacking && !terms_.make_do)
+      co_return coverage_.survey().catching_up(*view);
+    arc.short_of = arc.short_of || verdict == Completeness::lacking;
+    may_have_missed_ = may_have_missed_ || verdict == Completeness::unknown;
+  }
   const bool backwards = order.backwards;
   made_do_ = made_do_ || std::ranges::any_of(window.arcs, &Window::Wanted::short_of);
   if (terms_.kept)

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace ouro::kv {
@@ -32,11 +33,15 @@ class ArcReader {
   /// What a watch reads: a majority of the serving region.
   static Terms local_majority() { return {0U, cluster::Scope::local}; }
 
-  ArcReader(Parts parts, Terms terms)
-      : parts_(parts), terms_(terms), coverage_(parts.with.self, parts.with.metadata.view()) {}
+  ArcReader(Parts parts, Terms terms, ReplicaSurvey survey = {})
+      : parts_(parts),
+        terms_(terms),
+        coverage_(parts.with.self, parts.with.metadata.view(), std::move(survey)) {}
 
   /// Has it made do with fewer anywhere?
   bool made_do() const { return made_do_; }
+  /// Was any arc Completeness::unknown?
+  bool may_have_missed() const { return may_have_missed_; }
 
   /// The first arcs of `order` that could be read, at least one, each in full but for the last. Of
   /// `order` the arcs, the range and the bounds count; epoch and ring are those of `view`.
@@ -57,6 +62,7 @@ class ArcReader {
   Parts parts_;
   Terms terms_;
   bool made_do_ = false;
+  bool may_have_missed_ = false;
   Coverage coverage_;
   std::string corruption_;  // as the last replica with a corrupt copy reported it
 };

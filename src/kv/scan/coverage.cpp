@@ -1,5 +1,7 @@
 #include "kv/scan/coverage.hpp"
 
+#include "base/check.hpp"
+
 #include <algorithm>
 
 namespace ouro::kv {
@@ -21,9 +23,18 @@ std::vector<NodeId> Coverage::choose(std::span<const NodeId> replicas, std::size
   std::ranges::stable_sort(nodes, {}, [this](NodeId node) { return rank(node); });
   if (view_ && view_->has_regions())
     std::ranges::stable_partition(nodes, [this](NodeId node) { return is_near(node); });
-  std::ranges::stable_partition(
-      nodes, [&](NodeId node) { return node == chosen_.front() || reachable(node); });
-  nodes.resize(needed);
+  const auto others =
+      std::ranges::stable_partition(nodes, [&](NodeId node) { return responds(node, reachable); });
+  std::size_t count = needed;
+  if (!survey_.is_clear()) {
+    const auto incomplete =
+        std::ranges::stable_partition(nodes.begin(), others.begin(),
+                                      [this](NodeId node) { return !survey_.is_incomplete(node); });
+    const std::size_t responding = nodes.size() - others.size();
+    const std::size_t complete = responding - incomplete.size();
+    count = complete >= needed ? complete : std::max(needed, responding);
+  }
+  nodes.resize(count);
   for (const NodeId node : nodes)
     if (rank(node) == chosen_.size()) chosen_.push_back(node);
   return nodes;
@@ -39,6 +50,21 @@ std::vector<NodeId> Coverage::choose(const ScanQuorums& quorums, const Reachable
     nodes = std::move(part);
   }
   return nodes;
+}
+
+Completeness Coverage::judge(const ScanQuorums& quorums, const Reachable& reachable) const {
+  Completeness worst = Completeness::complete;
+  if (survey_.is_clear()) return worst;
+  check(view_ != nullptr);
+  const auto was_read = [&](NodeId node) { return responds(node, reachable) && !has_failed(node); };
+  for (const auto& [replicas, needed] : quorums)
+    worst = std::max(worst,
+                     survey_.judge(*view_, {replicas.data(), replicas.size()}, needed, was_read));
+  return worst;
+}
+
+bool Coverage::responds(NodeId node, const Reachable& reachable) const {
+  return node == chosen_.front() || (reachable(node) && !survey_.is_silent(node));
 }
 
 std::size_t Coverage::left(std::span<const NodeId> replicas) const {

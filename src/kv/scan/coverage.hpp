@@ -5,6 +5,7 @@
 #include "cluster/state/view.hpp"
 #include "kv/model/node_list.hpp"
 #include "kv/model/targets.hpp"
+#include "kv/scan/replica_survey.hpp"
 
 #include <boost/container/small_vector.hpp>
 
@@ -32,11 +33,13 @@ ScanQuorums scan_quorums(const cluster::ListParts& lists, unsigned r);
 class Coverage {
  public:
   /// With a `view`, replicas in the region of `self` are preferred.
-  explicit Coverage(NodeId self, std::shared_ptr<const cluster::View> view = nullptr)
-      : view_(std::move(view)), chosen_{self} {}
+  explicit Coverage(NodeId self, std::shared_ptr<const cluster::View> view = nullptr,
+                    ReplicaSurvey survey = {})
+      : view_(std::move(view)), survey_(std::move(survey)), chosen_{self} {}
 
   /// `needed` of `replicas`, reachable ones first; empty if there are not so many besides those
-  /// that failed().
+  /// that failed(). Unless the survey is clear: all complete ones that respond, and if they are
+  /// too few, all that respond.
   std::vector<NodeId> choose(std::span<const NodeId> replicas, std::size_t needed,
                              const Reachable& reachable);
   /// The same for all quorums, in their order; empty if one of them cannot be met.
@@ -48,6 +51,10 @@ class Coverage {
     return left({quorum.replicas.data(), quorum.replicas.size()});
   }
 
+  /// What the replicas that choose() selects, less those that have failed, are worth.
+  Completeness judge(const ScanQuorums& quorums, const Reachable& reachable) const;
+  const ReplicaSurvey& survey() const { return survey_; }
+
   /// Is not chosen any more.
   void failed(NodeId node) { failed_.insert(node); }
   bool has_failed(NodeId node) const { return failed_.contains(node); }
@@ -57,8 +64,10 @@ class Coverage {
 
  private:
   std::size_t rank(NodeId node) const;
+  bool responds(NodeId node, const Reachable& reachable) const;
 
   std::shared_ptr<const cluster::View> view_;
+  ReplicaSurvey survey_;
   std::vector<NodeId> chosen_;  // in the order in which they were chosen first
   std::set<NodeId> failed_;
 };

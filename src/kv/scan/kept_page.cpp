@@ -42,22 +42,6 @@ PageKey kept_key(const std::string& data_key, Kept kept, const PageOrder& order)
   return page_key(data_key, std::move(kept.object), order);
 }
 
-/// The nodes for which there are hints, with one seek each.
-Result<std::vector<NodeId>> hint_targets(engine::Db& db) {
-  std::vector<NodeId> targets;
-  const auto rows = db.scan(hints_table, {std::string(), std::string()});
-  for (rows->seek_to_first(); rows->valid();) {
-    const Result<HintKey> key = parse_hint_key(rows->key());
-    if (!key) return key.error();
-    targets.push_back(key->target);
-    const std::string next = prefix_end(hint_prefix(key->target));
-    if (next.empty()) break;
-    rows->seek(next);
-  }
-  if (const Status status = rows->status(); !status) return status.error();
-  return targets;
-}
-
 /// Merges the hints of a range of data keys. Hints are not stored in key order, so it keeps the
 /// smallest keys that fit and lowers the end of the range.
 class HintCollector {
@@ -133,6 +117,21 @@ class HintCollector {
 };
 
 }  // namespace
+
+Result<std::vector<NodeId>> hint_targets(engine::Db& db) {
+  std::vector<NodeId> targets;
+  const auto rows = db.scan(hints_table, {std::string(), std::string()});
+  for (rows->seek_to_first(); rows->valid();) {
+    const Result<HintKey> key = parse_hint_key(rows->key());
+    if (!key) return key.error();
+    targets.push_back(key->target);
+    const std::string next = prefix_end(hint_prefix(key->target));
+    if (next.empty()) break;
+    rows->seek(next);
+  }
+  if (const Status status = rows->status(); !status) return status.error();
+  return targets;
+}
 
 Result<Page> read_kept(engine::Db& db, const cluster::View& view, const PageOrder& order,
                        const PageLimits& limits) {

@@ -32,10 +32,12 @@ Task<std::optional<Outcome<Listing>>> ListPath::by_name(Run& run) {
   bool late = false;
   while (more && !late && !run.full(items)) {
     order.keys = static_cast<std::uint32_t>(request.limit + 1 - items.size());
-    auto read = co_await names_.read(run.view, order, request.r, request.scope, request.deadline);
+    auto read = co_await names_.read(run.view, order, request.r, request.scope, run.survey,
+                                     request.deadline);
     if (!read) co_return Outcome<Listing>(read.error());
     if (!*read) co_return std::nullopt;
     ToldNames& told = **read;
+    run.may_have_missed = run.may_have_missed || told.may_have_missed;
     if (order.backwards && !order.first_members) std::ranges::reverse(told.names);
     Task<std::optional<Failure>> taking =
         order.first_members ? take_set_names(run, told, items) : take_names(run, told, items);
@@ -98,7 +100,7 @@ Task<std::optional<Failure>> ListPath::take_names(Run& run, ToldNames& told,
 Task<std::optional<Failure>> ListPath::fetch_doubtful(Run& run, const std::vector<Listed*>& items) {
   std::size_t room = 0;
   if (run.request.values) room = values_size_max - std::min(run.bytes, values_size_max);
-  auto failure = co_await fetch_all(run.request, items, room);
+  auto failure = co_await fetch_all(run, items, room);
   if (failure) co_return failure;
   for (const Listed* const item : items) run.bytes += item->size;
   co_return std::nullopt;

@@ -4,6 +4,7 @@
 #include "kv/flow/epochs.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/model/read_scope.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/scan/list_run.hpp"
 #include "kv/scan/resume_position.hpp"
@@ -13,7 +14,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <limits>
+#include <set>
 #include <utility>
 
 namespace ouro::kv {
@@ -23,6 +24,9 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t arcs_at_first = 8;
 constexpr std::size_t arcs_at_once_max = 512;
+constexpr Duration survey_time_max = 2s;
+/// Between attempts while hints are being delivered.
+constexpr Duration catch_up_pause = 200ms;
 
 std::optional<Failure> check_list(const List& request) {
   if (auto wrong = check_name({request.bucket, "key"})) return wrong;
@@ -56,6 +60,26 @@ Failure dropped() {
   failure.code = FailureCode::cursor_too_old;
   failure.detail = "the bucket was dropped during the scan: start without a cursor";
   return failure;
+}
+
+/// Where all keys of the list lie, if they lie together. `filter` has stored keys.
+std::optional<ring::Token> partition_of(const List& request, const cluster::View& view,
+                                        const KeyFilter& filter) {
+  const cluster::BucketProperties& bucket = view.bucket(request.bucket);
+  const std::string& delimiter = bucket.placement;
+  if (!request.set && (delimiter.empty() || request.prefix.find(delimiter) == std::string::npos))
+    return std::nullopt;
+  return token_of_key(view.hash_seed(), request.bucket, bucket, filter.prefix);
+}
+
+std::optional<Failure> check_restores(const List& request, const cluster::View& view,
+                                      const KeyFilter& filter) {
+  if (request.kept || !view.has_restore_locks()) return std::nullopt;
+  const cluster::RestoreLock* const lock = cluster::lock_in_range(
+      view.restore_locks(request.bucket), std::max(filter.start, filter.prefix),
+      smaller_end(filter.end, prefix_end(filter.prefix)));
+  if (lock == nullptr) return std::nullopt;
+  return being_restored(request.bucket, *lock);
 }
 
 }  // namespace
@@ -99,7 +123,15 @@ Task<Outcome<Listing>> ListPath::list(List request) {
   Outcome<Listing> listing = Failure();
   while (true) {
     const Epoch epoch = parts_.with.metadata.view()->epoch();
-    listing = co_await list_once(request);
+    ReplicaSurvey survey;
+    listing = co_await list_once(request, survey);
+    // A few hints are delivered in a moment, so that is worth a third of the time.
+    const Instant again = parts_.with.loop.clock().now() + catch_up_pause;
+    if (!listing && listing.error().code == FailureCode::quorum_not_met &&
+        survey.has_incomplete() && again < began + (request.deadline - began) / 3) {
+      co_await sleep_until(parts_.with.loop.clock(), again);
+      continue;
+    }
     if (listing || listing.error().code != FailureCode::stale_epoch) break;
     // Some arc has other replicas since: read again, under the newer view.
     Task<bool> newer =
@@ -115,7 +147,7 @@ Task<Outcome<Listing>> ListPath::list(List request) {
   co_return listing;
 }
 
-Task<Outcome<Listing>> ListPath::list_once(const List& request) {
+Task<Outcome<Listing>> ListPath::list_once(const List& request, ReplicaSurvey& survey) {
   ClusterClock& clock = parts_.with.clocks;
   if (clock.in_doubt()) co_await clock.confirm(request.deadline);
   const auto view = parts_.with.metadata.view();
@@ -123,26 +155,63 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
   if (view->strong(request.bucket) != nullptr && !request.kept)
     co_return strong_bucket(request.bucket);
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
+  KeyFilter filter{request.prefix, request.start, request.end};
+  if (bucket.type == cluster::BucketType::set)
+    filter = stored_filter(request);
+  else if (request.set)
+    co_return has_no_sets(request.bucket);
+  if (auto locked = check_restores(request, *view, filter)) co_return std::move(*locked);
+  const std::optional<ring::Token> partition = partition_of(request, *view, filter);
+  // With `kept` all hints are read anyway, and one replica promises nothing.
+  if (!request.kept && request.r != 1U)
+    survey = co_await survey_replicas(request, *view, partition);
   // A search for any key at all must leave out no region.
   const ArcReader::Terms terms{request.r, request.kept ? cluster::Scope::each : request.scope,
                                request.partial, request.kept};
-  Run run{request,
-          view,
-          bucket,
-          ArcReader(parts_, terms),
-          {request.prefix, request.start, request.end}};
-  if (run.in_set_bucket())
-    run.filter = stored_filter(request);
-  else if (request.set)
-    co_return has_no_sets(request.bucket);
+  Run run{request, view, bucket, survey, ArcReader(parts_, terms, survey), std::move(filter)};
+  co_return co_await read_page(run, partition.has_value());
+}
+
+Task<ReplicaSurvey> ListPath::survey_replicas(const List& request, const cluster::View& view,
+                                              std::optional<ring::Token> partition) {
+  const cluster::BucketProperties& bucket = view.bucket(request.bucket);
+  const auto nodes_of = [&](ring::Arc arc, std::optional<ring::Arc> only) {
+    const cluster::Scope scope = request.scope.value_or(view.terms(request.bucket, arc).now.scope);
+    const auto lists =
+        read_lists(view, view.replicas(arc, bucket.family()).reads, scope, parts_.with.self);
+    return nodes_to_survey(view, bucket.family(), lists, only);
+  };
+  std::vector<NodeId> nodes;
+  if (partition) {
+    nodes = nodes_of(view.arc_of(*partition), view.arc_of(*partition));
+  } else {
+    // Arcs that are in the same phase of a change have their replicas in the same regions.
+    std::set<cluster::ArcPhase> phases;
+    std::set<NodeId> all;
+    for (ring::Arc arc = 0; arc < (view.target() ? view.ring().arc_count() : 1); ++arc)
+      if (phases.insert(view.phase(arc)).second)
+        for (const NodeId node : nodes_of(arc, std::nullopt)) all.insert(node);
+    nodes.assign(all.begin(), all.end());
+  }
+  if (nodes.empty()) co_return ReplicaSurvey();
+  const Instant now = parts_.with.loop.clock().now();
+  const Instant until = now + std::min(survey_time_max, (request.deadline - now) / 3);
+  BacklogQuery query{request.bucket, bucket.generation, partition};
+  co_return co_await surveyor_.survey(std::move(nodes), std::move(query), until);
+}
+
+Task<Outcome<Listing>> ListPath::read_page(Run& run, bool in_one_partition) {
+  const List& request = run.request;
+  const ClusterClock& clock = parts_.with.clocks;
   run.now = parts_.with.time();
   run.enough = clock.now() + (request.deadline - clock.now()) / 3;
   bool by_token = request.order == ListOrder::token;
   Walk walk;
   if (!request.cursor.empty()) {
-    Result<ListCursor> cursor = decode_cursor(request.cursor, request);
+    Result<ListCursor> cursor = decode_cursor(cluster::unmarked_cursor(request.cursor), request);
     if (!cursor) co_return invalid_request(cursor.error().message);
-    if (cursor->generation != bucket.generation) co_return dropped();
+    if (!run.view->founding_mark().accepts_cursor(request.cursor)) co_return foreign_cursor();
+    if (cursor->generation != run.bucket.generation) co_return dropped();
     run.first = false;
     by_token = !cursor->by_key;
     if (run.in_set_bucket()) cursor->position = stored_position(request, *cursor);
@@ -154,9 +223,7 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request) {
     else
       run.filter.start = std::max(run.filter.start, cursor->position);
   }
-  const std::string& delimiter = bucket.placement;
-  if (request.set || (!delimiter.empty() && request.prefix.find(delimiter) != std::string::npos))
-    co_return co_await in_partition(run);
+  if (in_one_partition) co_return co_await in_partition(run);
   run.sorts = !by_token;
   if (run.sorts && !request.partial) {
     std::optional<Outcome<Listing>> named = co_await by_name(run);
@@ -311,72 +378,21 @@ Task<Outcome<Listing>> ListPath::finish(Run& run, std::vector<ListItem> items, L
   }
   listing.more = !cursor.position.empty();
   listing.partial = run.reader.made_do();
+  if (run.may_have_missed || run.reader.may_have_missed())
+    listing.missed = run.survey.missed(*run.view);
   if (run.in_set_bucket())
     cursor.position = issued_position(run.request, std::move(cursor.position));
-  if (listing.more) listing.cursor = encode_cursor(cursor, run.request);
+  if (listing.more)
+    listing.cursor = run.view->founding_mark().mark_cursor(encode_cursor(cursor, run.request));
   for (std::size_t i = 0; i < count; ++i) listing.items.push_back(std::move(items[i].listed));
   if (run.in_set_bucket()) {
     name_items(run.request, listing.items);
     listing.keys_only = run.lists_sets();
   } else if (run.request.values) {
-    auto failure = co_await fetch_values(run.request, listing.items);
+    auto failure = co_await fetch_values(run, listing.items);
     if (failure) co_return std::move(*failure);
   }
   co_return listing;
-}
-
-// Of keys whose newest value another replica has than the one that brought the values, or that were
-// read without.
-Task<std::optional<Failure>> ListPath::fetch_values(const List& request,
-                                                    std::vector<Listed>& items) {
-  std::vector<Listed*> missing;
-  for (Listed& item : items)
-    if (item.size > 0 && item.newest.value.empty()) missing.push_back(&item);
-  if (missing.empty()) co_return std::nullopt;
-  constexpr std::size_t all = std::numeric_limits<std::size_t>::max();  // that the page has chosen
-  auto failure = co_await fetch_all(request, missing, all);
-  if (failure) co_return failure;
-  std::erase_if(items, [](const Listed& item) { return item.siblings == 0; });  // deleted meanwhile
-  co_return std::nullopt;
-}
-
-/// What keys that are read by themselves have in common.
-struct ListPath::Fetched {
-  std::size_t room = 0;  // for values
-  std::optional<Failure> failure;
-};
-
-// Each as a client's GET; those that are not there get no siblings. Values for which there is no
-// room are let go at once, and missing afterwards: only their sizes are known.
-Task<std::optional<Failure>> ListPath::fetch_all(const List& request,
-                                                 const std::vector<Listed*>& items,
-                                                 std::size_t room) {
-  Fetched all{room, std::nullopt};
-  for (std::size_t next = 0; next < items.size();) {
-    std::vector<Task<void>> fetches;
-    while (next < items.size() && fetches.size() < batch_operations_max)
-      fetches.push_back(fetch(request, *items[next++], all));
-    const Outcome<void> done = co_await batcher_.run(std::move(fetches));
-    if (!done) co_return done.error();
-    if (all.failure) co_return std::move(all.failure);
-  }
-  co_return std::nullopt;
-}
-
-Task<void> ListPath::fetch(const List& request, Listed& item, Fetched& all) {
-  const std::optional<unsigned> r = request.partial ? std::optional(1U) : request.r;
-  Get get{{request.bucket, item.key}, r, request.deadline, std::nullopt, request.scope};
-  Outcome<Found> found = co_await coordinator_.get(std::move(get));
-  if (!found) {
-    all.failure = found.error();
-    co_return;
-  }
-  item.siblings = static_cast<unsigned>(found->values.size());
-  if (item.siblings == 0) co_return;
-  item.newest = std::move(found->values.front());
-  item.size = item.newest.value.size();
-  if (item.size > all.room) item.newest.value = SharedBytes();
-  all.room -= std::min<std::size_t>(all.room, item.newest.value.size());
 }
 
 }  // namespace ouro::kv

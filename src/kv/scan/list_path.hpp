@@ -9,6 +9,7 @@
 #include "kv/scan/lister.hpp"
 #include "kv/scan/name_reader.hpp"
 #include "kv/scan/set_rows.hpp"
+#include "kv/scan/surveyor.hpp"
 #include "runtime/semaphore.hpp"
 
 #include <optional>
@@ -24,10 +25,11 @@ namespace ouro::kv {
 /// keys visits all of them and keeps the first.
 class ListPath final : public Lister {
  public:
-  ListPath(ArcReader::Parts parts, Coordinator& coordinator, Batcher& batcher)
+  ListPath(ArcReader::Parts parts, Coordinator& coordinator, Batcher& batcher, Surveyor& surveyor)
       : parts_(parts),
         coordinator_(coordinator),
         batcher_(batcher),
+        surveyor_(surveyor),
         names_(parts.with, parts.source),
         lists_(at_once * long_list, waiting_max) {}
 
@@ -41,7 +43,10 @@ class ListPath final : public Lister {
   struct Run;
   struct Walk;
 
-  Task<Outcome<Listing>> list_once(const List& request);
+  Task<Outcome<Listing>> list_once(const List& request, ReplicaSurvey& survey);
+  Task<ReplicaSurvey> survey_replicas(const List& request, const cluster::View& view,
+                                      std::optional<ring::Token> partition);
+  Task<Outcome<Listing>> read_page(Run& run, bool in_one_partition);
   Task<Outcome<Listing>> in_partition(Run& run);
   Task<std::optional<Outcome<Listing>>> by_name(Run& run);
   Task<std::optional<Failure>> take_names(Run& run, ToldNames& told, std::vector<ListItem>& items);
@@ -52,11 +57,13 @@ class ListPath final : public Lister {
                                     std::size_t keys);
   Task<Outcome<Listing>> finish(Run& run, std::vector<ListItem> items, Listing listing,
                                 std::string rest);
-  Task<std::optional<Failure>> fetch_values(const List& request, std::vector<Listed>& items);
+  Task<std::optional<Failure>> fetch_values(Run& run, std::vector<Listed>& items);
   struct Fetched;
-  Task<std::optional<Failure>> fetch_all(const List& request, const std::vector<Listed*>& items,
+  Task<std::optional<Failure>> fetch_all(Run& run, const std::vector<Listed*>& items,
                                          std::size_t room);
-  Task<void> fetch(const List& request, Listed& item, Fetched& all);
+  Task<void> fetch(Run& run, Listed& item, Fetched& all);
+  Task<Outcome<Listed>> get_key(const List& request, std::string key);
+  Task<Outcome<Listed>> scan_key(Run& run, std::string key);
 
   Task<std::optional<Failure>> take_typed(Run& run, MergedArc& arc, bool backwards,
                                           std::vector<ListItem>& items);
@@ -70,6 +77,7 @@ class ListPath final : public Lister {
   ArcReader::Parts parts_;
   Coordinator& coordinator_;  // of single keys
   Batcher& batcher_;
+  Surveyor& surveyor_;
   NameReader names_;
   LoopSemaphore lists_;
 };

@@ -30,14 +30,16 @@ struct ListPath::Run {
   const List& request;
   std::shared_ptr<const cluster::View> view;
   const cluster::BucketProperties& bucket;
+  const ReplicaSurvey& survey;
   ArcReader reader;
   KeyFilter filter;    // what the cursor left of the request
   bool first = true;   // page of the list
   bool sorts = false;  // values come later, for few of the keys
   Instant enough{};    // when the page is given as it is
   WallTime now = 0;
-  std::size_t bytes = 0;  // of the values that were read
-  std::string began{};    // the cursor's position, in a list by token
+  std::size_t bytes = 0;         // of the values that were read
+  std::string began{};           // the cursor's position, in a list by token
+  bool may_have_missed = false;  // besides what `reader` has
 
   bool is_typed() const { return bucket.type != cluster::BucketType::value; }
   bool in_set_bucket() const { return bucket.type == cluster::BucketType::set; }

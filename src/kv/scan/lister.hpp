@@ -66,13 +66,18 @@ struct Listing {
   /// still.
   bool partial = false;
   bool keys_only = false;  ///< The items are the names of sets, and have nothing but their key.
+  /// If not empty, these nodes could not be consulted, and are enough to hold all copies of a
+  /// write.
+  std::vector<std::string> missed{};
 };
 
 /// Lists for the clients of one event loop; for use on that loop only.
 ///
 /// A key that exists from the first page to the last is listed at least once, whatever happens to
-/// nodes and ring meanwhile; and only once if nothing does. Failures: invalid_argument,
-/// quorum_not_met, timeout, overloaded; cursor_too_old when the bucket was dropped since;
+/// nodes and ring meanwhile; and only once if nothing does. The exceptions are pages
+/// with `partial` or `missed`, and an `r` too small to meet every write. Failures:
+/// invalid_argument, timeout, overloaded, restoring; quorum_not_met, also while too few replicas
+/// have caught up; cursor_too_old when the bucket was dropped since, or the cluster rebuilt;
 /// wrong_type for List::set in another type of bucket.
 class Lister {
  public:

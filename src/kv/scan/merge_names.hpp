@@ -18,8 +18,9 @@ struct ToldName {
 };
 
 struct ToldNames {
-  std::vector<ToldName> names;  ///< Ascending.
-  std::string end;              ///< As in NamePage: what all of them have told.
+  std::vector<ToldName> names;   ///< Ascending.
+  std::string end;               ///< As in NamePage: what all of them have told.
+  bool may_have_missed = false;  ///< Some arc is Completeness::unknown.
 };
 
 /// Pages of the same stretch of names. `needed`: by arc, how many of them are to tell of its keys,

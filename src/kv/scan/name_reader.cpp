@@ -41,6 +41,9 @@ Outcome<NameReader::PlanPointer> NameReader::make_plan(std::shared_ptr<const clu
       failure.detail = silent_arcs(*view, quorums_of, answers);
       return failure;
     }
+    const Completeness verdict = coverage.judge(quorums, reachable);
+    if (verdict == Completeness::lacking) return coverage.survey().catching_up(*view);
+    plan->may_have_missed = plan->may_have_missed || verdict == Completeness::unknown;
     const std::vector<NodeId> nodes = coverage.choose(quorums, reachable);
     for (const NodeId node : nodes) {
       const auto share =
@@ -56,19 +59,21 @@ Outcome<NameReader::PlanPointer> NameReader::make_plan(std::shared_ptr<const clu
 Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const cluster::View> view,
                                                          NameOrder order, std::optional<unsigned> r,
                                                          std::optional<cluster::Scope> scope,
-                                                         Instant deadline) {
+                                                         ReplicaSurvey survey, Instant deadline) {
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
   order.global = is_global(*view, order.bucket, scope);
-  Coverage coverage(with_.self, view);
+  const bool usual = survey.is_clear();
+  Coverage coverage(with_.self, view, std::move(survey));
   const cluster::Terms terms = view->terms(order.bucket, 0);
   Asked asked{order.n, r.value_or(terms.now.r), scope.value_or(terms.now.scope)};
   if (&terms.now != &terms.joint) asked = {order.n, r, scope, order.bucket};
   PlanPointer plan = last_;
-  if (plan == nullptr || !still_good(*plan, *view, asked)) {
+  if (!usual || plan == nullptr || !still_good(*plan, *view, asked)) {
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);
     if (!made) co_return made.error();
-    plan = last_ = *made;
+    plan = *made;
+    if (usual) last_ = plan;
   }
   while (true) {
     auto responses = co_await ask_all(plan, order, deadline);
@@ -79,8 +84,9 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
       std::vector<NamePage> pages;
       pages.reserve(responses.pages.size());
       for (auto& [node, page] : responses.pages) pages.push_back(std::move(page));
-      co_return std::optional<ToldNames>(
-          merge_names(std::move(pages), plan->needed, order.backwards));
+      ToldNames names = merge_names(std::move(pages), plan->needed, order.backwards);
+      names.may_have_missed = plan->may_have_missed;
+      co_return std::optional<ToldNames>(std::move(names));
     }
     for (const auto& [node, error] : responses.failed) coverage.failed(node);
     if (with_.loop.clock().now() >= deadline) co_return too_late(0, plan->needed.front(), false);

@@ -33,7 +33,7 @@ class NameReader {
   Task<Outcome<std::optional<ToldNames>>> read(std::shared_ptr<const cluster::View> view,
                                                NameOrder order, std::optional<unsigned> r,
                                                std::optional<cluster::Scope> scope,
-                                               Instant deadline);
+                                               ReplicaSurvey survey, Instant deadline);
 
  private:
   /// What decides whom to ask, besides the view.
@@ -54,6 +54,7 @@ class NameReader {
     Asked asked;
     std::map<NodeId, Share> shares;
     std::vector<std::uint8_t> needed;  // replicas, by arc
+    bool may_have_missed = false;
   };
   using PlanPointer = std::shared_ptr<const Plan>;
 

@@ -8,6 +8,7 @@
 #include "kv/scan/page.hpp"
 
 #include <cstddef>
+#include <vector>
 
 namespace ouro::kv {
 
@@ -27,6 +28,9 @@ Result<Page> read_last(engine::Db& db, const PageOrder& order, const PageLimits&
 /// Those of the keys that there are. Error would_block, with ReadMode::cached, if the disk is
 /// needed.
 Result<Page> look_at(engine::Db& db, const LookOrder& order, ReadMode mode);
+
+/// The nodes for which there are hints, with one seek each.
+Result<std::vector<NodeId>> hint_targets(engine::Db& db);
 
 /// What this node keeps of the order's arcs for replicas that are away, as hints. It has seen
 /// nothing of the arcs, so whatever it has not got is not taken for absent.

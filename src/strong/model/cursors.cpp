@@ -16,17 +16,21 @@ std::uint64_t list_scope(const List& list) {
 
 std::uint64_t watch_scope(std::string_view prefix) { return hash64(prefix); }
 
-std::string format_cursor(const Cursor& cursor) {
-  return encode_base64(to_bytes(cursor), Base64::url);
+std::string format_cursor(const Cursor& cursor, const cluster::FoundingMark& mark) {
+  return mark.mark_cursor(encode_base64(to_bytes(cursor), Base64::url));
 }
 
-Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::size_t shards) {
+Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::size_t shards,
+                             const cluster::FoundingMark& mark) {
   const Failure invalid{FailureCode::invalid_argument,
                         "the cursor is malformed or belongs to a request with other parameters"};
-  Result<std::string> bytes = decode_base64(text, Base64::url);
+  Result<std::string> bytes = decode_base64(cluster::unmarked_cursor(text), Base64::url);
   if (!bytes) return invalid;
   std::optional<Cursor> cursor = from_bytes<Cursor>(SharedBytes(std::move(*bytes)));
   if (!cursor || cursor->version != fresh.version || cursor->scope != fresh.scope) return invalid;
+  if (!mark.accepts_cursor(text))
+    return Failure{FailureCode::cursor_too_old,
+                   std::string(cluster::foreign_cursor_text) + "; start again"};
   if (cursor->first_era != fresh.first_era)
     return Failure{FailureCode::cursor_too_old,
                    "the cursor belongs to another bucket, or to one that was dropped; start again"};

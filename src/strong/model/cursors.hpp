@@ -1,6 +1,7 @@
 // The cursors of lists and watches, and the merging of the pages of several shards. Pure.
 #pragma once
 
+#include "cluster/state/founding_mark.hpp"
 #include "strong/model/messages.hpp"
 
 #include <cstdint>
@@ -23,11 +24,12 @@ struct Cursor {
 std::uint64_t list_scope(const List& list);
 std::uint64_t watch_scope(std::string_view prefix);
 
-std::string format_cursor(const Cursor& cursor);
+std::string format_cursor(const Cursor& cursor, const cluster::FoundingMark& mark);
 
 /// Fails with invalid_argument if it is malformed or of another scope than `fresh`, and with
-/// cursor_too_old if it is of another bucket.
-Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::size_t shards);
+/// cursor_too_old if it is of another bucket or founding.
+Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::size_t shards,
+                             const cluster::FoundingMark& mark);
 
 /// The failure for a position whose following events are not kept, or that does not exist.
 Failure events_gone();

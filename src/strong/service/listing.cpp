@@ -62,8 +62,8 @@ Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List li
   if (auto failure = check_list(list)) co_return *failure;
   Cursor cursor{.first_era = route.first_era, .scope = list_scope(list)};
   if (!list.cursor.empty()) {
-    Outcome<Cursor> parsed =
-        parse_cursor(list.cursor, cursor, route.layout.shards_of(list.prefix).size());
+    Outcome<Cursor> parsed = parse_cursor(
+        list.cursor, cursor, route.layout.shards_of(list.prefix).size(), route.founding_mark);
     if (!parsed) co_return parsed.error();
     cursor = std::move(*parsed);
   }
@@ -76,11 +76,12 @@ Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List li
 
   Listing listing{std::move(page->items), page->more};
   listing.partition = route.layout.is_partition(list.prefix);
-  if (listing.more) listing.cursor = format_cursor(cursor);
+  if (listing.more) listing.cursor = format_cursor(cursor, route.founding_mark);
   if (list.snapshot && route.watched)
     listing.since = format_cursor({.first_era = route.first_era,
                                    .scope = watch_scope(list.prefix),
-                                   .positions = cursor.positions});
+                                   .positions = cursor.positions},
+                                  route.founding_mark);
   co_return listing;
 }
 

@@ -49,6 +49,8 @@ class RoutingService final : public LoopService {
     if (!route) return failed<TxnResult>(route.error());
     if (auto failure = route->check_level(extension_of(txn)))
       return failed<TxnResult>(std::move(*failure));
+    if (auto failure = route->check_restore(txn); failure && !target.restoring)
+      return failed<TxnResult>(std::move(*failure));
     CallKind kind = txn.idempotency_key.empty() ? CallKind::write : CallKind::idempotent;
     if (!traits_of(txn).writes) kind = CallKind::read;
     ShardAddress home = route->address(home_of(txn, route->layout));
@@ -133,12 +135,17 @@ class RoutingService final : public LoopService {
   Task<Outcome<Listing>> list(Target target, List list) override {
     Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<Listing>(route.error());
+    if (auto failure = route->check_restore(TxnRange{list.prefix, list.start, list.end});
+        failure && !target.restoring)
+      return failed<Listing>(std::move(*failure));
     return list_keys(client_, std::move(*route), std::move(list), target.deadline);
   }
 
   Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, Watch watch) override {
     Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<std::unique_ptr<Feed>>(route.error());
+    if (auto failure = route->check_restore(watch.prefix))
+      return failed<std::unique_ptr<Feed>>(std::move(*failure));
     return open_feed(subscriptions_, std::move(*route), std::move(watch), target.deadline);
   }
 
@@ -210,6 +217,8 @@ class RoutingService final : public LoopService {
   Task<Outcome<T>> call_first(const Target& target, const ShardRequest& request, CallKind kind) {
     const Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<T>(route.error());
+    if (auto failure = route->check_restore(std::string_view()); failure && !target.restoring)
+      return failed<T>(std::move(*failure));
     return call<T>({route->address(0), encode_shard_request(request), kind, target.deadline});
   }
 

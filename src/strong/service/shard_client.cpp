@@ -4,6 +4,7 @@
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/rows.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -29,7 +30,36 @@ Task<void> call_and_forget(ShardClient& client, LeaderCall call) {
   static_cast<void>(co_await client.call(std::move(call)));
 }
 
+std::optional<Failure> failure_of_lock(const std::string& bucket,
+                                       const cluster::RestoreLock* lock) {
+  if (lock == nullptr) return std::nullopt;
+  return Failure{FailureCode::restoring, cluster::restoring_text(bucket, *lock)};
+}
+
 }  // namespace
+
+std::optional<Failure> BucketRoute::check_restore(std::string_view key) const {
+  return failure_of_lock(layout.bucket, cluster::lock_of_key(restore_locks, key));
+}
+
+std::optional<Failure> BucketRoute::check_restore(const TxnRange& range) const {
+  const KeyRange keys = keys_of(range);
+  return failure_of_lock(layout.bucket,
+                         cluster::lock_in_range(restore_locks, keys.start, keys.end));
+}
+
+std::optional<Failure> BucketRoute::check_restore(const Txn& txn) const {
+  if (restore_locks.empty()) return std::nullopt;
+  std::optional<Failure> failure = check_restore(std::string_view());
+  const auto check_each = [&](const auto& items) {
+    for (const auto& item : items)
+      if (!failure) failure = item.range ? check_restore(*item.range) : check_restore(item.key);
+  };
+  check_each(txn.compare);
+  check_each(txn.then);
+  check_each(txn.otherwise);
+  return failure;
+}
 
 std::optional<Failure> BucketRoute::check_level(std::string_view extension) const {
   if (extended || extension.empty()) return std::nullopt;
@@ -46,6 +76,7 @@ ShardClient::ShardClient(Router& router, const cluster::Metadata& metadata, Loop
 Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
   const std::shared_ptr<const cluster::View> view = metadata_.view();
   const cluster::StrongBucket* const strong = view->strong(bucket);
+  const cluster::RestoreLocks locks = view->restore_locks(bucket);
   if (strong == nullptr)
     return Failure{FailureCode::not_strong,
                    "this request needs a bucket that was created with conflict=strong"};
@@ -57,7 +88,9 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
                      strong->first_era,
                      properties.watch,
                      view->supports(Feature::strong_v2),
-                     view->has_regions()};
+                     view->has_regions(),
+                     view->founding_mark(),
+                     {locks.begin(), locks.end()}};
 }
 
 Task<ShardResponse> ShardClient::call(LeaderCall call) {

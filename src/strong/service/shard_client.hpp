@@ -24,10 +24,16 @@ struct BucketRoute {
   bool watched = false;
   bool extended = false;     ///< The cluster supports Feature::strong_v2.
   bool has_regions = false;  ///< A leader or its majority may be in another region.
+  cluster::FoundingMark founding_mark{};
+  std::vector<cluster::RestoreLock> restore_locks{};
 
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
   /// Fails if `extension` is not empty and the cluster is below feature level 3.
   std::optional<Failure> check_level(std::string_view extension) const;
+  /// These fail if a restore has locked any of the keys. The empty key stands for leases and locks.
+  std::optional<Failure> check_restore(std::string_view key) const;
+  std::optional<Failure> check_restore(const TxnRange& range) const;
+  std::optional<Failure> check_restore(const Txn& txn) const;
 };
 
 struct LeaderCall {

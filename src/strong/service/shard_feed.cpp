@@ -48,7 +48,8 @@ class ShardFeed final : public Feed {
 
   Task<Outcome<void>> open(std::string since, Instant deadline) {
     if (since != "now" && since != "0") {
-      Outcome<Cursor> parsed = parse_cursor(since, cursor_, shards_.size());
+      Outcome<Cursor> parsed =
+          parse_cursor(since, cursor_, shards_.size(), subscription_->route().founding_mark);
       if (!parsed) co_return parsed.error();
       if (parsed->positions.empty())
         co_return Failure{FailureCode::invalid_argument, "the cursor is not that of a watch"};
@@ -98,7 +99,7 @@ class ShardFeed final : public Feed {
     current.positions.reserve(reader_.places.size());
     for (const EventFanout::Place& place : reader_.places)
       current.positions.push_back(fanout_.position(place));
-    return format_cursor(current);
+    return format_cursor(current, subscription_->route().founding_mark);
   }
 
  private:

@@ -14,11 +14,13 @@ class AsyncMembers(AsyncIterator[str]):
     def __init__(self, transport: Transport, request: Request) -> None:
         self._transport, self._request, self._more = transport, request, True
         self._page: deque[str] = deque()
+        self.missed = ""
 
     async def __anext__(self) -> str:
         while not self._page and self._more:
             response = await self._transport.send(self._request)
             require_set(response.headers)
+            self.missed = self.missed or response.headers.get("ouro-missed", "")
             with self._request.decoding():
                 page: Json = {"members": [], "more": False} if response.status == 404 else response.json()
                 members, more, cursor = deque(page["members"]), page["more"], page["cursor"] if page["more"] else ""
@@ -33,6 +35,11 @@ class Members(Iterator[str]):
 
     def __init__(self, core: AsyncMembers) -> None:
         self._core = core
+
+    @property
+    def missed(self) -> str:
+        """As Scan.missed."""
+        return self._core.missed
 
     def __next__(self) -> str:
         try:

@@ -42,7 +42,7 @@ class AsyncScan(AsyncIterator[Item]):
     """Scan for asyncio. After a cancellation too, iterating again continues the scan."""
 
     def __init__(self, transport: Transport, path: str, query: dict[str, Data], timeout: float | None = None) -> None:
-        self.since = ""
+        self.since = self.missed = ""
         self._transport, self._request, self._more = transport, Request("GET", path, query, timeout=timeout), True
         self._page: deque[Item] = deque()
 
@@ -53,6 +53,7 @@ class AsyncScan(AsyncIterator[Item]):
                 page = response.json()
                 items, more = deque(map(Item.from_json, page["items"])), page["more"]
                 self.since, cursor = self.since or page.get("since", ""), page["cursor"] if more else ""
+            self.missed = self.missed or response.headers.get("ouro-missed", "")
             self._page, self._more, self._request.query["cursor"] = items, more, cursor
         if not self._page:
             raise StopAsyncIteration
@@ -69,6 +70,11 @@ class Scan(Iterator[Item]):
     def since(self) -> str:
         """For a snapshot of a watched bucket, once iteration has begun: a watch from here has the later changes."""
         return self._core.since
+
+    @property
+    def missed(self) -> str:
+        """If not empty, a page so far was read without these nodes, which may hold the only copies of some keys."""
+        return self._core.missed
 
     def __next__(self) -> Item:
         try:

@@ -29,11 +29,13 @@ std::optional<kv::BucketSize> parse_bucket_part(const NodeDocument& node) {
 
 }  // namespace
 
-std::string bucket_part_json(const kv::BucketSize& part) {
-  return dump_json(Json{{"keys", part.keys},
-                        {"bytes", part.bytes},
-                        {"share", part.share},
-                        {"accuracy", accuracy_names.at(static_cast<std::size_t>(part.accuracy))}});
+std::string bucket_part_json(const kv::BucketSize& part, bool has_hints) {
+  Json document{{"keys", part.keys},
+                {"bytes", part.bytes},
+                {"share", part.share},
+                {"accuracy", accuracy_names.at(static_cast<std::size_t>(part.accuracy))}};
+  if (has_hints) document["hints"] = true;
+  return dump_json(document);
 }
 
 std::string bucket_size_json(std::string_view bucket, const std::vector<NodeDocument>& nodes) {
@@ -43,6 +45,8 @@ std::string bucket_size_json(std::string_view bucket, const std::vector<NodeDocu
     const std::optional<kv::BucketSize> part = parse_bucket_part(node);
     partial = partial || !part;
     if (!part) continue;
+    // Other nodes have counted without the writes that this one holds for them.
+    partial = partial || Json::parse(node.text, nullptr, false).contains("hints");
     sum.keys += part->keys;
     sum.bytes += part->bytes;
     sum.share += part->share;

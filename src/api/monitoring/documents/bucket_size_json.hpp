@@ -14,7 +14,7 @@ namespace ouro::api {
 /// The name of the node document. Its parameter is "bucket".
 inline constexpr const char* bucket_size_document = "bucket-size";
 
-std::string bucket_part_json(const kv::BucketSize& part);
+std::string bucket_part_json(const kv::BucketSize& part, bool has_hints = false);
 
 /// The response. Dividing the sum of the parts by the sum of their shares counts each key once,
 /// whatever the number of replicas and of nodes that responded.

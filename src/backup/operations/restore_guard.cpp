@@ -1,0 +1,89 @@
+#include "backup/operations/restore_guard.hpp"
+
+#include "backup/operations/bucket_types.hpp"
+#include "base/feature.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+template <class Attempt>
+Status RestoreGuard::retried(const Attempt& attempt) {
+  if (environment_.interrupted()) return interruption();
+  return with_retries(environment_, attempt);
+}
+
+Status RestoreGuard::lock(const ClusterInfo& info, std::span<const BucketBackup> buckets,
+                          const RestoreOptions& options) {
+  constexpr std::size_t buckets_per_request = 1000;
+  if (!supports(info.feature_level, Feature::bucket_replacement) || buckets.empty()) return {};
+  const Result<ClusterInfo> now = with_retries(environment_, [&] { return cluster_.info(); });
+  if (!now) return now.error();
+  const std::set<std::string> restoring(now->restoring.begin(), now->restoring.end());
+  std::map<std::string, std::vector<std::string>> by_prefix;
+  for (const BucketBackup& bucket : buckets) {
+    by_prefix[std::string(stored_prefix(bucket.info, options))].push_back(bucket.info.name);
+    took_over_ = took_over_ || restoring.contains(bucket.info.name);
+  }
+  id_ = environment_.next() | 1;
+  whole_ = options.prefix.empty();
+  for (const auto& group : by_prefix) {
+    for (std::span<const std::string> rest = group.second; !rest.empty();) {
+      const auto part = rest.first(std::min(rest.size(), buckets_per_request));
+      Status locked = retried([&] { return cluster_.lock(id_, group.first, part); });
+      if (!locked) return locked;
+      rest = rest.subspan(part.size());
+    }
+  }
+  return {};
+}
+
+// Also after an interruption, which must not leave unchanged buckets locked.
+Status RestoreGuard::unlock() {
+  if (id_ == 0) return {};
+  Status unlocked = with_retries(environment_, [this] { return cluster_.unlock(id_); });
+  if (unlocked) id_ = 0;
+  return unlocked;
+}
+
+Status RestoreGuard::prepare(const BucketSetup& bucket, const BucketState& target) {
+  for (const std::string& warning : bucket.warnings) environment_.notify(warning);
+  const Preparation& steps = bucket.steps;
+  if (steps.drop && whole_) {
+    if (!target.empty) note_emptied(bucket.name);
+    return retried([&] { return cluster_.replace(id_, bucket.name, bucket.properties); });
+  }
+  Status status;
+  if (steps.drop || steps.truncate)
+    status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
+  if (status && !target.empty) note_emptied(bucket.name);
+  if (!status || !steps.configure) return status;
+  status = retried([&] { return cluster_.configure(bucket.name, bucket.properties); });
+  if (!status && steps.drop && target.info.configured)
+    environment_.notify("warning: bucket " + bucket.name +
+                        " was dropped and may now be an ordinary bucket with the default "
+                        "properties; keep its clients stopped until the restore has finished");
+  return status;
+}
+
+void RestoreGuard::warn_of_failure() const {
+  if (!emptied_.empty())
+    environment_.notify(
+        fmt::format("warning: the earlier keys of bucket {} were deleted, and the restore is "
+                    "incomplete; repeat the command with --yes to finish it",
+                    fmt::join(emptied_, ", ")));
+  if (id_ == 0) return;
+  environment_.notify(
+      fmt::format("warning: clients cannot use the selected keys until the command is repeated. To "
+                  "unlock them as they are, run: ouro api DELETE /v1/backup/restores/{:016x}",
+                  id_));
+}
+
+}  // namespace ouro::backup

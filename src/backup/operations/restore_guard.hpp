@@ -1,0 +1,53 @@
+// Keeps clients away from the keys that a restore replaces.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/environment.hpp"
+#include "backup/operations/restore.hpp"
+#include "backup/operations/restore_plan.hpp"
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+/// The locks of one run of a restore, and the bucket changes that it makes under them. Below
+/// feature level 4 there are no locks, and a bucket is replaced in two steps. For one thread;
+/// borrows its arguments.
+class RestoreGuard {
+ public:
+  RestoreGuard(Cluster& cluster, Environment& environment)
+      : cluster_(cluster), environment_(environment) {}
+
+  /// Locks the selected keys of `buckets`, and takes over the locks of an interrupted run.
+  Status lock(const ClusterInfo& info, std::span<const BucketBackup> buckets,
+              const RestoreOptions& options);
+  /// Whether some keys are, or may be, locked by this run.
+  bool is_locked() const { return id_ != 0; }
+  /// Whether lock() may have taken over keys that an interrupted run has left incomplete.
+  bool took_over() const { return took_over_; }
+  Status unlock();
+
+  /// Makes a bucket empty and gives it its properties.
+  Status prepare(const BucketSetup& bucket, const BucketState& target);
+  /// Records that keys of the bucket may be gone.
+  void note_emptied(const std::string& bucket) { emptied_.push_back(bucket); }
+
+  /// Tells the user which state a failed run leaves.
+  void warn_of_failure() const;
+
+ private:
+  template <class Attempt>
+  Status retried(const Attempt& attempt);
+
+  Cluster& cluster_;
+  Environment& environment_;
+  std::uint64_t id_ = 0;
+  bool whole_ = false;  // the locks cover whole buckets
+  bool took_over_ = false;
+  std::vector<std::string> emptied_;
+};
+
+}  // namespace ouro::backup

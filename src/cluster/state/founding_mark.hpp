@@ -1,0 +1,48 @@
+// Ties contexts and cursors to the founding of the cluster that issued them.
+//
+// A cluster that is rebuilt from the same configuration has the same ids, hash seed and bucket
+// generations, but another history. A context or cursor of the earlier one would describe writes
+// that have not happened yet, so from feature level 4 each carries a tag of its founding id.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::cluster {
+
+/// Which tag a cluster issues, and which it accepts. The default value issues none and accepts all.
+class FoundingMark {
+ public:
+  /// 32 bits of a founding id. Nothing stands for the forms of feature levels 1 to 3.
+  using Tag = std::optional<std::uint32_t>;
+
+  FoundingMark() = default;
+  /// `required`: the cluster has issued tags since it was founded.
+  FoundingMark(std::uint64_t founding_id, std::uint32_t feature_level, bool required);
+
+  Tag issued() const { return issues_ ? own_ : std::nullopt; }
+  /// A node accepts its cluster's tag before it has learned of the level that issues it. If release
+  /// 0.1.0 founded the cluster, it learns the founding id only then, and accepts any tag before.
+  bool accepts(Tag tag) const { return tag ? !own_ || tag == own_ : !required_; }
+
+  /// Prepends issued() to a cursor of any kind, as 8 base64url characters.
+  std::string mark_cursor(std::string_view cursor) const;
+  bool accepts_cursor(std::string_view cursor) const;
+
+ private:
+  Tag own_;
+  bool issues_ = false;
+  bool required_ = false;
+};
+
+/// A cursor without what mark_cursor() has prepended. Decode this before accepts_cursor() is asked,
+/// so that a malformed cursor is reported as such.
+std::string_view unmarked_cursor(std::string_view cursor);
+
+/// Why a cursor is not accepted, for error messages.
+inline constexpr const char* foreign_cursor_text =
+    "the cursor was issued by another cluster, or before this one was rebuilt";
+
+}  // namespace ouro::cluster

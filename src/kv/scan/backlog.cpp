@@ -1,0 +1,87 @@
+#include "kv/scan/backlog.hpp"
+
+#include "base/coding.hpp"
+#include "kv/hints/hint.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/request.hpp"
+#include "kv/scan/page_scan.hpp"
+#include "kv/storage/tables.hpp"
+#include "kv/wire/wire_parts.hpp"
+#include "runtime/message_kinds.hpp"
+
+#include <algorithm>
+
+namespace ouro::kv {
+namespace {
+
+constexpr std::uint64_t backlog_nodes_max = 65'536;
+
+/// A hint on a replica of its key is not a vote, so the write has a quorum without it.
+bool is_spare_hint(std::string_view row, const cluster::Replicas& replicas, NodeId holder) {
+  return replicas.joint.empty() && replicas.contains(holder) &&
+         hint_owners(row) == owners_name(replicas);
+}
+
+Status add_backlog_of(NodeId target, engine::Db& db, const cluster::View& view,
+                      const BacklogQuery& query, NodeId self, Backlog& backlog) {
+  std::string prefix = hint_prefix(target);
+  if (query.token) put_big64(prefix, *query.token);
+  const unsigned family = view.bucket(query.bucket).family();
+  std::size_t visited = 0;
+  const auto rows = db.scan(hints_table, {prefix, prefix_end(prefix)});
+  for (rows->seek_to_first(); rows->valid() && visited < backlog_bytes_max; rows->next()) {
+    visited += rows->key().size() + rows->value().size();
+    const Result<DataKey> key = parse_data_key(hint_data_key(rows->value()));
+    if (!key) return key.error();
+    if (key->bucket != query.bucket || key->generation != query.generation) continue;
+    const cluster::Replicas replicas = view.replicas(view.arc_of(key->token), family);
+    if (is_spare_hint(rows->value(), replicas, self)) continue;
+    if (replicas.contains(target)) break;
+    backlog.misplaced = true;
+  }
+  if (rows->valid()) backlog.targets.push_back(target);
+  // The hints that were not read may be for a node that has left.
+  if (rows->valid() && view.node(target) == nullptr) backlog.misplaced = true;
+  return rows->status();
+}
+
+}  // namespace
+
+Result<Backlog> read_backlog(engine::Db& db, const cluster::View& view, const BacklogQuery& query,
+                             NodeId self) {
+  const Result<std::vector<NodeId>> targets = hint_targets(db);
+  if (!targets) return targets.error();
+  Backlog backlog;
+  for (const NodeId target : *targets) {
+    if (std::ranges::count(query.ignored, target) > 0) continue;
+    const Status added = add_backlog_of(target, db, view, query, self, backlog);
+    if (!added) return added.error();
+  }
+  return backlog;
+}
+
+void fields(auto& io, BacklogQuery& v) {
+  io(at_most(v.bucket, bucket_size_max), v.generation, v.token,
+     at_most(v.ignored, backlog_nodes_max));
+}
+void fields(auto& io, Backlog& v) {
+  io(at_most(v.targets, backlog_nodes_max), bit_flags(v.misplaced, v.lagging));
+}
+
+Message encode(const BacklogQuery& query) { return wire_parts::to_wire(ScanKind::backlog, query); }
+
+Result<BacklogQuery> decode_backlog_query(const Message& message) {
+  return wire_parts::from_wire<BacklogQuery, Syntax::extensible>(ScanKind::backlog, message);
+}
+
+Message encode_backlog(const Result<Backlog>& backlog) {
+  return wire_parts::reply_to_wire(ScanKind::backlog_reply, backlog);
+}
+
+Result<Backlog> decode_backlog(const Message& message) {
+  if (has_kind(message, MessageKind::refused))
+    return Error{ErrorCode::unsupported, "the node does not report its hints to scans yet"};
+  return wire_parts::reply_from_wire<Backlog, Syntax::extensible>(ScanKind::backlog_reply, message);
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,45 @@
+// Which replicas lack writes of a bucket that one node holds as hints.
+//
+// A hint counts towards W, so a write can be acknowledged and yet be on none of the replicas that a
+// scan reads. Before a scan trusts a replica, it asks the nodes that could hold hints for it.
+#pragma once
+
+#include "cluster/state/view.hpp"
+#include "engine/db.hpp"
+#include "runtime/message.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::kv {
+
+struct BacklogQuery {
+  std::string bucket{};
+  std::uint64_t generation = 0;
+  std::optional<ring::Token> token{};  ///< Only this partition.
+  std::vector<NodeId> ignored{};       ///< Replicas that the scan cannot read anyway.
+};
+
+struct Backlog {
+  std::vector<NodeId> targets{};  ///< Replicas for which the node has, or may have, such hints.
+  bool misplaced = false;         ///< It has such a hint for a node that is no longer a replica.
+  bool lagging = false;           ///< It is catching up with other replicas itself.
+};
+
+/// Bytes of one target's hints that a query reads. A target with more is reported in any case.
+constexpr std::size_t backlog_bytes_max = std::size_t{256} << 10;
+
+/// Sets all but `lagging`. `self` is the node of `db`. Blocking.
+Result<Backlog> read_backlog(engine::Db& db, const cluster::View& view, const BacklogQuery& query,
+                             NodeId self);
+
+Message encode(const BacklogQuery& query);
+Result<BacklogQuery> decode_backlog_query(const Message& message);
+Message encode_backlog(const Result<Backlog>& backlog);
+/// Errors: unsupported if the peer is of release 0.3.0 or earlier; corruption; the peer's.
+Result<Backlog> decode_backlog(const Message& message);
+
+}  // namespace ouro::kv

@@ -1,0 +1,90 @@
+#include "kv/scan/replica_survey.hpp"
+
+#include "kv/hints/stand_ins.hpp"
+#include "kv/model/failure.hpp"
+
+#include <algorithm>
+
+namespace ouro::kv {
+
+void ReplicaSurvey::add(NodeId node, const Result<Backlog>& backlog) {
+  if (!backlog) {
+    if (backlog.error().code == ErrorCode::unsupported)
+      doubtful_ = true;
+    else
+      silent_.insert(node);
+    return;
+  }
+  incomplete_.insert(backlog->targets.begin(), backlog->targets.end());
+  if (backlog->misplaced) misplacing_.insert(node);
+  doubtful_ = doubtful_ || backlog->misplaced || backlog->lagging;
+}
+
+Completeness ReplicaSurvey::judge(const cluster::View& view, std::span<const NodeId> replicas,
+                                  std::size_t needed, const Reachable& was_read) const {
+  if (is_clear()) return Completeness::complete;
+  const auto lacks_hints = [this](NodeId node) { return is_incomplete(node); };
+  const auto complete = static_cast<std::size_t>(std::ranges::count_if(replicas, [&](NodeId node) {
+    return was_read(node) && !is_incomplete(node) && !is_silent(node);
+  }));
+  if (complete < needed && std::ranges::any_of(replicas, lacks_hints)) return Completeness::lacking;
+  const auto may_hide = [&](NodeId node) {
+    const auto is_near = [&](NodeId replica) { return view.same_region(node, replica); };
+    return std::ranges::any_of(replicas, is_near);
+  };
+  const auto is_fallback = [&](NodeId node) {
+    return may_hide(node) && std::ranges::count(replicas, node) == 0;
+  };
+  const auto hidden = static_cast<std::size_t>(std::ranges::count_if(silent_, is_fallback) +
+                                               std::ranges::count_if(misplacing_, may_hide));
+  // This many replicas intersect every majority; a larger R has some to spare.
+  const std::size_t enough = std::min(needed, (replicas.size() + 1) / 2);
+  return hidden > 0 && complete < enough + hidden ? Completeness::unknown : Completeness::complete;
+}
+
+std::vector<std::string> ReplicaSurvey::missed(const cluster::View& view) const {
+  std::vector<std::string> names;
+  for (const cluster::Node& node : view.nodes())
+    if (is_silent(node.id) || misplacing_.contains(node.id)) names.push_back(node.name);
+  return names;
+}
+
+Failure ReplicaSurvey::catching_up(const cluster::View& view) const {
+  std::string names;
+  for (const cluster::Node& node : view.nodes())
+    if (incomplete_.contains(node.id)) names.append(names.empty() ? "" : ", ").append(node.name);
+  Failure failure = quorum_not_met(0, 0, false);
+  failure.detail = "too few replicas have caught up, so keys may be missing: hints for " + names +
+                   " are not delivered yet (see `ouro hints list`)";
+  return failure;
+}
+
+std::vector<NodeId> nodes_to_survey(const cluster::View& view, unsigned family,
+                                    const cluster::ListParts& lists,
+                                    std::optional<ring::Arc> partition) {
+  std::set<cluster::RegionId> regions;
+  std::set<NodeId> replicas;
+  for (const std::span<const NodeId> list : lists)
+    for (const NodeId node : list) {
+      regions.insert(view.region_of(node));
+      replicas.insert(node);
+    }
+  // A partition is read often, so only the nodes to which its hints can go are asked.
+  std::set<NodeId> holders = replicas;
+  if (partition)
+    for (const cluster::RegionId region : regions)
+      for (const NodeId node :
+           holders_of(view, {*partition, family, view.ring().arc_count()}, region))
+        holders.insert(node);
+  std::vector<NodeId> nodes;
+  for (const cluster::Node& node : view.nodes()) {
+    const bool is_candidate = !partition || holders.contains(node.id) || view.leaves(node.id);
+    if (is_candidate && view.may_hold(node) && regions.contains(node.region))
+      nodes.push_back(node.id);
+  }
+  const auto is_replica = [&replicas](NodeId node) { return replicas.contains(node); };
+  if (!view.target() && std::ranges::all_of(nodes, is_replica)) nodes.clear();
+  return nodes;
+}
+
+}  // namespace ouro::kv

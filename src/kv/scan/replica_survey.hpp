@@ -1,0 +1,65 @@
+// Which replicas a scan may count as complete. Pure.
+//
+// A replica is complete if no node holds hints for it. R complete replicas then have every
+// acknowledged write, as they would without sloppy quorums. A node that did not report its hints
+// can hide one vote of a write, so each such node takes one more complete replica to make up for.
+#pragma once
+
+#include "cluster/state/view.hpp"
+#include "kv/model/targets.hpp"
+#include "kv/request.hpp"
+#include "kv/scan/backlog.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace ouro::kv {
+
+/// Ascending in severity.
+enum class Completeness : std::uint8_t {
+  complete,
+  unknown,  ///< Enough nodes are silent to hold all copies of a write.
+  lacking,  ///< Too few replicas are complete.
+};
+
+/// The backlogs of the nodes, taken before the replicas are read: a hint is deleted only after its
+/// replica has it, so no write can slip between the two. The default value trusts every replica.
+class ReplicaSurvey {
+ public:
+  /// An error stands for a node that did not respond, or with `unsupported` for an older release.
+  void add(NodeId node, const Result<Backlog>& backlog);
+
+  /// Whether any R replicas will do. Otherwise a scan reads all complete ones that respond.
+  bool is_clear() const { return !doubtful_ && incomplete_.empty() && silent_.empty(); }
+  bool has_incomplete() const { return !incomplete_.empty(); }
+  bool is_incomplete(NodeId node) const { return incomplete_.contains(node); }
+  bool is_silent(NodeId node) const { return silent_.contains(node); }
+
+  /// For a scan that needs `needed` of `replicas`, and has read those for which `was_read` is true.
+  Completeness judge(const cluster::View& view, std::span<const NodeId> replicas,
+                     std::size_t needed, const Reachable& was_read) const;
+
+  /// The names of the nodes that make a scan Completeness::unknown.
+  std::vector<std::string> missed(const cluster::View& view) const;
+  /// The failure of a scan that is Completeness::lacking.
+  Failure catching_up(const cluster::View& view) const;
+
+ private:
+  std::set<NodeId> incomplete_;
+  std::set<NodeId> silent_;
+  std::set<NodeId> misplacing_;  // see Backlog::misplaced
+  bool doubtful_ = false;
+};
+
+/// The nodes to survey for a scan of `lists`, which are the replica lists that it reads in
+/// `partition`, or else in any arc. None if every node is in them, because then no hint is a vote.
+std::vector<NodeId> nodes_to_survey(const cluster::View& view, unsigned family,
+                                    const cluster::ListParts& lists,
+                                    std::optional<ring::Arc> partition);
+
+}  // namespace ouro::kv

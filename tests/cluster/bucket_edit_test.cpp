@@ -1,0 +1,61 @@
+// The steps by which a bucket is configured, dropped or replaced.
+#include "cluster/planning/bucket_edit.hpp"
+
+#include "cluster/planning/bucket_trial.hpp"
+#include "tests/cluster/region_fixture.hpp"
+
+namespace ouro::cluster::bucket_edit_test {
+namespace {
+
+using namespace testing;
+using Kind = BucketStep::Kind;
+
+BucketEdit with_five_replicas() {
+  BucketEdit edit{BucketEdit::Kind::configure, "b"};
+  edit.properties.n = 5;
+  return edit;
+}
+
+TEST_CASE("an empty bucket that moves is searched again while its writes are suspended") {
+  const State state = founded_at(4, 5);
+  const BucketEdit edit = with_five_replicas();
+  EditProgress progress;
+  CHECK(next_bucket_step(state, edit, progress)->kind == Kind::search);
+  progress.search = KeySearch();
+  const BucketStep hold = *next_bucket_step(state, edit, progress);
+  REQUIRE(hold.kind == Kind::prepare);
+  progress.note_prepared(hold.command, 9);
+  CHECK(next_bucket_step(state, edit, progress)->kind == Kind::search);
+  progress.search = KeySearch{.found = true};
+  const SetBucket set = std::get<SetBucket>(next_bucket_step(state, edit, progress)->command);
+  CHECK((set.content == BucketContent::some && set.hold == 9));
+}
+
+TEST_CASE("a bucket does not move while silent nodes may have all copies of a key") {
+  const EditProgress progress{KeySearch{.silent = {"n4", "n5"}}};
+  CHECK(next_bucket_step(founded_at(4, 5), with_five_replicas(), progress).error().code ==
+        ErrorCode::busy);
+}
+
+TEST_CASE("a trial beside a silent node keeps the former generation, as the route does") {
+  BucketTrial trial(founded_at(4, 5), {NodeId(5)});
+  REQUIRE(trial.configure("b", with_five_replicas().properties).has_value());
+  CHECK(bucket(trial.state(), "b").former == 1);
+}
+
+TEST_CASE("a trial replaces buckets of either kind with either kind") {
+  BucketProperties strong;
+  strong.conflicts = Conflicts::strong;
+  strong.shards = 2;
+  BucketTrial trial(founded_at(4, 3), {});
+  std::uint64_t generation = 1;
+  for (const BucketProperties& next : {BucketProperties(), strong, strong, BucketProperties()}) {
+    REQUIRE(trial.replace("b", next).has_value());
+    const BucketProperties now = bucket(trial.state(), "b");
+    CHECK((now.conflicts == next.conflicts && now.generation > generation));
+    generation = now.generation;
+  }
+}
+
+}  // namespace
+}  // namespace ouro::cluster::bucket_edit_test

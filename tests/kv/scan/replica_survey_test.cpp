@@ -1,0 +1,72 @@
+// Which replicas a scan may count as complete.
+#include "kv/scan/replica_survey.hpp"
+
+#include "cluster/state/state_view.hpp"
+#include "kv/scan/coverage.hpp"
+#include "tests/support/catch.hpp"
+
+namespace ouro::kv::replica_survey_test {
+namespace {
+
+constexpr NodeId first{1}, second{2}, third{3}, fallback{4}, other_fallback{5};
+
+std::shared_ptr<const cluster::View> view_with(std::uint32_t nodes) {
+  cluster::Settings settings;
+  settings.cluster = 1;
+  settings.arcs = 16;
+  for (std::uint32_t i = 1; i <= nodes; ++i)
+    settings.nodes.push_back({NodeId(i), "n" + std::to_string(i), "h", 1, 2, ""});
+  return std::make_shared<const cluster::View>(cluster::view_of(*cluster::found(settings)));
+}
+
+Result<Backlog> silence() { return Error{ErrorCode::timeout, "silent"}; }
+
+Completeness verdict_of(const ReplicaSurvey& survey) {
+  const ScanQuorums quorums{{{first, second, third}, 2}};
+  return Coverage(first, view_with(5), survey).judge(quorums, [](NodeId) { return true; });
+}
+
+TEST_CASE("a scan needs R replicas for which no node has hints") {
+  ReplicaSurvey survey;
+  survey.add(fallback, Backlog{{second}});
+  CHECK(verdict_of(survey) == Completeness::complete);
+  SECTION("another has hints waiting") { survey.add(other_fallback, Backlog{{third}}); }
+  SECTION("another is down") { survey.add(third, silence()); }
+  CHECK(verdict_of(survey) == Completeness::lacking);
+}
+
+TEST_CASE("each silent fallback node takes one more complete replica") {
+  ReplicaSurvey survey;
+  survey.add(fallback, silence());
+  CHECK(verdict_of(survey) == Completeness::complete);
+  SECTION("a second one") { survey.add(other_fallback, silence()); }
+  SECTION("a replica is down too") { survey.add(third, silence()); }
+  SECTION("a replica is incomplete") { survey.add(other_fallback, Backlog{{third}}); }
+  SECTION("a hint is for a former replica") { survey.add(second, Backlog{{}, true}); }
+  CHECK(verdict_of(survey) == Completeness::unknown);
+}
+
+TEST_CASE("all replicas are read beside a node that lags, or is of an older release") {
+  const ScanQuorums quorums{{{first, second, third}, 2}};
+  const Reachable all = [](NodeId) { return true; };
+  ReplicaSurvey survey;
+  survey.add(second, Backlog());
+  CHECK(Coverage(first, view_with(5), survey).choose(quorums, all).size() == 2);
+  SECTION("lagging") { survey.add(third, Backlog{{}, false, true}); }
+  SECTION("older") { survey.add(fallback, Error{ErrorCode::unsupported, "refused"}); }
+  CHECK(Coverage(first, view_with(5), survey).choose(quorums, all).size() == 3);
+  CHECK(verdict_of(survey) == Completeness::complete);
+}
+
+TEST_CASE("no node is surveyed where all are replicas, and only a few for a partition") {
+  const auto surveyed = [](std::uint32_t nodes, std::optional<ring::Arc> partition) {
+    const auto view = view_with(nodes);
+    return nodes_to_survey(*view, 3, view->by_region(view->replicas(0, 3).reads), partition).size();
+  };
+  CHECK(surveyed(3, std::nullopt) == 0);
+  CHECK(surveyed(16, std::nullopt) == 16);
+  CHECK(surveyed(16, 0) == 11);
+}
+
+}  // namespace
+}  // namespace ouro::kv::replica_survey_test

@@ -1,6 +1,7 @@
 #include "cli/connection.hpp"
 
 #include "cli/report.hpp"
+#include "client/sdk/transport.hpp"
 #include "cluster/state/rules.hpp"
 #include "net/os/secret_file.hpp"
 #include "net/os/this_process.hpp"
@@ -24,7 +25,7 @@ std::string flag_or_variable(const std::string& flag, const char* variable) {
 /// The token in `text`, which `origin` names in errors.
 Result<std::string> parse_bearer_token(std::string_view text, const std::string& origin) {
   constexpr std::string_view blanks = " \t\r\n";
-  constexpr std::size_t size_max = 8192;
+  constexpr std::size_t size_max = 24 << 10;
   text.remove_prefix(std::min(text.size(), text.find_first_not_of(blanks)));
   text = text.substr(0, text.find_last_not_of(blanks) + 1);
   const bool printable = std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
@@ -32,7 +33,7 @@ Result<std::string> parse_bearer_token(std::string_view text, const std::string&
     return bad_connection_flag(origin + " must contain one token and nothing else");
   if (text.size() > size_max)
     return bad_connection_flag(origin +
-                               " has a token of more than 8 KiB: if it is a JWT, have "
+                               " has a token of more than 24 KiB: if it is a JWT, have "
                                "its issuer include fewer groups or claims");
   return std::string(text);
 }
@@ -126,6 +127,20 @@ Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flag
   connection.nodes = *std::move(endpoints);
   if (by_default) connection.nodes.front().tls = has_tls_files;
   return connection;
+}
+
+std::string failover_key(const client::Client& client) {
+  return client.transport().nodes().size() > 1 ? sdk::new_idempotency_key() : "";
+}
+
+std::size_t move_hung_nodes_last(Connection& connection) {
+  std::vector<client::Endpoint>& nodes = connection.nodes;
+  if (nodes.size() == 1) return 1;
+  sdk::Transport transport(nodes, connection.credentials);
+  const auto hung = std::ranges::stable_partition(nodes, [&](const client::Endpoint& node) {
+    return transport.probe(node) != sdk::Transport::Liveness::hangs;
+  });
+  return nodes.size() - hung.size();
 }
 
 }  // namespace ouro::cli

@@ -57,6 +57,7 @@ struct WriteTerms {
   bool keep_ttl = false;
   std::optional<cluster::Scope> scope{};  ///< Where W and `pw` are counted.
   Attempt attempt = Attempt::first;
+  bool restoring = false;  ///< Sent by the restore that has locked the key.
 };
 
 /// What a Put does with its value. Failure wrong_type if the bucket's type lacks the operation.
@@ -98,6 +99,7 @@ struct Get {
   Instant deadline;
   std::optional<unsigned> pr{};  ///< How many of them must be primaries; default: the bucket's.
   std::optional<cluster::Scope> scope{};  ///< Where `r` and `pr` count; default: the bucket's.
+  bool restoring = false;                 ///< As WriteTerms::restoring.
 };
 
 /// One of the values that a key has at the same time.
@@ -137,7 +139,7 @@ struct Written {
 enum class FailureCode : std::uint8_t {
   invalid_argument =
       1,              ///< The request makes no sense (r or w out of range, bad bucket name, ...).
-  bad_context,        ///< The context is damaged or of another key.
+  bad_context,        ///< The context is damaged, or of another key or cluster.
   quorum_not_met,     ///< Too few replicas answered well.
   timeout,            ///< The deadline passed first.
   overloaded,         ///< A bound was reached; nothing was done.
@@ -154,6 +156,7 @@ enum class FailureCode : std::uint8_t {
   overflow,           ///< A counter would leave the signed 64-bit range.
   overdue,            ///< Between nodes: WriteOrder::not_after has passed; nothing was done.
   attempt_too_old,    ///< The key may have forgotten this request; this attempt did nothing.
+  restoring,          ///< A restore has locked the key. Never sent to a peer.
 };
 
 /// Why a request has no good answer, and what is known of its effect.

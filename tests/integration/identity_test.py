@@ -323,10 +323,10 @@ class TokenFiles(IdentityTest):
         self.first = self.renew()
 
     def test_a_token_that_is_too_long_is_named_as_such(self):
-        replace_file(self.file, "a" * 8193)
+        replace_file(self.file, "a" * (24 * 1024 + 1))
         done = run_ouro("auth", "whoami", *self.flags(self.n1)[:4], "--token-file", self.file)
         self.assertEqual(done.returncode, 2)
-        self.assertIn(b"more than 8 KiB", done.stderr)
+        self.assertIn(b"more than 24 KiB", done.stderr)
 
     def renew(self):
         """Writes a new token to the file, and returns its id."""

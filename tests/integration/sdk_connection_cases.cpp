@@ -9,7 +9,6 @@
 #include <filesystem>
 #include <future>
 #include <optional>
-#include <thread>
 #include <vector>
 
 namespace ouro::sdk::sdk_connection_cases {
@@ -51,16 +50,17 @@ TEST_CASE("a full client times out unsent, but serves watches and renewals", "[c
   const Client client = bounded_client(1);
   script("pass*");
   Lease lease = Lease::grant(client.bucket("strong"), {.ttl = 600s}).value();
-  script("hang*", "GET /v1/kv/eventual/held");
+  script("hang*", "GET /v1/kv/eventual");
   auto held = std::async(std::launch::async, [&client] {
     return verdict(client.with_timeout(5s).bucket("eventual").get("held"));
   });
-  while (seen().starts_with("0 ")) std::this_thread::sleep_for(10ms);
+  while (seen().starts_with("0 ")) held.wait_for(10ms);
   CHECK(verdict(client.with_timeout(50ms).bucket("eventual").put("queued", "v")) ==
         "not applied: queue_timeout");
   CHECK(verdict(lease.renew()) == "ok");
   CHECK(verdict(client.with_timeout(2s).bucket("eventual").watch()) == "ok");
   CHECK(held.get() == "not applied: timeout");
+  script("pass*");
   CHECK(client.bucket("eventual").get("queued").value().values.empty());
 }
 

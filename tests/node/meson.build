@@ -33,6 +33,7 @@ suites += {'node': [
     'key_report_test.cpp',
     'late_write_test.cpp',
     'list_test.cpp',
+    'list_sim_test.cpp',
     'message_bytes_test.cpp',
     'quorum_test.cpp',
     'readiness_test.cpp',
@@ -57,6 +58,7 @@ suites += {'node': [
     'disk_failure_test.cpp',
     'directory_sim_test.cpp',
     'founding_test.cpp',
+    'rebuild_sim_test.cpp',
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',
@@ -83,4 +85,4 @@ suites += {'node': [
     'region_write_test.cpp',
     'narrow_link_test.cpp',
     'change_progress_test.cpp',
-  ), [sim_cluster, sim_clients, campaign, json]]}
+  ), [sim_cluster, sim_clients, campaign, backup, json]]}

@@ -45,6 +45,8 @@ Meaning meaning_of(kv::FailureCode code) {
       return {409, "overflow"};
     case kv::FailureCode::attempt_too_old:
       return {409, "attempt_too_old"};
+    case kv::FailureCode::restoring:
+      return {503, "restoring"};
   }
   return {500, "internal"};
 }

@@ -73,6 +73,10 @@ bool ReadPath::try_locally(Read& read, const TimeSpan& time) {
   const Placed& placed = question.placed = place(with_.metadata.view(), name);
   // What this replica does for the reads of other nodes is counted as they ask.
   if (first_attempt && placed.replicas.contains(with_.self)) load_.read(placed.arc);
+  if (auto locked = check_restore(*placed.view, name); locked && !read.request.restoring) {
+    read.outcome = *std::move(locked);
+    return true;
+  }
   if (std::optional<Failure> wrong = set_quorums(question, read.request, with_.self)) {
     read.outcome = *std::move(wrong);
     return true;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/state/view.hpp"
+#include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/request.hpp"
 
@@ -38,6 +39,9 @@ inline cluster::Quorums quorums_of(const Placed& placed, const cluster::QuorumRe
   return cluster::resolve_quorums(*placed.view, {placed.replicas, placed.bucket, placed.joint},
                                   request);
 }
+
+/// The token of `context` for a client of this key.
+std::string context_token(const Placed& placed, const DotSet& context);
 
 /// Where a key is counted now that was once counted in `arc`, if its bucket has parted from that
 /// family since (cluster/state/families.hpp); else nothing.

@@ -31,7 +31,7 @@ class NameReader {
   /// quorum_not_met, timeout, storage.
   Task<Outcome<std::optional<ToldNames>>> read(std::shared_ptr<const cluster::View> view,
                                                NameOrder order, cluster::QuorumRequest quorum,
-                                               Instant deadline);
+                                               ReplicaSurvey survey, Instant deadline);
 
  private:
   /// What decides whom to ask, besides the view.
@@ -51,6 +51,7 @@ class NameReader {
     Asked asked;
     std::map<NodeId, Share> shares;
     std::vector<std::uint8_t> needed;  // replicas, by arc
+    bool may_have_missed = false;
   };
   using PlanPointer = std::shared_ptr<const Plan>;
 

@@ -145,7 +145,8 @@ class Rebuild {
     auto reading = cluster_.get(cluster_.nodes().front(), {"plain", "b/0"}, std::nullopt, 5s);
     const auto found = sim::run(cluster_.scheduler(), sim::outside, std::move(reading), 10s);
     requests.emplace_back("PUT", "/v1/kv/plain/b/0", "with a context");
-    requests.back().fields.emplace_back("Ouro-Context", found.value().value().value().context);
+    REQUIRE((found && *found && **found));
+    requests.back().fields.emplace_back("Ouro-Context", (**found)->context);
     return requests;
   }
 

@@ -11,7 +11,7 @@
 namespace ouro::kv {
 namespace {
 
-void count_overdue(std::string_view key, std::string_view record, const BacklogQuery& query,
+void count_overdue(std::string_view key, std::string_view record, const RegionBacklogQuery& query,
                    RegionBacklog& backlog) {
   const WallTime expiry = last_expiry(record);
   if (expiry == 0 || expiry > query.expired_before) return;
@@ -26,7 +26,7 @@ void count_overdue(std::string_view key, std::string_view record, const BacklogQ
 
 }  // namespace
 
-Result<RegionBacklog> sample_backlog(engine::Db& db, const BacklogQuery& query,
+Result<RegionBacklog> sample_backlog(engine::Db& db, const RegionBacklogQuery& query,
                                      const std::function<double(ring::Token)>& share_before) {
   engine::ReadOptions options;
   options.fill_cache = false;

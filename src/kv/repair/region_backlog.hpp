@@ -12,7 +12,7 @@
 
 namespace ouro::kv {
 
-struct BacklogQuery {
+struct RegionBacklogQuery {
   WallTime expired_before = 0;  ///< Records that expired later are not overdue.
   WallTime horizon = 0;         ///< ExpiryHorizon::time(): plain values up to it are dropped.
   std::size_t rows = 16'384;    ///< The size of the sample,
@@ -21,7 +21,7 @@ struct BacklogQuery {
 
 /// Reads the first rows of the data table and extrapolates. `share_before` returns the share of the
 /// node's tokens (0 to 1) that precede a token. Exact if all rows fit in the sample. Blocking.
-Result<RegionBacklog> sample_backlog(engine::Db& db, const BacklogQuery& query,
+Result<RegionBacklog> sample_backlog(engine::Db& db, const RegionBacklogQuery& query,
                                      const std::function<double(ring::Token)>& share_before);
 
 }  // namespace ouro::kv

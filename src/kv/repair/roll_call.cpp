@@ -102,7 +102,7 @@ Task<void> RollCall::measure_backlog(std::shared_ptr<const cluster::View> view) 
   if (with.loop.clock().now() < backlog_due_) co_return;
   backlog_due_ = with.loop.clock().now() + between_backlog_samples * parts_.round;
   const WallTime now = with.time();
-  const BacklogQuery query{now - std::min(now, ExpiryHorizon::delay), parts_.horizon.time()};
+  const RegionBacklogQuery query{now - std::min(now, ExpiryHorizon::delay), parts_.horizon.time()};
   auto work = [&db = parts_.db, query, view, self = with.self] {
     return sample_backlog(
         db, query, [&](ring::Token token) { return owned_share_before(*view, self, token); });

@@ -426,7 +426,7 @@ TEST_CASE("the backlog counts expired values that cannot be dropped yet", "[repa
   }
   const auto committed = host.db().commit_sync(std::move(batch), engine::Durability::disk);
   REQUIRE(committed);
-  const auto expired = [&](const BacklogQuery& query) {
+  const auto expired = [&](const RegionBacklogQuery& query) {
     return sample_backlog(host.db(), query, [](ring::Token) { return 0.25; })->expired_values;
   };
   CHECK(expired({25, 0}) == 20);

@@ -51,7 +51,7 @@ TEST_CASE("restore locks are bounded, and need feature level 4") {
   State state = founded_at(4, 3);
   CHECK(!check_level(command(BeginRestore{1, "", {"b"}}), 3));
   CHECK(!apply(state, command(BeginRestore{0, "", {"b"}})));
-  CHECK(!apply(state, command(BeginRestore{1, "", {"no/name"}})));
+  CHECK(!apply(state, command(BeginRestore{1, "", {""}})));
   for (std::size_t i = 0; i < restore_locks_per_bucket_max; ++i)
     done(state, BeginRestore{i + 1, std::to_string(i) + "/", {"b"}});
   CHECK(apply(state, command(BeginRestore{99, "z", {"b"}})).error().code == ErrorCode::busy);

@@ -6,10 +6,9 @@ sim_cluster = declare_dependency(
     'sim_encryption.cpp',
     'backup_workload.cpp', 'request_scope.cpp',
     'typed_clients.cpp', 'bucket_mirror.cpp', 'typed_history.cpp',
-    '../../src/client/sdk/write_session.cpp',
     dependencies: [node, sim, catch2, spdlog],
     override_options: light_optimization + no_unity.get('sim_cluster', [])),
-  dependencies: [node, sim])
+  dependencies: [node, sim, client])
 
 # Clients of the random runs that check the order of writes, and availability during a fault.
 sim_clients = declare_dependency(

@@ -120,7 +120,11 @@ TEST_CASE("a delete undoes all that was written at one moment while the replicas
                                    s.world.put(at, {"b", "k"}, key(i), std::nullopt, 5s)));
     s.pass(6s);
     for (const auto& answer : answers) REQUIRE((*answer && **answer && (***answer).has_value()));
-    REQUIRE(s.remove(at, "k"));
+    // Without a primary, a delete needs a context. This one covers all that the put replaced.
+    CHECK_FALSE(s.remove(at, "k"));
+    const auto last = s.put(at, "k", "last");
+    REQUIRE(last);
+    REQUIRE(s.remove(at, "k", last->context));
     for (const NodeId owner : owners) s.world.start(owner);
     CHECK(s.soon([&] { return s.world.serving().size() == 5 && s.hints() == 0; }));
     CHECK(s.agreed("k") == Values{});

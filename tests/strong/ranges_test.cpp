@@ -119,7 +119,7 @@ TEST_CASE("ranges with too many keys fail the transaction, and nothing is delete
 Compare any_in(std::string prefix) { return {.range = TxnRange{std::move(prefix)}}; }
 
 TEST_CASE("whether a range has a key is known for any size, from level 4", "[existence]") {
-  for (const unsigned shards : {1, 3}) {
+  for (const unsigned shards : {1, 4}) {
     CAPTURE(shards);
     FakeBucket bucket(shards);
     fill(bucket, txn_range_keys_max + 1);

@@ -432,7 +432,7 @@ Verdict judge(const Situation& situation, const std::vector<Advice>& advice) {
     return (is_long ? first.text.substr(0, first.text.find(':')) : first.text) + ".";
   };
   if (urgent && advice.front().severity == Severity::critical) return {"critical", headline()};
-  if (arcs.quorum > 0)
+  if (arcs.quorum > 0 && !(urgent && advice.front().code == "region_unreachable"))
     return {"degraded",
             fmt::format("{} of {} arcs are missing a replica; reads and writes continue.",
                         arcs.quorum, arcs.total)};

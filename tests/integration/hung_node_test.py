@@ -115,6 +115,8 @@ class EveryCommand(unittest.TestCase):
         (cls.folder / "in.ndjson").write_text('{"bucket":"b","key":"k","value":"v"}\n')
         cls.commands = [(["del"], ["b", "--prefix", "p"])]
         for path, operands, options in client_commands():
+            if path == ("backup", "prune"):  # asks a node only at a shared destination, and then as `create` does
+                continue
             flags = ["--timeout=60s"] * ("--timeout" in options) + ["--yes"] * ("--yes" in options)
             guessed = [word if word.startswith("--") else cls.OPERANDS.get(word, "1") for word in operands]
             cls.commands.append(([*path, *flags], cls.ARGUMENTS.get(" ".join(path), guessed)))

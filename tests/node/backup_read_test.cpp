@@ -98,7 +98,7 @@ TEST_CASE("a range read includes a write and a bucket that exist only as hints")
   kv::List of_replicas;
   of_replicas.bucket = "b";
   of_replicas.r = 3;
-  REQUIRE(f.run(f.cluster.list(f.any(), of_replicas, 10s))->items.empty());
+  REQUIRE_FALSE(f.run(f.cluster.list(f.any(), of_replicas, 10s)));  // they lack the hint
 
   const auto contents = f.read_all(100);
   REQUIRE(contents.has_value());

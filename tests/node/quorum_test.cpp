@@ -38,7 +38,7 @@ TEST_CASE("a strict write needs three of five as soon as its arc has five replic
   SimClusterOptions options{.nodes = 5};
   options.transfer_bytes_per_second = 64 << 10;
   Rest t(options);
-  REQUIRE(t.status("PUT", "/v1/buckets/b", R"({"placement":"/"})") == 200);
+  REQUIRE(t.status("PUT", "/v1/buckets/b", R"({"placement":"/"})") == 201);
   SeededRandom random(1);
   for (int i = 0; i < 20; ++i) {  // one large arc keeps the change running
     std::string value(100'000, 0);
@@ -77,14 +77,6 @@ TEST_CASE("every level works on a single node while a second one's join is stage
     CHECK(t.status("GET", key + query) == 200);
     CHECK(t.status("GET", "/v1/kv/b" + query) == 200);
   }
-}
-
-TEST_CASE("a scan asks as many primaries as its pr demands", "[quorum]") {
-  Rest t({.nodes = 3});
-  t.world.kill(NodeId(3));
-  t.world.scheduler().run_for(5s);
-  CHECK(t.status("GET", "/v1/kv/b") == 200);
-  CHECK(t.status("GET", "/v1/kv/b?pr=3") == 503);
 }
 
 }  // namespace

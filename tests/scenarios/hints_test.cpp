@@ -124,7 +124,7 @@ TEST_CASE("a delete undoes all that was written at one moment while the replicas
     CHECK_FALSE(s.remove(at, "k"));
     const auto last = s.put(at, "k", "last");
     REQUIRE(last);
-    REQUIRE(s.remove(at, "k", last->context));
+    REQUIRE(s.remove(at, "k", {last->context}));
     for (const NodeId owner : owners) s.world.start(owner);
     CHECK(s.soon([&] { return s.world.serving().size() == 5 && s.hints() == 0; }));
     CHECK(s.agreed("k") == Values{});

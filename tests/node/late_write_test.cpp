@@ -51,15 +51,13 @@ kv::Put keyed(kv::Put put, const sdk::Session& session, kv::Attempt attempt = kv
 
 /// A cluster in which every clock has been steady for long enough to evict by it.
 struct Cluster {
-  Cluster() : world(1, options()) {
+  Cluster() : world(1) {
+    REQUIRE(world.wait(30s, [this] { return world.serving().size() == 3; }));
     REQUIRE(create_typed_buckets(world));
+    cluster::SetBucket values{"b", world.state(NodeId{1})->defaults};
+    values.properties.conflicts = cluster::Conflicts::lww;
+    REQUIRE(world.carry_out(NodeId{1}, values, 30s));
     pass(130s);
-  }
-
-  static SimClusterOptions options() {
-    SimClusterOptions made;
-    made.conflicts = cluster::Conflicts::lww;
-    return made;
   }
 
   void pass(Duration time) { world.scheduler().run_for(time); }

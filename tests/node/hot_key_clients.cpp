@@ -19,6 +19,7 @@ namespace {
 constexpr const char* late_stays_replaced = "a late attempt does not bring back a replaced write";
 constexpr const char* late_spares_later = "a late attempt does not remove a later write";
 constexpr const char* late_counts_once = "a late attempt does not count again";
+constexpr const char* late_applies = "a late attempt takes effect if all others were rejected";
 constexpr const char* hot_counts = "a busy counter has each acknowledged add, and no rejected one";
 constexpr const char* hot_served = "a whole cluster serves busy keys";
 // Counted only.
@@ -87,6 +88,7 @@ class HotKeyClients::Clients {
     Type type = Type::value;
     std::string name{};
     bool probe_deletes = false;
+    bool probe_is_last = false;    ///< Only the held attempt can have applied it.
     std::vector<Effect> writes{};  ///< In sequence; the first is the probe.
     kv::WriteTerms held{};         ///< Of the attempt that is held back.
     Instant began{};
@@ -159,6 +161,7 @@ class HotKeyClients::Clients {
   Task<void> deliver_held(Key& key) {
     const std::optional<NodeId> at = some_node();
     if (!at || !knows_bucket(*at, key.type) || key.held.idempotency_key.empty()) co_return;
+    key.probe_is_last = key.writes.front().applied_max == 0;
     const bool was_exact = key.writes.front().is_exact();
     const Response response = co_await send(key, 0, key.held, *at);
     key.writes.front().note(response);
@@ -245,8 +248,14 @@ class HotKeyClients::Clients {
     const auto has = [&](std::size_t index) {
       return std::ranges::count(values, body_of(key, index)) > 0;
     };
-    if (std::ranges::all_of(writes, &Effect::is_exact))
-      expect(late_spares_later, has(writes.size() - 1), key, values);
+    const bool all_exact = std::ranges::all_of(writes, &Effect::is_exact);
+    if (key.probe_is_last) {
+      if (all_exact)
+        expect(late_applies, key.probe_deletes ? values.empty() : values.size() == 1 && has(0), key,
+               values);
+      return;
+    }
+    if (all_exact) expect(late_spares_later, has(writes.size() - 1), key, values);
     if (!key.probe_deletes && std::ranges::count_if(writes, &Effect::is_exact) > 1)
       expect(late_stays_replaced, !has(0), key, values);
   }

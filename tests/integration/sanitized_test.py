@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Whole nodes with two event loops each, under load, through a join, a restart and a change of `n`.
 
-The stages `address` and `thread` run it on their builds. It fails if a sanitizer reports anything, if a node does not shut
-down cleanly, or if an acknowledged write is missing."""
+The stages `address` and `thread` run it on their builds. It fails if a sanitizer reports anything, if a node does
+not shut down cleanly, or if an acknowledged write is missing."""
 import concurrent.futures
 import http.client
 import itertools

@@ -104,8 +104,9 @@ class BucketExporter {
     operation.erase("r");
     operation["consistency"] = "all";
     std::optional<Json> again = batches_.run_one(operation.dump(), false);
-    if (again) result = *std::move(again);
-    return again.has_value();
+    if (!again) return false;
+    result = *std::move(again);
+    return true;
   }
 
   bool add_set(Json item) {

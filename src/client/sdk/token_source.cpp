@@ -11,7 +11,7 @@ namespace ouro::sdk {
 
 Outcome<std::string> read_token_file(const std::string& path) {
   constexpr std::string_view blanks = " \t\r\n";
-  constexpr std::size_t size_max = 16384;
+  constexpr std::size_t size_max = 24 << 10;  // as the largest JWT that a node accepts
   Result<std::string> content = net::read_credential_file(path, "the token file");
   if (!content) return invalid_call(content.error().message);
   std::string token = *std::move(content);

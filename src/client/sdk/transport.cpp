@@ -242,7 +242,16 @@ Milliseconds Transport::timeout_with_grace(const Request& request) const {
 }
 
 Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t first) {
-  return Failover(*this, shared_->pool).run(request, first);
+  // A node needs up to five seconds to load a new signing key, and applies nothing until then.
+  const TimePoint deadline =
+      std::chrono::steady_clock::now() +
+      std::min<Milliseconds>(timeout_with_grace(request), std::chrono::seconds(7));
+  for (unsigned failures = 1;; ++failures) {
+    Result<client::Answer> answer = Failover(*this, shared_->pool).run(request, first);
+    if (!answer || answer->code != "auth_unavailable" || request.caller_retries ||
+        !back_off(failures, deadline, {}, request.cancelled))
+      return answer;
+  }
 }
 
 Result<client::Answer> Transport::try_node(const client::Endpoint& node, const Request& request) {

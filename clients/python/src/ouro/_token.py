@@ -5,7 +5,7 @@ import stat
 
 from ._runtime import is_from_handler, logger
 
-TOKEN = re.compile(rb"[!-~]{1,16384}")
+TOKEN = re.compile(rb"[!-~]{1,24576}")
 FILE_BYTES_MAX = 1 << 20
 
 

@@ -270,6 +270,18 @@ TEST_CASE("a stream under client writes survives any number of interruptions", "
   check_equal(t.a(), t.j());
 }
 
+TEST_CASE("an interrupted stream stops mattering once hints have brought the rest", "[streams]") {
+  Cluster t;
+  const auto frames = fill(t.a());
+  t.a().cut_log();
+  t.interrupt_after(5);
+  CHECK_FALSE(t.j().home().state().settled(arc1));
+  for (const SentFrame& frame : frames) REQUIRE(t.j().deliver(frame));
+  t.j().settle();
+  REQUIRE(t.j().clock().covers(t.a().clock()));
+  CHECK(t.j().home().state().settled(arc1));
+}
+
 TEST_CASE("a source that is behind does not undo the progress of a stream", "[streams]") {
   Cluster t;
   REQUIRE(t.b().deliver(fill(t.a()).front()));

@@ -69,8 +69,6 @@ Run simulate(std::uint64_t seed) {
   options.loops = 1 + shape.below(3);
   options.random_encryption = true;
   vary_chunks(options, seed);
-  // Only a closing settles the dots that a crash has lost, and a watched bucket postpones it.
-  options.repair.closer.watched_interval = 1min;
   if (seed % 3 == 1) close_boots_early(options);
   sim::NemesisOptions trouble;
   trouble.max_down = 1;

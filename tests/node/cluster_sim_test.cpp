@@ -37,8 +37,6 @@ SimClusterOptions draw_options(std::uint64_t seed, Random& shape) {
   options.loops = 1 + shape.below(4);
   options.random_encryption = true;
   vary_chunks(options, seed);
-  // Only a closing settles the dots that a crash has lost, and a watched bucket postpones it.
-  options.repair.closer.watched_interval = 1min;
   if (seed % 3 == 1 && seed % 7 != 0) close_boots_early(options);
   return options;
 }

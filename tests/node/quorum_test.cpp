@@ -43,7 +43,7 @@ TEST_CASE("a strict write needs three of five as soon as its arc has five replic
   for (int i = 0; i < 20; ++i) {  // one large arc keeps the change running
     std::string value(100'000, 0);
     std::ranges::generate(value, [&] { return static_cast<char>(random.next()); });
-    REQUIRE(t.status("PUT", "/v1/kv/b/big/" + std::to_string(i), std::move(value)) == 201);
+    REQUIRE(t.status("PUT", "/v1/kv/b/big/" + std::to_string(i), value) == 201);
   }
   cluster::SetBucket five{"b", t.view()->bucket("b"), cluster::BucketContent::some};
   five.properties.n = 5;

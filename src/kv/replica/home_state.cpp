@@ -85,7 +85,9 @@ std::vector<ArcId> HomeState::stored_arcs() const {
 
 bool HomeState::settled(ArcId id) const {
   const auto arc = arcs.find(id);
-  return arc == arcs.end() || (!arc->second.unsettled && arc->second.passed.empty());
+  if (arc == arcs.end()) return true;
+  // Nothing resumes an interrupted stream if the clock has caught up in another way.
+  return !arc->second.unsettled && arc->second.passed.covered_by(arc->second.seen);
 }
 
 bool HomeState::log_is_whole(ArcId arc) const {

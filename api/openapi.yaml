@@ -620,7 +620,24 @@ paths:
                   nodes_down: { type: integer, description: How many of them this node cannot reach. }
                   feature_level: { type: integer }
                   unreachable: { type: array, items: { type: string }, description: Members that this node cannot reach and that are not declared lost. }
-                  restoring: { type: array, items: { type: string }, description: The buckets in which restores have locked keys. Absent if there are none. }
+                  epoch: { type: integer, description: Of the cluster metadata. }
+                  restores:
+                    type: array
+                    description: The restores that hold locks. Absent if there are none.
+                    items:
+                      type: object
+                      required: [id, buckets]
+                      properties:
+                        id: { type: string }
+                        buckets: { type: array, items: { type: string }, description: In which it has locked keys. }
+                  last_restore:
+                    type: object
+                    description: No restore has locked keys after this epoch and time. Absent if none ever has.
+                    required: [epoch, time_us]
+                    properties:
+                      id: { type: string, description: "Absent if the cluster's history has no restore but is full; epoch and time_us are then upper bounds." }
+                      epoch: { type: integer }
+                      time_us: { type: integer }
                   regions:
                     type: array
                     description: The first region, then the others. Absent in a cluster without named regions.
@@ -858,6 +875,7 @@ paths:
         - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
         - { name: leased, in: query, schema: { enum: [0, 1] }, description: "1: include the leased keys of a strong bucket, without expiry times." }
         - { name: scope, in: query, schema: { enum: [each, local], default: each }, description: "each: an arc needs a read quorum in every region of the bucket. local: in one of them, and the page names the others. Ignored for a strong bucket." }
+        - { name: since, in: query, schema: { type: integer }, description: "An epoch from GET /v1/backup. Fail with 409 restore_conflict if a restore has locked any keys after it." }
       responses:
         "200": { description: "A record page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -872,7 +890,7 @@ paths:
         - { name: repeated, in: query, schema: { enum: [0, 1] }, description: "1: read each key first, to replace what an earlier attempt wrote." }
         - { name: append, in: query, schema: { enum: [0, 1] }, description: "1: add the values as siblings, to restore a large key in parts. After an error, start again with its first part." }
         - { name: remove, in: query, schema: { enum: [0, 1] }, description: "1: delete the keys of the records, and ignore their values." }
-        - { name: locked, in: query, schema: { enum: [0, 1] }, description: "1: the sender has locked the keys. Otherwise locked keys give 503 restoring." }
+        - { name: lock, in: query, schema: { type: string }, description: "The id of the restore that has locked the keys. Gives 409 restore_conflict if it no longer holds every key or, without records, any of the bucket. Without it, locked keys give 503 restoring." }
         - { name: restore, in: query, schema: { type: integer }, description: "A random 64-bit id, the same in all attempts of one restore. A counter is set once for each id. 0: none." }
       requestBody: { required: true, content: { application/octet-stream: {} }, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
       responses:
@@ -902,6 +920,7 @@ paths:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
         - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
         - { name: scope, in: query, schema: { enum: [each, local], default: each }, description: "each: an arc needs a read quorum in every region of each bucket. local: in one of them, and the page names the others." }
+        - { name: since, in: query, schema: { type: integer }, description: "An epoch from GET /v1/backup. Fail with 409 restore_conflict if a restore has locked any keys after it." }
       requestBody: { required: true, content: { application/octet-stream: {} }, description: "A bucket list of up to 65,536 names and generations, as described in docs/formats.md." }
       responses:
         "200": { description: "A record page, as described in docs/formats.md.", content: { application/octet-stream: {} } }

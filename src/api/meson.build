@@ -101,6 +101,7 @@ api_units = {
     'backup/backup_routes.cpp',
     'backup/ordinary_records.cpp',
     'backup/restore_check_route.cpp',
+    'backup/restore_conflicts.cpp',
     'backup/strong_records.cpp',
     'backup/typed_records.cpp',
   ) + [openapi, webui_source],

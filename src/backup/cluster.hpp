@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -20,6 +21,19 @@ struct RegionInfo {
   unsigned nodes_down = 0;
 };
 
+/// A restore that holds locks.
+struct RestoreInfo {
+  std::uint64_t id = 0;
+  std::vector<std::string> buckets{};
+};
+
+/// No restore has taken locks after this epoch and time.
+struct LastRestore {
+  std::uint64_t id = 0;  ///< 0: the cluster no longer knows, and these are upper bounds.
+  std::uint64_t epoch = 0;
+  WallTime time = 0;
+};
+
 struct ClusterInfo {
   std::uint64_t id = 0;
   WallTime time = 0;
@@ -31,7 +45,9 @@ struct ClusterInfo {
   TimeState time_state = TimeState::steady;  ///< Also if the node does not report it.
   unsigned nodes_down = 0;                   ///< Of `nodes`.
   std::vector<RegionInfo> regions{};         ///< The first region comes first. Empty: it has none.
-  std::vector<std::string> restoring{};      ///< The buckets in which restores have locked keys.
+  std::vector<RestoreInfo> restores{};
+  std::uint64_t epoch = 0;  ///< Of the metadata. 0: the node does not report it.
+  std::optional<LastRestore> last_restore{};
 
   /// False if the two are known to describe different clusters.
   bool may_be(const ClusterInfo& other) const {
@@ -70,6 +86,8 @@ struct PageRequest {
   /// If not empty, these ordinary buckets are read in one pass instead of `bucket`, and the page
   /// has RecordPage::buckets with valid indexes. Their names ascend. Needs feature level 4.
   std::vector<BucketGeneration> buckets{};
+  /// Fail with `exists` if a restore has taken locks after this epoch. Needs feature level 4.
+  std::optional<std::uint64_t> since{};
 };
 
 struct RecordBatch {
@@ -80,7 +98,9 @@ struct RecordBatch {
   bool append = false;           ///< The values become siblings of those that their keys have.
   bool remove = false;           ///< The keys are deleted. Needs feature level 3.
   std::uint64_t restore_id = 0;  ///< RestoreJournal::restore_id in a bucket of counters, or 0.
-  bool locked = false;           ///< The caller has locked the keys. Needs feature level 4.
+  /// The restore that has locked the keys, or 0. The write fails with `exists` if that restore has
+  /// lost them, or without records if it has lost the bucket. Needs feature level 4.
+  std::uint64_t lock = 0;
 };
 
 /// Cluster::configure() of an empty bucket.

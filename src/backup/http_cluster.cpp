@@ -29,6 +29,7 @@ Error error_of(const client::Answer& answer) {
     code = ErrorCode::busy;
   if (answer.status == 401 || answer.status == 403) code = ErrorCode::denied;
   if (answer.code == "unknown_bucket") code = ErrorCode::not_found;
+  if (answer.code == "restore_conflict") code = ErrorCode::exists;
   if (answer.status == 410) code = ErrorCode::stale_epoch;
   return {code, fmt::format("{} ({} {})",
                             answer.detail.empty() ? "the node returned an error" : answer.detail,
@@ -73,7 +74,13 @@ class HttpCluster final : public Cluster {
       info.nodes_down = json.value("nodes_down", static_cast<unsigned>(info.unreachable.size()));
       for (const nlohmann::json& region : json.value("regions", nlohmann::json::array()))
         info.regions.push_back({region.at("name"), region.at("nodes"), region.at("nodes_down")});
-      info.restoring = json.value("restoring", std::vector<std::string>());
+      for (const nlohmann::json& restore : json.value("restores", nlohmann::json::array()))
+        info.restores.push_back({std::stoull(restore.at("id").get<std::string>(), nullptr, 16),
+                                 restore.at("buckets").get<std::vector<std::string>>()});
+      info.epoch = json.value("epoch", std::uint64_t{0});
+      if (const auto last = json.find("last_restore"); last != json.end())
+        info.last_restore = LastRestore{std::stoull(last->value("id", "0"), nullptr, 16),
+                                        last->at("epoch"), last->at("time_us")};
       return info;
     });
   }
@@ -126,6 +133,7 @@ class HttpCluster final : public Cluster {
     if (!request.cursor.empty()) target += "&cursor=" + percent_encode(request.cursor, false);
     if (request.leased) target += "&leased=1";
     if (request.local) target += "&scope=local";
+    if (request.since) target += fmt::format("&since={}", *request.since);
     Result<std::string> response =
         single
             ? send("GET", target)
@@ -219,7 +227,7 @@ class HttpCluster final : public Cluster {
         fmt::format("{}?generation={}{}{}{}", bucket_path("records", batch.bucket),
                     batch.generation, batch.repeated ? "&repeated=1" : "",
                     batch.append ? "&append=1" : "", batch.remove ? "&remove=1" : "");
-    if (batch.locked) target += "&locked=1";
+    if (batch.lock != 0) target += fmt::format("&lock={:016x}", batch.lock);
     if (batch.restore_id != 0) target += fmt::format("&restore={}", batch.restore_id);
     return parse_response<std::uint64_t>(
         send("POST", target, batch.records, "application/octet-stream"),

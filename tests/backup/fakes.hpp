@@ -140,13 +140,13 @@ struct MemoryCluster final : Cluster {
 
   Result<ClusterInfo> info() override {
     return environment.step("info", [&] {
-      std::vector<std::string> restoring;
-      restoring.reserve(locks.size());
-      for (const auto& [name, restore] : locks) restoring.push_back(name);
+      std::vector<RestoreInfo> restores;
+      restores.reserve(locks.size());
+      for (const auto& [name, restore] : locks) restores.push_back({restore, {name}});
       return Result<ClusterInfo>(ClusterInfo{id, environment.true_time() + clock_ahead, era, 3,
                                              level, down, reports_founding ? founding : 0,
                                              time_state, static_cast<unsigned>(down.size()),
-                                             regions, restoring});
+                                             regions, restores, epoch, last_restore});
     });
   }
   Result<bool> encrypts_at_rest() override { return encrypts; }
@@ -274,6 +274,7 @@ struct MemoryCluster final : Cluster {
     check(level >= 4);
     return environment.step("lock", [&] {
       for (const std::string& name : names) locks[name] = restore;
+      last_restore = LastRestore{restore, ++epoch, environment.true_time()};
       return Status();
     });
   }
@@ -285,6 +286,7 @@ struct MemoryCluster final : Cluster {
   }
   Status replace(std::uint64_t restore, const std::string& name,
                  const std::string& properties) override {
+    if (!locks.contains(name)) return Error{ErrorCode::stale_epoch, "the lock is lost"};
     check(locks.at(name) == restore);
     return environment.step("replace " + name, [&] {
       const bool strong = properties.find("strong") != std::string::npos;
@@ -293,10 +295,14 @@ struct MemoryCluster final : Cluster {
     });
   }
   Result<std::uint64_t> write(const RecordBatch& batch) override {
-    return environment.step("write " + batch.bucket, [&]() -> Result<std::uint64_t> {
+    const char* const verb = batch.records.empty() ? "confirm " : "write ";
+    return environment.step(verb + batch.bucket, [&]() -> Result<std::uint64_t> {
       Bucket& to = buckets[batch.bucket];
       if (to.generation != batch.generation) return Error{ErrorCode::stale_epoch, "truncated"};
-      if (locks.contains(batch.bucket) && !batch.locked) return Error{ErrorCode::busy, "restoring"};
+      const std::uint64_t holder = locks.contains(batch.bucket) ? locks[batch.bucket] : 0;
+      if (batch.lock != holder)
+        return batch.lock == 0 ? Error{ErrorCode::busy, "restoring"}
+                               : Error{ErrorCode::exists, "the lock is lost"};
       if (!down.empty() && to.properties.find(R"("w":3)") != std::string::npos)
         return Error{ErrorCode::busy, "quorum not met: nothing was done; try again"};
       if (to.era != 0 && to.properties.ends_with(R"("value_max":1})"))
@@ -336,6 +342,8 @@ struct MemoryCluster final : Cluster {
   std::map<std::string, Bucket> cuts;  ///< The latest of each strong bucket.
   std::map<std::string, std::set<std::uint64_t>> restore_ids;  ///< Of each bucket's writes.
   std::map<std::string, std::uint64_t> locks;  ///< The restore that has locked each bucket.
+  std::optional<LastRestore> last_restore;
+  std::uint64_t epoch = 1;
   std::uint64_t era = 0;
   std::string access = "{}";
   std::vector<std::string> down;

@@ -53,7 +53,7 @@ TEST_CASE("a key that arrives before the lock is not replaced without permission
   CHECK(world.target.locks.empty());
 }
 
-TEST_CASE("a failed restore and a later backup both report the locked buckets") {
+TEST_CASE("a failed restore reports its locks, and a later backup fails") {
   LockingWorld world;
   world.environment.fault = [](const std::string& step) -> Status {
     return step == "write small" ? interruption() : Status();
@@ -62,8 +62,74 @@ TEST_CASE("a failed restore and a later backup both report the locked buckets") 
   CHECK(world.environment.notices.find("DELETE /v1/backup/restores/") != std::string::npos);
   world.heal();
   world.store.objects.clear();
-  REQUIRE(world.create_of(world.target).has_value());
-  CHECK(world.environment.notices.find("may lack keys") != std::string::npos);
+  const auto created = world.create_of(world.target);
+  REQUIRE(!created);
+  CHECK(created.error().message.find("DELETE /v1/backup/restores/") != std::string::npos);
+  CHECK(world.store.names("manifests/").empty());
+}
+
+/// A whole restore by prefix, which leaves no lock and changes no generation.
+void restore_a_prefix(MemoryCluster& cluster) {
+  const std::vector<std::string> names{"large"};
+  REQUIRE(cluster.lock(0x1f, "key1", names).has_value());
+  cluster.put("large", "key1", "restored");
+  REQUIRE(cluster.unlock(0x1f).has_value());
+}
+
+TEST_CASE("a backup fails if a restore begins and ends between two of its reads") {
+  LockingWorld world;
+  bool restored = false;
+  world.environment.fault = [&](const std::string& step) {
+    if (step == "after scan" && !std::exchange(restored, true)) restore_a_prefix(world.source);
+    return Status();
+  };
+  const auto created = world.create();
+  REQUIRE(!created);
+  CHECK(created.error().message.starts_with("restore 000000000000001f ran"));
+  CHECK(world.store.names("manifests/").size() == 1);
+
+  // The checkpoint has keys from before the restore.
+  REQUIRE(!world.store.names("checkpoints/").empty());
+  const auto again = world.create(true);
+  REQUIRE(again.has_value());
+  CHECK(!again->resumed);
+}
+
+TEST_CASE("a restore that was abandoned changes nothing more, and claims no locks") {
+  for (const char* const moment : {"after lock", "after write large"}) {
+    CAPTURE(moment);
+    LockingWorld world;
+    world.target.fill("large", 5, "old");
+    std::string abandoned;
+    world.environment.fault = [&](const std::string& step) {
+      if (step != moment || !abandoned.empty()) return Status();
+      world.target.locks.clear();
+      world.target.put("large", "key1", "acknowledged");
+      abandoned = world.target.contents();
+      return Status();
+    };
+    RestoreOptions options = replacing();
+    options.buckets = {"large"};
+    CHECK(!world.restore(options));
+    CHECK(world.target.contents() == abandoned);
+    CHECK(world.environment.notices.find("clients cannot use") == std::string::npos);
+  }
+}
+
+TEST_CASE("keys that differ under a lock are not blamed on clients") {
+  LockingWorld world;
+  world.environment.fault = [&world](const std::string& step) {
+    if (step == "after write small") world.target.put("small", "key1-hinted", "earlier");
+    return Status();
+  };
+  RestoreOptions options = replacing();
+  options.buckets = {"small"};
+  options.prefix = "key1";
+  const auto restored = world.restore(options);
+  REQUIRE(!restored);
+  CAPTURE(restored.error().message);
+  CHECK(restored.error().message.find("pending as hints") != std::string::npos);
+  CHECK(restored.error().message.find("client") == std::string::npos);
 }
 
 }  // namespace

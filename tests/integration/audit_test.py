@@ -14,6 +14,7 @@ import unittest
 
 import cluster
 from access_test import Users, audit_records, send
+from backup_fixture import backup_records
 from cluster import run_ouro, wait_until
 from jwt_issuer import Key, key_set
 
@@ -23,11 +24,6 @@ CHANGES_NOTHING = {("post", "/v1/cluster/plan"), ("post", "/v1/ring/what-if")}
 
 def hashed(key):
     return hashlib.sha256(key.encode()).hexdigest()[:32]
-
-
-def backup_records(*keys):
-    """Each key with one permanent value; see docs/formats.md."""
-    return b"".join(bytes([len(key)]) + key.encode() + b"\x01\x03a/b\x00\x00\x01v" for key in keys)
 
 
 class Audited(Users, unittest.TestCase):

@@ -9,6 +9,11 @@ import unittest
 import cluster
 
 
+def backup_records(*keys):
+    """Each key with one permanent value; see docs/formats.md."""
+    return b"".join(bytes([len(key)]) + key.encode() + b"\x01\x03a/b\x00\x00\x01v" for key in keys)
+
+
 def fill(node, bucket, count, value="value"):
     for first in range(0, count, 500):
         ops = [{"op": "put", "bucket": bucket, "key": f"key{i}", "value": f"{value} {i}"}

@@ -3,7 +3,7 @@ import base64
 import json
 
 import cluster
-from backup_fixture import BackupTest, contents, fill
+from backup_fixture import BackupTest, backup_records, contents, fill
 
 
 def encoded(data):
@@ -117,7 +117,8 @@ class OnlineBackupTest(BackupTest):
         self.backup("create", destination, *flags)
         locks = {"buckets": [{"name": "b"}, {"name": "s"}], "prefix_base64": encoded(b"a/")}
         self.assertEqual(node.ask("PUT", "/v1/backup/restores/1f", json.dumps(locks)).status, 204)
-        self.assertEqual(node.ask("GET", "/v1/backup").json()["restoring"], ["b", "s"])
+        self.assertEqual(node.ask("GET", "/v1/backup").json()["restores"],
+                         [{"id": "000000000000001f", "buckets": ["b", "s"]}])
         for bucket in "bs":
             for answer in (node.get("a/1", bucket), node.put("a/2", "v", bucket=bucket), node.delete("a/1", bucket),
                            node.ask("GET", f"/v1/kv/{bucket}")):
@@ -133,6 +134,53 @@ class OnlineBackupTest(BackupTest):
         self.assertEqual(node.get("a/1", "b").body, b"saved")
         self.assertEqual(node.ask("DELETE", "/v1/backup/restores/0").status, 400)
         self.assertEqual(node.ask("PUT", "/v1/backup/restores/1f", '{"buckets":[1]}').status, 400)
+
+    def lock(self, node, restore, bucket, prefix=b""):
+        body = json.dumps({"buckets": [{"name": bucket}], "prefix_base64": encoded(prefix)})
+        self.assertEqual(node.ask("PUT", f"/v1/backup/restores/{restore}", body).status, 204)
+
+    def test_an_unfinished_restore_fails_backups_and_is_reported(self):
+        (node, flags), destination = self.single_node("n1"), self.root / "backups"
+        fill(node, "b", 10)
+        self.backup("create", destination, *flags)
+        epoch = node.ask("GET", "/v1/backup").json()["epoch"]
+        self.lock(node, "1f", "b", b"key1")
+        abandon = "ouro api DELETE /v1/backup/restores/000000000000001f"
+        self.assertIn(abandon, self.failure(4, "create", destination, *flags))
+        self.assertEqual(len(self.backup("list", destination)["backups"]), 1)
+        overview = node.ask("GET", "/v1/overview").json()
+        advice, = (each for each in overview["advice"] if each["code"] == "restore_unfinished")
+        self.assertEqual((advice["severity"], advice["fix"]), ("warning", abandon))
+        self.assertIn("bucket b", advice["text"])
+        self.assertNotEqual(overview["health"]["status"], "healthy")
+        self.assertIn(abandon, cluster.run_ouro("doctor", *flags).stdout.decode())
+
+        # A backup that began before the restore cannot go on after its end either.
+        self.assertEqual(node.ask("DELETE", "/v1/backup/restores/1f").status, 204)
+        refused = node.ask("GET", f"/v1/backup/records/b?since={epoch}")
+        self.assertEqual((refused.status, refused.json()["code"]), (409, "restore_conflict"))
+        self.assertIn("restore 000000000000001f began", refused.json()["detail"])
+        self.assertNotIn(b"restore_unfinished", node.ask("GET", "/v1/overview").body)
+        self.assertEqual(self.backup("create", destination, *flags)["keys"], 10)
+
+    def test_a_restore_writes_only_the_keys_that_it_holds(self):
+        node, _ = self.single_node("n1")
+        self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong"}').status, 201)
+        for bucket in "bs":
+            def write(restore, *keys, bucket=bucket):
+                path = f"/v1/backup/records/{bucket}?repeated=1&lock={restore}"
+                return node.ask("POST", path, backup_records(*keys)).json().get("code")
+
+            self.lock(node, "1", bucket, b"a")
+            self.assertEqual((write("1", "a1"), write("1"), write("1", "a1", "z")), (None, None, "restore_conflict"))
+            self.lock(node, "2", bucket, b"a1")
+            self.assertEqual((write("1", "a1"), write("1", "a2"), write("2", "a1")), ("restore_conflict", None, None))
+            self.lock(node, "2", bucket, b"a")
+            self.assertEqual((write("1", "a2"), write("1")), ("restore_conflict", "restore_conflict"))
+            self.assertEqual(node.ask("DELETE", "/v1/backup/restores/2").status, 204)
+            self.assertLess(node.put("a3", "acknowledged", bucket=bucket).status, 300)
+            self.assertEqual((write("2", "a3"), write("3", "a3")), ("restore_conflict", "stale_epoch"))
+            self.assertEqual((node.get("a3", bucket).body, node.get("z", bucket).status), (b"acknowledged", 404))
 
     def test_an_export_fails_while_replicas_lack_their_hints_and_a_backup_is_complete(self):
         demo = self.demo(5)

@@ -1,11 +1,13 @@
 #include "api/backup/backup_json.hpp"
 
 #include "api/admin/bucket_json.hpp"
+#include "api/backup/restore_conflicts.hpp"
 #include "api/http/json_parts.hpp"
 #include "api/http/json_reader.hpp"
 #include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
+#include "api/monitoring/overview/restore_list.hpp"
 #include "base/base64.hpp"
 #include "runtime/backup_records.hpp"
 
@@ -43,6 +45,7 @@ std::string backup_info_json(const cluster::State& state, const cluster::View& v
                 {"time_us", now},
                 {"time_state", time_states.at(static_cast<std::size_t>(time_state))},
                 {"era", state.era},
+                {"epoch", state.epoch},
                 {"nodes", nodes},
                 {"nodes_down", nodes_down},
                 {"feature_level", view.feature_level()},
@@ -53,7 +56,12 @@ std::string backup_info_json(const cluster::State& state, const cluster::View& v
       document["regions"].push_back(Json{
           {"name", cluster::region_name(state, region)}, {"nodes", all}, {"nodes_down", down}});
     }
-  for (const auto& [name, locks] : state.restore_locks) document["restoring"].push_back(name);
+  for (const auto& [id, buckets] : buckets_by_restore(state))
+    document["restores"].push_back(Json{{"id", id}, {"buckets", buckets}});
+  if (const std::optional<LastRestore> last = last_restore(state)) {
+    document["last_restore"] = Json{{"epoch", last->epoch}, {"time_us", last->time_us}};
+    if (!last->name.empty()) document["last_restore"]["id"] = last->name;
+  }
   if (state.last_backup) document["last_backup"] = last_backup_json(*state.last_backup, now);
   return dump_json(document);
 }

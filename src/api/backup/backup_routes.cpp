@@ -2,6 +2,7 @@
 #include "api/admin/cluster_problem.hpp"
 #include "api/backup/backup_json.hpp"
 #include "api/backup/record_transfer.hpp"
+#include "api/backup/restore_conflicts.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/http/restore_id.hpp"
@@ -36,7 +37,8 @@ struct BackupQuery {
   bool remove = false;
   bool empty = false;
   bool leased = false;
-  bool locked = false;
+  std::uint64_t lock = 0;
+  std::optional<Epoch> since{};
   std::uint64_t restore_id = 0;
 };
 
@@ -57,9 +59,15 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
       if (text == "local") range.scope = cluster::Scope::local;
       continue;
     }
+    if (name == "lock") {
+      const Checked<std::uint64_t> id = read_restore_id(text);
+      if (!id) return id.error();
+      query.lock = *id;
+      continue;
+    }
     const bool is_token = name == "first" || name == "last";
     const bool is_flag = name == "repeated" || name == "append" || name == "remove" ||
-                         name == "empty" || name == "leased" || name == "locked";
+                         name == "empty" || name == "leased";
     const auto parsed = parse_integer<std::uint64_t>(text, is_token ? 16 : 10);
     if (!parsed || (is_flag && *parsed > 1)) {
       const char* const wanted = is_flag ? " must be 0 or 1" : " must be a number";
@@ -72,7 +80,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     if (name == "remove") query.remove = number == 1;
     if (name == "empty") query.empty = number == 1;
     if (name == "leased") query.leased = number == 1;
-    if (name == "locked") query.locked = number == 1;
+    if (name == "since") query.since = number;
     if (name == "generation") range.generation = number;
     if (name == "limit") range.limit = number;
     if (name == "restore") query.restore_id = number;
@@ -105,6 +113,12 @@ std::optional<Problem> problem_with_time(const Services& with) {
 std::optional<Problem> problem_with_transfer(const Services& with, const kv::RangeRead& range) {
   if (std::optional<Problem> problem = problem_with_time(with)) return problem;
   return problem_with_generation(with, range);
+}
+
+/// Checked after a read, because replicas tell a node of the locks that it has missed.
+std::optional<Problem> problem_with_restores(const Services& with, const BackupQuery& query) {
+  if (!query.since) return std::nullopt;
+  return problem_with_restore_since(*with.administration.state(), *query.since);
 }
 
 Checked<std::vector<BucketGeneration>> read_scan_body(const Call& call) {
@@ -224,6 +238,22 @@ HttpResponse no_backups(const Call& call) {
 
 }  // namespace
 
+std::optional<Problem> problem_with_lock(const Services& with, const RestoreBatch& batch,
+                                         std::optional<std::string_view> key) {
+  if (batch.lock == 0) return std::nullopt;
+  return problem_with_restore_lock(*with.administration.state(), batch.lock, batch.bucket, key);
+}
+
+std::optional<Problem> problem_with_locks(const Services& with, const RestoreBatch& batch) {
+  if (batch.records.empty()) return problem_with_lock(with, batch, std::nullopt);
+  if (batch.lock == 0) return std::nullopt;
+  const auto state = with.administration.state();
+  for (const BackupRecord& record : batch.records)
+    if (auto problem = problem_with_restore_lock(*state, batch.lock, batch.bucket, record.key))
+      return problem;
+  return std::nullopt;
+}
+
 HttpResponse get_backup_info(const Call& call) {
   const Services& with = call.services;
   const auto state = with.administration.state();
@@ -284,7 +314,8 @@ Task<HttpResponse> get_backup_records(Call call) {
                                           : read_ordinary(with, query->range);
   const Checked<RecordPage> page = co_await std::move(reading);
   count_transfer(with, kv::Operation::scan, operation_status(page));
-  outdated = problem_with_transfer(with, query->range);
+  outdated = problem_with_restores(with, *query);
+  if (!outdated) outdated = problem_with_transfer(with, query->range);
   if (outdated) co_return problem_response(*outdated, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
   co_return record_page_response(call, *page);
@@ -305,6 +336,8 @@ Task<HttpResponse> post_backup_scan(Call call) {
     co_return problem_response(*problem, call.asked);
   const Checked<RecordPage> page = co_await read_ordinary(with, std::move(query->range));
   count_transfer(with, kv::Operation::scan, operation_status(page));
+  if (const auto problem = problem_with_restores(with, *query))
+    co_return problem_response(*problem, call.asked);
   if (const auto problem = problem_with_time(with))
     co_return problem_response(*problem, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
@@ -325,16 +358,19 @@ Task<HttpResponse> post_backup_records(Call call) {
   if (problem) co_return problem_response(*problem, call.asked);
   batch.type = with.metadata.view()->bucket(batch.bucket).type;
   batch.restore_id = query->restore_id;
-  batch.locked = query->locked;
+  batch.lock = query->lock;
   if (with.metadata.view()->has_regions()) batch.scope = cluster::Scope::each;
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
+  problem = problem_with_locks(with, batch);
+  if (problem) co_return problem_response(*problem, call.asked);
   audit_restored_keys(call, batch);
   auto restore = is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary;
   if (batch.type != cluster::BucketType::value) restore = restore_typed;
   problem = co_await restore(call, batch);
   count_transfer(with, batch.remove ? kv::Operation::remove : kv::Operation::put,
                  problem ? operation_status(*problem) : OperationStatus(), batch.records.size());
+  if (auto lost = problem_with_locks(with, batch)) problem = std::move(lost);
   if (auto changed = problem_with_transfer(with, query->range)) problem = std::move(changed);
   if (!problem)
     co_return json_response(call.asked, "{\"restored\":" + std::to_string(batch.records.size()) +

@@ -18,7 +18,7 @@ kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::stri
   put.meta = value.meta;
   put.deadline = batch.deadline;
   put.terms.scope = batch.scope;
-  put.terms.restoring = batch.locked;
+  put.terms.restoring = batch.lock != 0;
   put.ttl_seconds = batch.ttl_of(value);
   if (with.metadata.view()->supports(Feature::restored_expiry))
     put.terms.restored_expiry = value.expires;
@@ -34,7 +34,7 @@ kv::Put record_put(const RestoreBatch& batch, const BackupRecord& record, std::s
   put.context = std::move(context);
   put.deadline = batch.deadline;
   put.terms.scope = batch.scope;
-  put.terms.restoring = batch.locked;
+  put.terms.restoring = batch.lock != 0;
   return put;
 }
 
@@ -47,11 +47,12 @@ Task<void> write_values(const Services& with, const RestoreBatch& batch, const B
   const kv::KeyName name{batch.bucket, std::string(record.key)};
   std::string context = kv::context_token(kv::place(with.metadata.view(), name), kv::DotSet());
   if (!batch.append) {
-    kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope, batch.locked};
+    kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope, batch.lock != 0};
     const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
     if (found) context = found->context;
     if (!found) problem = problem_of(found.error());
   }
+  if (!problem) problem = problem_with_lock(with, batch, record.key);
   if (!problem && record.values.size() > 1 && with.together != nullptr &&
       with.metadata.view()->supports(Feature::record_writes)) {
     kv::Put put = record_put(batch, record, std::move(context));
@@ -78,15 +79,17 @@ Task<void> remove_values(const Services& with, const RestoreBatch& batch,
                          const BackupRecord& record, std::optional<Problem>& problem) {
   if (problem) co_return;
   const kv::KeyName name{batch.bucket, std::string(record.key)};
-  kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope, batch.locked};
+  kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope, batch.lock != 0};
   const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
   if (!found) {
     problem = problem_of(found.error());
     co_return;
   }
+  if (!problem) problem = problem_with_lock(with, batch, record.key);
+  if (problem) co_return;
   kv::Remove remove{name, found->context, std::nullopt, batch.deadline};
   remove.terms.scope = batch.scope;
-  remove.terms.restoring = batch.locked;
+  remove.terms.restoring = batch.lock != 0;
   const kv::Outcome<kv::Written> removed = co_await with.coordinator.remove(std::move(remove));
   if (!removed) problem = problem_of(removed.error());
 }

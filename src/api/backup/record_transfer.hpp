@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ouro::api {
@@ -26,7 +27,7 @@ struct RestoreBatch {
   std::uint64_t restore_id = 0;  ///< The same in all attempts of one restore. 0: none.
   /// `each` in a cluster with regions, so that `local` reads find the keys in every region.
   std::optional<cluster::Scope> scope{};
-  bool locked = false;  ///< The sender holds the restore lock of the keys.
+  std::uint64_t lock = 0;  ///< The restore that claims to have locked the keys. 0: none.
 
   SharedBytes bytes_of(const RecordValue& value) const {
     return body.part(static_cast<std::size_t>(value.bytes.data() - body.view().data()),
@@ -38,6 +39,13 @@ struct RestoreBatch {
     return value.expires == 0 ? 0 : std::min((value.expires - now - 1) / second + 1, longest);
   }
 };
+
+/// Why the batch may not change the key now. A lock can be lost while a request runs, so this is
+/// checked again before each write that is sent later.
+std::optional<Problem> problem_with_lock(const Services& with, const RestoreBatch& batch,
+                                         std::optional<std::string_view> key);
+/// The same for all its keys or, if it has none, for its bucket.
+std::optional<Problem> problem_with_locks(const Services& with, const RestoreBatch& batch);
 
 // After a problem some of the keys may be written; the request can be repeated with `repeated`.
 Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBatch& batch);

@@ -50,9 +50,12 @@ std::vector<strong::Txn> restoring_transactions(const cluster::View& view,
   return transactions;
 }
 
-Task<void> execute_restoring(strong::Service& service, strong::Target target, strong::Txn txn,
+Task<void> execute_restoring(const Services& with, const RestoreBatch& batch, strong::Txn txn,
                              std::optional<Problem>& problem) {
-  const auto result = co_await service.execute(std::move(target), std::move(txn));
+  if (!problem) problem = problem_with_locks(with, batch);
+  if (problem) co_return;
+  strong::Target target{batch.bucket, batch.deadline, batch.lock != 0};
+  const auto result = co_await with.strong->execute(std::move(target), std::move(txn));
   if (!result) problem = transfer_problem(result.error());
 }
 
@@ -68,8 +71,7 @@ Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch
   std::vector<Task<void>> operations;
   operations.reserve(transactions.size());
   for (strong::Txn& txn : transactions)
-    operations.push_back(execute_restoring(
-        *with.strong, {batch.bucket, batch.deadline, batch.locked}, std::move(txn), problem));
+    operations.push_back(execute_restoring(with, batch, std::move(txn), problem));
   const kv::Outcome<void> ran = co_await with.batcher.run(std::move(operations));
   if (!ran) co_return problem_of(ran.error());
   co_return problem;

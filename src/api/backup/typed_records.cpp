@@ -21,7 +21,7 @@ kv::Put typed_put(const RestoreBatch& batch, const BackupRecord& record) {
   put.meta = value.meta;
   put.deadline = batch.deadline;
   put.terms.scope = batch.scope;
-  put.terms.restoring = batch.locked;
+  put.terms.restoring = batch.lock != 0;
   put.terms.restored_expiry = value.expires;
   // Two attempts that miss each other both survive. Equal documents and members merge into one,
   // but two shares of a counter would add up.
@@ -32,12 +32,13 @@ kv::Put typed_put(const RestoreBatch& batch, const BackupRecord& record) {
 
 Task<void> change_typed_key(const Services& with, const RestoreBatch& batch,
                             const BackupRecord& record, std::optional<Problem>& problem) {
+  if (!problem) problem = problem_with_lock(with, batch, record.key);
   if (problem) co_return;
   if (batch.remove) {
     kv::Remove remove{
         {batch.bucket, std::string(record.key)}, std::nullopt, std::nullopt, batch.deadline};
     remove.terms.scope = batch.scope;
-    remove.terms.restoring = batch.locked;
+    remove.terms.restoring = batch.lock != 0;
     const kv::Outcome<kv::Written> removed = co_await with.coordinator.remove(std::move(remove));
     if (!removed) problem = problem_of(removed.error());
     co_return;
@@ -105,7 +106,9 @@ Task<std::optional<Problem>> restore_typed(const Call& call, const RestoreBatch&
   while (!rest.empty()) {
     const std::span<const BackupRecord> group = rest.first(std::min(group_size, rest.size()));
     rest = rest.subspan(group.size());
-    std::optional<Problem> problem = co_await restore_typed_group(call, batch, group);
+    std::optional<Problem> problem = problem_with_locks(call.services, batch);
+    if (problem) co_return problem;
+    problem = co_await restore_typed_group(call, batch, group);
     if (problem) co_return problem;
   }
   co_return std::nullopt;

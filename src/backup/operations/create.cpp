@@ -19,6 +19,7 @@
 #include <map>
 #include <mutex>
 #include <set>
+#include <span>
 #include <utility>
 
 namespace ouro::backup {
@@ -32,6 +33,34 @@ constexpr Duration checkpoint_interval = 10s;
 Error about_bucket(const std::string& bucket, const Error& error) {
   if (error.code == ErrorCode::closed) return error;
   return {error.code, "cannot back up bucket " + bucket + ": " + error.message};
+}
+
+/// Fails if a restore holds locks, or has taken any after `epoch`.
+Status check_no_restore(const ClusterInfo& now, std::uint64_t epoch) {
+  if (!now.restores.empty()) {
+    const RestoreInfo& restore = now.restores.front();
+    const std::size_t listed = std::min<std::size_t>(restore.buckets.size(), 5);
+    const std::size_t others = restore.buckets.size() - listed;
+    return Error{
+        ErrorCode::exists,
+        fmt::format("restore {0:016x} of bucket {1}{2} is unfinished, so no backup was made. Wait "
+                    "for it; if it was interrupted, repeat it, or abandon it with: ouro api DELETE "
+                    "/v1/backup/restores/{0:016x}",
+                    restore.id, fmt::join(std::span(restore.buckets).first(listed), ", "),
+                    others == 0 ? "" : fmt::format(" and {} more", others))};
+  }
+  if (!now.last_restore || now.last_restore->epoch <= epoch) return {};
+  const std::uint64_t id = now.last_restore->id;
+  return Error{ErrorCode::exists,
+               (id == 0 ? "a restore may have run" : fmt::format("restore {:016x} ran", id)) +
+                   " during the backup, so no backup was made; repeat the command"};
+}
+
+/// Whether a restore may have replaced keys after `time`. A restore by prefix leaves the generation
+/// as it is, and a checkpoint has no epoch.
+bool is_restored_after(const ClusterInfo& now, WallTime time) {
+  constexpr WallTime clock_skew_max = 1'000'000;
+  return now.last_restore && now.last_restore->time + clock_skew_max >= time;
 }
 
 class BackupRun {
@@ -85,6 +114,7 @@ class BackupRun {
     if (!info) return info.error();
     if (is_suspiciously_ahead(*info, repository_.now()))
       return time_is_ahead(*info, repository_.now());
+    if (Status quiet = check_no_restore(*info, info->epoch); !quiet) return quiet;
     began_ = saved_ = environment_.elapsed();
     info_ = *info;
     summary_.started = info->time;
@@ -104,11 +134,8 @@ class BackupRun {
     return {};
   }
 
+  /// Of those without locks: they were abandoned, or ran below feature level 4.
   Status warn_of_restores() {
-    if (!info_.restoring.empty())
-      environment_.notify(fmt::format(
-          "warning: this backup may lack keys, because the restore of bucket {} is unfinished",
-          fmt::join(info_.restoring, ", ")));
     const Result<std::vector<UnfinishedRestore>> restores = unfinished_restores(repository_);
     if (!restores) return is_unusable(restores.error()) ? Status() : restores.error();
     for (const UnfinishedRestore& restore : *restores)
@@ -152,6 +179,11 @@ class BackupRun {
         sequence_of(checkpoint->summary.id) <= previous_sequence_ ||
         (!options_.local && !checkpoint->summary.missed_regions.empty())) {
       environment_.notify("there is no interrupted backup to resume; starting a new one");
+      return {};
+    }
+    if (is_restored_after(info_, checkpoint->summary.started)) {
+      environment_.notify(
+          "a restore may have run since the interrupted backup; starting a new one");
       return {};
     }
     report_.resumed = true;
@@ -237,6 +269,7 @@ class BackupRun {
       if (buckets_.contains(name) && !restarts_.contains(name)) planned.push_back(buckets_[name]);
     const auto read = [this](PageRequest& request) {
       request.local = is_local();
+      if (supports(info_.feature_level, Feature::bucket_replacement)) request.since = info_.epoch;
       return read_patiently([&] { return cluster_.read(request); });
     };
     const PassContext context{repository_,
@@ -373,6 +406,7 @@ class BackupRun {
     if (!info) return info.error();
     if (!info->may_be(info_))
       return Error{ErrorCode::stale_epoch, "the cluster was replaced during the backup"};
+    if (Status quiet = check_no_restore(*info, info_.epoch); !quiet) return quiet;
     Manifest manifest = manifest_so_far();
     manifest.access = *access;
     manifest.era = info->era;

@@ -310,7 +310,7 @@ class RestoreRun {
       } else if (std::ranges::binary_search(planned->occupied, state.info.name)) {
         changed_ = true;
         guard_.note_emptied(state.info.name);
-        status = keys_of(state).remove_keys(guard_.is_locked());
+        status = keys_of(state).remove_keys(guard_.id());
       }
       if (!status) return cannot_restore(state.info.name, status.error());
     }
@@ -399,7 +399,7 @@ class RestoreRun {
     std::uint64_t keys = 0, expired = 0;
     for (RecordIterator each(*records); each.next();) ++keys;
     RecordBatch batch{bucket, journal_.generations[task.bucket], {}, repeated};
-    batch.locked = guard_.is_locked();
+    batch.lock = guard_.id();
     if (holds_counters(source)) batch.restore_id = journal_.restore_id;
     for (const std::string_view part : *batches) {
       if (cancelled) return interruption();
@@ -434,9 +434,7 @@ class RestoreRun {
     const Result<bool> same = matches_progress(complete, *states);
     if (!same) return same.error();
     if (*same) return {};
-    return Error{ErrorCode::stale_epoch,
-                 "another restore or a client changed keys with that prefix during the restore; "
-                 "stop it, and repeat the command with --yes"};
+    return guard_.explain_difference();
   }
 
   Status finish() {

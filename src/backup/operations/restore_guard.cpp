@@ -26,7 +26,9 @@ Status RestoreGuard::lock(const ClusterInfo& info, std::span<const BucketBackup>
   if (!supports(info.feature_level, Feature::bucket_replacement) || buckets.empty()) return {};
   const Result<ClusterInfo> now = with_retries(environment_, [&] { return cluster_.info(); });
   if (!now) return now.error();
-  const std::set<std::string> restoring(now->restoring.begin(), now->restoring.end());
+  std::set<std::string> restoring;
+  for (const RestoreInfo& restore : now->restores)
+    restoring.insert(restore.buckets.begin(), restore.buckets.end());
   std::map<std::string, std::vector<std::string>> by_prefix;
   for (const BucketBackup& bucket : buckets) {
     by_prefix[std::string(stored_prefix(bucket.info, options))].push_back(bucket.info.name);
@@ -53,6 +55,35 @@ Status RestoreGuard::unlock() {
   return unlocked;
 }
 
+// The requests that truncate and configure a bucket name no lock.
+Status RestoreGuard::confirm_lock(const BucketInfo& bucket) {
+  if (id_ == 0) return {};
+  const RecordBatch nothing{
+      .bucket = bucket.name, .generation = bucket.generation, .remove = true, .lock = id_};
+  return retried([&] {
+    const Result<std::uint64_t> written = cluster_.write(nothing);
+    return written ? Status() : written.error();
+  });
+}
+
+bool RestoreGuard::has_lost_locks() const {
+  if (environment_.interrupted()) return false;
+  const Result<ClusterInfo> now = cluster_.info();
+  return now && std::ranges::count(now->restores, id_, &RestoreInfo::id) == 0;
+}
+
+Error RestoreGuard::explain_difference() const {
+  if (id_ == 0 || has_lost_locks())
+    return {ErrorCode::stale_epoch,
+            "keys with that prefix differ from the backup: another restore, a client or a pending "
+            "hint changed them. Stop other writers, wait until ouro hints list shows no hints, and "
+            "repeat the command with --yes"};
+  return {ErrorCode::stale_epoch,
+          "keys with that prefix differ from the backup: earlier writes of them are pending as "
+          "hints, or another restore changed them. Wait until ouro hints list shows no hints, and "
+          "repeat the command with --yes"};
+}
+
 Status RestoreGuard::prepare(const BucketSetup& bucket, const BucketState& target) {
   for (const std::string& warning : bucket.warnings) environment_.notify(warning);
   const Preparation& steps = bucket.steps;
@@ -60,8 +91,8 @@ Status RestoreGuard::prepare(const BucketSetup& bucket, const BucketState& targe
     if (!target.empty) note_emptied(bucket.name);
     return retried([&] { return cluster_.replace(id_, bucket.name, bucket.properties); });
   }
-  Status status;
-  if (steps.drop || steps.truncate)
+  Status status = steps == Preparation() ? Status() : confirm_lock(target.info);
+  if (status && (steps.drop || steps.truncate))
     status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
   if (status && !target.empty) note_emptied(bucket.name);
   if (!status || !steps.configure) return status;
@@ -79,7 +110,7 @@ void RestoreGuard::warn_of_failure() const {
         fmt::format("warning: the earlier keys of bucket {} were deleted, and the restore is "
                     "incomplete; repeat the command with --yes to finish it",
                     fmt::join(emptied_, ", ")));
-  if (id_ == 0) return;
+  if (id_ == 0 || has_lost_locks()) return;
   environment_.notify(
       fmt::format("warning: clients cannot use the selected keys until the command is repeated. To "
                   "unlock them as they are, run: ouro api DELETE /v1/backup/restores/{:016x}",

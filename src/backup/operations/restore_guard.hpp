@@ -26,6 +26,8 @@ class RestoreGuard {
               const RestoreOptions& options);
   /// Whether some keys are, or may be, locked by this run.
   bool is_locked() const { return id_ != 0; }
+  /// For RecordBatch::lock.
+  std::uint64_t id() const { return id_; }
   /// Whether lock() may have taken over keys that an interrupted run has left incomplete.
   bool took_over() const { return took_over_; }
   Status unlock();
@@ -35,12 +37,17 @@ class RestoreGuard {
   /// Records that keys of the bucket may be gone.
   void note_emptied(const std::string& bucket) { emptied_.push_back(bucket); }
 
+  /// The error of a restore by prefix whose keys differ from the backup at its end.
+  Error explain_difference() const;
   /// Tells the user which state a failed run leaves.
   void warn_of_failure() const;
 
  private:
   template <class Attempt>
   Status retried(const Attempt& attempt);
+  Status confirm_lock(const BucketInfo& bucket);
+  /// False also if the cluster cannot be asked.
+  bool has_lost_locks() const;
 
   Cluster& cluster_;
   Environment& environment_;

@@ -87,8 +87,8 @@ Result<bool> RestoreTarget::has_keys() {
   return found;
 }
 
-Status RestoreTarget::remove_keys(bool locked) {
-  return scan([this, locked](std::string_view records) -> Result<bool> {
+Status RestoreTarget::remove_keys(std::uint64_t lock) {
+  return scan([this, lock](std::string_view records) -> Result<bool> {
     std::string keys;
     for (RecordIterator each(records); each.next();)
       append_record(keys, {each.record().key, {RecordValue()}});
@@ -97,7 +97,7 @@ Status RestoreTarget::remove_keys(bool locked) {
     for (const std::string_view part : *batches) {
       RecordBatch batch{bucket_.name, bucket_.generation, part};
       batch.remove = true;
-      batch.locked = locked;
+      batch.lock = lock;
       const Result<std::uint64_t> removed =
           with_retries(repository_.environment(), [&] { return cluster_.write(batch); });
       if (!removed) return removed.error();

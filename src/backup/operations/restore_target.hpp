@@ -38,8 +38,8 @@ class RestoreTarget {
         sees_leased_(sees_leased) {}
 
   Result<bool> has_keys();
-  /// `locked`: as RecordBatch::locked.
-  Status remove_keys(bool locked);
+  /// `lock`: as RecordBatch::lock.
+  Status remove_keys(std::uint64_t lock);
 
   /// Visits the records of each page that has any, until `visit` returns false or an error.
   Status scan(const std::function<Result<bool>(std::string_view)>& visit);

@@ -24,6 +24,7 @@ constexpr Duration region_lag_high = 1min;
 constexpr Duration clock_off = 500ms;
 constexpr double load_high = 1.25, load_low = 0.75;
 constexpr std::size_t broken_links_listed = 10;
+constexpr std::size_t restores_listed = 10;
 
 /// "4 s", "12 min", "3 h", "2 days"
 std::string words(Duration time) {
@@ -67,6 +68,7 @@ class Rules {
       load(node);
     }
     hints();
+    restores();
     backup();
     versions();
     topology();
@@ -355,6 +357,19 @@ class Rules {
           return !node.lost && node.silent_for >= hint_old;
         }))
       found_.back().caused_by = "node_silent";
+  }
+
+  void restores() {
+    std::size_t listed = 0;
+    for (const auto& [id, buckets] : now_.restores) {
+      if (++listed > restores_listed) break;
+      say(Severity::warning, "restore_unfinished",
+          fmt::format("restore {} has locked keys of bucket{} {}: requests for them and backups "
+                      "fail. If it was interrupted, repeat its ouro backup restore command, or "
+                      "abandon it to serve the keys as they are",
+                      id, buckets.size() == 1 ? "" : "s", name_list(buckets)),
+          shell_command({"ouro", "api", "DELETE", "/v1/backup/restores/" + id}));
+    }
   }
 
   // Only information, because the cluster is not degraded: scripts wait for the status "healthy".

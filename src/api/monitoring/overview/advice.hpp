@@ -12,6 +12,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -118,6 +119,7 @@ struct Situation {
   std::optional<LastBackup> last_backup{};
   RegionSituation regions{};
   std::vector<ShardOutage> shard_outages{};
+  std::map<std::string, std::vector<std::string>> restores{};  ///< Locked buckets, by restore.
 };
 
 /// The most urgent first.

@@ -6,6 +6,7 @@
 #include "api/monitoring/overview/advice.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
 #include "api/monitoring/overview/region_overview.hpp"
+#include "api/monitoring/overview/restore_list.hpp"
 #include "api/monitoring/overview/shard_overview.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
@@ -109,6 +110,7 @@ class Overview {
       now_.broken_links.push_back({ends.first, ends.second, via});
     if (const auto& backup = state.last_backup)
       now_.last_backup = LastBackup{backup->destination, backup_age(*backup, parts_.wall)};
+    now_.restores = buckets_by_restore(state);
 
     const std::vector<Advice> advice = advise(now_);
     const Verdict verdict = judge(now_, advice);

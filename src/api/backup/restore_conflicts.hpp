@@ -1,0 +1,35 @@
+// Detects a backup that overlaps a restore, and a restore that has lost its locks. Pure.
+//
+// A finished restore leaves no lock, and one by prefix changes no generation. What remains of it
+// is the entry that cluster::BeginRestore adds to the state's audit trail.
+#pragma once
+
+#include "api/http/problem.hpp"
+#include "cluster/state/state.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::api {
+
+/// No restore has taken locks after this epoch and time.
+struct LastRestore {
+  std::string name;  ///< Empty if the audit trail is too short to tell, and these are upper bounds.
+  Epoch epoch = 0;
+  std::uint64_t time_us = 0;
+};
+/// Nothing if no restore has ever taken locks.
+std::optional<LastRestore> last_restore(const cluster::State& state);
+
+/// restore_conflict if a restore has taken locks after `epoch`.
+std::optional<Problem> problem_with_restore_since(const cluster::State& state, Epoch epoch);
+
+/// Why `restore` may not write the key or, without one, change the bucket. Where locks overlap, the
+/// newest holds the key. restore_conflict, or stale_epoch if this node may only be behind.
+std::optional<Problem> problem_with_restore_lock(const cluster::State& state, std::uint64_t restore,
+                                                 const std::string& bucket,
+                                                 std::optional<std::string_view> key);
+
+}  // namespace ouro::api

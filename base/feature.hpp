@@ -93,6 +93,8 @@ enum class Feature : std::uint8_t {
   identity_v5,
   /// Table files have partitioned indexes and filters.
   partitioned_tables,
+  /// A transaction can read only whether a range holds a key.
+  range_existence,
   /// Arc streams keep their dots out of the arc clock, are filtered and carry the dot log.
   range_streams,
   /// Nodes keep a copy of each JWT issuer's keys on disk.
@@ -139,6 +141,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::founded_tokens:
     case Feature::identity_v5:
     case Feature::partitioned_tables:
+    case Feature::range_existence:
     case Feature::range_streams:
     case Feature::stored_jwt_keys:
     case Feature::write_sessions:

@@ -170,8 +170,7 @@ class LeaderMachine final : public ShardMachine {
 
   void handle(CallHandle call, TxnCall& request) {
     if (auto failure = check_txn(request.txn)) return term_.calls.respond(call, *failure);
-    // RangeDetail::existence has no feature of its own, and came with the same level as this one.
-    const bool reads_existence = supports(term_.host.feature_level(), Feature::write_sessions);
+    const bool reads_existence = supports(term_.host.feature_level(), Feature::range_existence);
     TxnPlan plan = plan_txn(request.txn, term_.layout, reads_existence);
     if (plan.shards[0].shard != term_.shard())
       return refuse(call, FailureCode::invalid_argument, "this shard is not the request's home");

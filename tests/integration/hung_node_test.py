@@ -132,7 +132,7 @@ class EveryCommand(unittest.TestCase):
         def problem_of(words, rest):
             with Stub(hangs=True) as hung, Stub(hangs=False) as live:
                 code, errors = finish(start(*words, "--node", f"{hung.address},{live.address}", *rest, cwd=self.folder))
-            # edit and resolve begin with a batch of reads, and a lease that nobody uses expires.
+            # edit and resolve begin with a batch of reads, and an unused lease expires.
             may_post = words[0] in ("edit", "resolve", "lock")
             wrote = not may_post and any(method != "GET" for method, _ in hung.requests)
             served = any(path != "/livez" for _, path in live.requests)

@@ -59,7 +59,9 @@ class Reload(unittest.TestCase):
         self.assertEqual((self.setting("drain_seconds"), self.setting("loops")), ("1", "2"))
         self.write()
         self.process.send_signal(signal.SIGHUP)
-        cluster.wait_until(lambda: self.node.put("k", b"v").status == 201, 10, "it may be written to again")
+        # Settings take effect one after another; the log line follows the last.
+        cluster.wait_until(lambda: self.log().count("configuration reloaded") == 2, 10, "the log tells it")
+        self.assertEqual(self.node.put("k", b"v").status, 201)
         self.assertEqual(self.node.ask("GET", "/", headers={"Host": "db.example"}).status, 421)
 
     def test_the_command_says_what_changed(self):

@@ -228,9 +228,10 @@ class StrongPhaseRun {
   /// Writes the keys in turn, each until it succeeds.
   Task<Duration> longest_write(std::vector<std::string> keys, const bool& goes_on) {
     Duration longest{};
-    for (std::size_t turn = 0; goes_on; ++turn) {
+    std::size_t turn = 0;
+    while (goes_on) {
       const Duration began = transport_.elapsed();
-      Request put = request("PUT", "kv", "/" + keys[turn % keys.size()], "x");
+      Request put = request("PUT", "kv", "/" + keys[turn++ % keys.size()], "x");
       put.timeout = 2s;  // a node that stops does not respond
       co_await retry(std::move(put), 1min);
       longest = std::max(longest, transport_.elapsed() - began);

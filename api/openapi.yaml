@@ -632,10 +632,10 @@ paths:
                         buckets: { type: array, items: { type: string }, description: In which it has locked keys. }
                   last_restore:
                     type: object
-                    description: No restore has locked keys after this epoch and time. Absent if none ever has.
-                    required: [epoch, time_us]
+                    description: The last restore that locked keys, and when. Absent if none ever has.
+                    required: [id, epoch, time_us]
                     properties:
-                      id: { type: string, description: "Absent if the cluster's history has no restore but is full; epoch and time_us are then upper bounds." }
+                      id: { type: string }
                       epoch: { type: integer }
                       time_us: { type: integer }
                   regions:

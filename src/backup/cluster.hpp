@@ -27,9 +27,9 @@ struct RestoreInfo {
   std::vector<std::string> buckets{};
 };
 
-/// No restore has taken locks after this epoch and time.
+/// The last restore that took locks, and when.
 struct LastRestore {
-  std::uint64_t id = 0;  ///< 0: the cluster no longer knows, and these are upper bounds.
+  std::uint64_t id = 0;
   std::uint64_t epoch = 0;
   WallTime time = 0;
 };

@@ -47,6 +47,19 @@ TEST_CASE("a restore takes over the locks that it covers, and ends only its own"
   CHECK(state.restore_locks.empty());
 }
 
+TEST_CASE("the most recent restores are remembered after they end") {
+  State state = founded_at(4, 3);
+  Epoch last = 0;
+  for (std::uint64_t restore = 1; restore <= StateLimits::restores + 1; ++restore) {
+    last = done(state, BeginRestore{restore, "", {"b"}}).epoch;
+    done(state, EndRestore{restore});
+  }
+  const State decoded = *decode_state(encode_state(state));
+  REQUIRE(decoded.restores.size() == StateLimits::restores);
+  CHECK(decoded.restores.front().restore == 2);
+  CHECK(decoded.restores.back().epoch == last);
+}
+
 TEST_CASE("restore locks are bounded, and need feature level 4") {
   State state = founded_at(4, 3);
   CHECK(!check_level(command(BeginRestore{1, "", {"b"}}), 3));

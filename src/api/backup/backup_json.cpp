@@ -1,7 +1,6 @@
 #include "api/backup/backup_json.hpp"
 
 #include "api/admin/bucket_json.hpp"
-#include "api/backup/restore_conflicts.hpp"
 #include "api/http/json_parts.hpp"
 #include "api/http/json_reader.hpp"
 #include "api/http/region_names.hpp"
@@ -58,9 +57,11 @@ std::string backup_info_json(const cluster::State& state, const cluster::View& v
     }
   for (const auto& [id, buckets] : buckets_by_restore(state))
     document["restores"].push_back(Json{{"id", id}, {"buckets", buckets}});
-  if (const std::optional<LastRestore> last = last_restore(state)) {
-    document["last_restore"] = Json{{"epoch", last->epoch}, {"time_us", last->time_us}};
-    if (!last->name.empty()) document["last_restore"]["id"] = last->name;
+  if (!state.restores.empty()) {
+    const cluster::RestoreRecord& last = state.restores.back();
+    document["last_restore"] = Json{{"id", cluster::restore_name(last.restore)},
+                                    {"epoch", last.epoch},
+                                    {"time_us", last.wall_us}};
   }
   if (state.last_backup) document["last_backup"] = last_backup_json(*state.last_backup, now);
   return dump_json(document);

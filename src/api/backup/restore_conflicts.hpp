@@ -1,7 +1,7 @@
 // Detects a backup that overlaps a restore, and a restore that has lost its locks. Pure.
 //
 // A finished restore leaves no lock, and one by prefix changes no generation. What remains of it
-// is the entry that cluster::BeginRestore adds to the state's audit trail.
+// is its record in State::restores.
 #pragma once
 
 #include "api/http/problem.hpp"
@@ -13,15 +13,6 @@
 #include <string_view>
 
 namespace ouro::api {
-
-/// No restore has taken locks after this epoch and time.
-struct LastRestore {
-  std::string name;  ///< Empty if the audit trail is too short to tell, and these are upper bounds.
-  Epoch epoch = 0;
-  std::uint64_t time_us = 0;
-};
-/// Nothing if no restore has ever taken locks.
-std::optional<LastRestore> last_restore(const cluster::State& state);
 
 /// restore_conflict if a restore has taken locks after `epoch`.
 std::optional<Problem> problem_with_restore_since(const cluster::State& state, Epoch epoch);

@@ -50,10 +50,10 @@ Status check_no_restore(const ClusterInfo& now, std::uint64_t epoch) {
                     others == 0 ? "" : fmt::format(" and {} more", others))};
   }
   if (!now.last_restore || now.last_restore->epoch <= epoch) return {};
-  const std::uint64_t id = now.last_restore->id;
   return Error{ErrorCode::exists,
-               (id == 0 ? "a restore may have run" : fmt::format("restore {:016x} ran", id)) +
-                   " during the backup, so no backup was made; repeat the command"};
+               fmt::format("restore {:016x} ran during the backup, so no backup was made; repeat "
+                           "the command",
+                           now.last_restore->id)};
 }
 
 /// Whether a restore may have replaced keys after `time`. A restore by prefix leaves the generation

@@ -37,6 +37,8 @@ Result<Applied> carry_out(State& state, const BeginRestore& restore, const Origi
 
   begin(state);
   state.restore_locks = std::move(all);
+  state.restores.push_back({restore.restore, state.epoch, origin.wall_us});
+  if (state.restores.size() > StateLimits::restores) state.restores.pop_front();
   fence_all(state);  // replicas reject the requests of nodes that do not know the locks
   Applied applied = told(state, origin, what);
   applied.change_ended = settle(state);

@@ -38,6 +38,7 @@ struct StateLimits {
   static constexpr std::size_t bucket_names = 100000;  ///< With those of dropped buckets.
   static constexpr std::size_t held = 100;             ///< Buckets that are being configured.
   static constexpr std::size_t audit = 1000;
+  static constexpr std::size_t restores = 256;
   static constexpr std::size_t own_families = 64;  ///< Each costs a clock for every arc.
   static constexpr std::size_t digests =
       (7 + own_families + layouts_max + RegionLimits::regions) * ring::arc_count_max;
@@ -206,6 +207,13 @@ struct BackupRecord {
   bool operator==(const BackupRecord&) const = default;
 };
 
+/// The moment at which a restore took locks.
+struct RestoreRecord {
+  std::uint64_t restore = 0;
+  Epoch epoch = 0;
+  std::uint64_t wall_us = 0;  ///< By the proposer's clock.
+};
+
 struct State {
   std::uint64_t cluster = 0;
   std::uint64_t hash_seed = 0;
@@ -252,6 +260,7 @@ struct State {
   SharedMap<std::vector<RestoreLock>> restore_locks;  ///< By bucket; no entry is empty.
   /// What strong buckets that are being dropped by ReplaceBucket become once they are sealed.
   std::map<std::string, BucketProperties, std::less<>> successors;
+  std::deque<RestoreRecord> restores;  ///< The most recent ones, finished or not. The newest last.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

@@ -39,6 +39,7 @@ void fields(auto& io, BucketChange& v) { io(bucket_name_field(v.name), v.propert
 void fields(auto& io, AuditEntry& v) {
   io(v.epoch, at_most(v.what, StateLimits::what_bytes), v.origin);
 }
+void fields(auto& io, RestoreRecord& v) { io(fixed_width(v.restore), v.epoch, v.wall_us); }
 void fields(auto& io, Closing& v) {
   io(v.sealed, map_of(v.sealing, input_limited), v.closed.at, map_of(v.closed.up_to, input_limited),
      v.closed.arcs, at_most(v.closed.digests, StateLimits::digests));
@@ -117,7 +118,8 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool restoring = !state.restore_locks.empty() || !state.successors.empty();
+  const bool restored = !state.restores.empty();
+  const bool restoring = restored || !state.restore_locks.empty() || !state.successors.empty();
   const bool marked = restoring || state.requires_founding_mark;
   const bool regional =
       marked || !state.regions.empty() || state.next_region != 1 || !state.layouts.empty();
@@ -155,6 +157,7 @@ void fields(auto& io, State& state) {
     io(map_of(state.restore_locks, StateLimits::bucket_names, bucket_name_field,
               at_most(restore_locks_per_bucket_max)),
        map_of(state.successors, StateLimits::bucket_names, bucket_name_field));
+  if (io.trailing(restored)) io(at_most(state.restores, StateLimits::restores));
 }
 
 std::string encode_state(const State& state) {

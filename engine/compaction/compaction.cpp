@@ -8,6 +8,7 @@
 #include "engine/table/merging_iterator.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace ouro::engine {
@@ -60,21 +61,35 @@ std::optional<CompactionPlan> pick_all(const Version& version, TableId table) {
   return plan;
 }
 
+MergeBuffers plan_merge_buffers(const Options& options, std::size_t runs, std::size_t parts_max) {
+  constexpr std::size_t read_ahead_min = 16 << 10;
+  check(parts_max > 0);
+  runs = std::max<std::size_t>(runs, 1);
+  const std::size_t budget = options.memory_bytes / 8;
+  // An output's indexes and filters are written at its end.
+  const std::size_t output = options.table_file_bytes / 32;
+  const std::size_t parts =
+      std::clamp<std::size_t>(budget / (output + runs * read_ahead_min), 1, parts_max);
+  const std::size_t for_inputs = budget / parts - std::min(budget / parts, output);
+  const std::size_t ahead = std::clamp<std::size_t>(
+      std::bit_floor(for_inputs / runs), read_ahead_min, IterateOptions().read_ahead_bytes);
+  return {parts, static_cast<std::uint32_t>(ahead), parts * (output + runs * ahead)};
+}
+
 CompactionJob::CompactionJob(const TableStore& store, std::shared_ptr<const Version> version,
                              CompactionPlan plan, Retention retention, std::size_t parts_max)
     : store_(store),
       version_(std::move(version)),
       plan_(std::move(plan)),
       retention_(std::move(retention)),
-      parts_max_(writes_one_file() ? 1 : parts_max),
       inputs_(level_count) {
-  check(parts_max_ > 0);
-  std::size_t inputs_found = 0;
+  std::size_t inputs_found = 0, runs = 0;
   for (unsigned level = 0; level < level_count; ++level) {
     std::vector<TableFile> others;
     for (const TableFile& file : version_->level(plan_.table, level).files)
       (contains(plan_.inputs, file->meta().number) ? inputs_[level] : others).push_back(file);
     inputs_found += inputs_[level].size();
+    runs += level == 0 ? inputs_[level].size() : std::min<std::size_t>(inputs_[level].size(), 1);
     if (level < plan_.level) continue;
     if (level > 0)
       below_.push_back(std::move(others));
@@ -82,6 +97,7 @@ CompactionJob::CompactionJob(const TableStore& store, std::shared_ptr<const Vers
       for (TableFile& file : others) below_.push_back({std::move(file)});
   }
   check(inputs_found == plan_.inputs.size());
+  buffers_ = plan_merge_buffers(store_.options, runs, writes_one_file() ? 1 : parts_max);
 }
 
 CompactionJob::~CompactionJob() = default;
@@ -104,7 +120,7 @@ Status CompactionJob::prepare() {
       if (!replaced) return replaced.error();
       for (ReplacedPart& part : *replaced) replaced_.push_back(std::move(part));
     }
-  if (entries_expected_ > 0) cut(parts_max_);
+  if (entries_expected_ > 0) cut(buffers_.parts);
   return {};
 }
 
@@ -190,7 +206,7 @@ void CompactionJob::cut(std::size_t parts_max) {
 }
 
 void CompactionJob::begin(Part& part) {
-  const IterateOptions options{ReadMode::blocking, false};
+  const IterateOptions options{ReadMode::blocking, false, buffers_.read_ahead_bytes};
   std::vector<std::unique_ptr<EntryIterator>> sources;
   for (unsigned level = 0; level < level_count; ++level) {
     if (level > 0) {

@@ -25,6 +25,15 @@ std::optional<CompactionPlan> pick(const Version& version, const Options& option
 /// Merges all of a table into its deepest level; nothing if it lies in one level below 0 already.
 std::optional<CompactionPlan> pick_all(const Version& version, TableId table);
 
+/// The memory of a merge.
+struct MergeBuffers {
+  std::size_t parts = 1;               ///< That may be merged at the same time.
+  std::uint32_t read_ahead_bytes = 0;  ///< For each input run of each part.
+  std::size_t bytes = 0;               ///< In all, with the indexes and filters of the outputs.
+};
+/// Fits a merge of `runs` sorted runs into an eighth of Options::memory_bytes, if one part does.
+MergeBuffers plan_merge_buffers(const Options& options, std::size_t runs, std::size_t parts_max);
+
 /// Carries out a plan, a bounded piece at a time. Reads with blocking mode and past the cache. At
 /// most one job works on a table at a time; flushes may add runs to level 0 meanwhile.
 ///
@@ -37,7 +46,7 @@ class CompactionJob {
   static constexpr std::size_t step_bytes = 256 * 1024;
 
   /// `version` must be the one that `plan` was made from; the job keeps it. `parts_max` is at least
-  /// 1; there are fewer parts where little is to be done.
+  /// 1; there are fewer parts where little is to be done, or memory is short.
   CompactionJob(const TableStore& store, std::shared_ptr<const Version> version,
                 CompactionPlan plan, Retention retention, std::size_t parts_max = 1);
   /// Removes the outputs unless the edit was taken.
@@ -64,6 +73,7 @@ class CompactionJob {
   VersionEdit take_edit();
 
   const CompactionPlan& plan() const noexcept { return plan_; }
+  std::size_t memory() const noexcept { return buffers_.bytes; }
   std::uint64_t bytes_read() const noexcept { return bytes_read_; }
   std::uint64_t bytes_written() const;
 
@@ -89,7 +99,7 @@ class CompactionJob {
   std::shared_ptr<const Version> version_;
   CompactionPlan plan_;
   Retention retention_;
-  std::size_t parts_max_;
+  MergeBuffers buffers_;
   std::vector<std::vector<TableFile>> inputs_;  ///< By level: what is rewritten.
   std::vector<std::vector<TableFile>> below_;   ///< Runs outside the inputs that may be older.
   std::vector<FileMeta> moved_;                 ///< Inputs that only change their level.

@@ -72,7 +72,10 @@ void CompactionScheduler::compaction_job(std::size_t lane) {
     std::unique_lock lock(mutex_);
     if (errors_.is_unusable(LogKind::manifest)) {
       // If lanes are still at work on it, the last of them gives it up.
-      if (running_ && running_->busy == 0) running_.reset();
+      if (running_ && running_->busy == 0) {
+        running_.reset();
+        state_.set_merge_memory(0);
+      }
       return;
     }
     if (!running_ && !begin_next_locked()) return;
@@ -109,6 +112,7 @@ void CompactionScheduler::begin_locked(std::shared_ptr<const Version> version,
   running_ = std::make_shared<RunningCompaction>(
       std::make_unique<CompactionJob>(store_, std::move(version), std::move(plan),
                                       state_.retention(), config_.lanes.compaction.size()));
+  state_.set_merge_memory(running_->job->memory());
 }
 
 // Does one piece without the lock. The last thread to leave ends the compaction: installs it if all
@@ -145,6 +149,7 @@ Status CompactionScheduler::step(RunningCompaction::Piece piece,
     running_.reset();
   else if (running->all_finished())
     install_locked();
+  if (!running_) state_.set_merge_memory(0);
   if (!running->failed) return {};
   // Tried again after the next flush, or when a commit is refused; trying at once would only spin.
   resting_.store(true);

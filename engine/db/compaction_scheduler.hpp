@@ -30,7 +30,7 @@ class CompactionScheduler {
  public:
   struct Parts {
     const TableStore& store;
-    const DbState& state;
+    DbState& state;
     ErrorHandler& errors;
     VersionSet& versions;
     const DiskSpace& space;
@@ -89,7 +89,7 @@ class CompactionScheduler {
 
   const DbConfig& config_;
   const TableStore& store_;
-  const DbState& state_;
+  DbState& state_;
   ErrorHandler& errors_;
   VersionSet& versions_;
   const DiskSpace& space_;

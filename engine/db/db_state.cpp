@@ -39,17 +39,22 @@ void DbState::update(UniqueFunction<void(ReadState&)> change) {
   });
 }
 
-// The caches have what memtables and open files leave.
+// The caches have what memtables, open files and the running merge leave.
 void DbState::share_memory(const ReadState& next) {
   std::size_t taken = config_.options.memtable_bytes + pages_->bytes_max() + next.version->memory();
   for (const auto& generation : next.waiting) taken += generation->memtable->bytes();
-  taken += lent_memory_.load();
+  taken += lent_memory_.load() + merge_memory_.load();
   const std::size_t budget = config_.options.memory_bytes;
   cache_.set_budget(std::max(budget / least_cache_share, budget - std::min(budget, taken)));
 }
 
 void DbState::lend_memory(std::size_t bytes) {
   lent_memory_.store(bytes);
+  update([](ReadState&) {});
+}
+
+void DbState::set_merge_memory(std::size_t bytes) {
+  merge_memory_.store(bytes);
   update([](ReadState&) {});
 }
 

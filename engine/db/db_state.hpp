@@ -36,6 +36,8 @@ class DbState {
   std::shared_ptr<Generation> new_generation(std::uint64_t first_log) const;
   /// See Maintenance::lend_memory().
   void lend_memory(std::size_t bytes);
+  /// Takes the buffers of the running merge out of the caches' budget; 0 once it has ended.
+  void set_merge_memory(std::size_t bytes);
 
   // Figures of the last update(), which commits read without touching the state.
   std::size_t waiting_memtables(std::memory_order order = std::memory_order_relaxed) const {
@@ -66,6 +68,7 @@ class DbState {
   const std::shared_ptr<SnapshotList> snapshots_ = std::make_shared<SnapshotList>();
   const std::shared_ptr<PagePool> pages_;  // memtables that readers hold outlive the database
   std::atomic<std::size_t> lent_memory_{0};
+  std::atomic<std::size_t> merge_memory_{0};
   std::atomic<std::uint64_t> next_file_number_{1};
   std::atomic<Sequence> visible_{0};  // written under the write lock
 

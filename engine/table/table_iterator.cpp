@@ -3,14 +3,10 @@
 #include "base/check.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace ouro::engine {
-namespace {
-
-constexpr std::uint64_t read_ahead_bytes = 256 * 1024;
-
-}  // namespace
 
 Status TableIterator::status() const {
   if (failed_) return *failed_;
@@ -88,8 +84,9 @@ Result<std::shared_ptr<const Block>> TableIterator::fetch(std::size_t number) {
   }
   auto block = table_->decode_block({ahead_.get() + (offset - ahead_begin_), size}, offset);
   // The buffer holds only this block. A merge would otherwise keep each input's large value twice.
-  if (size >= read_ahead_bytes) {
+  if (size >= options_.read_ahead_bytes) {
     ahead_.reset();
+    ahead_capacity_ = 0;
     ahead_begin_ = ahead_end_ = 0;
   }
   return block;
@@ -98,11 +95,15 @@ Result<std::shared_ptr<const Block>> TableIterator::fetch(std::size_t number) {
 Status TableIterator::read_ahead(std::uint64_t offset, std::uint64_t size) {
   const std::uint64_t data_end = table_->map_.ranges().offset(table_->map_.count());
   // In proportion to what was read so far, so that a short scan reads little that it does not use.
-  const std::uint64_t ahead = std::min(read_bytes_ / 4, read_ahead_bytes);
+  const std::uint64_t ahead = std::min<std::uint64_t>(read_bytes_ / 4, options_.read_ahead_bytes);
   const std::uint64_t end = std::min(data_end, offset + (ahead < 2 * size ? size : ahead));
   read_bytes_ += end - offset;
   ahead_begin_ = ahead_end_ = 0;
-  ahead_ = std::make_unique_for_overwrite<char[]>(end - offset);
+  if (end - offset > ahead_capacity_) {
+    // Buffers of ever new sizes would fragment the heap.
+    ahead_capacity_ = size >= options_.read_ahead_bytes ? size : std::bit_ceil(end - offset);
+    ahead_ = std::make_unique_for_overwrite<char[]>(ahead_capacity_);
+  }
   const Status read =
       table_->read_blocks(offset, std::span(ahead_.get(), end - offset), options_.mode);
   if (!read) return read;

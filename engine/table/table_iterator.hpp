@@ -45,6 +45,7 @@ class TableIterator final : public EntryIterator {
   std::size_t at_ = 0;                               ///< In block_.
   std::optional<Error> failed_;
   std::unique_ptr<char[]> ahead_;
+  std::uint64_t ahead_capacity_ = 0;
   std::uint64_t ahead_begin_ = 0, ahead_end_ = 0;  ///< What part of the file is in ahead_.
   std::uint64_t read_bytes_ = 0;
 };

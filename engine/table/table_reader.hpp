@@ -34,6 +34,7 @@ struct IterateOptions {
   /// False for work that reads everything once (compaction, verification): reads ahead in large
   /// pieces and leaves the cache to those who come back.
   bool fill_cache = true;
+  std::uint32_t read_ahead_bytes = 256 << 10;  ///< The largest of those pieces.
 };
 
 /// True for the errors that a bad block causes: a failed check or a device error.

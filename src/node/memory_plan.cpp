@@ -6,7 +6,7 @@ namespace ouro::node {
 namespace {
 
 constexpr std::size_t mebibyte = std::size_t{1} << 20;
-/// Code, thread stacks, the metadata database, log and trace queues, and compaction buffers.
+/// Code, thread stacks, the metadata database, and the queues of logs and traces.
 constexpr std::size_t fixed_overhead = 96 * mebibyte;
 /// The response budget is checked before a response is added, so one more may be held.
 constexpr std::size_t largest_response = 16 * mebibyte;

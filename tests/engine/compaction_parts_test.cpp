@@ -93,6 +93,21 @@ TEST_CASE("a compaction in parts makes what one in a piece makes") {
   }
 }
 
+TEST_CASE("a merge takes an eighth of the memory, however many runs and threads it has") {
+  Options options;
+  for (const std::size_t mib : {32, 128, 512, 4096})
+    for (const std::size_t runs : {1, 8, 40})
+      for (const std::size_t threads : {1, 2, 16}) {
+        CAPTURE(mib, runs, threads);
+        options.memory_bytes = mib << 20;
+        const MergeBuffers buffers = plan_merge_buffers(options, runs, threads);
+        CHECK(buffers.bytes <= options.memory_bytes / 8);
+        if (mib == 4096) CHECK((buffers.parts == threads && buffers.read_ahead_bytes == 256 << 10));
+      }
+  options.memory_bytes = 1 << 20;
+  CHECK(plan_merge_buffers(options, 40, 16).parts == 1);
+}
+
 TEST_CASE("threads may do the parts of a compaction at the same time", "[thread]") {
   Tables tables(small());
   SeededRandom random(4);

@@ -133,7 +133,18 @@ Status PosixWritableFile::write(std::span<const std::string_view> parts) {
     size_ += static_cast<std::uint64_t>(written);
     pieces.advance(static_cast<std::size_t>(written));
   }
+  if (allocated_ == 0) start_writeback();
   return {};
+}
+
+// It does not wait: a wait would consume a write error, which sync() must report.
+void PosixWritableFile::start_writeback() {
+  constexpr std::uint64_t step_bytes = std::uint64_t{1} << 20;
+  const std::uint64_t end = size_ - size_ % step_bytes;
+  if (end <= written_back_) return;
+  const std::uint64_t begin = std::exchange(written_back_, end);
+  static_cast<void>(::sync_file_range(file_.get(), static_cast<off_t>(begin),
+                                      static_cast<off_t>(end - begin), SYNC_FILE_RANGE_WRITE));
 }
 
 // Every byte is then written twice, which pays only for a steady run of small syncs.

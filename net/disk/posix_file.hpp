@@ -38,6 +38,9 @@ Result<FileDescriptor> open_file(const std::string& path, int flags);
 /// Where small appends are synced, that room is filled with zeros ahead of them. A sync that
 /// changes neither the length of the file nor its extents writes no metadata, which nearly halves
 /// its time.
+///
+/// A file without such room, such as a table, goes to the disk as it grows. Written all at once by
+/// its final sync, it would delay the syncs of the log for as long as that takes.
 class PosixWritableFile final : public WritableFile {
  public:
   PosixWritableFile(std::string path, FileDescriptor file)
@@ -53,14 +56,16 @@ class PosixWritableFile final : public WritableFile {
  private:
   Status write(std::span<const std::string_view> parts);
   void zero_ahead();
+  void start_writeback();
 
   const std::string path_;
   const FileDescriptor file_;
   std::uint64_t size_ = 0;
-  std::uint64_t allocated_ = 0;  // up to here the file has its blocks
-  std::uint64_t synced_ = 0;     // the size at the last sync
-  std::uint64_t zeroed_ = 0;     // up to here zero_ahead() may have extended the file
-  unsigned small_syncs_ = 0;     // in a row
+  std::uint64_t allocated_ = 0;     // up to here the file has its blocks
+  std::uint64_t synced_ = 0;        // the size at the last sync
+  std::uint64_t written_back_ = 0;  // up to here start_writeback() has handed it to the disk
+  std::uint64_t zeroed_ = 0;        // up to here zero_ahead() may have extended the file
+  unsigned small_syncs_ = 0;        // in a row
   unsigned unsynced_appends_ = 0;
   MappedTail tail_;
 };

@@ -88,6 +88,7 @@ kv_units = {
     'store.cpp',
     'coordinator/batch_path.cpp',
     'coordinator/coordinator_choice.cpp',
+    'coordinator/digest_lookup.cpp',
     'coordinator/pending_write.cpp',
     'coordinator/quorum_read.cpp',
     'coordinator/read_path.cpp',

@@ -16,6 +16,8 @@ namespace {
 /// What a write takes besides its value, on its way to all disks: so many small ones are too many
 /// as well.
 constexpr std::size_t size_of_none = 8192;
+/// The same for one with a lookup, which may need several messages of its own.
+constexpr std::size_t size_of_lookup = 128 << 10;
 
 using WriteResults = Inbox<std::vector<WriteResult>>;
 
@@ -171,7 +173,9 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
         std::visit([](auto& each) { return order_of(std::move(each)); }, write), deadline, false));
     WriteOrder& order = pending.back()->order;
     if (span) order.trace = span.context();
-    bytes += size_of_none + order.value.size();
+    const bool looks_up =
+        !order.terms.idempotency_key.empty() || view->bucket(order.name.bucket).pw != 0;
+    bytes += (looks_up ? size_of_lookup : size_of_none) + order.value.size();
     remote = remote || (view->has_regions() && waits_for_other_region(*view, order, with_.self));
   }
   view.reset();

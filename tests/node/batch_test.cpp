@@ -101,6 +101,37 @@ TEST_CASE("a hundred writes in a batch cost each replica a few commits, not a hu
     for (int i = 0; i < 100; ++i) CHECK(seen.value(node, i) == "second");
 }
 
+json with_keys(json operations, const std::string& key) {
+  for (json& operation : operations) operation["idempotency_key"] = key;
+  return operations;
+}
+
+TEST_CASE("writes with idempotency keys share commits too, and are applied once") {
+  Seen seen;
+  const json first = with_keys(seen.puts(100, "first"), "one");
+  const double before = seen.commits(n1) + seen.commits(n2) + seen.commits(n3);
+  CHECK(all(seen.batch(n1, first), 201));
+  seen.cluster.scheduler().run_for(100ms);
+  CHECK(seen.commits(n1) + seen.commits(n2) + seen.commits(n3) - before < 40);
+  CHECK(all(seen.batch(n2, with_keys(seen.puts(100, "second"), "two")), 204));
+  for (const json& result : seen.batch(n3, first)) CHECK(result["status"] < 300);
+  for (int i = 0; i < 100; ++i) CHECK(seen.value(n1, i) == "second");
+}
+
+TEST_CASE("a lookup finds what its coordinator has missed") {
+  Seen seen(1, no_repair());
+  const json first = with_keys(seen.puts(300, "first"), "one");
+  seen.cluster.kill(n3);
+  seen.cluster.scheduler().run_for(3s);
+  CHECK(all(seen.batch(n1, first), 201));
+  CHECK(all(seen.batch(n1, with_keys(seen.puts(300, "second"), "two")), 204));
+  seen.cluster.start(n3);
+  REQUIRE(seen.cluster.wait(30s, [&] { return seen.cluster.ready(n3); }));
+  for (const json& result : seen.batch(n3, first)) CHECK(result["status"] < 300);
+  seen.cluster.scheduler().run_for(30s);
+  for (int i = 0; i < 300; ++i) CHECK(seen.value(n3, i) == "second");
+}
+
 TEST_CASE("a batch reaches a replica that was away, through hints for each of its writes") {
   Seen seen(2, no_repair());
   seen.cluster.kill(n3);

@@ -12,7 +12,6 @@
 #include "api/http/routes.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/placed.hpp"
-#include "kv/model/targets.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -173,19 +172,8 @@ Task<void> carry_out_in_order(Batch& batch, std::vector<Place> places) {
   for (const Place& place : places) co_await carry_out(batch, *place.item, place.result->response);
 }
 
-/// By the properties of the key's bucket.
-bool is_strict(const Services& services, const kv::KeyName& name) {
-  const std::shared_ptr<const cluster::View> view = services.metadata.view();
-  if (view->bucket(name.bucket).pw == 0) return false;
-  const cluster::Quorums quorums = kv::quorums_of(
-      kv::place(view, name), {cluster::Access::write, {}, {}, {}, view->region_of(services.self)});
-  return quorums.largest().is_strict() && quorums.largest().replicas.size() > 1;
-}
-
-/// The write that an operation stands for. Nothing for one that has terms of its own, or is none,
-/// or is wrong: carry_out() tells that. A write that has an idempotency key, keeps the TTL, is
-/// typed or is strict first reads from other replicas, so the Batcher bounds how many of those run
-/// at once.
+/// The write that an operation stands for. Nothing for one that has terms of its own, keeps the
+/// TTL, is typed, is no write or is wrong: carry_out() does those.
 std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   const bool replaces = item.method == HttpMethod::put || item.method == HttpMethod::del;
   if (item.problem || !replaces || !item.query.empty()) return std::nullopt;
@@ -198,28 +186,44 @@ std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
   auto* const put = std::get_if<kv::Put>(&order->operation);
   auto* const remove = std::get_if<kv::Remove>(&order->operation);
   const kv::WriteTerms& terms = put != nullptr ? put->terms : remove->terms;
-  if (!terms.idempotency_key.empty() || terms.keep_ttl) return std::nullopt;
-  if (!(put != nullptr ? put->context : remove->context) && is_strict(batch.services, item.name))
-    return std::nullopt;
+  if (terms.keep_ttl) return std::nullopt;
   return put != nullptr ? kv::Write(std::move(*put)) : kv::Write(std::move(*remove));
 }
 
-/// Carries out what can go together, and takes it out of `keys`.
-Task<void> write_together(const Call& batch, Keys& keys) {
+/// Writes that are carried out in one call, and their operations.
+struct WriteGroup {
   std::vector<kv::Write> writes;
   std::vector<Keys::iterator> places;
+};
+
+/// One group has the writes that need no lookup. The others are small, because their writes read
+/// from other replicas one by one while a replica is down.
+std::vector<WriteGroup> groups_of(const Call& batch, Keys& keys) {
+  constexpr std::size_t lookups_max = 128;
+  const std::shared_ptr<const cluster::View> view = batch.services.metadata.view();
+  std::vector<WriteGroup> groups(2);
   for (auto at = keys.begin(); at != keys.end(); ++at) {
     if (at->second.size() > 1) continue;
-    std::optional<kv::Write> write = plain_write(batch, *at->second.front().item);
+    const BatchItem& item = *at->second.front().item;
+    std::optional<kv::Write> write = plain_write(batch, item);
     if (!write) continue;
-    writes.push_back(std::move(*write));
-    places.push_back(at);
+    const bool looks_up = has_idempotency_key(item) || view->bucket(item.name.bucket).pw != 0;
+    if (looks_up && groups.back().writes.size() == lookups_max) groups.emplace_back();
+    WriteGroup& group = looks_up ? groups.back() : groups.front();
+    group.writes.push_back(std::move(*write));
+    group.places.push_back(at);
   }
-  if (writes.size() < 2) co_return;
+  std::erase_if(groups, [](const WriteGroup& group) { return group.writes.size() < 2; });
+  return groups;
+}
+
+/// Carries out a group, and takes it out of `keys`.
+Task<void> write_together(const Call& batch, WriteGroup group, Keys& keys) {
+  const std::vector<Keys::iterator>& places = group.places;
   const Instant deadline = batch.request.received + KvTerms().timeout;
   const OperationTimer timer(batch.services);
   kv::ManyWritten outcomes = co_await batch.services.together->write_together(
-      std::move(writes), deadline, batch.asked.trace);
+      std::move(group.writes), deadline, batch.asked.trace);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const Place& place = places[i]->second.front();
     timer.record(operation_of(*place.item), place.item->name, operation_status(outcomes[i]));
@@ -279,7 +283,9 @@ Task<HttpResponse> run_batch(Call call) {
   for (std::size_t i = 0; i < items->size(); ++i)
     keys[{(*items)[i].name.bucket, (*items)[i].name.key}].push_back({&(*items)[i], &results[i]});
   const std::size_t count = keys.size();
-  if (call.services.together != nullptr) co_await write_together(call, keys);
+  std::vector<WriteGroup> groups;
+  if (call.services.together != nullptr) groups = groups_of(call, keys);
+  for (WriteGroup& group : groups) co_await write_together(call, std::move(group), keys);
   Batch batch{call};
   std::vector<Task<void>> operations;
   for (const auto& [name, places] : keys) operations.push_back(carry_out_in_order(batch, places));

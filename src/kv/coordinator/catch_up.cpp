@@ -35,13 +35,13 @@ using Answers = Inbox<Answer>;
 // The object only if it is not what this node has, nor nothing.
 Task<void> ask(Collaborators with, NodeId node, FetchOrder order, std::uint64_t digest_here,
                Instant deadline, std::shared_ptr<Answers> answers) {
-  order.digest_only = true;
   Result<FetchAnswer> answer = co_await fetch_from(with.loop.peers(), node, order, deadline);
-  if (answer && answer->digest != digest_here && !answer->context.empty()) {
+  if (answer && !order.digest_only) answer->digest = digest(*answer->object);
+  if (answer && (answer->digest == digest_here || answer->context.empty())) {
+    answer->object.reset();
+  } else if (answer && order.digest_only) {
     order.digest_only = false;
     answer = co_await fetch_from(with.loop.peers(), node, order, deadline);
-  } else if (answer) {
-    answer->object.reset();
   }
   answers->send({node, order.kept, std::move(answer)});
 }
@@ -133,7 +133,7 @@ Failure not_begun(const WriteDemands& demands) {
 }
 
 Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDemands demands,
-                                     Lookup lookup, Instant deadline) {
+                                     Lookup lookup, Instant deadline, FirstFetch first) {
   const Instant began = with.loop.clock().now();
   const WallTime as_of = with.time();
   const Result<LocalObject> here =
@@ -141,8 +141,12 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
   if (!here && here.error().code == ErrorCode::timeout) co_return not_begun(demands);
   if (!here) co_return local_failure(here.error());
   const auto answers = std::make_shared<Answers>(with.loop.clock());
-  FetchOrder order{
-      placed.view->changed_at(placed.arc.arc), placed.data_key, placed.arc.n, true, false, as_of};
+  FetchOrder order{placed.view->changed_at(placed.arc.arc),
+                   placed.data_key,
+                   placed.arc.n,
+                   first == FirstFetch::digest,
+                   false,
+                   as_of};
   Asked asked = ask_others(with, placed, demands.quorums, std::move(order), digest(here->object),
                            deadline, answers);
   // What only those have that are away cannot be learnt now; two attempts are then shown as one.
@@ -192,10 +196,10 @@ Task<void> tell(Task<Outcome<CaughtUp>> merging, std::shared_ptr<Outcomes> ended
 // What others tell is merged on this node's disk, which may stand still for longer than anybody
 // waits. So that goes on by itself.
 Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, WriteDemands demands,
-                                 Lookup lookup, Instant deadline) {
+                                 Lookup lookup, Instant deadline, FirstFetch first) {
   check(reads_first(lookup) && placed.replicas.contains(with.self));
   const auto ended = std::make_shared<Outcomes>(with.loop.clock());
-  with.nursery.spawn(tell(merge_others(with, placed, demands, lookup, deadline), ended));
+  with.nursery.spawn(tell(merge_others(with, placed, demands, lookup, deadline, first), ended));
   std::optional<Outcome<CaughtUp>> outcome = co_await ended->next(deadline);
   if (!outcome) co_return not_begun(demands);
   co_return std::move(*outcome);

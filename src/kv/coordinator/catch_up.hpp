@@ -13,6 +13,9 @@ struct CaughtUp {
   bool majority = false;  ///< Whether a majority of the replicas responded.
 };
 
+/// What the replicas are asked for first. If one is known to differ, objects save a round trip.
+enum class FirstFetch : std::uint8_t { digest, object };
+
 /// Merges into this node's replica what others hold of the key, until a majority of the replicas,
 /// this one among them, have told; with Lookup::reachable fewer if no more can be reached. With
 /// Lookup::all the others get as long again as that took, and at least 100 ms. Where some cannot be
@@ -21,6 +24,7 @@ struct CaughtUp {
 /// each list of the write's scope.
 /// Failures quorum_not_met, timeout: too few answered; nothing was written by anybody's order.
 Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, WriteDemands demands,
-                                 Lookup lookup, Instant deadline);
+                                 Lookup lookup, Instant deadline,
+                                 FirstFetch first = FirstFetch::digest);
 
 }  // namespace ouro::kv

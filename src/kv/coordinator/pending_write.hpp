@@ -71,6 +71,7 @@ struct PendingWrite {
   Instant deadline;
   Duration slack{};        ///< By how much its group's deadline may be earlier.
   bool from_peer = false;  ///< Forwarded by another node, which chooses the coordinator.
+  bool bundled = false;    ///< Forwarded with others, whose reply waits for it.
   Phase phase = Phase::waiting;
   Instant alarm;  ///< When its waiter must look at it next.
 

@@ -91,10 +91,11 @@ void ReplicaFetcher::on_reply(Call& call, const Result<Message>& reply) {
     }
     FetchResult result{call.node, fetch.order.digest_only,
                        replies ? decode_fetch_reply((*replies)[i]) : replies.error(),
-                       now - fetch.began};
+                       now - fetch.began, fetch.tag};
     if (shows_latency(result.fetched)) {
       call.watched.answered();
-      with_.statistics.latency[Operation::get][Stage::replica].record(result.time);
+      if (purpose_ == Purpose::read)
+        with_.statistics.latency[Operation::get][Stage::replica].record(result.time);
     }
     fetch.inbox->send(std::move(result));
   }

@@ -18,7 +18,8 @@ struct FetchResult {
   NodeId node{};
   bool digest_only = false;
   Result<FetchAnswer> fetched = FetchAnswer{};
-  Duration time{};  ///< From the request to the response.
+  Duration time{};      ///< From the request to the response.
+  std::size_t tag = 0;  ///< That of the fetch.
 };
 
 /// A replica's response to a read repair.
@@ -39,13 +40,16 @@ class ReplicaFetcher {
     Instant deadline;
     std::shared_ptr<ReadInbox> inbox;  ///< Receives exactly one FetchResult.
     Instant began;
+    std::size_t tag = 0;  ///< Tells apart fetches that share an inbox.
   };
+  /// Only reads count in the latency of GETs.
+  enum class Purpose : std::uint8_t { read, lookup };
 
   /// The bounds of a bundle: fetches, and bytes of their responses.
   static constexpr std::size_t bundle_fetches_max = 64, bundle_bytes_max = 256 << 10;
 
-  explicit ReplicaFetcher(Collaborators with)
-      : with_(with), flush_timer_(with.loop.clock().make_timer()) {}
+  explicit ReplicaFetcher(Collaborators with, Purpose purpose = Purpose::read)
+      : with_(with), purpose_(purpose), flush_timer_(with.loop.clock().make_timer()) {}
 
   /// `span` ends when the response arrives. A traced fetch is never bundled.
   void start(NodeId node, Fetch&& fetch, OpenSpan span);
@@ -58,6 +62,7 @@ class ReplicaFetcher {
   void on_reply(Call& call, const Result<Message>& reply);
 
   Collaborators with_;
+  Purpose purpose_;
   std::map<NodeId, std::vector<Fetch>> queued_;  // one entry for each member at most
   std::unique_ptr<Timer> flush_timer_;
   bool flush_scheduled_ = false;

@@ -133,6 +133,7 @@ void ReplicaService::start_writes(std::span<const MessageView> parts, PeerReques
     Result<WriteOrder> order = decode_write(part);
     if (!order) return finish(request, refusal());
     writes.push_back(std::make_shared<writing::PendingWrite>(std::move(*order), deadline, true));
+    writes.back()->bundled = parts.size() > 1;
   }
   OpenSpan span = tracer_.begin(writes.front()->order.trace, "coordinate", SpanKind::server);
   const TraceContext trace = span.context();

@@ -3,7 +3,6 @@
 #include "base/check.hpp"
 #include "base/feature.hpp"
 #include "cluster/state/names.hpp"
-#include "kv/coordinator/catch_up.hpp"
 #include "kv/coordinator/typed_orders.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/hints/stand_ins.hpp"
@@ -23,6 +22,8 @@ namespace {
 constexpr Duration group_slack_max = std::chrono::milliseconds(40);
 /// For a coordinator that was down to read what other replicas have.
 constexpr Duration look_first_timeout = std::chrono::milliseconds(500);
+/// How long the reply to a bundle waits for a write that is being prepared by itself.
+constexpr Duration bundled_prepare_timeout = std::chrono::milliseconds(50);
 
 /// When a write that still has too few replicas is given to stand-ins. A node that is merely busy
 /// responds sooner (kv/flow/door.hpp).
@@ -34,6 +35,14 @@ bool is_removed(const Placed& placed, NodeId self) { return placed.view->node(se
 
 bool is_same_or_later_write(const Dot& dot, const Dot& write) {
   return dot.actor == write.actor && dot.counter >= write.counter;
+}
+
+/// Its coordinator would delay a bundle's reply while it reads from other replicas. From
+/// Feature::write_sessions on, it leaves a write out of the bundle instead.
+bool is_forwarded_singly(const writing::PendingWrite& write) {
+  if (write.order.terms.keep_ttl) return true;
+  return !write.placed.view->supports(Feature::write_sessions) &&
+         (!write.order.terms.idempotency_key.empty() || write.lookup == Lookup::reachable);
 }
 
 /// Those of the node's own region that have not responded.
@@ -71,6 +80,10 @@ WritePipeline::WritePipeline(HintCollaborators with, Tracer& tracer, ArcLoad& lo
     : with_(with),
       tracer_(tracer),
       load_(load),
+      lookups_(with,
+               [this](const WritePtr& write, writing::DigestLookup::Verdict verdict) {
+                 on_verdict(write, verdict);
+               }),
       replicator_(with, tracer,
                   [this](const WritePtr& write, const writing::Answer& answer) {
                     on_answer(write, answer);
@@ -133,7 +146,10 @@ void WritePipeline::on_timer(Request& request) {
 }
 
 void WritePipeline::on_alarm(const WritePtr& write, Instant now) {
-  if (write->phase != writing::Phase::replicating) {
+  if (write->bundled && write->phase == writing::Phase::waiting && !write->tally) {
+    // It has no dot yet, so its origin can send it again, singly.
+    write->finish(writing::left_to_next(too_late(0, write->demands.w, false)));
+  } else if (write->phase != writing::Phase::replicating) {
     write->finish(too_late(0, write->demands.w, true));
   } else if (now >= write->deadline) {
     complete(write);
@@ -154,17 +170,17 @@ void WritePipeline::flush() {
   const bool in_doubt = !local_.empty() && with_.clocks.in_doubt();
   std::vector<WritePtr> unprepared;
   for (WritePtr& write : local_) {
-    const bool ready = !in_doubt && !reads_first(write->lookup) &&
-                       write->placed.replicas.contains(with_.self) && !looks_first(*write);
-    if (ready)
+    const bool usual = !in_doubt && write->placed.replicas.contains(with_.self);
+    if (usual && !reads_first(write->lookup) && !looks_first(*write))
       queue_commit(std::move(write));
-    else
+    else if (!usual || !reads_first(write->lookup) || !lookups_.add(write))
       unprepared.push_back(std::move(write));
   }
   local_.clear();
   // Once the node shuts down the groups are dropped, and their writes end by their alarms.
   const Nursery::Ticket work = with_.nursery.ticket();
-  for (WritePtr& write : unprepared) work.spawn(prepare(std::move(write)));
+  for (WritePtr& write : unprepared) work.spawn(prepare(std::move(write), FirstFetch::digest));
+  lookups_.flush(work);
   for (writing::Group& group : commits_.take())
     if (work) commit(std::move(group), work);
   for (writing::Group& group : forwards_.take())
@@ -273,11 +289,10 @@ bool WritePipeline::route(const WritePtr& write) {
   check(*coordinator == with_.self || !(write->from_peer || write->repeats));  // forwarded once
   if (*coordinator == with_.self)
     local_.push_back(write);
-  else if (write->order.terms.idempotency_key.empty() && !write->order.terms.keep_ttl &&
-           write->lookup != Lookup::reachable)
-    forwards_.add(write, to_integer(*coordinator), writing::size_of(write->order));
-  else  // its coordinator reads from other replicas first, which would delay a bundle's reply
-    forwards_.add(write, to_integer(*coordinator), writing::Grouper::bytes_max);
+  else
+    forwards_.add(
+        write, to_integer(*coordinator),
+        is_forwarded_singly(*write) ? writing::Grouper::bytes_max : writing::size_of(write->order));
   schedule_flush();
   return true;
 }
@@ -373,7 +388,18 @@ bool WritePipeline::looks_first(const writing::PendingWrite& write) const {
   return !write.order.context && !write.repeats && with_.homes.behind(write.placed.arc, reachable);
 }
 
-Task<void> WritePipeline::prepare(WritePtr write) {
+void WritePipeline::on_verdict(const WritePtr& write, writing::DigestLookup::Verdict verdict) {
+  using Verdict = writing::DigestLookup::Verdict;
+  if (verdict != Verdict::agreed)
+    return with_.nursery.spawn(
+        prepare(write, verdict == Verdict::differs ? FirstFetch::object : FirstFetch::digest));
+  queue_commit(write);
+  schedule_flush();
+}
+
+Task<void> WritePipeline::prepare(WritePtr write, FirstFetch first) {
+  if (write->bundled)
+    write->enter(writing::Phase::waiting, with_.loop.clock().now() + bundled_prepare_timeout);
   const Placed placed = write->placed;
   const Instant deadline = write->deadline;
   if (const Outcome<LocalWrite> valid = writing::local_write(write->order, placed, write->demands);
@@ -391,7 +417,7 @@ Task<void> WritePipeline::prepare(WritePtr write) {
     write->read_too_few = write->lookup != Lookup::votes;
   } else if (reads_first(write->lookup)) {
     Outcome<CaughtUp> found =
-        co_await catch_up(with_, placed, write->demands, write->lookup, deadline);
+        co_await catch_up(with_, placed, write->demands, write->lookup, deadline, first);
     if (!found) co_return reroute(write, found.error());
     write->also_replaces = std::move(found->contexts);
     write->read_too_few = !found->majority;

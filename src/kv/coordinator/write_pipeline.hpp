@@ -1,6 +1,8 @@
 // From a client's write to N replicas.
 #pragma once
 
+#include "kv/coordinator/catch_up.hpp"
+#include "kv/coordinator/digest_lookup.hpp"
 #include "kv/coordinator/pending_write.hpp"
 #include "kv/coordinator/region_replicator.hpp"
 #include "kv/coordinator/replicator.hpp"
@@ -66,7 +68,8 @@ class WritePipeline {
   void on_forwarded(writing::GroupCall& call, const Result<Message>& reply);
 
   bool looks_first(const writing::PendingWrite& write) const;
-  Task<void> prepare(WritePtr write);
+  void on_verdict(const WritePtr& write, writing::DigestLookup::Verdict verdict);
+  Task<void> prepare(WritePtr write, FirstFetch first);
   void queue_commit(WritePtr write);
   void commit(writing::Group group, const Nursery::Ticket& work);
   void on_progress(Commit& commit, std::vector<WriteProgress> reports);
@@ -83,6 +86,7 @@ class WritePipeline {
   std::vector<WritePtr> local_;  // routed to this node, not prepared yet
   writing::Grouper forwards_;    // by coordinator
   writing::Grouper commits_;     // by home loop
+  writing::DigestLookup lookups_;
   writing::Replicator replicator_;
   writing::RegionReplicator regions_;
   std::unique_ptr<Timer> flush_timer_;

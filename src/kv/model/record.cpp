@@ -145,6 +145,7 @@ bool read_receipts(Reader& reader, char version, Object& object) {
     if (!strict.ok() || index < next || index >= object.live.size() || count == 0) return false;
     next = index + 1;
     std::size_t opaque = 0;
+    object.live[index].receipts.reserve(count);
     for (std::uint64_t left = count; left > 0; --left) {
       Receipt receipt;
       receipt.key = reader.fixed<std::uint64_t>();

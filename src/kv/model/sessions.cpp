@@ -1,5 +1,7 @@
 #include "kv/model/sessions.hpp"
 
+#include "base/text.hpp"
+
 #include <charconv>
 
 namespace ouro::kv {
@@ -11,12 +13,12 @@ SessionTag parse_session_key(std::string_view key) {
   if (!key.starts_with(prefix) || key.size() <= birth_at || key[birth_at - 1] != '.') return {};
   const std::string_view session = key.substr(prefix.size(), digits);
   const std::string_view birth = key.substr(birth_at);
-  if (session.find_first_not_of("0123456789abcdef") != session.npos || birth.size() > digits ||
-      birth.front() == '0' || birth.find_first_not_of("0123456789") != birth.npos)
-    return {};
+  if (!is_lower_hex(session) || birth.size() > digits || birth.front() == '0') return {};
   SessionTag tag;
+  if (std::from_chars(birth.data(), key.data() + key.size(), tag.birth).ptr !=
+      key.data() + key.size())
+    return {};
   std::from_chars(session.data(), session.data() + session.size(), tag.session, 16);
-  std::from_chars(birth.data(), birth.data() + birth.size(), tag.birth);
   return tag;
 }
 

@@ -1,0 +1,126 @@
+#include "kv/coordinator/digest_lookup.hpp"
+
+#include "base/check.hpp"
+#include "kv/hints/hint_desk.hpp"
+#include "kv/replica/replica_read.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <span>
+#include <utility>
+
+namespace ouro::kv::writing {
+namespace {
+
+/// After this, the other replicas are asked even if the budget of hedges is spent.
+constexpr Duration lookup_hedge_delay_max = std::chrono::milliseconds(200);
+
+}  // namespace
+
+DigestLookup::DigestLookup(HintCollaborators with, Handler on_verdict)
+    : with_(with),
+      on_verdict_(std::move(on_verdict)),
+      fetcher_(with, ReplicaFetcher::Purpose::lookup) {}
+
+/// The fastest replicas that make a majority with this node. Nothing if the write must hear from
+/// more: all replicas, several regions, or the nodes that stand in for an absent replica.
+std::optional<NodeList> DigestLookup::peers_to_ask(const PendingWrite& write) const {
+  const auto lists = write.demands.quorums.current();
+  if (write.lookup == Lookup::all || lists.size() > 1 || lists.front().spans_regions)
+    return std::nullopt;
+  const std::span<const NodeId> replicas = lists.front().replicas;
+  const auto responds = [this](NodeId node) {
+    return node == with_.self || (with_.loop.peers().reachable(node) && !with_.watch.mute(node));
+  };
+  if (std::ranges::count(replicas, with_.self) == 0 || !std::ranges::all_of(replicas, responds))
+    return std::nullopt;
+  NodeList nodes = order_for_read(
+      replicas, with_.self, [](NodeId) { return true; },
+      [this](NodeId node) { return node == with_.self ? Duration() : with_.watch.expected(node); },
+      [this](NodeId node) { return with_.hints.reader().keeps_for(node); });
+  NodeList peers;
+  for (const NodeId node : nodes)
+    if (node != with_.self && peers.size() + 1 < cluster::majority_of(replicas.size()))
+      peers.push_back(node);
+  return peers;
+}
+
+bool DigestLookup::add(const WritePtr& write) {
+  check(reads_first(write->lookup));
+  const std::optional<NodeList> peers = peers_to_ask(*write);
+  if (!peers) return false;
+  const Placed& placed = write->placed;
+  const WallTime as_of = with_.time();
+  if (!write->order.terms.idempotency_key.empty())
+    write->begun = with_.homes.stamp_at(placed.arc, as_of);
+  const std::optional<LocalObject> here =
+      replica_at_hand(with_, placed.arc, placed.data_key, as_of);
+  if (!here) return false;
+  if (peers->empty()) {
+    on_verdict_(write, Verdict::agreed);
+    return true;
+  }
+  if (next_.entries.empty()) {
+    next_.inbox = std::make_shared<ReadInbox>(with_.loop.clock());
+    next_.began = with_.loop.clock().now();
+  }
+  with_.hedges.read();
+  for (const NodeId peer : *peers) {
+    FetchOrder order{
+        placed.view->changed_at(placed.arc.arc), placed.data_key, placed.arc.n, true, false, as_of};
+    fetcher_.start(
+        peer, {std::move(order), write->deadline, next_.inbox, next_.began, next_.entries.size()},
+        OpenSpan());
+    next_.hedge_delay = std::max(next_.hedge_delay, with_.watch.patience(peer));
+  }
+  next_.entries.push_back({write, digest(here->object), peers->size()});
+  next_.deadline = std::min(next_.deadline, write->deadline);
+  ++next_.open;
+  return true;
+}
+
+void DigestLookup::flush(const Nursery::Ticket& work) {
+  if (!next_.entries.empty()) work.spawn(await_responses(std::exchange(next_, {})));
+}
+
+Task<void> DigestLookup::await_responses(Round round) {
+  const Clock& clock = with_.loop.clock();
+  const Instant latest =
+      round.began + std::min(lookup_hedge_delay_max, (round.deadline - round.began) / 4);
+  Instant until = std::min(round.began + round.hedge_delay, latest);
+  while (round.open > 0) {
+    if (round.inbox->peek() != nullptr) {
+      take(round, std::get<FetchResult>(round.inbox->take()));
+    } else if (clock.now() < until) {
+      co_await round.inbox->wait(until);
+    } else {
+      for (Entry& entry : round.entries)
+        if (entry.write && (until == latest || with_.hedges.take()))
+          decide(round, entry, Verdict::undecided);
+      until = latest;
+    }
+  }
+}
+
+void DigestLookup::take(Round& round, const FetchResult& result) {
+  check(result.tag < round.entries.size());
+  Entry& entry = round.entries[result.tag];
+  if (!entry.write) return;
+  if (!result.fetched) return decide(round, entry, Verdict::undecided);
+  if (result.fetched->digest != entry.digest && !result.fetched->context.empty())
+    return decide(round, entry, Verdict::differs);
+  // Even with equal digests: it may know of a delete that other replicas lack.
+  entry.contexts.add(result.fetched->context);
+  if (--entry.missing > 0) return;
+  entry.write->also_replaces = std::move(entry.contexts);
+  decide(round, entry, Verdict::agreed);
+}
+
+void DigestLookup::decide(Round& round, Entry& entry, Verdict verdict) {
+  check(round.open > 0 && entry.write != nullptr);
+  --round.open;
+  on_verdict_(std::exchange(entry.write, nullptr), verdict);
+}
+
+}  // namespace ouro::kv::writing

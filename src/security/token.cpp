@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 #include <openssl/crypto.h>
 
+#include <algorithm>
+
 namespace ouro::security {
 namespace {
 
@@ -76,7 +78,13 @@ std::string secure_digest(std::string_view bytes) {
 }
 
 bool equal_secrets(std::string_view a, std::string_view b) {
-  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+  if (a.size() != b.size()) return false;
+  // OpenSSL compares exactly 16 bytes as words, and any other size byte by byte.
+  constexpr std::size_t piece = 16;
+  int difference = 0;
+  for (std::size_t at = 0; at < a.size(); at += piece)
+    difference |= CRYPTO_memcmp(a.data() + at, b.data() + at, std::min(piece, a.size() - at));
+  return difference == 0;
 }
 
 }  // namespace ouro::security

@@ -82,17 +82,37 @@ void control_callgrind(const Running& running, const std::string& option) {
     output_of("callgrind_control " + option + " " + std::to_string(process.pid()));
 }
 
+std::vector<std::string> security_flags(Security security, const std::string& directory,
+                                        unsigned node) {
+  const std::string name = "n" + std::to_string(node + 1);
+  std::vector<std::string> flags{"--name", name, "--security-dir",
+                                 directory + "/security/nodes/" + name};
+  if (security < Security::peer_tls) flags.insert(flags.end(), {"--peer-tls", "off"});
+  if (security < Security::token) flags.insert(flags.end(), {"--auth", "off"});
+  if (security < Security::encryption)
+    flags.insert(flags.end(), {"--encryption-key-file", directory + "/plain.key"});
+  if (security == Security::audit) flags.insert(flags.end(), {"--audit-buckets", "*"});
+  return flags;
+}
+
 }  // namespace
 
 std::optional<Running> start_nodes(const Settings& settings, const std::string& directory,
                                    unsigned count, const std::vector<std::string>& through,
-                                   std::uint16_t first) {
+                                   std::uint16_t first, Security security) {
   if (first == 0) first = free_ports(2 * count);
   std::filesystem::create_directories(directory);
   std::string seeds;
   for (unsigned i = 0; i < count; ++i)
     seeds += (i == 0 ? "127.0.0.1:" : ",127.0.0.1:") + std::to_string(first + count + i);
   Running running;
+  if (security != Security::none) {
+    const auto credentials = create_security(settings.ouro, directory, count);
+    if (!credentials) return std::nullopt;
+    running.credentials = *credentials;
+    if (security < Security::token) running.credentials.token.clear();
+    write_plain_key_file(directory);
+  }
   for (unsigned i = 0; i < count; ++i) {
     const std::string place = directory + "/n" + std::to_string(i);
     std::vector<std::string> command = through;
@@ -101,8 +121,11 @@ std::optional<Running> start_nodes(const Settings& settings, const std::string& 
                     std::to_string(first + i), "--peer-port", std::to_string(first + count + i)});
     if (count > 1)
       command.insert(command.end(), {"--bootstrap-expect", std::to_string(count), "--join", seeds});
+    if (security != Security::none)
+      std::ranges::copy(security_flags(security, directory, i), std::back_inserter(command));
     running.processes.emplace_back(command, place + ".log");
     running.nodes.push_back({"127.0.0.1", static_cast<std::uint16_t>(first + i)});
+    running.nodes.back().tls = security != Security::none;
   }
   for (unsigned i = 0; i < count; ++i)
     if (!wait_for_port(running.nodes[i].port, running.processes[i], std::chrono::minutes(2)))
@@ -145,8 +168,10 @@ bool Callgrind::begin(const Running& running) const {
   return true;
 }
 
+void Callgrind::restart(const Running& running) { control_callgrind(running, "--zero"); }
+
 std::optional<Dump> Callgrind::count(const Running& running, const std::function<bool()>& work) {
-  control_callgrind(running, "--zero");
+  restart(running);
   if (!work()) return std::nullopt;
   control_callgrind(running, "--dump");
   const std::string part = "." + std::to_string(++dumps_);

@@ -12,12 +12,15 @@
 
 namespace ouro::bench {
 
+/// The security features of a cluster. Each level includes those before it.
+enum class Security : std::uint8_t { none, client_tls, peer_tls, token, encryption, audit };
+
 /// Starts `count` nodes with one loop each, behind the command `through` unless that is empty. Node
 /// i has its data in `directory`/n<i> and its log in `directory`/n<i>.log. They use the ports from
 /// `first` on; 0 chooses free ones. Nothing if a node does not open its port.
 std::optional<Running> start_nodes(const Settings& settings, const std::string& directory,
                                    unsigned count, const std::vector<std::string>& through,
-                                   std::uint16_t first = 0);
+                                   std::uint16_t first = 0, Security security = Security::none);
 
 /// What each function executed itself, without its callees.
 struct Dump {
@@ -38,6 +41,8 @@ class Callgrind {
   std::vector<std::string> command() const;
   /// Slows the nodes' clocks and turns instrumentation on. Call it once, before count().
   bool begin(const Running& running) const;
+  /// Discards what count() has counted so far.
+  static void restart(const Running& running);
   /// The instructions of all nodes during `work`. Nothing if that returns false or a dump is empty.
   std::optional<Dump> count(const Running& running, const std::function<bool()>& work);
 

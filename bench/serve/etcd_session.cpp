@@ -198,6 +198,7 @@ void EtcdSession::call(std::string_view method, std::string message, std::string
   put_field(block, ":authority", "localhost");
   put_field(block, "content-type", "application/grpc");
   put_field(block, "te", "trailers");
+  if (!form_.token.empty()) put_field(block, "token", form_.token);
   put_frame(out, headers, end_headers, stream_, block);
   body_.assign(1, '\0');
   put_big_endian(body_, static_cast<std::uint32_t>(message.size()), 4);

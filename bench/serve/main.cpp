@@ -7,6 +7,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -43,6 +44,16 @@ void select_security(Settings& settings) {
   if (settings.workloads.empty()) settings.workloads = {"get", "put"};
 }
 
+/// Options that were given take precedence.
+void select_production(const CLI::App& app, Settings& settings) {
+  if (settings.servers.empty()) settings.servers = {"ouro_production_3", "etcd_production_3"};
+  if (settings.workloads.empty()) settings.workloads = {"get", "put"};
+  if (app.count("--keys") == 0) settings.keys = 1'000'000;
+  if (app.count("--seconds") == 0) settings.seconds = 45;
+  settings.read_seconds = std::min(settings.seconds, 10.0);
+  settings.load_once = true;
+}
+
 void add_types_options(CLI::App& app, Settings& settings, bool& types) {
   app.add_flag(
          "--types", types,
@@ -59,16 +70,22 @@ void add_types_options(CLI::App& app, Settings& settings, bool& types) {
 
 int run(int count, char** words) {
   Settings settings;
-  bool guard = false, profile = false, security = false, types = false;
+  bool guard = false, profile = false, security = false, types = false, production = false;
   std::uint16_t beast_port = 0;
   CLI::App app("Ouro's server next to those that this machine has, see bench/README.md.");
   app.add_flag("--quick", settings.quick, "A reduced form, within 50 seconds");
   app.add_flag("--json", settings.json, "One JSON object to stdout, all else to stderr");
   app.add_flag("--profile", profile, "Where the time of a GET and of a PUT goes; needs valgrind");
   app.add_flag("--security", security,
-               "GET and PUT on one node: plain, with TLS and a token, and encrypted at rest");
+               "GET and PUT on one node: plain, with TLS and a token, and encrypted at rest. With "
+               "--profile: the instructions that each security feature adds");
   app.add_flag("--strong", settings.strong, "A strong bucket on three nodes, beside etcd")
       ->excludes("--security");
+  app.add_flag("--production", production,
+               "A secured cluster with a million keys and idempotency keys, beside a secured etcd")
+      ->excludes("--quick", "--profile", "--security", "--strong");
+  app.add_flag("--load-once", settings.load_once, "Keep each server running through all rounds")
+      ->excludes("--strong");
   app.add_flag("--guard", guard, "Fail if a request takes too many instructions; needs valgrind");
   add_types_options(app, settings, types);
   app.add_option("--shards", settings.shards, "Of the strong bucket")->check(CLI::Range(1, 64));
@@ -88,7 +105,8 @@ int run(int count, char** words) {
   CLI11_PARSE(app, count, words);
   if (beast_port != 0) return serve_by_beast(beast_port);
   if (settings.quick) make_quick(settings);
-  if (security) select_security(settings);
+  if (security && !profile) select_security(settings);
+  if (production) select_production(app, settings);
   if (settings.ouro.empty())
     settings.ouro = (fs::read_symlink("/proc/self/exe").parent_path() / "../ouro").string();
   if (!fs::exists(settings.ouro)) {
@@ -97,6 +115,7 @@ int run(int count, char** words) {
     return 1;
   }
   const Scratch scratch;
+  if (profile && security) return run_security_profile(settings, scratch.path());
   if (profile) return run_profile(settings, scratch.path());
   if (guard) return run_guard(settings, scratch.path());
   if (types) return run_types(settings, scratch.path());

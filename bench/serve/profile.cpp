@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
+#include <functional>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -36,6 +37,8 @@ struct Profiled {
   double limit = 0;
   unsigned batch = 1;  ///< Writes in a request; each is counted.
   const char* bucket = "bench";
+  bool keyed = false;
+  bool secured = false;  ///< As by `ouro demo --secure`.
 
   std::uint64_t counted() const { return requests * batch; }
 };
@@ -47,20 +50,29 @@ constexpr std::array profiled{
     Profiled{"GET, three nodes", 3, Action::read, 3000, 54'000},
     Profiled{"PUT, three nodes", 3, Action::update, 2000, 155'000},
     Profiled{"One key of a batch, three nodes", 3, Action::update, 24, 128'000, 100},
-    Profiled{"Strong PUT, three nodes", 3, Action::update, 2000, 170'000, 1, "strong"}};
+    Profiled{"Strong PUT, three nodes", 3, Action::update, 2000, 170'000, 1, "strong"},
+    Profiled{"Keyed PUT, three nodes", 3, Action::update, 2000, 210'000, 1, "keyed", true},
+    Profiled{"One key of a keyed batch, three nodes", 3, Action::update, 24, 200'000, 100, "keyed",
+             true},
+    Profiled{"Secured GET, three nodes", 3, Action::read, 3000, 76'000, 1, "bench", false, true}};
 
-bool ask(const Running& running, const Profiled& asked) {
+/// `on_connected` is called before the first request.
+bool ask(const Running& running, const Profiled& asked,
+         const std::function<void()>& on_connected = {}) {
   client::LoadOptions options;
   options.nodes = running.nodes;
+  options.credentials = running.credentials;
   options.connections = asked.batch > 1 ? 6 : 63;
   options.duration = std::chrono::minutes(5);
   client::HttpSessionOptions session;
   session.host = "localhost";
   session.bucket = asked.bucket;
   session.value.assign(value_bytes, ' ');
-  const Form form{.batch = asked.batch};
+  session.token = running.credentials.token;
+  const Form form{.batch = asked.batch, .keyed = asked.keyed};
   std::uint64_t made = 0;
   const auto next = [&]() -> std::optional<client::Operation> {
+    if (made == 0 && on_connected) on_connected();
     if (made == asked.requests) return std::nullopt;
     return client::Operation{asked.action, made++ * asked.batch % keys, scan_length};
   };
@@ -77,9 +89,9 @@ bool ask(const Running& running, const Profiled& asked) {
 }
 
 /// The port is open before the node is ready, and valgrind is slow on the first use of any code.
-bool load_keys(const Running& running, const char* bucket = "bench") {
+bool load_keys(const Running& running, const char* bucket = "bench", bool keyed = false) {
   for (int attempt = 0; attempt < 30; ++attempt) {
-    if (ask(running, {"Loading", 0, Action::insert, keys, 0, 1, bucket})) return true;
+    if (ask(running, {"Loading", 0, Action::insert, keys, 0, 1, bucket, keyed})) return true;
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
   return false;
@@ -104,25 +116,49 @@ void show(const Profiled& asked, const Dump& dump) {
     std::printf("  %7.0f  %s\n", functions[i].first, functions[i].second.substr(0, 140).c_str());
 }
 
-/// Counts what `profiled` lists for so many nodes. Nothing if that fails; else whether all counts
-/// are within their limits.
-std::optional<bool> count_instructions(const Settings& settings, const std::string& directory,
-                                       unsigned nodes, bool guarded_only) {
-  Callgrind callgrind(directory);
-  const auto running = start_nodes(settings, directory, nodes, callgrind.command());
-  if (!running || !load_keys(*running)) return std::nullopt;
-  if (nodes > 1 && !load_strong_keys(settings, *running)) return std::nullopt;
+/// Nodes under callgrind, with their keys, whose counting has begun.
+std::optional<Running> start_counted(const Settings& settings, const std::string& directory,
+                                     const Callgrind& callgrind, unsigned nodes,
+                                     Security security) {
+  auto running = start_nodes(settings, directory, nodes, callgrind.command(), 0, security);
+  if (!running || !load_keys(*running) || !load_keys(*running, "keyed", true)) return std::nullopt;
+  if (nodes > 1 && security == Security::none && !load_strong_keys(settings, *running))
+    return std::nullopt;
   // Until the replicas have compared their clocks, and loading has left no work.
   std::this_thread::sleep_for(std::chrono::seconds(nodes > 1 ? 10 : 2));
-  if (!callgrind.begin(*running)) return std::nullopt;
+  return callgrind.begin(*running) ? std::move(running) : std::nullopt;
+}
+
+std::optional<Dump> count(Callgrind& callgrind, const Running& running, const Profiled& asked) {
+  Profiled warm_up = asked;
+  warm_up.requests /= 10;
+  if (!ask(running, warm_up)) return std::nullopt;
+  // Without the handshakes.
+  return callgrind.count(running,
+                         [&] { return ask(running, asked, [&] { Callgrind::restart(running); }); });
+}
+
+/// Counts what `profiled` lists for such a cluster. Nothing if that fails; else whether all counts
+/// are within their limits.
+std::optional<bool> count_instructions(const Settings& settings, const std::string& directory,
+                                       unsigned nodes, bool secured, bool guarded_only) {
+  const auto is_wanted = [&](const Profiled& asked) {
+    const auto is_named = [&](const std::string& start) {
+      return std::string_view(asked.name).starts_with(start);
+    };
+    return asked.nodes == nodes && asked.secured == secured &&
+           (!guarded_only || asked.limit != 0) &&
+           (settings.workloads.empty() || std::ranges::any_of(settings.workloads, is_named));
+  };
+  if (std::ranges::none_of(profiled, is_wanted)) return true;
+  Callgrind callgrind(directory);
+  const auto running = start_counted(settings, directory, callgrind, nodes,
+                                     secured ? Security::encryption : Security::none);
+  if (!running) return std::nullopt;
   bool within = true;
   for (const Profiled& asked : profiled) {
-    if (asked.nodes != nodes || (guarded_only && asked.limit == 0)) continue;
-    Profiled warm_up = asked;
-    warm_up.requests /= 10;
-    if (!ask(*running, warm_up)) return std::nullopt;
-    const std::optional<Dump> dump =
-        callgrind.count(*running, [&] { return ask(*running, asked); });
+    if (!is_wanted(asked)) continue;
+    const std::optional<Dump> dump = count(callgrind, *running, asked);
     if (!dump) return std::nullopt;
     show(asked, *dump);
     if (asked.limit == 0 || dump->total() <= asked.limit * static_cast<double>(asked.counted()))
@@ -135,12 +171,17 @@ std::optional<bool> count_instructions(const Settings& settings, const std::stri
 
 std::optional<bool> count_instructions(const Settings& settings, const std::string& directory,
                                        bool guarded_only) {
-  const std::optional<bool> one = count_instructions(settings, directory + "/1", 1, guarded_only);
-  const std::optional<bool> three =
-      one ? count_instructions(settings, directory + "/3", 3, guarded_only) : std::nullopt;
-  if (one && three) return *one && *three;
-  std::fputs("the nodes cannot be run by valgrind (apt install valgrind)\n", stderr);
-  return std::nullopt;
+  bool all_within = true;
+  for (const auto& [nodes, secured] : {std::pair{1U, false}, {3U, false}, {3U, true}}) {
+    const std::string place = directory + "/" + std::to_string(nodes) + (secured ? "s" : "");
+    const auto within = count_instructions(settings, place, nodes, secured, guarded_only);
+    if (!within) {
+      std::fputs("the nodes cannot be run by valgrind (apt install valgrind)\n", stderr);
+      return std::nullopt;
+    }
+    all_within = all_within && *within;
+  }
+  return all_within;
 }
 
 bool count_system_calls(const Settings& settings, const std::string& directory) {
@@ -177,6 +218,32 @@ bool count_system_calls(const Settings& settings, const std::string& directory) 
 
 int run_guard(const Settings& settings, const std::string& directory) {
   return count_instructions(settings, directory, true).value_or(false) ? 0 : 1;
+}
+
+int run_security_profile(const Settings& settings, const std::string& directory) {
+  constexpr std::array levels{std::pair{Security::none, "no security"},
+                              std::pair{Security::client_tls, "with TLS for clients"},
+                              std::pair{Security::peer_tls, "and mutual TLS between nodes"},
+                              std::pair{Security::token, "and a token"},
+                              std::pair{Security::encryption, "and encryption at rest"},
+                              std::pair{Security::audit, "and an audit of data access"}};
+  for (const auto& [security, title] : levels) {
+    const std::string place = directory + "/" + std::to_string(static_cast<int>(security));
+    Callgrind callgrind(place);
+    const auto running = start_counted(settings, place, callgrind, 3, security);
+    const std::string get = std::string("GET, ") + title, put = std::string("Keyed PUT, ") + title;
+    for (const Profiled& asked :
+         {Profiled{get.c_str(), 3, Action::read, 3000},
+          Profiled{put.c_str(), 3, Action::update, 2000, 0, 1, "keyed", true}}) {
+      const std::optional<Dump> dump = running ? count(callgrind, *running, asked) : std::nullopt;
+      if (!dump) {
+        std::fprintf(stderr, "%s could not be counted\n", asked.name);
+        return 1;
+      }
+      show(asked, *dump);
+    }
+  }
+  return 0;
 }
 
 int run_profile(const Settings& settings, const std::string& directory) {

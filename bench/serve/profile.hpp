@@ -15,4 +15,8 @@ int run_profile(const Settings& settings, const std::string& directory);
 /// Counts the instructions and allocations of GET and PUT. Returns 1 if one exceeds its limit.
 int run_guard(const Settings& settings, const std::string& directory);
 
+/// Prints the instructions of a GET and a keyed PUT on three nodes, as one security feature after
+/// the other is turned on. Returns the exit code.
+int run_security_profile(const Settings& settings, const std::string& directory);
+
 }  // namespace ouro::bench

@@ -27,8 +27,8 @@ std::string machine() {
 nlohmann::ordered_json ratios_of(const std::map<std::string, Figures>& by_server) {
   nlohmann::ordered_json ratios = nlohmann::ordered_json::object();
   for (const auto& [peer, figures] : by_server) {
-    const bool three = peer.ends_with("_3");
-    const std::string own = three ? "ouro_3" : "ouro";
+    std::string own = peer.ends_with("_3") ? "ouro_3" : "ouro";
+    if (peer.ends_with("_production_3") && !peer.starts_with("ouro")) own = "ouro_production_3";
     const auto ours = by_server.find(own);
     if (peer == own || ours == by_server.end()) continue;
     if (peer.starts_with("ouro"))

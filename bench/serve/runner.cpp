@@ -72,8 +72,8 @@ class Trial {
     return true;
   }
 
-  /// Waits until background work such as compaction has ended, and with `warm` reads every key, so
-  /// that a workload does not pay for the one before it.
+  /// Waits until background work such as compaction has ended, and with `warm` reads every key for
+  /// up to 20 seconds, so that a workload does not pay for the one before it.
   void settle(bool warm) const {
     constexpr double interval = 0.25, idle_share = 0.15;
     const int intervals_max = settings_.quick ? 2 : 240;
@@ -83,7 +83,7 @@ class Trial {
       if (cpu() - before < idle_share * interval) break;
     }
     if (warm && server_.writes && server_.large_keys == 0)
-      run(load_options(0, 300), {}, each_key(client::Action::read, 0, keys_, 1));
+      run(load_options(0, 20), {}, each_key(client::Action::read, 0, keys_, 1));
   }
 
   /// `rate`: of an open loop, or 0.
@@ -92,8 +92,11 @@ class Trial {
     const auto next = [&]() -> std::optional<client::Operation> { return workload.next(); };
     // Where one operation is many there must be time for more than one of each client.
     const bool many = (asked.batch > 1 && asked.pattern == Pattern::plain) || asked.mix.scan > 0;
-    const double time = settings_.seconds * (many ? 2 : 1);
-    client::LoadOptions options = load_options(time / 5, time);
+    const bool is_short = asked.mix.read == 100 && settings_.read_seconds > 0;
+    const double time = (is_short ? settings_.read_seconds : settings_.seconds) * (many ? 2 : 1);
+    constexpr double warm_up_max = 3;
+    const double warm_up = std::min(time / 5, warm_up_max);
+    client::LoadOptions options = load_options(warm_up, time);
     options.rate = rate;
     if (asked.connections != 0) options.connections = asked.connections;
     const Form form{.batch = asked.batch, .pattern = asked.pattern};
@@ -101,7 +104,7 @@ class Trial {
     const auto result = run(options, form, next);
     if (!result) return std::nullopt;
     // What warming up took is in the difference, so it is taken out by its share of the time.
-    constexpr double counted = 5.0 / 6;
+    const double counted = time / (time + warm_up);
     Figures figures = figures_of(*result, (cpu() - before) * counted);
     for (const Process& process : running_.processes)
       figures["peak_mib"] = std::max(figures["peak_mib"], peak_mib_of(process.pid()));
@@ -140,6 +143,7 @@ class Trial {
     client::LoadOptions options;
     options.nodes = running_.nodes;
     options.credentials = running_.credentials;
+    options.alpn = running_.alpn;
     options.connections = settings_.connections;
     options.warm_up = seconds(warm_up);
     options.duration = seconds(duration);
@@ -186,21 +190,27 @@ Figures medians(const std::vector<Figures>& rounds) {
   return all;
 }
 
-/// By workload. What fails is reported on stderr and left out.
-std::map<std::string, Figures> run_server(const Settings& settings, const Server& server,
-                                          const std::string& place, unsigned round) {
-  std::map<std::string, Figures> found;
-  const std::optional<Running> running = server.start(place);
+/// Starts a server and writes its keys. A failure is reported on stderr.
+std::optional<Running> start_loaded(const Settings& settings, const Server& server,
+                                    const std::string& place) {
+  std::filesystem::create_directories(place);
+  std::optional<Running> running = server.start(place);
   if (!running) {
     std::fprintf(stderr, "%s did not come up\n%s", server.name.c_str(),
                  output_of("tail -n 5 '" + place + "/log'").c_str());
-    return found;
-  }
-  const Trial trial(settings, server, *running);
-  if (server.writes && !trial.load()) {
+  } else if (server.writes && !Trial(settings, server, *running).load()) {
     std::fprintf(stderr, "%s: the keys could not be loaded\n", server.name.c_str());
-    return found;
+    running.reset();
   }
+  return running;
+}
+
+/// By workload. What fails is reported on stderr and left out.
+std::map<std::string, Figures> run_server(const Settings& settings, const Server& server,
+                                          const Running& running, const std::string& place,
+                                          unsigned round) {
+  std::map<std::string, Figures> found;
+  const Trial trial(settings, server, running);
   for (const Asked& asked : workloads(settings)) {
     if (!suits(server, asked) || !wanted(settings.workloads, asked.name)) continue;
     const bool of_latency = asked.half_of != nullptr || asked.connections == 1;
@@ -211,13 +221,15 @@ std::map<std::string, Figures> run_server(const Settings& settings, const Server
     }
     const double rate = asked.half_of != nullptr ? found.at(asked.half_of).at("ops_per_s") / 2 : 0;
     // The workloads of latency follow one of the same kind.
-    trial.settle(asked.mix.read > 0 && !of_latency);
+    trial.settle(asked.mix.read > 0 && !of_latency && (round == 1 || !settings.load_once));
     const auto figures = trial.measure(asked, round, rate);
     if (!figures) continue;
-    std::fprintf(stderr, "round %u, %s, %s: %.0f/s\n", round, asked.name, server.name.c_str(),
-                 figures->at("ops_per_s"));
+    std::fprintf(stderr, "round %u, %s, %s: %.0f/s, %.0f us of CPU each, p99.9 %.1f ms\n", round,
+                 asked.name, server.name.c_str(), figures->at("ops_per_s"), figures->at("cpu_us"),
+                 figures->at("p999_us") / 1000);
     found[asked.name] = *figures;
   }
+  if (settings.load_once) trial.settle(false);  // before the next server is measured
   if (!settings.strong || !wanted(settings.workloads, failover)) return found;
   if (const auto figures = trial.fail_over(place))
     found[failover] = *figures;
@@ -260,15 +272,20 @@ const std::vector<Asked>& workloads(const Settings& settings) {
 Results run_all(const Settings& settings, const std::vector<Server>& servers,
                 const std::string& directory) {
   std::map<std::string, std::map<std::string, std::vector<Figures>>> found;
+  std::map<std::string, std::optional<Running>> started;
   for (unsigned round = 1; round <= settings.rounds; ++round) {
     for (const Server& server : servers) {
       if (!wanted(settings.servers, server.name)) continue;
-      const bool optional = server.is_variant || (settings.quick && server.large_keys != 0);
-      if (optional && settings.servers.empty()) continue;
+      const bool slow = server.large_keys != 0 || server.is_production;
+      if ((server.is_variant || (settings.quick && slow)) && settings.servers.empty()) continue;
       const std::string place = directory + "/" + server.name;
-      std::filesystem::create_directories(place);
-      for (auto& [workload, figures] : run_server(settings, server, place, round))
-        found[workload][server.name].push_back(std::move(figures));
+      std::optional<Running>& running = started[server.name];
+      if (round == 1 || !settings.load_once) running = start_loaded(settings, server, place);
+      if (running)
+        for (auto& [workload, figures] : run_server(settings, server, *running, place, round))
+          found[workload][server.name].push_back(std::move(figures));
+      if (settings.load_once) continue;
+      running.reset();
       std::filesystem::remove_all(place);
     }
   }

@@ -17,6 +17,7 @@ struct Settings {
   std::size_t connections = 64;
   unsigned rounds = 3;
   double seconds = 10;                 ///< Of one measurement, after a fifth of it to warm up.
+  double read_seconds = 0;             ///< If not 0, of a measurement that only reads.
   std::vector<std::string> servers;    ///< Empty: all.
   std::vector<std::string> workloads;  ///< Empty: all.
   std::string ouro;                    ///< The program; empty: the one built beside this.
@@ -26,6 +27,8 @@ struct Settings {
   std::uint64_t members = 1'000'000;  ///< Of the large set of --types.
   unsigned restarts = 100;
   unsigned restart_burst = 20;  ///< Restarts between two waits for the boots to be closed.
+  /// Each server is loaded once and keeps running, so that compaction continues across rounds.
+  bool load_once = false;
   bool json = false;
   bool quick = false;  ///< The latency workloads and the large data set run only if they are named.
   bool strong = false;  ///< The workloads of strong buckets, and a leader's failure.
@@ -58,7 +61,8 @@ using Figures = std::map<std::string, double>;
 using Results = std::map<std::string, std::map<std::string, Figures>>;
 
 /// Each round starts every server with an empty directory below `directory`, loads the keys and
-/// runs the workloads, one server after the other. What fails is told on stderr and left out.
+/// runs the workloads, one server after the other; but see Settings::load_once. What fails is told
+/// on stderr and left out.
 Results run_all(const Settings& settings, const std::vector<Server>& servers,
                 const std::string& directory);
 

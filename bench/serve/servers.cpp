@@ -70,45 +70,103 @@ std::string await_admin_token(const std::string& directory) {
   return {};
 }
 
-// A key file that says "plain" switches off the encryption at rest of a secure demo.
-std::optional<Running> start_tls(const std::string& program, const std::string& directory) {
-  const std::string keys = directory + "/plain.key";
-  std::ofstream(keys) << "plain\n";
-  std::filesystem::permissions(keys, std::filesystem::perms(0600));
-  std::optional<Running> running =
-      start_demo({"env", "OURO_ENCRYPTION_KEY_FILE=" + keys, program, "demo", "--secure", "--json"},
-                 directory, 1);
+/// `command` is `ouro demo`, perhaps behind `env`.
+std::optional<Running> start_secure(std::vector<std::string> command, const std::string& directory,
+                                    unsigned nodes) {
+  command.insert(command.end(), {"--secure", "--json"});
+  std::optional<Running> running = start_demo(std::move(command), directory, nodes);
   if (!running) return std::nullopt;
-  running->nodes.front().tls = true;
+  for (client::Endpoint& node : running->nodes) node.tls = true;
   running->credentials.ca_file = directory + "/data/security/ca.crt";
   running->credentials.token = await_admin_token(directory);
   if (running->credentials.token.empty()) return std::nullopt;
   return running;
 }
 
-std::optional<Running> start_etcd(const std::string& directory, unsigned nodes) {
+std::optional<Running> start_tls(const std::string& program, const std::string& directory) {
+  const std::string keys = write_plain_key_file(directory);
+  return start_secure({"env", "OURO_ENCRYPTION_KEY_FILE=" + keys, program, "demo"}, directory, 1);
+}
+
+/// With `tls` it uses the certificates of create_security(), for clients and mutually between
+/// peers.
+std::optional<Running> start_etcd(const std::string& directory, unsigned nodes, bool tls = false) {
   const std::uint16_t first = free_ports(2 * nodes);
-  const auto url = [first, nodes](unsigned node, bool peer) {
-    return "http://127.0.0.1:" + std::to_string(first + node + (peer ? nodes : 0));
+  const auto url = [first, nodes, tls](unsigned node, bool peer) {
+    return (tls ? "https://127.0.0.1:" : "http://127.0.0.1:") +
+           std::to_string(first + node + (peer ? nodes : 0));
   };
   std::string cluster;
   for (unsigned i = 0; i < nodes; ++i)
     cluster += (i == 0 ? "" : ",") + peer_name(i) + "=" + url(i, true);
   Running running;
-  for (unsigned i = 0; i < nodes; ++i)
-    running.processes.emplace_back(
-        std::vector<std::string>{
-            "etcd", "--name", peer_name(i), "--data-dir", directory + "/" + peer_name(i),
-            "--listen-client-urls", url(i, false), "--advertise-client-urls", url(i, false),
-            "--listen-peer-urls", url(i, true), "--initial-advertise-peer-urls", url(i, true),
-            "--initial-cluster", cluster, "--log-level", "error", "--quota-backend-bytes",
-            "8589934592"},
-        directory + "/log");
+  for (unsigned i = 0; i < nodes; ++i) {
+    std::vector<std::string> command{"etcd",
+                                     "--name",
+                                     peer_name(i),
+                                     "--data-dir",
+                                     directory + "/" + peer_name(i),
+                                     "--listen-client-urls",
+                                     url(i, false),
+                                     "--advertise-client-urls",
+                                     url(i, false),
+                                     "--listen-peer-urls",
+                                     url(i, true),
+                                     "--initial-advertise-peer-urls",
+                                     url(i, true),
+                                     "--initial-cluster",
+                                     cluster,
+                                     "--log-level",
+                                     "error",
+                                     "--quota-backend-bytes",
+                                     "8589934592"};
+    const std::string files = directory + "/security/nodes/" + peer_name(i);
+    if (tls)
+      command.insert(command.end(),
+                     {"--cert-file", files + "/node.crt", "--key-file", files + "/node.key",
+                      "--peer-cert-file", files + "/node.crt", "--peer-key-file",
+                      files + "/node.key", "--peer-trusted-ca-file", files + "/ca.crt",
+                      "--peer-client-cert-auth", "--auth-token-ttl", "86400"});
+    running.processes.emplace_back(command, directory + "/log");
+  }
   for (unsigned i = 0; i < nodes; ++i) {
     const auto port = static_cast<std::uint16_t>(first + i);
     if (!wait_for_port(port, running.processes[i])) return std::nullopt;
     running.nodes.push_back(at(port));
+    running.nodes.back().tls = tls;
   }
+  return running;
+}
+
+/// Turns authentication on, and returns a token of the user root; empty if that fails. It is of
+/// etcd's default kind, which costs a lookup and no signature.
+std::string enable_etcd_auth(const Running& running) {
+  const auto post = [&running](const std::string& path, const std::string& body) {
+    return output_of("curl -sf --noproxy '*' --max-time 30 --cacert '" +
+                     running.credentials.ca_file + "' -d '" + body + "' " +
+                     running.nodes.front().url() + "/v3/auth/" + path);
+  };
+  const std::string root = R"({"name":"root","password":"benchmark"})";
+  post("user/add", root);
+  post("role/add", R"({"name":"root"})");
+  post("user/grant", R"({"user":"root","role":"root"})");
+  post("enable", "{}");
+  const std::string response = post("authenticate", root);
+  constexpr std::string_view field = R"("token":")";
+  const std::size_t found = response.find(field);
+  if (found == std::string::npos) return {};
+  const std::size_t begin = found + field.size();
+  return response.substr(begin, response.find('"', begin) - begin);
+}
+
+std::optional<Running> start_secure_etcd(const std::string& ouro, const std::string& directory) {
+  const std::optional<client::Credentials> credentials = create_security(ouro, directory, 3);
+  std::optional<Running> running = credentials ? start_etcd(directory, 3, true) : std::nullopt;
+  if (!running) return std::nullopt;
+  running->alpn = "h2";
+  running->credentials.ca_file = credentials->ca_file;
+  running->credentials.token = enable_etcd_auth(*running);
+  if (running->credentials.token.empty()) return std::nullopt;
   return running;
 }
 
@@ -162,6 +220,11 @@ client::SessionMaker make_ouro(const Form& form) {
   return [options, form] { return std::make_unique<OuroSession>(options, form); };
 }
 
+client::SessionMaker make_keyed(Form form) {
+  form.keyed = true;
+  return make_ouro(form);
+}
+
 client::SessionMaker make_file(const Form&) {
   return [] { return std::make_unique<FileSession>(); };
 }
@@ -179,6 +242,20 @@ Server demo_server(const std::string& name, const std::string& version, const st
     return {name, version, "synced on 1 node", "its last write", true, true, start, make_ouro};
   return {name + "_3", version,  "synced on 2 of 3 nodes", "2 of 3 replicas agree", true, true,
           start,       make_ouro};
+}
+
+/// Three nodes as `ouro demo` starts them, with or without --secure.
+Server cluster_server(const std::string& name, const std::string& title, const std::string& program,
+                      bool secure, bool keyed) {
+  Server server = demo_server(name, version_of(program) + ", " + title, program, 3);
+  if (secure)
+    server.start = [program](const std::string& place) {
+      return start_secure({program, "demo"}, place, 3);
+    };
+  if (keyed) server.sessions = make_keyed;
+  server.is_production = secure && keyed;
+  server.is_variant = !server.is_production;
+  return server;
 }
 
 Server large_server(const std::string& program, unsigned memory_mib) {
@@ -249,7 +326,39 @@ Server etcd_cluster(const std::string& version) {
   return server;
 }
 
+Server secure_etcd_cluster(const std::string& version, const std::string& ouro) {
+  Server server = etcd_cluster(version + ", TLS and a token");
+  server.name = "etcd_production_3";
+  server.start = [ouro](const std::string& place) { return start_secure_etcd(ouro, place); };
+  server.is_production = true;
+  return server;
+}
+
 }  // namespace
+
+std::optional<client::Credentials> create_security(const std::string& ouro,
+                                                   const std::string& directory, unsigned nodes) {
+  const std::string security = directory + "/security";
+  const auto run = [&](const std::string& words) {
+    return !output_of("'" + ouro + "' security " + words + " --json --dir '" + security + "'")
+                .empty();
+  };
+  std::filesystem::create_directories(directory);
+  if (!run("init")) return std::nullopt;
+  for (unsigned i = 0; i < nodes; ++i)
+    if (!run("node " + peer_name(i) + " --host 127.0.0.1")) return std::nullopt;
+  client::Credentials credentials;
+  credentials.ca_file = security + "/ca.crt";
+  std::ifstream(security + "/admin.token") >> credentials.token;
+  return credentials;
+}
+
+std::string write_plain_key_file(const std::string& directory) {
+  const std::string path = directory + "/plain.key";
+  std::ofstream(path) << "plain\n";
+  std::filesystem::permissions(path, std::filesystem::perms(0600));
+  return path;
+}
 
 std::vector<Server> strong_servers(const std::string& ouro, unsigned shards) {
   Server own =
@@ -292,11 +401,21 @@ std::vector<Server> servers(const std::string& ouro, const std::string& baseline
                  [ouro](const std::string& place) { return start_encrypted(ouro, place); },
                  make_ouro, true});
   add_nodes(3);
+  all.push_back(cluster_server("ouro_keyed", "idempotency keys", ouro, false, true));
+  all.push_back(cluster_server("ouro_secure", "secured", ouro, true, false));
+  all.push_back(cluster_server("ouro_production", "secured, idempotency keys", ouro, true, true));
+  if (!baseline.empty()) {
+    all.push_back(
+        cluster_server("baseline_keyed", "baseline, idempotency keys", baseline, false, true));
+    all.push_back(cluster_server("baseline_production", "baseline, secured, idempotency keys",
+                                 baseline, true, true));
+  }
   if (const std::string version = first_line(output_of("etcd --version")); !version.empty()) {
     all.push_back({"etcd", version, "synced on 1 node", "linearizable", true, true,
                    [](const std::string& place) { return start_etcd(place, 1); },
                    make_numbered<EtcdSession>});
     all.push_back(etcd_cluster(version));
+    all.push_back(secure_etcd_cluster(version, ouro));
   }
   if (const std::string version = first_line(output_of("redis-server --version")); !version.empty())
     all.push_back({"redis", version.substr(0, version.find(" sha")), "synced on 1 node",

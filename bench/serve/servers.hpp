@@ -21,6 +21,7 @@ struct Running {
   std::vector<Process> processes;
   std::vector<client::Endpoint> nodes;
   client::Credentials credentials;
+  std::string alpn;  ///< As LoadOptions::alpn.
 };
 
 struct Server {
@@ -33,10 +34,12 @@ struct Server {
   /// Starts it with its data in a directory. Nothing: it did not come up, see its log there.
   std::function<std::optional<Running>(const std::string& directory)> start;
   std::function<client::SessionMaker(const Form& form)> sessions;
-  /// One node of Ouro with a security feature or another setting. It runs only if it is named.
+  /// Ouro with a security feature or another setting. It runs only if it is named.
   bool is_variant = false;
   /// If not 0, it holds so many keys instead of the usual number.
   std::uint64_t large_keys = 0;
+  /// Secured, and asked as applications do. --quick runs it only if it is named.
+  bool is_production = false;
   /// Kills a Raft leader with SIGKILL, and returns its index in Running::nodes.
   std::function<std::optional<std::size_t>(const Running& running, const std::string& directory)>
       kill_leader = {};
@@ -49,6 +52,13 @@ std::vector<Server> servers(const std::string& ouro, const std::string& baseline
 
 /// Three nodes of Ouro with a strong bucket, and of etcd if this machine has it.
 std::vector<Server> strong_servers(const std::string& ouro, unsigned shards);
+
+/// Creates a CA in `directory`/security, with a node's files for 127.0.0.1 in nodes/n1 and so on.
+/// Returns what an administrator connects with; nothing if `ouro` fails.
+std::optional<client::Credentials> create_security(const std::string& ouro,
+                                                   const std::string& directory, unsigned nodes);
+/// Writes a master key file that turns encryption at rest off, and returns its path.
+std::string write_plain_key_file(const std::string& directory);
 
 /// Serves a fixed value of 1 KiB by a bare Beast server until it is ended: the limit of the stack.
 int serve_by_beast(std::uint16_t port);

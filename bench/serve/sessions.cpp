@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <atomic>
 #include <charconv>
+#include <chrono>
+#include <random>
 
 namespace ouro::bench {
 namespace {
@@ -15,6 +17,16 @@ using client::Operation;
 
 bool writes(const Operation& operation) {
   return operation.action == Action::update || operation.action == Action::insert;
+}
+
+/// The last Ouro-Time that was received. This process's clock would be wrong under a SlowClock.
+thread_local std::uint64_t cluster_time = 0;
+
+void observe_time(std::string_view response) {
+  constexpr std::string_view field = "\r\nOuro-Time: ";
+  const std::string_view head = response.substr(0, response.find("\r\n\r\n"));
+  if (const std::size_t at = head.find(field); at != head.npos)
+    std::from_chars(head.data() + at + field.size(), head.data() + head.size(), cluster_time);
 }
 
 std::string make_noise() {
@@ -33,11 +45,24 @@ std::string_view next_value() {
   return std::string_view(noise).substr(calls++ * value_bytes % noise.size(), value_bytes);
 }
 
+std::string OuroSession::next_idempotency_key() {
+  static thread_local std::mt19937_64 ids(std::random_device{}());
+  if (cluster_time == 0)
+    cluster_time = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                              std::chrono::microseconds(1));
+  const sdk::Session session = sessions_.acquire(cluster_time, ids());
+  sessions_.release(session);  // a connection has one request at a time
+  return sdk::WriteAttempts(session).key();
+}
+
 void OuroSession::ask(const Operation& operation, std::string& out) {
   if (!writes(operation)) return http_.ask(operation, out);
+  const std::string once = form_.keyed ? next_idempotency_key() : "";
   if (form_.batch == 1) {
+    const std::size_t begin = out.size();
     http_.ask(operation, out);  // which ends with a placeholder for the value
     out.replace(out.size() - value_bytes, value_bytes, next_value());
+    if (form_.keyed) out.insert(out.find("\r\n", begin), "\r\nIdempotency-Key: " + once);
     return;
   }
   std::string body = "{\"ops\":[";
@@ -45,7 +70,9 @@ void OuroSession::ask(const Operation& operation, std::string& out) {
     body += i == 0 ? "" : ",";
     body += R"({"op":"put","bucket":")" + options_.bucket + R"(","key":")" +
             load_key(operation.key + i) + R"(","value":")";
-    body.append(next_value()).append("\"}");
+    body.append(next_value());
+    if (form_.keyed) body.append(R"(","idempotency_key":")").append(once);
+    body.append("\"}");
   }
   body += "]}";
   out += "POST /v1/batch HTTP/1.1\r\nHost: " + options_.host +
@@ -56,6 +83,7 @@ void OuroSession::ask(const Operation& operation, std::string& out) {
 
 client::Session::Taken OuroSession::take(std::string_view in, std::string& out) {
   Taken taken = http_.take(in, out);
+  if (form_.keyed && taken.answered) observe_time(in.substr(0, taken.bytes));
   if (form_.batch == 1 || !taken.answered) return taken;
   // A batch has status 200 even if some of its operations failed.
   constexpr std::string_view status = R"("status":)";

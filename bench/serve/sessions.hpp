@@ -3,6 +3,7 @@
 
 #include "client/load/http_session.hpp"
 #include "client/load/session.hpp"
+#include "client/sdk/write_session.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -36,6 +37,7 @@ struct Form {
   unsigned batch = 1;      ///< Keys that one update writes at once, from its own on.
   std::string token = {};  ///< For a server that requires one.
   Pattern pattern = Pattern::plain;
+  bool keyed = false;  ///< Ouro's writes have idempotency keys, as the client libraries send them.
 };
 
 /// Ouro's writes, singly or by POST /v1/batch; other operations as HttpSession.
@@ -47,9 +49,12 @@ class OuroSession final : public client::Session {
   Taken take(std::string_view in, std::string& out) override;
 
  private:
+  std::string next_idempotency_key();
+
   client::HttpSession http_;
   client::HttpSessionOptions options_;
   Form form_;
+  sdk::SessionPool sessions_;
 };
 
 /// The patterns other than plain, on Ouro's strong bucket "bench".

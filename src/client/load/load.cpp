@@ -327,7 +327,7 @@ Result<LoadResult> run_load(const LoadOptions& options, const SessionMaker& make
                  "a load test requires at least one node and one connection"};
   Result<TlsClientContext> tls = TlsClientContext();
   if (std::ranges::any_of(options.nodes, &Endpoint::tls))
-    tls = make_tls_client_context(options.credentials);
+    tls = make_tls_client_context(options.credentials, options.alpn);
   if (!tls) return tls.error();
   return Load(options, make_session, next, *tls).run();
 }

@@ -31,6 +31,7 @@ struct LoadOptions {
   std::function<void(const struct LoadResult&)> progress;
   /// For nodes with TLS. A token is sent by the sessions, not taken from here.
   Credentials credentials{};
+  std::string alpn{};  ///< The application protocol that TLS offers; may be empty.
 };
 
 struct LoadResult {

@@ -7,6 +7,7 @@
 #include <openssl/x509v3.h>
 
 #include <array>
+#include <vector>
 
 namespace ouro::client {
 namespace {
@@ -24,7 +25,8 @@ Error unusable_file(const std::string& what, const std::string& path) {
 
 }  // namespace
 
-Result<TlsClientContext> make_tls_client_context(const Credentials& credentials) {
+Result<TlsClientContext> make_tls_client_context(const Credentials& credentials,
+                                                 std::string_view alpn) {
   TlsClientContext context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
   SSL_CTX* const raw = context.get();
   check(raw != nullptr);
@@ -32,6 +34,11 @@ Result<TlsClientContext> make_tls_client_context(const Credentials& credentials)
   SSL_CTX_set_verify(raw, SSL_VERIFY_PEER, nullptr);
   SSL_CTX_set_default_passwd_cb(raw, [](char*, int, int, void*) { return 0; });  // never prompt
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(raw), X509_V_FLAG_PARTIAL_CHAIN);
+  if (!alpn.empty()) {
+    std::vector<unsigned char> list{static_cast<unsigned char>(alpn.size())};
+    list.insert(list.end(), alpn.begin(), alpn.end());
+    check(SSL_CTX_set_alpn_protos(raw, list.data(), static_cast<unsigned>(list.size())) == 0);
+  }
   const int trusts = credentials.ca_file.empty()
                          ? SSL_CTX_set_default_verify_paths(raw)
                          : SSL_CTX_load_verify_file(raw, credentials.ca_file.c_str());

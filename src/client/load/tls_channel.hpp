@@ -16,8 +16,10 @@ namespace ouro::client {
 /// Trusted CAs and the client certificate, shared by all channels.
 using TlsClientContext = std::shared_ptr<ssl_ctx_st>;
 
-/// Error invalid_argument names the file that cannot be used.
-Result<TlsClientContext> make_tls_client_context(const Credentials& credentials);
+/// `alpn` is the one application protocol to offer, or empty. Error invalid_argument names the file
+/// that cannot be used.
+Result<TlsClientContext> make_tls_client_context(const Credentials& credentials,
+                                                 std::string_view alpn = {});
 
 /// One TLS connection as a filter between plaintext and the bytes of a socket. It verifies the
 /// server's certificate and name. For one thread.

@@ -2,11 +2,13 @@
 """The workloads and checkers of tests/consistency on real nodes that are killed and stopped.
 
 OURO_STRONG_SECONDS (default 20) is how long the faults last, and OURO_STRONG_SEED chooses them."""
+import concurrent.futures
 import os
 import random
 import select
 import signal
 import subprocess
+import time
 
 import cluster
 from cluster import ClusterTest
@@ -35,6 +37,36 @@ class Consistency(ClusterTest):
             has_output(campaign, seconds)
         finally:
             os.kill(pid, signal.SIGCONT)
+
+    def test_a_resumed_coordinator_does_not_apply_a_write_that_was_retried_elsewhere(self):
+        origin, paused = self.cluster.nodes[:2]
+        self.assertLess(origin.ask("PUT", "/v1/buckets/resumed", '{"type":"document"}').status, 300)
+        keys = [key for key in map(str, range(40))
+                if origin.ask("GET", f"/v1/ring/locate/resumed/{key}").json()["primary"] == paused.name][:6]
+        for key in keys:
+            self.assertEqual(origin.put(key, '{"v":0}', bucket="resumed", query="?w=3").status, 201)
+
+        def write(key):
+            node = origin.clone()
+            self.addCleanup(node.disconnect)
+            statuses = [node.put(key, '{"v":1}', bucket="resumed", Idempotency_Key="one").status for _ in range(2)]
+            return [*statuses, node.put(key, '{"v":2}', bucket="resumed", Idempotency_Key="two").status]
+
+        # The first attempts wait in its socket. The other nodes close their connections meanwhile.
+        pid = self.cluster.pid(paused.name)
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            with concurrent.futures.ThreadPoolExecutor(len(keys)) as pool:
+                outcomes = list(pool.map(write, keys))
+            time.sleep(0.7)
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        time.sleep(2)
+        acknowledged = [key for key, statuses in zip(keys, outcomes) if statuses[1:] == [204, 204]]
+        self.assertTrue(acknowledged, outcomes)
+        for key in acknowledged:
+            cluster.wait_until(lambda key=key: origin.get(key, bucket="resumed", query="?r=3").status == 200, 30, key)
+            self.assertEqual(origin.get(key, bucket="resumed", query="?r=3").json(), {"v": 2})
 
     def test_histories_have_no_anomaly_under_kill_and_stop(self):
         ports = [str(node.port) for node in self.cluster.nodes]

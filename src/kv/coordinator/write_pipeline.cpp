@@ -179,7 +179,8 @@ void WritePipeline::flush() {
   local_.clear();
   // Once the node shuts down the groups are dropped, and their writes end by their alarms.
   const Nursery::Ticket work = with_.nursery.ticket();
-  for (WritePtr& write : unprepared) work.spawn(prepare(std::move(write), FirstFetch::digest));
+  for (const WritePtr& write : unprepared)
+    work.spawn(prepare(write, write->lookup, FirstFetch::digest));
   lookups_.flush(work);
   for (writing::Group& group : commits_.take())
     if (work) commit(std::move(group), work);
@@ -229,6 +230,7 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   }
   write->typed = nullptr;
   write->read_too_few = false;
+  if (!write->repeats) write->also_replaces = {};
   if (placed.bucket->type != cluster::BucketType::value || order.update != Update::replace) {
     Outcome<std::shared_ptr<const TypedWrite>> typed = typed_write_of(order, *placed.bucket);
     if (!typed) return write->finish(typed.error());
@@ -390,14 +392,17 @@ bool WritePipeline::looks_first(const writing::PendingWrite& write) const {
 
 void WritePipeline::on_verdict(const WritePtr& write, writing::DigestLookup::Verdict verdict) {
   using Verdict = writing::DigestLookup::Verdict;
-  if (verdict != Verdict::agreed)
-    return with_.nursery.spawn(
-        prepare(write, verdict == Verdict::differs ? FirstFetch::object : FirstFetch::digest));
-  queue_commit(write);
-  schedule_flush();
+  if (verdict == Verdict::agreed) {
+    queue_commit(write);
+    return schedule_flush();
+  }
+  // All replicas were reachable a moment ago. If they are not now, this node may have been paused,
+  // and they may have a later attempt.
+  const FirstFetch first = verdict == Verdict::differs ? FirstFetch::object : FirstFetch::digest;
+  with_.nursery.spawn(prepare(write, Lookup::majority, first));
 }
 
-Task<void> WritePipeline::prepare(WritePtr write, FirstFetch first) {
+Task<void> WritePipeline::prepare(WritePtr write, Lookup lookup, FirstFetch first) {
   if (write->bundled)
     write->enter(writing::Phase::waiting, with_.loop.clock().now() + bundled_prepare_timeout);
   const Placed placed = write->placed;
@@ -417,8 +422,11 @@ Task<void> WritePipeline::prepare(WritePtr write, FirstFetch first) {
     write->read_too_few = write->lookup != Lookup::votes;
   } else if (reads_first(write->lookup)) {
     Outcome<CaughtUp> found =
-        co_await catch_up(with_, placed, write->demands, write->lookup, deadline, first);
+        co_await catch_up(with_, placed, write->demands, lookup, deadline, first);
     if (!found) co_return reroute(write, found.error());
+    // Its origin reaches another replica, which may have what this node cannot read.
+    if (!found->majority && write->from_peer && !write->order.last_resort)
+      co_return reroute(write, writing::left_to_next(quorum_not_met(0, write->demands.w, false)));
     write->also_replaces = std::move(found->contexts);
     write->read_too_few = !found->majority;
   } else if (looks_first(*write)) {

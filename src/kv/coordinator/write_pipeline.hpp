@@ -69,7 +69,7 @@ class WritePipeline {
 
   bool looks_first(const writing::PendingWrite& write) const;
   void on_verdict(const WritePtr& write, writing::DigestLookup::Verdict verdict);
-  Task<void> prepare(WritePtr write, FirstFetch first);
+  Task<void> prepare(WritePtr write, Lookup lookup, FirstFetch first);
   void queue_commit(WritePtr write);
   void commit(writing::Group group, const Nursery::Ticket& work);
   void on_progress(Commit& commit, std::vector<WriteProgress> reports);

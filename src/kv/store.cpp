@@ -17,7 +17,7 @@ namespace {
 /// as well.
 constexpr std::size_t size_of_none = 8192;
 /// The same for one with a lookup, which may need several messages of its own.
-constexpr std::size_t size_of_lookup = 128 << 10;
+constexpr std::size_t size_of_lookup = 32 << 10;
 
 using WriteResults = Inbox<std::vector<WriteResult>>;
 

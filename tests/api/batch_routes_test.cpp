@@ -204,13 +204,13 @@ class LiteralTogether final : public kv::Together {
 constexpr std::string_view some_together = R"({"ops":[
   {"op":"put","bucket":"b","key":"one","value":"1"},
   {"op":"put","bucket":"b","key":"twice","value":"1"},
-  {"op":"put","bucket":"b","key":"alone","value":"1","idempotency_key":"i"},
+  {"op":"put","bucket":"b","key":"keyed","value":"1","idempotency_key":"i"},
   {"op":"put","bucket":"b","key":"twice","value":"2"},
   {"op":"put","bucket":"b","key":"terms","value":"1","w":1},
   {"op":"put","bucket":"b","key":"wrong","value":"1","ttl":"x"},
   {"op":"delete","bucket":"b","key":"gone"}]})";
 
-Json ask_together(Bench& bench, LiteralTogether& together) {
+Json ask_together(Bench& bench, LiteralTogether& together, unsigned status = 200) {
   Services services = bench.services();
   services.together = &together;
   Handler handler{std::move(services)};
@@ -221,7 +221,7 @@ Json ask_together(Bench& bench, LiteralTogether& together) {
   request.received = bench.clock.now();
   const auto response = sim::run(bench.scheduler, bench.life, handler.answer(request), 1min);
   REQUIRE(response.has_value());
-  CHECK(response->status == 200);
+  CHECK(response->status == status);
   return Json::parse(response->body.view())["results"];
 }
 
@@ -233,22 +233,22 @@ TEST_CASE("plain writes of different keys go together, all else by itself") {
   bench.coordinator.written = kv::Written();
   bench.coordinator.written->etag = "by itself";
   const Json results = ask_together(bench, together);
-  CHECK(together.asked == std::vector<std::string>{"gone", "one"});
+  CHECK(together.asked == std::vector<std::string>{"gone", "keyed", "one"});
   const auto etag = [&](std::size_t at) { return results.at(at).value("etag", ""); };
   CHECK(etag(0) == "of one");
-  for (const std::size_t at : {1u, 2u, 3u, 4u}) CHECK(etag(at) == "by itself");
+  CHECK(etag(2) == "of keyed");
+  for (const std::size_t at : {1u, 3u, 4u}) CHECK(etag(at) == "by itself");
   CHECK(results[5]["code"] == "bad_ttl");
   CHECK(results[6]["status"] == 404);
 }
 
-TEST_CASE("where the rest of a batch is refused what was carried out is told all the same") {
+TEST_CASE("a batch that cannot begin carries out none of its writes") {
   Bench bench;
   LiteralTogether together;
   bench.batcher.refusal.emplace();
   bench.batcher.refusal->code = kv::FailureCode::overloaded;
-  const Json results = ask_together(bench, together);
-  CHECK(results[0]["status"] == 201);
-  for (const std::size_t at : {1u, 2u, 3u, 4u}) CHECK(results[at]["code"] == "overloaded");
+  ask_together(bench, together, 503);
+  CHECK(together.asked.empty());
 }
 
 }  // namespace batch_routes_test

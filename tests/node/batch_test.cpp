@@ -118,6 +118,17 @@ TEST_CASE("writes with idempotency keys share commits too, and are applied once"
   for (int i = 0; i < 100; ++i) CHECK(seen.value(n1, i) == "second");
 }
 
+TEST_CASE("writes that wait for a silent coordinator fail no other operation of their batch") {
+  Seen seen;
+  json operations = with_keys(seen.puts(400, "v"), "one");
+  operations.push_back({{"op", "get"}, {"bucket", "b"}, {"key", "absent"}});
+  seen.cluster.machine(n3).pause(1min);
+  const json results = seen.batch(n1, operations);
+  CHECK(std::ranges::count(results, 201, [](const json& each) { return each.value("status", 0); }) >
+        220);
+  CHECK(results.back()["status"] == 404);
+}
+
 TEST_CASE("a lookup finds what its coordinator has missed") {
   Seen seen(1, no_repair());
   const json first = with_keys(seen.puts(300, "first"), "one");

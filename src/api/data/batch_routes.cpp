@@ -193,56 +193,48 @@ std::optional<kv::Write> plain_write(const Call& batch, const BatchItem& item) {
 /// Writes that are carried out in one call, and their operations.
 struct WriteGroup {
   std::vector<kv::Write> writes;
-  std::vector<Keys::iterator> places;
+  std::vector<Place> places;
 };
 
-/// One group has the writes that need no lookup. The others are small, because their writes read
-/// from other replicas one by one while a replica is down.
-std::vector<WriteGroup> groups_of(const Call& batch, Keys& keys) {
-  constexpr std::size_t lookups_max = 128;
-  const std::shared_ptr<const cluster::View> view = batch.services.metadata.view();
-  std::vector<WriteGroup> groups(2);
+/// Takes the writes that can go together out of `keys`, unless there is only one.
+WriteGroup take_group(const Call& batch, Keys& keys) {
+  WriteGroup group;
+  std::vector<Keys::iterator> taken;
   for (auto at = keys.begin(); at != keys.end(); ++at) {
     if (at->second.size() > 1) continue;
-    const BatchItem& item = *at->second.front().item;
-    std::optional<kv::Write> write = plain_write(batch, item);
+    std::optional<kv::Write> write = plain_write(batch, *at->second.front().item);
     if (!write) continue;
-    const bool looks_up = has_idempotency_key(item) || view->bucket(item.name.bucket).pw != 0;
-    if (looks_up && groups.back().writes.size() == lookups_max) groups.emplace_back();
-    WriteGroup& group = looks_up ? groups.back() : groups.front();
     group.writes.push_back(std::move(*write));
-    group.places.push_back(at);
+    group.places.push_back(at->second.front());
+    taken.push_back(at);
   }
-  std::erase_if(groups, [](const WriteGroup& group) { return group.writes.size() < 2; });
-  return groups;
+  if (taken.size() < 2) return {};
+  for (const Keys::iterator& at : taken) keys.erase(at);
+  return group;
 }
 
-/// Carries out a group, and takes it out of `keys`.
-Task<void> write_together(const Call& batch, WriteGroup group, Keys& keys) {
-  const std::vector<Keys::iterator>& places = group.places;
+Task<void> write_together(const Call& batch, WriteGroup group) {
   const Instant deadline = batch.request.received + KvTerms().timeout;
   const OperationTimer timer(batch.services);
   kv::ManyWritten outcomes = co_await batch.services.together->write_together(
       std::move(group.writes), deadline, batch.asked.trace);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
-    const Place& place = places[i]->second.front();
+    const Place& place = group.places[i];
     timer.record(operation_of(*place.item), place.item->name, operation_status(outcomes[i]));
     if (outcomes[i] && (outcomes[i]->existed || place.item->method != HttpMethod::del))
       place.result->written = std::move(*outcomes[i]);
     else
       place.result->response = response_of(outcomes[i], asked_of(batch, *place.item));
-    keys.erase(places[i]);
   }
 }
 
-/// None of them was begun. (Others were carried out, which the client must hear.)
-void refuse(const Call& batch, const Keys& keys, const Problem& problem) {
-  for (const auto& [name, places] : keys)
-    for (const Place& place : places) {
-      place.result->response = problem_response(problem, asked_of(batch, *place.item));
-      if (batch.services.recorder != nullptr)
-        batch.services.recorder->count(operation_of(*place.item), operation_status(problem));
-    }
+/// None of the operations was begun.
+HttpResponse refuse(const Call& batch, const std::vector<BatchItem>& items,
+                    const Problem& problem) {
+  if (batch.services.recorder != nullptr)
+    for (const BatchItem& item : items)
+      batch.services.recorder->count(operation_of(item), operation_status(problem));
+  return problem_response(problem, batch.asked);
 }
 
 /// Gives each write that has no idempotency key one made of the batch's and its index.
@@ -282,17 +274,14 @@ Task<HttpResponse> run_batch(Call call) {
   Keys keys;
   for (std::size_t i = 0; i < items->size(); ++i)
     keys[{(*items)[i].name.bucket, (*items)[i].name.key}].push_back({&(*items)[i], &results[i]});
-  const std::size_t count = keys.size();
-  std::vector<WriteGroup> groups;
-  if (call.services.together != nullptr) groups = groups_of(call, keys);
-  for (WriteGroup& group : groups) co_await write_together(call, std::move(group), keys);
   Batch batch{call};
   std::vector<Task<void>> operations;
+  if (call.services.together != nullptr)
+    if (WriteGroup group = take_group(call, keys); !group.writes.empty())
+      operations.push_back(write_together(call, std::move(group)));
   for (const auto& [name, places] : keys) operations.push_back(carry_out_in_order(batch, places));
   const kv::Outcome<void> done = co_await call.services.batcher.run(std::move(operations));
-  if (!done) refuse(call, keys, problem_of(done.error()));
-  if (!done && keys.size() == count)
-    co_return problem_response(problem_of(done.error()), call.asked);
+  if (!done) co_return refuse(call, *items, problem_of(done.error()));
   HttpResponse response = json_response(call.asked, results_json(results));
   response.body =
       call.unsent.count(std::move(response.body));  // some of it may have changed things

@@ -28,6 +28,13 @@ class TokenFile(ClientCluster):
             return error.code
         return "ok"
 
+    def test_absolute_paths_need_no_working_directory(self):
+        self.file.write_text(self.token)
+        self.addCleanup(os.chdir, os.getcwd())
+        with tempfile.TemporaryDirectory() as gone:
+            os.chdir(gone)
+        self.assertEqual(self.try_write(self.bucket(self.file)), "ok")
+
     def test_it_is_followed_when_a_link_to_its_folder_is_swapped(self):
         for name, token in (("old", self.reader_token), ("new", self.token + "\n")):
             (self.folder / name).mkdir()

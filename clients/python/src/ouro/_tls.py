@@ -15,7 +15,7 @@ class TlsSource:
                  key_file: Path | None = None) -> None:
         """Raises OSError if a file is unusable."""
         # Their symbolic links stay unresolved.
-        self._paths = [os.path.join(os.getcwd(), file) if file else None for file in (ca_file, cert_file, key_file)]
+        self._paths = [str(pathlib.Path(file).absolute()) if file else None for file in (ca_file, cert_file, key_file)]
         self._loaded: tuple[list[bytes], ssl.SSLContext] | None = None
         self._unusable = False
         if self.has_files:

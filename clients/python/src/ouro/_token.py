@@ -1,5 +1,6 @@
 """The bearer token of a client: a fixed one, or the current content of a file."""
 import os
+import pathlib
 import re
 import stat
 
@@ -28,7 +29,7 @@ class TokenSource:
     def __init__(self, token: str, file: str | os.PathLike[str] | None) -> None:
         if token and file:
             raise ValueError("token and token_file exclude each other")
-        self._path = os.path.join(os.getcwd(), file) if file else ""  # its symbolic links stay unresolved
+        self._path = str(pathlib.Path(file).absolute()) if file else ""  # its symbolic links stay unresolved
         self._latest = self._accepted = _read(self._path) if file else token.strip()
         self._unusable = False
 

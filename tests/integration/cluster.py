@@ -257,14 +257,14 @@ class Process:
         return code
 
 
-def commit_staged(node):
+def commit_staged(node, seconds=60):
     """Commits what is staged, through a node, and waits for its end."""
     def ask(*arguments):
         done = run_ouro("cluster", *arguments, "--node", f"{node.host}:{node.port}")
         assert done.returncode == 0, (arguments, done.stdout, done.stderr)
         return done.stdout
     ask("commit", "--yes", "--plan", json.loads(ask("plan", "--json"))["hash"])
-    wait_until(lambda: json.loads(ask("status", "--json"))["change"] is None, 60, "the change ends")
+    wait_until(lambda: json.loads(ask("status", "--json"))["change"] is None, seconds, "the change ends")
 
 
 class Cluster:

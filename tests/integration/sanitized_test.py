@@ -44,7 +44,7 @@ class Load:
         self.node.ask("PATCH", "/v1/kv/groups/g", f'{{"add":["{key}"],"remove":["x"]}}')
         self.node.put(key, key, bucket="ordered")
         self.node.delete(key, bucket="ordered")
-        self.node.ask("GET", "/v1/watch/values?timeout=100" if key.endswith("0") else "/metrics")
+        self.node.ask("GET", "/v1/watch/values?feed=longpoll&since=now&timeout=100" if key.endswith("0") else "/metrics")
 
 
 class WholeNodes(unittest.TestCase):
@@ -60,7 +60,7 @@ class WholeNodes(unittest.TestCase):
     def shut_down(self):
         codes = [process.stop() for process in self.processes]
         self.assertEqual("".join(path.read_text()[:20_000] for path in self.directory.glob("report*")), "")
-        self.assertEqual(set(codes) - {0, None}, set(), [process.text() for process in self.processes])
+        self.assertEqual(set(codes) - {0, None}, set(), [each.text() for each in self.processes if each.log.exists()])
 
     def configure(self, bucket, properties):
         node = self.processes[0].node
@@ -70,16 +70,23 @@ class WholeNodes(unittest.TestCase):
     def join(self, processes):
         for process in processes:
             process.start("--join", self.processes[0].peer)
-        commit_staged(self.processes[0].node)
+        commit_staged(self.processes[0].node, SECONDS)
 
     def test_nodes_serve_and_change_without_a_report(self):
         first, second, third, fourth = self.processes
+        # Few arcs, because each step of each arc is slow under a sanitizer.
+        ring = self.directory / "ring.toml"
+        ring.write_text(f'self = "n1"\n[cluster]\nid = "a1"\narcs = 16\n[[node]]\nid = 1\nname = "n1"\n'
+                        f'host = "127.0.0.1"\nhttp_port = {first.node.port}\npeer_port = {first.node.port + 1}\n')
+        first.arguments = ["serve", "--config", ring, "--data-dir", first.directory, "--loops", "2"]
         first.start()
         self.join([second, third])
         for bucket, properties in BUCKETS.items():
             self.configure(bucket, properties)
         stop = threading.Event()
         loads = [Load(process.node, stop) for process in (first, second, third)]
+        for load in loads:
+            self.addCleanup(load.node.disconnect)
 
         def await_progress():
             before = [len(load.acknowledged) for load in loads]

@@ -30,6 +30,10 @@ class WatchWorkload final : public Workload {
     return watcher.cursor.empty() ? begin(watcher, client % 4 == 1) : poll(watcher);
   }
 
+  /// A write whose outcome is unknown may still arrive when the network heals. The final snapshot
+  /// must come after it, because the watchers will see it.
+  Task<void> settle() override { co_await client_.transport().delay(2s); }
+
   Task<void> verify() override {
     if (client_.recovered()) {
       const RestResponse stale = co_await client_.send_until_answered(poll_request(first_cursor_));

@@ -49,9 +49,8 @@ void select_production(const CLI::App& app, Settings& settings) {
   if (settings.servers.empty()) settings.servers = {"ouro_production_3", "etcd_production_3"};
   if (settings.workloads.empty()) settings.workloads = {"get", "put"};
   if (app.count("--keys") == 0) settings.keys = 1'000'000;
-  if (app.count("--seconds") == 0) settings.seconds = 45;
+  if (app.count("--seconds") == 0) settings.seconds = 90;
   settings.read_seconds = std::min(settings.seconds, 10.0);
-  settings.load_once = true;
 }
 
 void add_types_options(CLI::App& app, Settings& settings, bool& types) {

@@ -64,14 +64,14 @@ std::string to_tables(const Settings& settings, const std::vector<Server>& serve
     if (found == results.end()) continue;
     text += "\n### " + std::string(asked.title) + "\n\n" + asked.what +
             ".\n\n| server | writes | reads | requests/s | p50 us | p99 us | p99.9 us | CPU us | "
-            "failed | peak MiB |\n|---|---|---|---|---|---|---|---|---|---|\n";
+            "failed | peak MiB | compacted MiB |\n|---|---|---|---|---|---|---|---|---|---|---|\n";
     for (const Server& server : servers) {
       const auto figures = found->second.find(server.name);
       if (figures == found->second.end()) continue;
       text += "| " + server.version + (server.name.ends_with("_3") ? ", three nodes" : "") + " | " +
               server.durability + " | " + server.consistency;
-      for (const char* const name :
-           {"ops_per_s", "p50_us", "p99_us", "p999_us", "cpu_us", "failed", "peak_mib"})
+      for (const char* const name : {"ops_per_s", "p50_us", "p99_us", "p999_us", "cpu_us", "failed",
+                                     "peak_mib", "compacted_mib"})
         text += " | " + cell(figures->second.at(name));
       text += " |\n";
     }

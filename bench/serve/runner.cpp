@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <optional>
 #include <thread>
@@ -100,12 +101,14 @@ class Trial {
     options.rate = rate;
     if (asked.connections != 0) options.connections = asked.connections;
     const Form form{.batch = asked.batch, .pattern = asked.pattern};
+    const double compacted_before = compacted_mib();
     const double before = cpu();
     const auto result = run(options, form, next);
     if (!result) return std::nullopt;
     // What warming up took is in the difference, so it is taken out by its share of the time.
     const double counted = time / (time + warm_up);
     Figures figures = figures_of(*result, (cpu() - before) * counted);
+    figures["compacted_mib"] = compacted_mib() - compacted_before;
     for (const Process& process : running_.processes)
       figures["peak_mib"] = std::max(figures["peak_mib"], peak_mib_of(process.pid()));
     return figures;
@@ -137,6 +140,20 @@ class Trial {
     double seconds = 0;
     for (const Process& process : running_.processes) seconds += cpu_seconds_of(process.pid());
     return seconds;
+  }
+
+  /// 0 for a peer.
+  double compacted_mib() const {
+    if (!server_.version.starts_with("ouro")) return 0;
+    std::string command = "curl -sf --noproxy '*' --max-time 10";
+    const client::Credentials& credentials = running_.credentials;
+    if (!credentials.token.empty())
+      command += " --cacert '" + credentials.ca_file + "' --oauth2-bearer " + credentials.token;
+    for (const client::Endpoint& node : running_.nodes) command += " " + node.url() + "/metrics";
+    command +=
+        " | awk '/^ouro_storage_compaction_written_bytes_total/ { n += $2 } END { print n / "
+        "1048576 }'";
+    return std::strtod(output_of(command).c_str(), nullptr);
   }
 
   client::LoadOptions load_options(double warm_up, double duration) const {
@@ -221,7 +238,7 @@ std::map<std::string, Figures> run_server(const Settings& settings, const Server
     }
     const double rate = asked.half_of != nullptr ? found.at(asked.half_of).at("ops_per_s") / 2 : 0;
     // The workloads of latency follow one of the same kind.
-    trial.settle(asked.mix.read > 0 && !of_latency && (round == 1 || !settings.load_once));
+    trial.settle(asked.mix.read > 0 && !of_latency);
     const auto figures = trial.measure(asked, round, rate);
     if (!figures) continue;
     std::fprintf(stderr, "round %u, %s, %s: %.0f/s, %.0f us of CPU each, p99.9 %.1f ms\n", round,

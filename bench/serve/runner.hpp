@@ -27,7 +27,7 @@ struct Settings {
   std::uint64_t members = 1'000'000;  ///< Of the large set of --types.
   unsigned restarts = 100;
   unsigned restart_burst = 20;  ///< Restarts between two waits for the boots to be closed.
-  /// Each server is loaded once and keeps running, so that compaction continues across rounds.
+  /// Each server is loaded once and keeps running while the others are measured.
   bool load_once = false;
   bool json = false;
   bool quick = false;  ///< The latency workloads and the large data set run only if they are named.
@@ -53,7 +53,8 @@ const std::vector<Asked>& workloads(const Settings& settings);
 inline constexpr const char* failover = "failover";
 
 /// "ops_per_s", "p50_us", "p99_us", "p999_us", "cpu_us" (of all the server's processes, for each
-/// operation), "failed", "peak_mib" (of its largest process, so far). Batches count as one
+/// operation), "failed", "peak_mib" (of its largest process, so far), "compacted_mib" (that Ouro's
+/// merges wrote on all nodes). Batches count as one
 /// operation.
 using Figures = std::map<std::string, double>;
 

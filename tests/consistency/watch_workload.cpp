@@ -6,6 +6,7 @@
 #include "tests/consistency/rest_client.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <set>
 
 namespace ouro::consistency {
@@ -32,7 +33,7 @@ class WatchWorkload final : public Workload {
 
   /// A write whose outcome is unknown may still arrive when the network heals. The final snapshot
   /// must come after it, because the watchers will see it.
-  Task<void> settle() override { co_await client_.transport().delay(2s); }
+  Task<void> settle() override { co_await client_.transport().delay(std::chrono::seconds(2)); }
 
   Task<void> verify() override {
     if (client_.recovered()) {

@@ -44,7 +44,8 @@ class Load:
         self.node.ask("PATCH", "/v1/kv/groups/g", f'{{"add":["{key}"],"remove":["x"]}}')
         self.node.put(key, key, bucket="ordered")
         self.node.delete(key, bucket="ordered")
-        self.node.ask("GET", "/v1/watch/values?feed=longpoll&since=now&timeout=100" if key.endswith("0") else "/metrics")
+        poll = "/v1/watch/values?feed=longpoll&since=now&timeout=100"
+        self.node.ask("GET", poll if key.endswith("0") else "/metrics")
 
 
 class WholeNodes(unittest.TestCase):

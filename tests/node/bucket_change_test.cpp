@@ -237,6 +237,7 @@ TEST_CASE("so it has when all replicas are there again and know nothing of it") 
   REQUIRE(c.put(other, 1, "v"));
   c.world.network().heal();
   c.world.scheduler().run_for(3s);
+  CHECK(c.configure(other, R"({"type":"counter"})") / 100 == 4);  // it needs an empty bucket
   c.check_kept(other);
 }
 

@@ -51,8 +51,8 @@ constexpr std::array profiled{
     Profiled{"PUT, three nodes", 3, Action::update, 2000, 155'000},
     Profiled{"One key of a batch, three nodes", 3, Action::update, 24, 128'000, 100},
     Profiled{"Strong PUT, three nodes", 3, Action::update, 2000, 170'000, 1, "strong"},
-    Profiled{"Keyed PUT, three nodes", 3, Action::update, 2000, 210'000, 1, "keyed", true},
-    Profiled{"One key of a keyed batch, three nodes", 3, Action::update, 24, 200'000, 100, "keyed",
+    Profiled{"Keyed PUT, three nodes", 3, Action::update, 2000, 217'000, 1, "keyed", true},
+    Profiled{"One key of a keyed batch, three nodes", 3, Action::update, 24, 196'000, 100, "keyed",
              true},
     Profiled{"Secured GET, three nodes", 3, Action::read, 3000, 76'000, 1, "bench", false, true}};
 

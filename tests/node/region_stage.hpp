@@ -2,7 +2,6 @@
 #pragma once
 
 #include "sim/run.hpp"
-#include "tests/node/outcome_text.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/sim_transport.hpp"
 #include "tests/support/catch.hpp"

@@ -5,7 +5,6 @@
 #include "kv/storage/tables.hpp"
 #include "sim/run.hpp"
 #include "tests/node/disk_probe.hpp"
-#include "tests/node/outcome_text.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/typed_buckets.hpp"
 #include "tests/support/catch.hpp"

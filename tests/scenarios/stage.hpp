@@ -2,7 +2,6 @@
 // verbs that wait for their answer.
 #pragma once
 
-#include "tests/node/outcome_text.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 

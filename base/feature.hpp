@@ -14,7 +14,7 @@ namespace ouro {
 
 /// The lowest and the highest level that this build supports.
 inline constexpr std::uint32_t feature_level_min = 1;
-inline constexpr std::uint32_t feature_level_max = 4;
+inline constexpr std::uint32_t feature_level_max = 5;
 
 /// Only levels are stored and sent, never these values. A released level gains no features.
 enum class Feature : std::uint8_t {
@@ -111,6 +111,11 @@ enum class Feature : std::uint8_t {
   strong_documents,
   /// The record of a keyed write holds its client's session, and an entry holds a horizon.
   write_sessions,
+
+  // Level 5: release 0.5.0.
+
+  /// The identity row has a format that release 0.4.0 rejects.
+  identity_v6,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -161,6 +166,8 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::strong_documents:
     case Feature::write_sessions:
       return 4;
+    case Feature::identity_v6:
+      return 5;
   }
   __builtin_unreachable();
 }

@@ -73,7 +73,7 @@ TEST_CASE("a founding id moves the identity to a format that release 0.1.0 rejec
   CHECK(format() == 3);
 }
 
-TEST_CASE("feature level 4 moves the identity for good to a format that release 0.3.0 rejects") {
+TEST_CASE("each feature level moves the identity for good to a format that older releases reject") {
   sim::FileSystem disk(1);
   settle(disk);
   Database meta(disk);
@@ -90,6 +90,10 @@ TEST_CASE("feature level 4 moves the identity for good to a format that release 
   // A start replays the metadata log, which passes through earlier levels.
   REQUIRE(meta.db->commit_sync(identity_update(system, *next, 3), engine::Durability::disk));
   CHECK(format() == 5);
+  CHECK(becomes_guarded(4, 5));
+  REQUIRE(meta.db->commit_sync(identity_update(system, *next, 5), engine::Durability::disk));
+  REQUIRE(begin_run(*meta.db, system, us.cluster, us.node).has_value());
+  CHECK(format() == 6);
 }
 
 TEST_CASE("a directory belongs to one node for ever") {

@@ -40,6 +40,8 @@ constexpr std::string_view query_headers = "Idempotency-Key";
 
 constexpr Permission monitors = allow::cluster(Verb::monitor);
 constexpr Permission operators = allow::cluster(Verb::cluster);
+constexpr Permission planners = operators.as_data_access().only_reading();
+constexpr Permission query_users = allow::checked_by_handler(Verb::list).only_reading();
 constexpr Permission backup_users = allow::cluster(Verb::backup);
 constexpr Permission lease_users = allow::checked_by_handler({Verb::lock, Verb::bucket_admin});
 constexpr Permission access_admins = allow::cluster(Verb::auth);
@@ -61,10 +63,10 @@ constexpr std::array table{
           run_batch, "", batch_body_max, batch_headers},
     Route{patch, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), patch_value, patching,
           kv::value_size_max, value_headers},
-    Route{post, "/v1/query/{bucket}/{name}", allow::checked_by_handler(Verb::list), run_query,
-          querying, kv::query_size_max, query_headers},
-    Route{post, "/v1/query/{bucket}", allow::checked_by_handler(Verb::list), run_query, querying,
-          kv::query_size_max, query_headers},
+    Route{post, "/v1/query/{bucket}/{name}", query_users, run_query, querying, kv::query_size_max,
+          query_headers},
+    Route{post, "/v1/query/{bucket}", query_users, run_query, querying, kv::query_size_max,
+          query_headers},
     Route{get, "/v1/watch/{bucket}", allow::checked_by_handler(Verb::watch), watch_bucket,
           "prefix since feed timeout values"},
 
@@ -114,9 +116,10 @@ constexpr std::array table{
           "generation first last limit cursor leased scope since"},
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
           "generation repeated append remove restore lock", restore_body_max},
-    Route{post, "/v1/backup/scan", backup_users.as_data_access(), post_backup_scan,
+    Route{post, "/v1/backup/scan", backup_users.as_data_access().only_reading(), post_backup_scan,
           "first last limit cursor scope since", scan_body_max},
-    Route{post, "/v1/backup/check", backup_users, post_backup_check, "", restore_check_body_max},
+    Route{post, "/v1/backup/check", backup_users.only_reading(), post_backup_check, "",
+          restore_check_body_max},
     Route{post, "/v1/backup/era", backup_users, post_backup_era, "", operator_body_max},
     Route{put, "/v1/backup/restores/{id}", backup_users, put_restore, "", restore_check_body_max},
     Route{del, "/v1/backup/restores/{id}", backup_users, delete_restore},
@@ -129,14 +132,12 @@ constexpr std::array table{
     Route{get, "/v1/cluster", monitors, get_cluster},
     Route{get, "/v1/transfers", monitors, get_transfers},
     Route{post, "/v1/cluster/stage", operators, stage_change, "dry_run", operator_body_max},
-    Route{post, "/v1/cluster/plan", operators.as_data_access(), plan_change, "", operator_body_max,
-          query_headers},
+    Route{post, "/v1/cluster/plan", planners, plan_change, "", operator_body_max, query_headers},
     Route{post, "/v1/cluster/commit", operators, commit_plan, "", operator_body_max},
     Route{post, "/v1/cluster/abort", operators, abort_change, "dry_run", operator_body_max},
     Route{post, "/v1/cluster/takeover", operators, take_over_metadata, "", operator_body_max},
     Route{post, "/v1/cluster/double", operators, double_arcs, "", operator_body_max},
-    Route{post, "/v1/ring/what-if", operators.as_data_access(), ask_what_if, "", operator_body_max,
-          query_headers},
+    Route{post, "/v1/ring/what-if", planners, ask_what_if, "", operator_body_max, query_headers},
 
     Route{post, "/v1/hints/pause", operators, pause_hints, "", operator_body_max},
     Route{post, "/v1/hints/resume", operators, resume_hints, "", operator_body_max},

@@ -54,6 +54,11 @@ TEST_CASE("a node that is read-only takes no change, whatever the path") {
 TEST_CASE("questions with a body are answered by a node that is read-only") {
   CHECK(refusal(HttpMethod::post, "/v1/cluster/plan") == 0);
   CHECK(refusal(HttpMethod::post, "/v1/ring/what-if?x=1") == 0);
+  CHECK(refusal(HttpMethod::post, "/v1/query/b") == 0);
+  CHECK(refusal(HttpMethod::post, "/v1/query/b/index") == 0);
+  CHECK(refusal(HttpMethod::post, "/v1/backup/scan?limit=1") == 0);
+  CHECK(refusal(HttpMethod::post, "/v1/backup/check") == 0);
+  CHECK(refusal(HttpMethod::post, "/v1/backup/records/b") == 403);
   CHECK(refusal(HttpMethod::del, "/v1/cluster/plan") == 403);
 }
 

@@ -38,11 +38,18 @@ struct Permission {
     copy.administers = false;
     return copy;
   }
+  /// The route changes nothing, although its method is not GET. A read-only node serves it.
+  constexpr Permission only_reading() const {
+    Permission copy = *this;
+    copy.only_reads = true;
+    return copy;
+  }
 
   Scope scope;
   Verbs verbs;  ///< One of them suffices.
   bool metered = true;
   bool administers = true;
+  bool only_reads = false;
 };
 
 namespace allow {

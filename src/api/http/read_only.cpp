@@ -1,23 +1,18 @@
 #include "api/http/read_only.hpp"
 
+#include "api/http/router.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
 
-#include <algorithm>
-#include <array>
 #include <utility>
 
 namespace ouro::api {
 namespace {
 
-/// These are asked with a body, and change nothing.
-constexpr std::array<std::string_view, 2> questions{"/v1/cluster/plan", "/v1/ring/what-if"};
-
 bool only_asks(const HttpHead& head) {
   if (head.method == HttpMethod::get || head.method == HttpMethod::head) return true;
-  const std::string_view path = head.target.substr(0, head.target.find('?'));
-  return head.method == HttpMethod::post &&
-         (path.starts_with("/v1/query/") || std::ranges::find(questions, path) != questions.end());
+  const Route* const route = route_of(head.method, head.target);
+  return route != nullptr && route->permission.only_reads;
 }
 
 void mark_read_only(HttpResponse& response) { response.set("Ouro-Access", "read"); }

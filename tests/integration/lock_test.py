@@ -162,11 +162,24 @@ class Lock(ClusterTest):
         for ending, code in (("exit 3", 3), ("kill -KILL $$", 128 + signal.SIGKILL)):
             process, pids = self.start_workers(ending, stderr=subprocess.PIPE, text=True)
             with process.stderr:
-                self.assertIn("is kept until these processes end", process.stderr.readline())
+                self.assertRegex(process.stderr.readline(), "is kept until these processes end.*--command-only")
                 self.assertEqual(self.start("true", "--wait", "0").wait(SECONDS), 4)
                 (self.folder / "done").touch()
                 self.assertEqual(process.wait(SECONDS), code)
             self.assertEqual((self.holder(), any(map(has_open_files, pids))), (None, False))
+
+    def test_command_only_releases_the_lock_and_leaves_daemons_running(self):
+        process, pids = self.start_workers("exit 3", "--command-only")
+        self.assertEqual(process.wait(SECONDS), 3)
+        self.assertEqual((self.holder(), all(map(has_open_files, pids))), (None, True))
+        (self.folder / "done").touch()
+        wait_until(lambda: not any(map(has_open_files, pids)), SECONDS, "the workers end")
+
+    def test_command_only_still_ends_the_workers_of_an_interrupted_command(self):
+        process, pids = self.start_workers("wait", "--command-only")
+        process.send_signal(signal.SIGINT)
+        process.wait(SECONDS)
+        self.assertEqual((self.holder(), any(map(has_open_files, pids))), (None, False))
 
     def test_no_worker_is_left_when_a_signal_has_freed_the_lock(self):
         for number in (signal.SIGTERM, signal.SIGINT, signal.SIGKILL):

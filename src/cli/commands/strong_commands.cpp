@@ -171,6 +171,8 @@ void add_lock_command(CLI::App& app, Chosen& chosen) {
       .add_option("--wait", arguments->wait_seconds,
                   "Time to wait in the lock's queue, such as 30 or 5m; without limit by default")
       ->transform(with_unit);
+  command.add_flag("--command-only", arguments->command_only,
+                   "Release the lock when the command exits, and leave its daemons running");
   add_nodes(command, arguments->reach);
   command.callback([&command, &chosen, arguments] {
     arguments->command = command.remaining();

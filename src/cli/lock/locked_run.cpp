@@ -238,7 +238,7 @@ class LockedRun {
     return report_loss(keeper_->loss());
   }
 
-  /// The command's exit code, once no process of the job is left. Nothing if the lease is lost.
+  /// The command's exit code, once the job no longer needs the lock. Nothing if the lease is lost.
   std::optional<int> await_job(ProcessGroup& group) {
     Uptime notice_time = Uptime::max();
     bool command_ended = false, got_sigint = false;
@@ -251,13 +251,16 @@ class LockedRun {
           interrupted_ = interrupted_ || got_sigint;
           notice_time = uptime() + 1s;
         }
-        if (!is_left) return code;
+        // The workers of an interrupted command must not run on without the lock.
+        if (!is_left || (arguments_.command_only && !interrupted_)) return code;
         // A shell makes its background processes ignore INT.
         if (std::exchange(got_sigint, false)) group.terminate();
       }
       if (uptime() >= notice_time) {
         notice_time = Uptime::max();
-        say(fmt::format("the command has exited; lock {} is kept until these processes end: {}",
+        say(
+            fmt::format("the command has exited; lock {} is kept until these processes end: {} "
+                        "(--command-only releases it with the command)",
                         arguments_.name, fmt::join(descendants(), ", ")));
       }
       const int signal = wait_until(keeper_->stop_time());

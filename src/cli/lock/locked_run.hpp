@@ -16,12 +16,13 @@ struct LockArguments {
   std::string name;
   std::uint64_t ttl_seconds = 10;
   std::optional<unsigned> wait_seconds;  ///< Nothing: without limit.
+  bool command_only = false;  ///< The lock ends with the command, whose descendants may run on.
   std::vector<std::string> command;
 };
 
 /// Takes the lock under a lease of its own, runs the command, and revokes the lease once no process
-/// of the job is left. Exits with the command's code, or with `conflict` if the lock stays taken or
-/// the lease is lost.
+/// of the job is left, or with `command_only` once the command exits. Exits with the command's
+/// code, or with `conflict` if the lock stays taken or the lease is lost.
 [[noreturn]] void run_with_lock(const LockArguments& arguments);
 
 }  // namespace ouro::cli

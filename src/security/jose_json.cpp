@@ -42,15 +42,38 @@ const Json& member_of(const Json& object, std::string_view name) {
   return found != object.end() ? *found : absent;
 }
 
-const Json& claim_of(const Json& claims, std::string_view name) {
-  if (!name.starts_with('/')) return member_of(claims, name);
-  const Json* value = &claims;
-  while (!name.empty()) {
-    const std::size_t end = std::min(name.find('/', 1), name.size());
-    value = &member_of(*value, name.substr(1, end - 1));
-    name.remove_prefix(end);
+/// The steps to a claim: one for a plain name, and those of a JSON Pointer (RFC 6901) for a name
+/// that begins with a slash. A tilde that begins no escape stands for itself.
+std::vector<std::string> claim_path(std::string_view name) {
+  if (!name.starts_with('/')) return {std::string(name)};
+  std::vector<std::string> steps;
+  for (std::size_t i = 0; i < name.size(); ++i) {
+    const std::string_view pair = name.substr(i, 2);
+    if (name[i] == '/')
+      steps.emplace_back();
+    else if (pair == "~0" || pair == "~1")
+      steps.back() += name[++i] == '0' ? '~' : '/';
+    else
+      steps.back() += name[i];
   }
+  return steps;
+}
+
+/// A member of an object or an element of an array. JSON null if there is none.
+const Json& child_of(const Json& parent, const std::string& step) {
+  for (std::size_t i = 0; parent.is_array() && i < parent.size(); ++i)
+    if (step == std::to_string(i)) return parent[i];
+  return member_of(parent, step);
+}
+
+const Json& claim_at(const Json& claims, const std::vector<std::string>& path) {
+  const Json* value = &claims;
+  for (const std::string& step : path) value = &child_of(*value, step);
   return *value;
+}
+
+const Json& claim_of(const Json& claims, std::string_view name) {
+  return claim_at(claims, claim_path(name));
 }
 
 std::string text_in(const Json& value) {
@@ -118,15 +141,24 @@ std::vector<std::string> words_in(std::string_view text) {
   return words;
 }
 
+/// Whether the claim is an address or a phone number that the claim beside it marks as unverified
+/// (OpenID Connect Core, section 5.1). Its name may have a namespace, as in "https://x/email".
+bool is_unverified(const Json& claims, std::string_view name) {
+  std::vector<std::string> path = claim_path(name);
+  if (!path.back().ends_with("email") && !path.back().ends_with("phone_number")) return false;
+  path.back() += "_verified";
+  const Json& verified = claim_at(claims, path);
+  return !verified.is_null() && verified != true && text_in(verified) != "true";
+}
+
 void read_mapped_claims(const Json& claims, const JwtSettings& settings, Jwt& jwt) {
-  const Json& verified = member_of(claims, "email_verified");
-  if (settings.user_claim != "email" || verified.is_null() || verified == true ||
-      text_in(verified) == "true")
+  if (!is_unverified(claims, settings.user_claim))
     jwt.name = text_in(claim_of(claims, settings.user_claim));
   const Json& groups = claim_of(claims, settings.role_claim);
   jwt.groups = settings.split_role_claim && groups.is_string() ? words_in(text_in(groups))
                                                                : texts_in(groups);
-  jwt.groups_omitted = member_of(claims, "_claim_names").contains(settings.role_claim);
+  jwt.groups_omitted =
+      member_of(claims, "_claim_names").contains(claim_path(settings.role_claim).front());
 }
 
 }  // namespace

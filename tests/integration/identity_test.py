@@ -147,6 +147,21 @@ class Jwts(IdentityTest):
         self.reconfigure(**oidc)
         self.assert_ends(stream)
 
+    def test_claim_paths_are_json_pointers_and_never_name_an_unverified_address(self):
+        self.start(**self.settings)
+        for user, (path, place) in {
+            "top": ("/email", lambda fields: fields),
+            "nested": ("/https:~1~1x~01/1/email", lambda fields: {"https://x~1": [{}, fields]}),
+            "tilde": ("/a~b/email", lambda fields: {"a~b": fields}),
+            "namespaced": ("https://x/email", lambda fields: {f"https://x/{k}": v for k, v in fields.items()}),
+        }.items():
+            self.reconfigure(**{**self.settings, "jwt_user_claim": path, "jwt_users": ["*@example.com=*"],
+                                "jwt_role_claim": "/a~1b", "jwt_roles": ["shops=tenant"]})
+            good, bad = (self.key.sign(claims(**place({"email": f"{user}@example.com", "email_verified": verified}),
+                                              **{"a/b": ["shops"]})) for verified in (True, False))
+            wait_until(lambda: self.user_of(good) == user, SECONDS, path)
+            self.assertEqual(self.user_of(bad), 401, path)
+
     def test_a_decision_counts_the_roles_of_the_jwt(self):
         self.start(**self.settings, jwt_roles=["shops=tenant"])
         token = self.key.sign(claims(sub="system:serviceaccount:prod:new", groups=["shops"]))

@@ -238,6 +238,16 @@ TEST_CASE("container credentials are the last choice, and no substitute for a wr
   CHECK(system.key() == "file");
 }
 
+TEST_CASE("a profile from the flag that has no credentials uses those of the container") {
+  FakeSystem system;
+  system.use_container();
+  system.files["/h/.aws/config"] = "[profile p]\nregion = r";
+  system.files["/empty"] = "";
+  CHECK(system.key({.profile = "p"}) == "container");
+  CHECK(mentions(system.key({.profile = "typo"}), "no S3 credentials"));
+  CHECK(mentions(system.key({.credentials_file = "/empty"}), "no S3 credentials"));
+}
+
 TEST_CASE("the container's token is sent as it is, and that in a file takes precedence") {
   FakeSystem system;
   system.use_container();

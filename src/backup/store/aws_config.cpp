@@ -115,10 +115,10 @@ class AwsConfigSearch {
       return file_credentials(system_, {config_path_, "profile", profile_name_});
     if (profile_.contains("sso_session") || profile_.contains("sso_start_url"))
       return unsupported("single sign-on");
-    const ContainerSettings container{identity_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
-                                      identity_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
-                                      identity_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"),
-                                      identity_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"),
+    const ContainerSettings container{system_.variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
+                                      system_.variable("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
+                                      system_.variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"),
+                                      system_.variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"),
                                       settings.ca_file};
     if ((!container.relative_uri.empty() || !container.full_uri.empty()) && !is_profile_mistaken())
       return container_credentials(system_, container);
@@ -135,7 +135,7 @@ class AwsConfigSearch {
     return path.starts_with("~/") && !home.empty() ? home + path.substr(1) : path;
   }
 
-  /// A flag that selects credentials overrides those in the environment.
+  /// A flag that selects credentials overrides the keys and the web identity in the environment.
   std::string identity_variable(const char* name) const {
     return flags_.profile.empty() && flags_.credentials_file.empty() ? system_.variable(name) : "";
   }
@@ -144,11 +144,11 @@ class AwsConfigSearch {
     return !variables_.access_key.empty() && !variables_.secret_key.empty();
   }
 
-  /// Whether a profile without credentials was meant to have some: it has one of the two keys, or
-  /// it was named and does not exist.
+  /// Whether a profile without credentials was meant to have some: it has one of the two keys, it
+  /// was named and does not exist, or a flag names its credentials file.
   bool is_profile_mistaken() const {
     return profile_.contains("aws_access_key_id") || profile_.contains("aws_secret_access_key") ||
-           (profile_name_ != "default" && profile_.empty());
+           (profile_name_ != "default" && profile_.empty()) || !flags_.credentials_file.empty();
   }
 
   bool has_named_file_keys() const {

@@ -27,6 +27,20 @@ def report(node, days_ago=0, **fields):
             "bytes": 2, **fields}
 
 
+class ReadOnlyNode(BackupTest):
+    def test_a_backup_succeeds_and_warns_that_it_is_not_recorded(self):
+        process = cluster.Process("n1", self.root / "n1")
+        self.addCleanup(process.stop)
+        process.start()
+        for bucket in "ab":
+            fill(process.node, bucket, 10)
+        process.stop()
+        process.start("--read-only")
+        done = self.run_backup(0, "create", self.root / "backups", "--json", "--node", f"127.0.0.1:{process.node.port}")
+        self.assertEqual(json.loads(done.stdout)["keys"], 20)
+        self.assertIn(b"monitoring may not show it", done.stderr)
+
+
 class OneNode(BackupTest):
     def setUp(self):
         super().setUp()

@@ -2,27 +2,29 @@
 """Runs each language's linter on the files that release 0.1.0 did not have.
 
 C++: clang-tidy 16. Python: flake8, and mypy outside tests/. Shell: ShellCheck. TypeScript and
-JavaScript: ESLint. A C++ file that passed is not checked again until it or .clang-tidy changes.
+JavaScript: ESLint. Every C++ file, of any release, must also compile by itself.
+
+Without --all, a C++ file is skipped if its content has passed here before, or if it is unchanged
+since the commit in scripts/lint_baseline.txt.
 """
 import argparse
 import concurrent.futures
 import functools
-import hashlib
-import json
 import os
 import pathlib
 import re
-import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
 
+from lint_inputs import CompileFlags, PassCache, git_names, unchanged_since_baseline
+from lint_standalone import StandaloneCheck
+
 # Most of clang-tidy's time goes into the headers, so several files share one translation unit.
 SOURCES_PER_UNIT = 24
 SUFFIXES = {".cpp": "c++", ".hpp": "c++", ".py": "python", ".sh": "shell",
             ".ts": "script", ".tsx": "script", ".js": "script", ".mjs": "script"}
-UNITY_INCLUDE = re.compile(r"#include *<(.*)>")
 ENTRY_POINT = re.compile(r"\bint (main|LLVMFuzzerTestOneInput)\(")
 FINDING = re.compile(r"^(/[^:]+):\d+:\d+: (?:warning|error): ", re.M)
 
@@ -37,13 +39,9 @@ def language(path: pathlib.Path) -> str | None:
     return "python" if b"python" in first else "shell" if b"sh" in first else None
 
 
-def new_files(root: pathlib.Path) -> dict[str, list[str]]:
-    """Files that git tracks or would track and that are not exempt, by language."""
-    exempt = set((root / "scripts/released_files.txt").read_text().splitlines())
-    listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-                            cwd=root, check=True, capture_output=True, text=True).stdout
+def by_language(root: pathlib.Path, names: set[str]) -> dict[str, list[str]]:
     found: dict[str, list[str]] = {}
-    for name in sorted(set(listed.split("\0")) - exempt):
+    for name in sorted(names):
         if (root / name).is_file() and (kind := language(root / name)):
             found.setdefault(kind, []).append(name)
     return found
@@ -52,34 +50,11 @@ def new_files(root: pathlib.Path) -> dict[str, list[str]]:
 class ClangTidy:
     """Checks C++ files with the preprocessor flags of a configured build."""
 
-    def __init__(self, root: pathlib.Path, build: pathlib.Path, cache: pathlib.Path) -> None:
-        self.root, self.build, self.cache = root, build, cache
+    def __init__(self, flags: CompileFlags, cache: pathlib.Path) -> None:
+        self.root, self.flags = flags.root, flags
         self.program = shutil.which("clang-tidy-16") or "clang-tidy"
         version = subprocess.run([self.program, "--version"], check=True, capture_output=True).stdout
-        self.salt = version.split(b"\n")[0] + (root / ".clang-tidy").read_bytes()
-        self.flags: dict[pathlib.Path, tuple[str, ...]] = {}
-        for entry in json.loads((build / "compile_commands.json").read_text()):
-            unit = (build / entry["file"]).resolve()
-            parts = UNITY_INCLUDE.findall(unit.read_text()) if "-unity" in unit.name else [str(unit)]
-            flags = tuple(word for word in shlex.split(entry["command"]) if word.startswith(("-D", "-I", "-isystem")))
-            # Each fuzz target renames its entry point, and files of several targets can share a unit.
-            flags = tuple(flag for flag in flags if not flag.startswith("-DLLVMFuzzerTestOneInput="))
-            self.flags.update({pathlib.Path(part).resolve(): flags for part in parts})
-
-    def marker(self, name: str) -> pathlib.Path:
-        """The file in the cache that exists if this content has passed."""
-        return self.cache / hashlib.sha256(self.salt + name.encode() + (self.root / name).read_bytes()).hexdigest()
-
-    def flags_of(self, name: str) -> tuple[str, ...]:
-        """A source's own flags, for a header those of its source or the nearest one, none outside the build."""
-        path = self.root / name
-        if path.suffix == ".cpp" or path.with_suffix(".cpp") in self.flags:
-            return self.flags.get(path.with_suffix(".cpp"), ())
-        for folder in path.parents[:2]:
-            for source, flags in self.flags.items():
-                if folder != self.root and folder in source.parents:
-                    return flags
-        return ()
+        self.passed = PassCache(self.root, cache, version.split(b"\n")[0] + (self.root / ".clang-tidy").read_bytes())
 
     def units(self, names: list[str]) -> list[list[str]]:
         """Neighboring files in groups of at most SOURCES_PER_UNIT sources and one entry point."""
@@ -98,15 +73,14 @@ class ClangTidy:
 
     def check_unit(self, names: list[str]) -> bool:
         paths = [str(self.root / name) for name in names]
-        flags = dict.fromkeys(flag for name in names for flag in self.flags_of(name))
         with tempfile.NamedTemporaryFile("w", suffix=".cpp") as unit:
             unit.write("".join(f'#include "{path}"  // NOLINT\n' for path in paths))
             unit.flush()
             done = subprocess.run(
                 [self.program, "--quiet", f"--config-file={self.root}/.clang-tidy",
-                 "--header-filter=/(" + "|".join(map(re.escape, names)) + ")$", unit.name, "--", "-std=c++20", "-w",
-                 f"-I{self.root}", f"-I{self.root}/src", f"-I{self.root}/include", *flags],
-                cwd=self.build, check=False, capture_output=True, text=True)
+                 "--header-filter=/(" + "|".join(map(re.escape, names)) + ")$", unit.name, "--",
+                 *self.flags.arguments(names)],
+                cwd=self.flags.build, check=False, capture_output=True, text=True)
         # clang-tidy can crash on code with errors, and then prints none of them.
         compiled = "clang-diagnostic-error" not in done.stdout and done.returncode in (0, 1)
         if not compiled and len(names) > 1:
@@ -121,15 +95,12 @@ class ClangTidy:
                 return False  # The unit was not analysed, so no file of it has passed.
         for name, path in zip(names, paths):
             if path not in faulty:
-                self.marker(name).touch()
+                self.passed.add(name)
         return done.returncode == 0
 
     def check(self, names: list[str], jobs: int) -> bool:
-        self.cache.mkdir(parents=True, exist_ok=True)
-        stale = [name for name in names if not self.marker(name).exists()]
-        print(f"clang-tidy: {len(stale)} of {len(names)} files are not in the cache", flush=True)
         with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-            return all(list(pool.map(self.check_unit, self.units(stale))))
+            return all(list(pool.map(self.check_unit, self.units(self.passed.missing(names)))))
 
 
 def passes(root: pathlib.Path, command: list[str], names: list[str]) -> bool:
@@ -139,8 +110,13 @@ def passes(root: pathlib.Path, command: list[str], names: list[str]) -> bool:
     return subprocess.run([*command, *names], cwd=root, check=False).returncode == 0
 
 
-def lint(root: pathlib.Path, build: pathlib.Path, cache: pathlib.Path, jobs: int) -> bool:
-    files = new_files(root)
+def lint(root: pathlib.Path, build: pathlib.Path, cache: pathlib.Path, jobs: int, unchanged: set[str]) -> bool:
+    listed = git_names(root, "ls-files", "--cached", "--others", "--exclude-standard")
+    new = listed - set((root / "scripts/released_files.txt").read_text().splitlines())
+    files = by_language(root, new)
+    flags = CompileFlags(root, build)
+    to_compile = by_language(root, listed - unchanged).get("c++", [])
+    to_tidy = by_language(root, new - unchanged if ".clang-tidy" in unchanged else new).get("c++", [])
     python = files.get("python", [])
     run = functools.partial(passes, root)
     tools = pathlib.Path(__file__).resolve().parent / "eslint"
@@ -152,7 +128,8 @@ def lint(root: pathlib.Path, build: pathlib.Path, cache: pathlib.Path, jobs: int
             [name for name in python if not name.startswith("tests/")]),
         run(["shellcheck", "--external-sources"], files.get("shell", [])),
         run([f"{tools}/node_modules/.bin/eslint", f"--config={tools}/eslint.config.mjs"], files.get("script", [])),
-        "c++" not in files or ClangTidy(root, build, cache / "clang-tidy").check(files["c++"], jobs),
+        StandaloneCheck(flags, cache / "standalone").check(to_compile, jobs),
+        ClangTidy(flags, cache / "clang-tidy").check(to_tidy, jobs),
     ])
 
 
@@ -163,10 +140,14 @@ def main() -> int:
     parser.add_argument("--build", default="build", help="a configured build directory (default: build)")
     parser.add_argument("--cache", type=pathlib.Path, default=cache, help=f"default: {cache}")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    parser.add_argument("--all", action="store_true", help="ignore the cache and the baseline commit")
     options = parser.parse_args()
     root = options.root.resolve()
     try:
-        return 0 if lint(root, root / options.build, options.cache, options.jobs) else 1
+        with tempfile.TemporaryDirectory() as empty:
+            cache = pathlib.Path(empty) if options.all else options.cache
+            unchanged = set() if options.all else unchanged_since_baseline(root)
+            return 0 if lint(root, root / options.build, cache, options.jobs, unchanged) else 1
     except FileNotFoundError as error:
         print(f"{error.filename} is missing: `scripts/test --stage lint` sets up the linters", file=sys.stderr)
         return 2

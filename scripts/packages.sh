@@ -49,26 +49,27 @@ test_packages() {
     debian-12)
       echo "clang-16 the second compiler"
       echo "libclang-rt-16-dev fuzzing, see scripts/torture"
-      echo "clang-format-14 decides the formatting"
-      echo "clang-tidy-16 lints C++"
       ;;
-    ubuntu-24.04)
-      echo "clang-tidy-16 lints C++"
-      echo "clang the second compiler"
-      echo "clang-format-14 decides the formatting"
-      ;;
-    *) printf '%s\n' "clang the second compiler" "clang-tidy lints C++" ;;
+    *) echo "clang the second compiler" ;;
   esac
   echo "curl talks to the servers under test"
   echo "jq reads JSON in the manual's examples"
   echo "openssl makes and checks certificates in tests"
   echo "git lists the files to lint, and holds the previous release"
+  command -v node >/dev/null ||
+    printf '%s\n' "nodejs checks the contract and builds the dashboard" "npm fetches what these need"
+}
+
+# Prints "package reason" lines: what the stage lint needs beyond the tests.
+lint_packages() {
+  case "$1" in
+    debian-12 | ubuntu-24.04) printf '%s\n' "clang-format-14 decides the formatting" "clang-tidy-16 lints C++" ;;
+    *) echo "clang-tidy lints C++" ;;
+  esac
   echo "flake8 lints Python"
   echo "mypy checks Python's types"
   echo "shellcheck lints shell scripts"
   echo "mkdocs builds the manual as a site"
-  command -v node >/dev/null ||
-    printf '%s\n' "nodejs checks the contract and builds the dashboard" "npm fetches what these need"
 }
 
 # Prints "package reason" lines: what the tests of the dashboard need. Building Ouro needs none of it.
@@ -85,7 +86,7 @@ deploy_packages() {
 
 # Prints "package reason" lines: what building and installing the Python client's wheel needs.
 wheel_packages() {
-  printf '%s\n' "python3-pip installs it" "python3-setuptools builds it" "python3-wheel packs it"
+  printf '%s\n' "python3-pip installs it" "python3-setuptools builds it" "python3-wheel packs it" "mypy checks its types"
 }
 
 # unpack_programs FOLDER PROGRAM...: puts programs on PATH whose packages, of the same names, start a

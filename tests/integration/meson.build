@@ -1,3 +1,6 @@
+# The suites of a test that needs the machine to itself: scripts/test compiles nothing beside it.
+exclusive = ['integration', 'exclusive']
+
 # The steps of a user on real processes; each file starts clusters of its own on free ports.
 foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 'crash', 'encryption', 'engine', 'founding', 'hostile', 'http_client', 'interchange', 'many', 'metrics', 'notify', 'online_backup', 'process', 'proxy', 'readme', 'recover', 'refusal', 'repair', 'rolling', 'scenarios',
     'storage', 'store', 'secure_cluster', 'secure_rollout', 'tls', 'told', 'topology', 'trace', 'types', 'watch', 'watch_command']
@@ -6,7 +9,7 @@ foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 
     env: ['OURO_BINARY=' + ouro.full_path()],
     # Its plan is computed at the lowest priority, and times out beside tests that keep all cores busy.
     is_parallel: name != 'contract',
-    depends: ouro, suite: 'integration', timeout: 600)
+    depends: ouro, suite: name == 'contract' ? exclusive : 'integration', timeout: 600)
 endforeach
 
 # JWTs, names in client certificates, revocations and renewed token files.
@@ -82,12 +85,12 @@ endforeach
 # Delayed and cut links. It has deadlines of seconds, so it runs alone.
 test('network_test', find_program('python3'), args: ['-B', files('network_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], is_parallel: false,
-  depends: ouro, suite: 'integration', timeout: 600)
+  depends: ouro, suite: exclusive, timeout: 600)
 
 # Several regions, with a delayed link that is cut. Up to seven nodes, so it runs alone.
 test('regions_test', find_program('python3'), args: ['-B', files('regions_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], is_parallel: false,
-  depends: ouro, suite: 'integration', timeout: 600)
+  depends: ouro, suite: exclusive, timeout: 600)
 
 # Every change of a cluster while clients write: nothing may be lost, or fail for good.
 test('churn_test', find_program('python3'),
@@ -115,3 +118,6 @@ foreach name : ['cpp_client', 'python_client', 'python_token', 'python_asyncio',
       'OURO_BUILD=' + meson.project_build_root()],
     depends: [ouro, sdk_cases, engine_library], suite: 'integration', timeout: 600)
 endforeach
+
+# Everything that the tests above run or install.
+alias_target('integration_programs', ouro, process_campaign, engine_writer, sdk_cases, engine_library)

@@ -34,9 +34,9 @@ class LintNew(unittest.TestCase):
         (self.root / name).parent.mkdir(exist_ok=True)
         (self.root / name).write_text(text)
 
-    def lint(self, env=None):
+    def lint(self, env=None, options=()):
         return subprocess.run([sys.executable, "-B", ROOT / "scripts/lint_new.py", "--root", self.root,
-                               "--cache", self.root / "build/cache"],
+                               "--cache", self.root / "build/cache", *options],
                               capture_output=True, text=True, check=False, env=env)
 
     def test_faults_are_reported_unless_the_file_was_released(self):
@@ -52,8 +52,8 @@ class LintNew(unittest.TestCase):
 
     def test_only_content_that_passed_is_cached(self):
         self.write("a.cpp", "int one() { return 1; }\n")
-        self.assertIn("1 of 1 files", self.lint().stdout)
-        self.assertIn("0 of 1 files", self.lint().stdout)
+        self.assertIn("clang-tidy: 1 of 1 files", self.lint().stdout)
+        self.assertIn("clang-tidy: 0 of 1 files", self.lint().stdout)
         self.write("a.cpp", INTEGER_DIVISION)
         for _ in range(2):
             self.assertEqual(self.lint().returncode, 1)
@@ -70,6 +70,33 @@ class LintNew(unittest.TestCase):
         self.assertIn("bugprone-integer-division", done.stdout)
         self.assertIn("undeclared identifier 'missing'", done.stdout)
         self.assertIn("2 of 2 files", self.lint().stdout)
+
+    def test_a_file_that_compiles_only_beside_its_neighbors_is_reported(self):
+        self.write("build/compile_commands.json",
+                   json.dumps([{"file": f"../{name}.cpp", "command": "c++"} for name in "abc"]))
+        self.write("common.hpp", "#pragma once\n#include <sys/types.h>\nint common();\n")
+        self.write("extra.hpp", "#pragma once\n#include <sys/stat.h>\nint extra();\n")
+        for name in "abc":
+            extra = '#include "extra.hpp"\n' if name != "c" else ""
+            self.write(f"{name}.cpp", f'#include "common.hpp"\n{extra}int {name}() {{ return common() + extra(); }}\n')
+        for _ in range(2):
+            done = self.lint()
+            self.assertEqual(done.returncode, 1)
+            self.assertEqual([line for line in done.stdout.splitlines() if "by itself" in line],
+                             ["c.cpp does not compile by itself:"])
+
+    def test_the_baseline_exempts_only_what_is_unchanged(self):
+        self.write("a.cpp", INTEGER_DIVISION)
+        subprocess.run(["git", "add", "."], cwd=self.root, check=True)
+        baseline = subprocess.check_output(["git", "write-tree"], cwd=self.root, text=True)
+        self.write("scripts/lint_baseline.txt", baseline)
+        self.assertEqual(self.lint().returncode, 0)
+        self.assertEqual(self.lint(options=["--all"]).returncode, 1)
+        for name, change in (("a.cpp", "{}\n"), (".clang-tidy", "{}\n"), ("scripts/lint_baseline.txt", "1" * 40)):
+            before = (self.root / name).read_text()
+            self.write(name, change.format(before))
+            self.assertIn("bugprone-integer-division", self.lint().stdout, name)
+            self.write(name, before)
 
     def test_a_unit_that_crashes_clang_tidy_is_split(self):
         # Crashes on several files together, and on c.cpp.

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +32,10 @@ struct TableSpec {
   std::function<bool(std::string_view key, std::string_view value)> may_drop = {};
   /// May the marker of a removed key go, once nothing older lies below it? Null: yes.
   std::function<bool(std::string_view key)> may_forget = {};
+  /// A shorter replacement for a value that `may_drop` keeps, or nothing to leave it as it is.
+  /// Called under the same conditions. Readers must accept either form. Null: values never change.
+  std::function<std::optional<std::string>(std::string_view key, std::string_view value)> shrink =
+      {};
 };
 
 struct Options {

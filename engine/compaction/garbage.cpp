@@ -56,6 +56,8 @@ GarbageEstimate GarbageSampler::examine(const TableReader& file, const Block& bl
       dead += size;
     else if (is_in_memtable(file.meta().table, entry))
       pending += size;
+    else
+      dead += saved_by_shrinking(entry);
     newer = entry;
   }
   const auto all = static_cast<double>(std::max<std::uint64_t>(bytes, 1));
@@ -67,6 +69,12 @@ bool GarbageSampler::is_dead(const TableReader& file, const Entry& entry) const 
   if (is_shadowed(*state_.version, file, entry, oldest_)) return true;
   if (entry.kind == EntryKind::put) return spec_.may_drop && spec_.may_drop(entry.key, entry.value);
   return !hides_older(file, entry) && (!spec_.may_forget || spec_.may_forget(entry.key));
+}
+
+std::uint64_t GarbageSampler::saved_by_shrinking(const Entry& entry) const {
+  if (!spec_.shrink || entry.kind != EntryKind::put || entry.sequence > oldest_) return 0;
+  const auto shrunk = spec_.shrink(entry.key, entry.value);
+  return shrunk ? entry.value.size() - std::min(entry.value.size(), shrunk->size()) : 0;
 }
 
 bool GarbageSampler::hides_older(const TableReader& file, const Entry& entry) const {

@@ -32,6 +32,7 @@ class GarbageSampler {
  private:
   GarbageEstimate examine(const TableReader& file, const Block& block) const;
   bool is_dead(const TableReader& file, const Entry& entry) const;
+  std::uint64_t saved_by_shrinking(const Entry& entry) const;
   bool hides_older(const TableReader& file, const Entry& entry) const;
   bool is_in_memtable(TableId table, const Entry& entry) const;
 

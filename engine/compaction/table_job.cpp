@@ -103,12 +103,17 @@ bool TableJob::keep(Entry& entry) {
 // `entry` is the newest version that everybody sees: older ones in this job's input follow, and are
 // not needed.
 bool TableJob::keep_settled(Entry& entry, Sequence newer) {
-  if (entry.kind == EntryKind::put && may_drop(entry, newer)) {
+  const bool filtered = entry.kind == EntryKind::put && !in_snapshot(newer);
+  if (filtered && spec_.may_drop && spec_.may_drop(entry.key, entry.value)) {
     if (!plan_.older->may_contain(entry.key)) return false;
     // Without a marker the older version below would be seen again.
     entry.kind = EntryKind::remove;
     entry.value = {};
     return true;
+  }
+  if (filtered && spec_.shrink) {
+    shrunk_ = spec_.shrink(entry.key, entry.value);
+    if (shrunk_) entry.value = *shrunk_;
   }
   // A remove hides older versions, and is no use where there are none.
   if (entry.kind == EntryKind::remove && !plan_.older->may_contain(entry.key) &&
@@ -118,11 +123,9 @@ bool TableJob::keep_settled(Entry& entry, Sequence newer) {
   return true;
 }
 
-bool TableJob::may_drop(const Entry& entry, Sequence newer) const {
-  if (!spec_.may_drop) return false;
+bool TableJob::in_snapshot(Sequence newer) const {
   const std::vector<Sequence>& snapshots = plan_.retention.snapshots;
-  const bool in_snapshot = !snapshots.empty() && (newer == 0 || snapshots.front() < newer);
-  return !in_snapshot && spec_.may_drop(entry.key, entry.value);
+  return !snapshots.empty() && (newer == 0 || snapshots.front() < newer);
 }
 
 Status TableJob::open_output() {

@@ -77,7 +77,7 @@ class TableJob {
   void begin_key(std::string_view key);
   bool keep(Entry& entry);
   bool keep_settled(Entry& entry, Sequence newer);
-  bool may_drop(const Entry& entry, Sequence newer) const;
+  bool in_snapshot(Sequence newer) const;
   Status open_output();
   Status close_output(const std::string& next);
 
@@ -93,6 +93,8 @@ class TableJob {
   std::string key_;           ///< The key of the last entry taken.
   bool cut_ = false;          ///< The next entry that is kept begins an output.
   std::string output_begin_;  ///< The output has all that is kept from this key on.
+  /// Holds the value of the last entry if TableSpec::shrink replaced it.
+  std::optional<std::string> shrunk_;
   bool started_ = false;
   bool done_ = false;
   Sequence newer_ = 0;

@@ -305,4 +305,28 @@ TEST_CASE("a damaged file that must stay does not stop writes", "[engine][mainte
   CHECK(t.db.get(0, Managed::key(15)) == t.model.at(Managed::key(15)));
 }
 
+TEST_CASE("reclaiming shrinks values that no snapshot sees", "[engine][maintenance]") {
+  std::atomic<bool> expired = false;
+  Options options = small_options();
+  options.tables[0].shrink = [&](std::string_view, std::string_view value) {
+    return expired ? std::optional<std::string>(value.substr(0, 10)) : std::nullopt;
+  };
+  Managed t(options);
+  t.fill(20, 1000);
+  REQUIRE(t.db->compact_sync());
+  auto snapshot = t.db->snapshot();
+  expired = true;
+  t.reclaim_all(0);
+  CHECK(t.db.content(0, snapshot.get()) == t.model);
+  snapshot.reset();
+  t.reclaim_all(500);
+  for (auto& [key, value] : t.model) value.resize(10);
+  CHECK(t.db.content(0) == t.model);
+  const std::vector<std::uint64_t> files = t.upkeep().table_files();
+  t.reclaim_all(50);
+  CHECK(t.upkeep().table_files() == files);
+  REQUIRE(t.db.reopen());
+  CHECK(t.db.content(0) == t.model);
+}
+
 }  // namespace ouro::engine::maintenance_test

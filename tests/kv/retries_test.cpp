@@ -5,6 +5,7 @@
 #include "kv/model/shown.hpp"
 #include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/expiry.hpp"
+#include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
@@ -256,6 +257,51 @@ TEST_CASE("compactions keep receipts until all members were heard after their ti
     CHECK_FALSE(horizon.passed(record));
     horizon.heard_all(remains_time);
     CHECK(horizon.passed(record));
+  }
+}
+
+/// What compaction makes of `object` at a steady time, while no sync barrier completes.
+Object compacted(const Object& object, WallTime steady) {
+  std::string record;
+  for (const SharedBytes& piece : encode_record(object)) record.append(piece.view());
+  ExpiryHorizon horizon;
+  horizon.advance(steady);
+  const engine::TableSpec table = data_tables(&horizon).at(data_table);
+  REQUIRE_FALSE(table.may_drop("key", record));
+  const Result<Object> left =
+      decode_record(SharedBytes(table.shrink("key", record).value_or(record)));
+  REQUIRE(left);
+  return *left;
+}
+
+TEST_CASE("compaction reduces an expired value to its idempotency records", "[expiry]") {
+  Object object = short_lived();
+  object.live.front().value = SharedBytes(std::string(4096, 'x'));
+  const Sibling written = object.live.front();
+  SECTION("alone") {}
+  SECTION("with a residual context") { object.rest.add(c); }
+  SECTION("beside the records of a delete") { object.live.push_back(as_deleted(named(c, "gone"))); }
+  const WallTime due = ExpiryHorizon::delay + written.expires;
+  CHECK(digest(compacted(object, 0)) == digest(object));
+  CHECK(digest(compacted(object, due - 1)) == digest(object));
+
+  const Object left = compacted(object, due);
+  CHECK(left.live.front().value.size() == 0);
+  CHECK(left.rest == object.rest);
+  const auto retried = found(left.live, written);
+  CHECK((retried && retried->same && retried->dot == b));
+  CHECK(found(left.live, named(c, "order-1")));
+  drop_expired(object, cluster::Conflicts::lww, due);
+  CHECK(digest(left) == digest(object));
+}
+
+TEST_CASE("compaction keeps an expired value that may hide another", "[expiry]") {
+  Object object = short_lived();
+  object.live.front().value = SharedBytes(std::string(4096, 'x'));
+  object.live.push_back(sibling(c));
+  for (const WallTime expiry : {WallTime{0}, 2 * remains_time}) {
+    object.live.back().expires = expiry;
+    CHECK(digest(compacted(object, remains_time)) == digest(object));
   }
 }
 

@@ -146,5 +146,7 @@ Result<Object> decode_record(const SharedBytes& record);
 /// When the last value of a record expires; 0 if one never does, if dots rest in it, or if it is
 /// damaged. Cheap where nothing expires: compactions ask it of every record.
 std::uint64_t last_expiry(std::string_view record);
+/// The same without regard to hidden entries and the residual context; 0 if there is no value.
+std::uint64_t last_value_expiry(std::string_view record);
 
 }  // namespace ouro::kv

@@ -218,6 +218,36 @@ Status read_head(std::string_view head, const SharedBytes& record, std::size_t a
   return {};
 }
 
+struct Expiries {
+  std::uint64_t of_record = 0;
+  std::uint64_t of_values = 0;
+};
+
+Expiries expiries_of(std::string_view record) {
+  Reader reader(record);
+  StrictReader strict(reader);
+  const auto version = reader.fixed<char>();
+  const auto checksum = reader.fixed<std::uint32_t>();
+  const std::string_view head = strict.text(record.size());
+  if (!strict.ok() || !is_supported(version)) return {};
+
+  Reader parts(head);
+  StrictReader strict_parts(parts);
+  Expiries last;
+  for (std::uint64_t left = strict_parts.number(sibling_count_max); left > 0; --left) {
+    std::size_t size = 0;
+    Sibling sibling;
+    read_sibling(parts, strict_parts, version, sibling, size);
+    if (sibling.expires == 0 || !strict_parts.ok()) return {};
+    last.of_record = std::max(last.of_record, sibling.expires);
+    if (!sibling.removed) last.of_values = std::max(last.of_values, sibling.expires);
+  }
+  const Result<DotSet> rest = DotSet::decode(parts);
+  if (!rest || checksum_of(head) != checksum) return {};
+  if (!rest->empty()) last.of_record = 0;
+  return last;
+}
+
 }  // namespace
 
 SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& rest) {
@@ -265,27 +295,9 @@ SharedBytes head_of_record(const SharedBytes& record, const Object& object) {
   return record.part(0, record.size() - values);
 }
 
-std::uint64_t last_expiry(std::string_view record) {
-  Reader reader(record);
-  StrictReader strict(reader);
-  const auto version = reader.fixed<char>();
-  const auto checksum = reader.fixed<std::uint32_t>();
-  const std::string_view head = strict.text(record.size());
-  if (!strict.ok() || !is_supported(version)) return 0;
+std::uint64_t last_expiry(std::string_view record) { return expiries_of(record).of_record; }
 
-  Reader parts(head);
-  StrictReader strict_parts(parts);
-  std::uint64_t last = 0;
-  for (std::uint64_t left = strict_parts.number(sibling_count_max); left > 0; --left) {
-    std::size_t size = 0;
-    Sibling sibling;
-    read_sibling(parts, strict_parts, version, sibling, size);
-    if (sibling.expires == 0 || !strict_parts.ok()) return 0;
-    last = std::max(last, sibling.expires);
-  }
-  const Result<DotSet> rest = DotSet::decode(parts);
-  return rest && rest->empty() && checksum_of(head) == checksum ? last : 0;
-}
+std::uint64_t last_value_expiry(std::string_view record) { return expiries_of(record).of_values; }
 
 Result<Object> decode_record(const SharedBytes& record) {
   Reader reader(record.view());

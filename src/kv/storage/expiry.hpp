@@ -5,6 +5,8 @@
 #include "runtime/clock.hpp"
 
 #include <atomic>
+#include <optional>
+#include <string>
 #include <string_view>
 
 namespace ouro::kv {
@@ -30,6 +32,10 @@ class ExpiryHorizon {
 
   /// Have all its values expired, and does nobody need their remains?
   bool passed(std::string_view record) const;
+  /// If all values of the record have expired: the record as a read would leave it, with only its
+  /// idempotency records, counter floors and residual context. Needs no sync barrier. Nothing if
+  /// that saves no space, or if nothing would be left, which passed() covers.
+  std::optional<std::string> without_values(std::string_view record) const;
   /// `last`: of last_expiry().
   bool reached(WallTime last) const { return last != 0 && last <= horizon_.load(); }
 

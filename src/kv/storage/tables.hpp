@@ -26,6 +26,9 @@ inline std::vector<engine::TableSpec> data_tables(const ExpiryHorizon* horizon =
     data.may_drop = [horizon](std::string_view, std::string_view record) {
       return horizon->passed(record);
     };
+    data.shrink = [horizon](std::string_view, std::string_view record) {
+      return horizon->without_values(record);
+    };
     names.may_drop = [horizon](std::string_view, std::string_view value) {
       const Result<NameEntry> entry = decode_name(value);
       return entry && horizon->reached(entry->expires);

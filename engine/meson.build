@@ -84,6 +84,7 @@ engine_sources = files(
   'offline/table_survey.cpp',
   'table/partition_cache.cpp',
   'table/partition_map.cpp',
+  'db/range_purge.cpp',
 )
 
 engine = declare_dependency(

@@ -412,6 +412,25 @@ Status DbImpl::drop_from_files(TableId table, const Range& range) {
   return install_drop(config_.disk_ids[table], range, sequence_max);
 }
 
+Result<bool> DbImpl::purge_file(TableId table, std::span<const Range> ranges,
+                                std::set<std::uint64_t>& clean_files) {
+  if (table >= config_.disk_ids.size()) return unknown_table(table);
+  CompactionScheduler::Pause pause(compactions_);
+  if (Status ended = pause.drain(); !ended) return ended.error();
+  const auto edit =
+      edit_for_purge(store_, *state_.version(), {config_.disk_ids[table], ranges, clean_files});
+  if (!edit) return edit.error();
+  if (edit->removed.empty()) return false;
+  if (Status installed = versions_.install(*edit, nullptr); !installed) return installed.error();
+  compactions_.schedule();
+  return true;
+}
+
+DbImpl::PinnedTable DbImpl::pin(TableId table) const {
+  check(table < config_.disk_ids.size());
+  return {state_.share(), config_.disk_ids[table]};
+}
+
 Status DbImpl::install_drop(TableId id, const Range& range, Sequence last) {
   auto edit = edit_for_drop(store_, *state_.version(), {id, range, last});
   if (!edit) return edit.error();

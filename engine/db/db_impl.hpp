@@ -29,6 +29,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -75,6 +76,17 @@ class DbImpl final : public Db, public Maintenance {
   Result<Sequence> commit_sync(Batch batch, Durability durability, ReserveAccess access);
   /// Drops `range` from the table files, and leaves the memtables as they are.
   Status drop_from_files(TableId table, const Range& range);
+  /// Installs edit_for_purge(). Returns false if no file has a key in the ranges.
+  Result<bool> purge_file(TableId table, std::span<const Range> ranges,
+                          std::set<std::uint64_t>& clean_files);
+  Result<Sequence> flush_present();
+
+  struct PinnedTable {
+    std::shared_ptr<const ReadState> state;
+    TableId id = 0;  ///< On disk.
+  };
+  /// The current memtables and files. `table` must have been opened.
+  PinnedTable pin(TableId table) const;
 
   void manage(MaintenancePolicy policy) override;
   void lend_memory(std::size_t bytes) override { state_.lend_memory(bytes); }
@@ -99,7 +111,6 @@ class DbImpl final : public Db, public Maintenance {
   Status check_snapshot(const Snapshot* snapshot) const;
   Status admit(const Batch& batch, ReserveAccess access);
   Status flush_all();
-  Result<Sequence> flush_present();
   /// Requires that compaction is paused.
   Status install_drop(TableId id, const Range& range, Sequence last);
   Status fill_checkpoint(const std::string& directory);

@@ -7,6 +7,7 @@
 #include "engine/table/level_iterator.hpp"
 #include "engine/table/merging_iterator.hpp"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,9 +34,12 @@ Status run(TableJob& job) {
   }
 }
 
-Status rewrite_without(const TableStore& store, const TableReader& file, const Range& range,
-                       VersionEdit& edit) {
-  const auto rest = without_range(file.iterator(past_cache), range);
+/// Adds to `edit` the replacement of a file by its entries outside `ranges`, which overlap it.
+Status cut_from_file(const TableStore& store, const TableReader& file,
+                     std::span<const Range> ranges, VersionEdit& edit) {
+  edit.removed.push_back(file.meta().number);
+  if (covers(ranges.front(), file.meta())) return {};
+  const auto rest = without_ranges(file.iterator(past_cache), ranges);
   // One file stays one file, for a run of level 0 must.
   TableJob::Plan plan = plan_for(file.meta().table, file.meta().level, 0);
   auto replaced = replaced_with(store, file);
@@ -45,6 +49,15 @@ Status rewrite_without(const TableStore& store, const TableReader& file, const R
   if (Status done = run(job); !done) return done;
   for (FileMeta& written : job.take_files()) edit.added.push_back(std::move(written));
   return {};
+}
+
+/// True also if a block cannot be read. The rewrite then skips that block or reports the error.
+bool has_key_in(const TableReader& file, std::span<const Range> ranges) {
+  const auto entries = file.iterator(past_cache);
+  return std::ranges::any_of(ranges, [&entries](const Range& range) {
+    entries->seek(range.start, sequence_max);
+    return entries->valid() ? contains(range, entries->entry().key) : !entries->status();
+  });
 }
 
 /// For messages: keys may be of any bytes and long.
@@ -71,13 +84,32 @@ Result<VersionEdit> edit_for_drop(const TableStore& store, const Version& versio
     for (const TableFile& file : version.level(drop.table, level).files) {
       const FileMeta& meta = file->meta();
       if (!overlaps(meta, drop.range) || meta.min_sequence > drop.last) continue;
-      edit.removed.push_back(meta.number);
-      if (covers(drop.range, meta)) continue;
-      if (Status rewritten = rewrite_without(store, *file, drop.range, edit); !rewritten) {
+      if (Status rewritten = cut_from_file(store, *file, {&drop.range, 1}, edit); !rewritten) {
         remove_tables(store, edit);
         return rewritten.error();
       }
     }
+  return edit;
+}
+
+Result<VersionEdit> edit_for_purge(const TableStore& store, const Version& version,
+                                   const FilePurge& purge) {
+  VersionEdit edit;
+  for (unsigned level = level_count; level-- > 0;) {
+    const std::vector<TableFile>& files = version.level(purge.table, level).files;
+    for (std::size_t i = files.size(); i-- > 0;) {
+      const TableReader& file = *files[i];
+      const std::span<const Range> within = ranges_within(file.meta(), purge.ranges);
+      if (within.empty() || purge.clean_files.contains(file.meta().number)) continue;
+      if (!has_key_in(file, within)) {
+        purge.clean_files.insert(file.meta().number);
+        continue;
+      }
+      if (Status cut = cut_from_file(store, file, within, edit); !cut) return cut.error();
+      for (const FileMeta& written : edit.added) purge.clean_files.insert(written.number);
+      return edit;
+    }
+  }
   return edit;
 }
 

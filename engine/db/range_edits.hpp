@@ -11,6 +11,8 @@
 #include "engine/version/read_state.hpp"
 
 #include <cstdint>
+#include <set>
+#include <span>
 #include <string>
 
 namespace ouro::engine {
@@ -26,6 +28,16 @@ struct RangeDrop {
 
 Result<VersionEdit> edit_for_drop(const TableStore& store, const Version& version,
                                   const RangeDrop& drop);
+
+struct FilePurge {
+  TableId table;
+  std::span<const Range> ranges;         ///< Coalesced.
+  std::set<std::uint64_t>& clean_files;  ///< Known to have no key in them; is extended.
+};
+
+/// Removes the ranges from the oldest file that has a key in them. Empty if no file has.
+Result<VersionEdit> edit_for_purge(const TableStore& store, const Version& version,
+                                   const FilePurge& purge);
 
 /// Error exists if the table holds an entry between the first and the last key of `source`.
 Status check_unused(const Options& options, const ReadState& state, TableId id,

@@ -6,7 +6,9 @@
 #include "engine/entry.hpp"
 
 #include <memory>
+#include <span>
 #include <string_view>
+#include <vector>
 
 namespace ouro::engine {
 
@@ -26,8 +28,15 @@ inline bool covers(const Range& range, const FileMeta& file) {
   return contains(range, file.smallest) && contains(range, file.largest);
 }
 
-/// The entries of `entries` that are not in `range`; what is, is stepped over by a seek, so that
-/// its blocks are not read.
-std::unique_ptr<EntryIterator> without_range(std::unique_ptr<EntryIterator> entries, Range range);
+/// The same keys as ascending ranges that are not empty and do not touch each other.
+std::vector<Range> coalesce(std::vector<Range> ranges);
+
+/// Those of the coalesced `ranges` that overlap the file.
+std::span<const Range> ranges_within(const FileMeta& file, std::span<const Range> ranges);
+
+/// The entries of `entries` that are in none of the coalesced `ranges`, which it borrows. The
+/// others are stepped over by a seek, so that their blocks are not read.
+std::unique_ptr<EntryIterator> without_ranges(std::unique_ptr<EntryIterator> entries,
+                                              std::span<const Range> ranges);
 
 }  // namespace ouro::engine

@@ -226,6 +226,8 @@ kv_units = {
     'feed/value_reader.cpp',
     'feed/watch_path.cpp',
     'transfer/arc_pull.cpp',
+    'transfer/drop_batch.cpp',
+    'transfer/drop_queue.cpp',
     'transfer/hand_over.cpp',
     'transfer/mover.cpp',
     'transfer/old_owners.cpp',

@@ -365,7 +365,7 @@ Task<void> Shard::settle_regularly() {
     static_cast<void>(co_await home.upkeep().finish_halving(parts_.transfer_lane));
     // An arc whose removal a crash cut off lets nothing in until it is gone, also where this node
     // is to have it again by now. (Busy: the mover is at it.)
-    for (const kv::ArcId arc : home.state().drops()) static_cast<void>(co_await receiver.drop(arc));
+    static_cast<void>(co_await receiver.drop(home.state().drops()));
   }
 }
 

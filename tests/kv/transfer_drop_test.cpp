@@ -1,5 +1,6 @@
 // An arc that a node no longer owns is removed from it, whole, and may come back.
 #include "kv/storage/tables.hpp"
+#include "kv/transfer/drop_queue.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"
@@ -35,6 +36,42 @@ TEST_CASE("an arc is removed with its clock, marks and dot log", "[transfer]") {
       CHECK(host->home().state().stored_arcs().empty());
     }
   }
+}
+
+TEST_CASE("arcs that are removed together share one purge", "[transfer]") {
+  Transfer t;
+  for (ring::Arc arc = 0; arc < 4; ++arc)
+    for (unsigned key = 0; key < 10; ++key) {
+      LocalWrite write = t.a().write_of(key, "value");
+      write.arc = {arc, 3, 4};
+      write.data_key =
+          data_key({ring::first_token(arc, 4) + key, "bucket", 1, std::to_string(10 * arc + key)});
+      REQUIRE(t.a().run(t.a().home().writer().coordinate(std::move(write))));
+    }
+  REQUIRE(t.a().db().flush_sync());
+  const std::uint64_t flushes = t.a().db().stats().flushes;
+  t.a().fence.writes = false;
+  const std::vector<ArcId> arcs{{0, 3, 4}, {2, 3, 4}, {3, 3, 4}};
+  REQUIRE(t.a().run(t.a().receiver().drop(arcs)));
+  CHECK(t.a().db().stats().flushes == flushes + 1);
+  CHECK(t.a().home().state().stored_arcs() == std::vector{arc1});
+  CHECK(t.a().rows(data_table) == 10);
+  CHECK(t.a().rows(names_table) == 10);
+}
+
+TEST_CASE("handed-over arcs wait until their removal is worth its rewrites", "[transfer]") {
+  DropQueue queue;
+  DropQueue::Signals signals{Instant() + 1h, {.freed = 1, .rewritten = 9}, true, false};
+  queue.add(arc1, 7, signals.now);
+  CHECK(queue.take_due(signals).empty());
+  CHECK(queue.contains(arc1, 7));
+  CHECK_FALSE(queue.contains(arc1, 8));
+  SECTION("it frees as much") { signals.cost.freed = 9; }
+  SECTION("no more arcs leave") { signals.more_will_leave = false; }
+  SECTION("the disk is full") { signals.disk_full = true; }
+  SECTION("the change stalls") { signals.now += DropQueue::stall_max; }
+  CHECK(queue.take_due(signals).contains(arc1));
+  CHECK(queue.empty());
 }
 
 TEST_CASE("an arc that may still be written to is not removed", "[transfer]") {

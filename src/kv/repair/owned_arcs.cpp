@@ -62,6 +62,9 @@ std::vector<ArcId> OwnedArcs::left(const cluster::View& view) const {
   for (const ArcId stored : home_.stored_arcs()) {
     // An arc that is not split yet is reported as its first part, which has the same replicas.
     const ring::Arc arc = view.arc_of(ring::first_token(stored.arc, stored.arc_count()));
+    // Such an arc waits in the DropQueue, and must not hold up a hint sync for the whole change.
+    if (view.target() && home_.arcs.find(stored)->second.handed_over == view.changed_at(arc))
+      continue;
     if (!home_.dropping(stored) && !view.replicas(arc, stored.n).contains(self_))
       arcs.emplace_back(arc, stored.n, view.ring().arc_count());
   }

@@ -91,6 +91,7 @@ struct HomeState {
     Epoch looked_at = 0;        ///< The arc's change at which that was looked at last.
     std::uint64_t drops = 0;    ///< That have ended.
     ChangedKeys* watch = nullptr;
+    std::optional<Epoch> handed_over;  ///< The arc's change at which an owner had all of it.
   };
   struct KeyState {
     ArcId arc;

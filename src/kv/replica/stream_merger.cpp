@@ -103,11 +103,12 @@ StreamMerger::Watch::Watch(StreamMerger& merger, ArcId arc, std::string start, s
 
 StreamMerger::Watch::~Watch() { state_.arcs[arc_].watch = nullptr; }
 
-StreamMerger::Alone::Alone(StreamMerger& merger, ArcId arc) : state_(merger.state_), arc_(arc) {
-  const std::vector<ArcId> here = state_.stored_arcs();
+bool StreamMerger::lock_range(ArcId arc, const std::set<ArcId>& dropped) {
   // What was let in and is still queued has its clock row already.
-  const auto beside = [arc](ArcId other) { return other != arc && overlap(other, arc); };
-  if (std::ranges::none_of(here, beside)) state_.alone.insert(arc);
+  const auto beside = [&](ArcId other) { return overlap(other, arc) && !dropped.contains(other); };
+  if (std::ranges::any_of(state_.stored_arcs(), beside)) return false;
+  state_.alone.insert(arc);
+  return true;
 }
 
 Task<Result<DotSet>> StreamMerger::durable_clock(ArcId id, Epoch fence) {

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -77,9 +78,14 @@ class StreamMerger {
   /// R17: this node has lost some of what the clock claims. The arc must then be streamed anew.
   Task<Status> forget_clock(ArcId arc);
 
-  /// While it lives and holds() no other N has data in the same stretch of keys, nor gets any: its
-  /// changes are answered busy. For removing the whole stretch at once.
-  class Alone;
+  /// An owner has all that this node had of the arc when it changed at `epoch`.
+  void note_handed_over(ArcId arc, Epoch epoch) { state_.arcs[arc].handed_over = epoch; }
+
+  /// For removing the arc's whole token range at once. Returns false if a replication group outside
+  /// `dropped` has data in it. Otherwise changes in that range are answered busy until
+  /// unlock_range().
+  bool lock_range(ArcId arc, const std::set<ArcId>& dropped);
+  void unlock_range(ArcId arc) { state_.alone.erase(arc); }
 
   /// The removal of an arc begins: its clock goes, durably, and nothing is let in until
   /// finish_drop(), a restart included. Error invalid_argument while the arc is writable here.
@@ -116,20 +122,6 @@ class StreamMerger {
   const HomeParts& parts_;
   HomeCommitter& committer_;
   ArcGate& gate_;
-};
-
-/// Borrows the merger's state; made and destroyed on its loop.
-class StreamMerger::Alone {
- public:
-  Alone(StreamMerger& merger, ArcId arc);
-  ~Alone() { state_.alone.erase(arc_); }
-  Alone(const Alone&) = delete;
-  Alone& operator=(const Alone&) = delete;
-  bool holds() const { return state_.alone.contains(arc_); }
-
- private:
-  HomeState& state_;
-  ArcId arc_;
 };
 
 /// Borrows the merger's state; made and destroyed on its loop.

@@ -51,7 +51,7 @@ Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order) {
   co_return Status();
 }
 
-Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const cluster::View> view,
+Task<Status> hand_over(Loop& loop, HomeStore& home, std::shared_ptr<const cluster::View> view,
                        ArcId arc) {
   const cluster::Replicas owners = view->replicas(arc.arc, arc.n);
   if (owners.reads.empty() || home.state().dropping(arc)) co_return Status();
@@ -72,7 +72,9 @@ Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const 
                          owners.joint.empty() || std::ranges::count(owners.joint, owner) > 0;
       if (!keeps || !loop.peers().reachable(owner)) continue;
       taken = co_await ask_to_take(loop, owner, order);
-      if (taken) co_return taken;
+      if (!taken) continue;
+      home.streams().note_handed_over(arc, order.epoch);
+      co_return taken;
     }
   }
   co_return taken;

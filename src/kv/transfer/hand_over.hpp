@@ -31,7 +31,7 @@ Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order);
 /// On the arc's home loop. Success: it may be dropped, for a node that stays durably has every
 /// write of it that this one has, or nobody can have them: its buckets are gone, or it is damaged
 /// here. Else the error of the last owner that was asked; the next call goes on where this one was.
-Task<Status> hand_over(Loop& loop, const HomeStore& home, std::shared_ptr<const cluster::View> view,
+Task<Status> hand_over(Loop& loop, HomeStore& home, std::shared_ptr<const cluster::View> view,
                        ArcId arc);
 
 /// The node that is asked, on the loop of `homes`.

@@ -4,6 +4,10 @@
 #include "base/feature.hpp"
 #include "cluster/planning/move_order.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "engine/range_purge.hpp"
+#include "engine/reserve.hpp"
+#include "kv/storage/tables.hpp"
+#include "kv/transfer/drop_batch.hpp"
 #include "kv/transfer/regional_mark.hpp"
 #include "kv/transfer/regional_source.hpp"
 #include "runtime/coroutine.hpp"
@@ -290,8 +294,10 @@ Task<void> Mover::drop_left() {
     if (closing_) break;
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
     if (arc.arc_count() != view->ring().arc_count() || not_taken_.contains(arc)) continue;
+    if (handed_over_.contains(arc, view->changed_at(arc.arc))) continue;
     if (!view->replicas(arc.arc, arc.n).contains(parts_.self)) co_await let_go(view, arc);
   }
+  if (!closing_) static_cast<void>(co_await drop_due(held));
   dropping_ = false;
 }
 
@@ -304,9 +310,37 @@ Task<void> Mover::let_go(std::shared_ptr<const cluster::View> view, ArcId arc) {
     not_taken_[arc] = now + try_again + rest_after(taken.error(), now - began);
     co_return;
   }
-  // Else it may have been this node's again meanwhile, and written to.
-  if (parts_.metadata.view()->changed_at(arc.arc) == view->changed_at(arc.arc))
-    static_cast<void>(co_await parts_.homes.drop(arc));
+  handed_over_.add(arc, view->changed_at(arc.arc), parts_.control.clock().now());
+}
+
+Task<Status> Mover::drop_due(std::vector<ArcId> held) {
+  if (handed_over_.empty()) co_return Status();
+  const std::map<ArcId, Epoch> due =
+      handed_over_.take_due({parts_.control.clock().now(),
+                             engine::estimate_purge(parts_.db, data_table, handed_over_.ranges()),
+                             will_hand_over_more(held), engine::reserve_of(parts_.db).in_use});
+  DropBatch batch;
+  for (const auto& queued : due) {
+    const ArcId arc = queued.first;
+    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+    // Else it may have been this node's again meanwhile, and written to.
+    if (arc.arc_count() == view->ring().arc_count() && view->changed_at(arc.arc) == queued.second)
+      co_await parts_.homes.add_to(batch, arc);
+  }
+  co_return co_await batch.finish();
+}
+
+/// Whether one of `held` leaves this node and is not queued yet, apart from those that no owner
+/// took.
+bool Mover::will_hand_over_more(const std::vector<ArcId>& held) const {
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const cluster::ArcLists lists(*state);
+  return std::ranges::any_of(held, [&](ArcId arc) {
+    return arc.arc_count() == state->arc_count() && lists.families().contains(arc.n) &&
+           !not_taken_.contains(arc) && !handed_over_.contains(arc, view->changed_at(arc.arc)) &&
+           std::ranges::count(lists.lists(arc.arc, arc.n).new_list, parts_.self) == 0;
+  });
 }
 
 }  // namespace ouro::kv

@@ -11,6 +11,7 @@
 #include "cluster/replicated_metadata.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "kv/storage/rebuild_gate.hpp"
+#include "kv/transfer/drop_queue.hpp"
 #include "kv/transfer/old_owners.hpp"
 #include "kv/transfer/transfer_homes.hpp"
 #include "runtime/nursery.hpp"
@@ -87,10 +88,13 @@ class Mover {
   Task<void> drop_left();
   Task<void> let_go(std::shared_ptr<const cluster::View> view, ArcId arc);
   bool may_tell_later(NodeId source, const Error& why);
+  Task<Status> drop_due(std::vector<ArcId> held);
+  bool will_hand_over_more(const std::vector<ArcId>& held) const;
 
   Parts parts_;
   std::unique_ptr<Timer> timer_;
   std::map<ring::Arc, Fetch> under_way_;
+  DropQueue handed_over_;
   /// Sessions of arcs that another witness sees to, and since when.
   std::map<ring::Arc, std::pair<Epoch, Instant>> left_to_others_;
   std::map<NodeId, Instant> silent_;    ///< Sources that look alive and do not answer: since when.

@@ -1,13 +1,16 @@
 // How everything that a node has of an arc is removed.
 #include "base/check.hpp"
-#include "engine/reserve.hpp"
+#include "engine/range_purge.hpp"
 #include "kv/storage/index_rows.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
+#include "kv/transfer/drop_batch.hpp"
 #include "kv/transfer/transfer_receiver.hpp"
 #include "runtime/on_lane.hpp"
 
+#include <algorithm>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -42,40 +45,71 @@ Result<DepartingKeys> departing_keys(const ArcSnapshot& at, const engine::Range&
   return departing;
 }
 
+engine::Range rows_with(const std::string& prefix) { return {prefix, prefix_end(prefix)}; }
+
+Error drop_interrupted() { return {ErrorCode::closed, "the node is shutting down"}; }
+
 }  // namespace
 
-Task<Status> TransferReceiver::drop(ArcId arc) {
-  const Exclusive exclusive(*this, arc);
-  if (const Status alone = exclusive.status(); !alone) co_return alone;
+Task<Status> TransferReceiver::drop(ArcId arc) { return drop(std::vector{arc}); }
+
+Task<Status> TransferReceiver::drop(std::vector<ArcId> arcs) {
+  const DropBatch::Home here{this, nullptr};
+  DropBatch batch;
+  for (const ArcId arc : arcs) co_await batch.add(arc, here);
+  co_return co_await batch.finish();
+}
+
+Task<Status> TransferReceiver::begin_drop(ArcId arc) {
+  if (const Status claimed = claim(arc); !claimed) co_return claimed;
   const Status begun = co_await parts_.home.streams().begin_drop(arc);
-  if (!begun) co_return begun;
-  const Status cleared = co_await clear_arc(arc);
-  if (!cleared) co_return cleared;
-  co_return co_await parts_.home.streams().finish_drop(arc);
+  if (!begun) under_way_.erase(arc);
+  co_return begun;
 }
 
-Task<Status> TransferReceiver::clear_arc(ArcId arc) {
+Task<Result<engine::TableRanges>> TransferReceiver::clear_rows(ArcId arc,
+                                                               const std::set<ArcId>& batch) {
   // R17: the clock goes first, or the missing keys would count as deleted.
-  check(parts_.home.state().dropping(arc));
-  const Status data = co_await clear_objects(arc);
-  if (!data) co_return data;
-  const std::string rests = rest_prefix(arc);
-  engine::Range marks{rests, prefix_end(rests)};
-  const Status marked = co_await clear(arc, clocks_table, std::move(marks), true);
-  if (!marked) co_return marked;
-  const std::string changes = change_prefix(arc);
-  engine::Range log{changes, prefix_end(changes)};
-  co_return co_await clear(arc, changes_table, std::move(log), true);
+  check(parts_.home.state().dropping(arc) && batch.contains(arc));
+  std::map<engine::TableId, engine::Range> ranges;
+  ranges[clocks_table] = rows_with(rest_prefix(arc));
+  ranges[changes_table] = rows_with(change_prefix(arc));
+  // Only objects lie beside those of other N.
+  const engine::Range objects = arc_range(arc);
+  if (parts_.home.streams().lock_range(arc, batch)) ranges[data_table] = objects;
+  const Status nameless = co_await clear_names(arc, objects);
+  if (!nameless) co_return nameless.error();
+
+  // A purge costs a flush and rewrites files, so a batch with little data goes row by row.
+  ScanLimits small = parts_.limits;
+  small.keys = std::max<std::size_t>(small.keys / batch.size(), 1);
+  small.visited_bytes = std::max<std::size_t>(small.visited_bytes / batch.size(), 1);
+  engine::TableRanges large;
+  for (const auto& rows : ranges) {
+    const Result<bool> cleared = co_await clear_if_small(arc, rows.first, rows.second, small);
+    if (!cleared) co_return cleared.error();
+    if (!*cleared) large[rows.first].push_back(rows.second);
+  }
+  co_return large;
 }
 
-// Only objects lie beside those of other N.
-Task<Status> TransferReceiver::clear_objects(ArcId arc) {
-  const StreamMerger::Alone alone(parts_.home.streams(), arc);
-  engine::Range objects = arc_range(arc);
-  const bool shared = !alone.holds();
-  const Status nameless = co_await clear_names(arc, objects);
-  if (!nameless || shared) co_return nameless;
-  co_return co_await clear(arc, data_table, std::move(objects), alone.holds());
+Task<Status> TransferReceiver::purge(engine::TableRanges ranges) {
+  const auto running = std::make_shared<engine::RangePurge>(parts_.db, std::move(ranges));
+  while (!state_.ending) {
+    auto stepping = on_lane<bool>(parts_.lane, [running] { return running->step(); });
+    const Result<bool> done = co_await std::move(stepping);
+    if (!done) co_return done.error();
+    if (*done) co_return Status();
+  }
+  co_return drop_interrupted();
+}
+
+Task<Status> TransferReceiver::end_drop(ArcId arc, bool cleared) {
+  parts_.home.streams().unlock_range(arc);
+  Status finished;
+  if (cleared) finished = co_await parts_.home.streams().finish_drop(arc);
+  under_way_.erase(arc);
+  co_return finished;
 }
 
 // They lie among those of other arcs, so they go one by one, before the objects that tell them.
@@ -84,6 +118,7 @@ Task<Status> TransferReceiver::clear_names(ArcId arc, engine::Range objects) {
   const bool shared = !parts_.home.state().alone.contains(arc);
   std::string start = objects.start;
   while (true) {
+    if (state_.ending) co_return drop_interrupted();
     auto work = [at = latest(arc), range = engine::Range{start, objects.end},
                  limits = parts_.limits, indexes = parts_.home.state().indexes] {
       return departing_keys(at, range, limits, indexes.get());
@@ -109,46 +144,21 @@ Task<Status> TransferReceiver::clear_names(ArcId arc, engine::Range objects) {
   }
 }
 
-// A little goes row by row. For more a range is dropped, if it is all this arc's: that costs a
-// flush, the writing anew of the files at its ends, and compaction stands still meanwhile, but
-// leaves no markers of removed keys.
-Task<Status> TransferReceiver::clear(ArcId arc, engine::TableId table, engine::Range range,
-                                     bool exclusive) {
-  std::string start = range.start;
-  while (true) {
-    Result<FoundKeys> found = co_await find_rows(arc, table, range, start);
-    if (!found) co_return found.error();
-    const bool last = found->end == range.end;
-    if (!last && exclusive) {
-      auto work = [&db = parts_.db, table, range]() -> Result<bool> {
-        const Status dropped = engine::discard_range(db, table, range);
-        if (!dropped) return dropped.error();
-        return true;
-      };
-      auto dropping = on_lane<bool>(parts_.lane, std::move(work));
-      const Result<bool> dropped = co_await std::move(dropping);
-      if (!dropped) co_return dropped.error();
-      co_return Status();
-    }
-    std::size_t bytes = 0;
-    for (const std::string& key : found->keys) bytes += key.size();
-    const Status removed =
-        co_await parts_.home.streams().remove_rows(arc, table, std::move(found->keys));
-    if (!removed || last) co_return removed;
-    start = std::move(found->end);
-    co_await parts_.governor.admit(bytes);
-  }
-}
-
-Task<Result<FoundKeys>> TransferReceiver::find_rows(ArcId arc, engine::TableId table,
-                                                    engine::Range range, std::string start) {
-  auto work = [at = latest(arc), table, range = std::move(range), start = std::move(start),
-               limits = parts_.limits] {
-    if (table == data_table) return keys_between(at, start, range.end, limits);
-    return rows_between(*at.db, table, {start, range.end}, limits);
+/// Returns false, and deletes nothing, if the range exceeds `limits`.
+Task<Result<bool>> TransferReceiver::clear_if_small(ArcId arc, engine::TableId table,
+                                                    engine::Range range, ScanLimits limits) {
+  auto work = [at = latest(arc), table, range, limits] {
+    if (table == data_table) return keys_between(at, range.start, range.end, limits);
+    return rows_between(*at.db, table, range, limits);
   };
   auto finding = on_lane<FoundKeys>(parts_.lane, std::move(work));
-  co_return co_await std::move(finding);
+  Result<FoundKeys> found = co_await std::move(finding);
+  if (!found) co_return found.error();
+  if (found->end != range.end) co_return false;
+  const Status removed =
+      co_await parts_.home.streams().remove_rows(arc, table, std::move(found->keys));
+  if (!removed) co_return removed.error();
+  co_return true;
 }
 
 }  // namespace ouro::kv

@@ -9,8 +9,8 @@ Task<Result<Pulled>> TransferHomes::pull(PullOrder order, bool* source_failed) {
   return homes_.at_home(arc, at(arc).receiver->pull(order, source_failed));
 }
 
-Task<Status> TransferHomes::drop(ArcId arc) {
-  return homes_.at_home(arc, at(arc).receiver->drop(arc));
+Task<void> TransferHomes::add_to(DropBatch& batch, ArcId arc) {
+  return batch.add(arc, {at(arc).receiver, homes_.home(arc).loop});
 }
 
 Task<Status> TransferHomes::hand_over(std::shared_ptr<const cluster::View> view, ArcId arc) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "kv/replica/homes.hpp"
+#include "kv/transfer/drop_batch.hpp"
 #include "kv/transfer/transfer_receiver.hpp"
 #include "kv/transfer/transfer_source.hpp"
 
@@ -25,9 +26,10 @@ class TransferHomes {
 
   Homes& homes() const { return homes_; }
 
-  // The TransferReceiver methods of the same names, run on the arc's home loop.
+  /// TransferReceiver::pull(), run on the arc's home loop.
   Task<Result<Pulled>> pull(PullOrder order, bool* source_failed = nullptr);
-  Task<Status> drop(ArcId arc);
+  /// DropBatch::add() with the arc's home.
+  Task<void> add_to(DropBatch& batch, ArcId arc);
   /// kv::hand_over(), run on the arc's home loop.
   Task<Status> hand_over(std::shared_ptr<const cluster::View> view, ArcId arc);
   /// Cancels the running pulls of all loops.

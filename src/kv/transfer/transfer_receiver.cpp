@@ -24,29 +24,21 @@ Duration rest_after(const Error& why, Duration took) {
   return std::clamp<Duration>(took * rest_share, rest_least, rest_most);
 }
 
-TransferReceiver::Exclusive::Exclusive(TransferReceiver& receiver, ArcId arc)
-    : receiver_(receiver), arc_(arc), alone_(receiver.under_way_.insert(arc).second) {}
-
-TransferReceiver::Exclusive::~Exclusive() {
-  if (alone_) receiver_.under_way_.erase(arc_);
-}
-
-Status TransferReceiver::Exclusive::status() const {
-  if (alone_) return {};
+Status TransferReceiver::claim(ArcId arc) {
+  if (under_way_.insert(arc).second) return {};
   return Error{ErrorCode::busy, "the arc is already being moved or removed here"};
 }
 
 Task<Result<Pulled>> TransferReceiver::pull(PullOrder order, bool* source_failed) {
-  const Exclusive exclusive(*this, order.arc);
-  if (const Status alone = exclusive.status(); !alone) co_return alone.error();
-  if (parts_.home.state().dropping(order.arc)) {  // it came back before its removal had ended
-    const Status cleared = co_await clear_arc(order.arc);
-    if (!cleared) co_return cleared.error();
-    const Status finished = co_await parts_.home.streams().finish_drop(order.arc);
-    if (!finished) co_return finished.error();
+  const ArcId arc = order.arc;
+  if (parts_.home.state().dropping(arc)) {  // it came back before its removal had ended
+    const Status dropped = co_await drop(arc);
+    if (!dropped) co_return dropped.error();
   }
+  if (const Status claimed = claim(arc); !claimed) co_return claimed.error();
   ArcPull running(parts_, state_, std::move(order));
   Result<Pulled> pulled = co_await running.run();
+  under_way_.erase(arc);
   if (!pulled && source_failed != nullptr) *source_failed = running.source_failed();
   // R13: on the word of this result, the source may drop its copy.
   check(!pulled || pulled->stream_needed || pulled->clock.covers(pulled->fence_clock));

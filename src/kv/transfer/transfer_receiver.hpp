@@ -4,6 +4,7 @@
 #include "base/lane.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
+#include "engine/range_purge.hpp"
 #include "kv/flow/governor.hpp"
 #include "kv/replica/home_store.hpp"
 #include "kv/storage/transfer_scan.hpp"
@@ -99,6 +100,21 @@ class TransferReceiver {
   /// be cut off anywhere and called again (HomeState::drops() names the arcs to call it for
   /// after a restart).
   Task<Status> drop(ArcId arc);
+  /// The same for several arcs as one DropBatch. Returns the first error.
+  Task<Status> drop(std::vector<ArcId> arcs);
+
+  // The steps of a DropBatch.
+
+  /// Replaces the arc's clock with a removal marker. After success, the arc is busy until
+  /// end_drop().
+  Task<Status> begin_drop(ArcId arc);
+  /// Deletes what goes row by row, and returns the ranges that are left for purge(). `batch` has
+  /// all arcs that are dropped together.
+  Task<Result<engine::TableRanges>> clear_rows(ArcId arc, const std::set<ArcId>& batch);
+  /// The ranges may belong to any loop.
+  Task<Status> purge(engine::TableRanges ranges);
+  /// Deletes the marker if the arc has been `cleared`.
+  Task<Status> end_drop(ArcId arc, bool cleared);
 
   /// When a pull last merged a chunk or succeeded.
   Instant progressed() const { return state_.progressed; }
@@ -106,28 +122,12 @@ class TransferReceiver {
   bool is_busy(ArcId arc) const { return under_way_.contains(arc); }
 
  private:
-  /// Nothing else moves or removes the arc while it lives.
-  class Exclusive {
-   public:
-    Exclusive(TransferReceiver& receiver, ArcId arc);
-    ~Exclusive();
-    Exclusive(const Exclusive&) = delete;
-    Exclusive& operator=(const Exclusive&) = delete;
-    Status status() const;  ///< busy if something does already.
-
-   private:
-    TransferReceiver& receiver_;
-    ArcId arc_;
-    bool alone_;
-  };
-
+  /// Marks the arc as busy. Error busy if it is already.
+  Status claim(ArcId arc);
   ArcSnapshot latest(ArcId arc) const;
-  Task<Status> clear_arc(ArcId arc);
-  Task<Status> clear_objects(ArcId arc);
   Task<Status> clear_names(ArcId arc, engine::Range objects);
-  Task<Status> clear(ArcId arc, engine::TableId table, engine::Range range, bool exclusive);
-  Task<Result<FoundKeys>> find_rows(ArcId arc, engine::TableId table, engine::Range range,
-                                    std::string start);
+  Task<Result<bool>> clear_if_small(ArcId arc, engine::TableId table, engine::Range range,
+                                    ScanLimits limits);
 
   Parts parts_;
   std::set<ArcId> under_way_;

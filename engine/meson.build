@@ -85,6 +85,7 @@ engine_sources = files(
   'table/partition_cache.cpp',
   'table/partition_map.cpp',
   'db/range_purge.cpp',
+  'db/sampling.cpp',
 )
 
 engine = declare_dependency(

@@ -24,20 +24,27 @@ bool is_shadowed(const Version& version, const TableReader& file, const Entry& e
   return false;
 }
 
+bool is_in_memtable(const ReadState& state, TableId table, const Entry& entry, Sequence oldest) {
+  const auto has_key = [&](const std::shared_ptr<Generation>& generation) {
+    return generation->memtable->get(table, key_prefix(entry.key), entry.key, oldest).has_value();
+  };
+  return has_key(state.active) || std::ranges::any_of(state.waiting, has_key);
+}
+
 Result<GarbageEstimate> GarbageSampler::estimate(const TableReader& file,
                                                  std::uint64_t seed) const {
   const std::uint64_t stride = std::max<std::uint64_t>(file.meta().size / samples_per_file, 1);
   GarbageEstimate total, sample;
   Section previous;
   for (std::uint64_t i = 0; i < samples_per_file; ++i) {
-    const Result<Section> place = file.block_at(i * stride + seed % stride);
-    if (!place) return place.error();
-    if (*place != previous) {
-      const auto block = file.read_uncached(*place);
+    const Result<BlockInfo> info = file.block_at(i * stride + seed % stride);
+    if (!info) return info.error();
+    if (info->place != previous) {
+      const auto block = file.read_uncached(info->place);
       if (!block) return block.error();
       sample = examine(file, **block);
       total.cost += std::max(sample.cost, seek_cost_bytes);
-      previous = *place;
+      previous = info->place;
     }
     total.share += sample.share / samples_per_file;
     total.share_after_flush += sample.share_after_flush / samples_per_file;
@@ -54,7 +61,7 @@ GarbageEstimate GarbageSampler::examine(const TableReader& file, const Block& bl
     bytes += size;
     if ((i > 0 && newer.key == entry.key && newer.sequence <= oldest_) || is_dead(file, entry))
       dead += size;
-    else if (is_in_memtable(file.meta().table, entry))
+    else if (is_in_memtable(state_, file.meta().table, entry, oldest_))
       pending += size;
     else
       dead += saved_by_shrinking(entry);
@@ -84,13 +91,6 @@ bool GarbageSampler::hides_older(const TableReader& file, const Entry& entry) co
   for (std::size_t i = candidates.count(); i-- > 0 && &candidates[i] != &file;)
     if (candidates[i].may_contain(read.key, read.hash)) return true;
   return false;
-}
-
-bool GarbageSampler::is_in_memtable(TableId table, const Entry& entry) const {
-  const auto has_key = [&](const std::shared_ptr<Generation>& generation) {
-    return generation->memtable->get(table, key_prefix(entry.key), entry.key, oldest_).has_value();
-  };
-  return has_key(state_.active) || std::ranges::any_of(state_.waiting, has_key);
 }
 
 }  // namespace ouro::engine

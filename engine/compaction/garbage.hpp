@@ -13,6 +13,8 @@ namespace ouro::engine {
 /// `oldest` is the oldest sequence that can still be read. False if that file cannot be read.
 bool is_shadowed(const Version& version, const TableReader& file, const Entry& entry,
                  Sequence oldest);
+/// The same for the memtables of `state`.
+bool is_in_memtable(const ReadState& state, TableId table, const Entry& entry, Sequence oldest);
 
 struct GarbageEstimate {
   double share = 0;              ///< Of the file's bytes, 0 to 1.
@@ -34,7 +36,6 @@ class GarbageSampler {
   bool is_dead(const TableReader& file, const Entry& entry) const;
   std::uint64_t saved_by_shrinking(const Entry& entry) const;
   bool hides_older(const TableReader& file, const Entry& entry) const;
-  bool is_in_memtable(TableId table, const Entry& entry) const;
 
   const ReadState& state_;
   const TableSpec& spec_;

@@ -104,6 +104,7 @@ class DbImpl final : public Db, public Maintenance {
   Reserve reserve() const { return {space_.reserve_bytes(), space_.full()}; }
   void enable_partitioned_tables(std::size_t bytes) { store_.partition_bytes.store(bytes); }
   IndexMemory index_memory() const;
+  std::size_t block_bytes() const { return config_.options.block_bytes; }
 
  private:
   Status recover(ManifestState& state, const std::vector<std::uint64_t>* logs);

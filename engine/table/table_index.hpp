@@ -49,6 +49,8 @@ class Index {
   std::uint64_t stored_size(std::size_t block) const noexcept {
     return offsets_[block + 1] - offsets_[block];
   }
+  /// Of the block's first key.
+  std::uint64_t first_prefix(std::size_t block) const noexcept { return prefixes_[block]; }
   /// The block that contains byte `offset` of the file, or the nearest one.
   std::size_t block_at(std::uint64_t offset) const noexcept;
   /// The last block that does not begin after (key, sequence); 0 if all do.

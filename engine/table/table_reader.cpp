@@ -386,13 +386,24 @@ Status TableReader::read_blocks(std::uint64_t offset, std::span<char> into, Read
   return read;
 }
 
-Result<Section> TableReader::block_at(std::uint64_t offset) const {
+Result<BlockInfo> TableReader::block_at(std::uint64_t offset) const {
   // The samples of an unpartitioned file all need the same large index.
   const auto partition =
       pin_index(map_.ranges().block_at(offset), {.fill_cache = map_.count() == 1});
   if (!partition) return partition.error();
   const Index& index = (*partition)->index;
   const std::size_t number = index.block_at(offset);
+  return BlockInfo{{index.offset(number), index.stored_size(number)}, index.first_prefix(number)};
+}
+
+Result<Section> TableReader::block_before(std::string_view key) const {
+  if (key <= meta_.smallest) return Section{map_.ranges().offset(0), 0};
+  if (key > meta_.largest) return Section{map_.ranges().offset(map_.count()), 0};
+  const std::uint64_t prefix = key_prefix(key);
+  const auto partition = pin_index(map_.find(prefix, key), {.fill_cache = map_.count() == 1});
+  if (!partition) return partition.error();
+  const Index& index = (*partition)->index;
+  const std::size_t number = index.find(prefix, key, sequence_max);
   return Section{index.offset(number), index.stored_size(number)};
 }
 

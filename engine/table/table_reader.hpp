@@ -49,6 +49,12 @@ struct BlockId {
   bool operator==(const BlockId&) const = default;
 };
 
+/// What the index says about a data block.
+struct BlockInfo {
+  Section place;
+  std::uint64_t first_prefix = 0;  ///< key_prefix() of its first key.
+};
+
 /// Where a search in a block ended.
 struct BlockPosition {
   BlockId id;
@@ -133,8 +139,11 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   Status verify(VerifyReport& report) const;
 
   /// The data block that contains byte `offset` of the file, or the nearest one.
-  Result<Section> block_at(std::uint64_t offset) const;
-  /// That block from the disk, bypassing the cache.
+  Result<BlockInfo> block_at(std::uint64_t offset) const;
+  /// The data block in which a search for `key` starts. Up to the first key and after the last, an
+  /// empty section at that end of the data blocks.
+  Result<Section> block_before(std::string_view key) const;
+  /// A data block from the disk, bypassing the cache.
   Result<std::shared_ptr<const Block>> read_uncached(const Section& block) const;
 
   /// True once a read or a check of this file has failed.

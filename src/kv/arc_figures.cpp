@@ -16,7 +16,7 @@ Task<std::vector<ArcLoad::Rate>> rates_of(ArcSurvey::Load load) {
   co_return load.load->rates(load.loop->clock().now());
 }
 
-Task<std::optional<SizeByArc>> latest(ArcSizes& sizes) { co_return sizes.latest(); }
+Task<ArcSizes::Latest> latest(ArcSizes& sizes) { co_return sizes.latest(); }
 
 // Loops may have heard at different times that the arcs were doubled.
 void add_rates(ArcFigures& figures, const std::vector<ArcLoad::Rate>& rates,
@@ -45,10 +45,13 @@ Task<ArcFigures> ArcSurvey::look() const {
   Result<HintsByArc> hints = co_await std::move(counting);
   if (hints) figures.hints = std::move(*hints);  // else the disk fails, and says so elsewhere
   auto measuring = on_executor(parts_.loop.executor(), latest(parts_.sizes));
-  const std::optional<SizeByArc> sizes = co_await std::move(measuring);
-  figures.measured = sizes.has_value();
-  if (!sizes) co_return figures;
-  for (const auto& [arc, bytes] : *sizes)
+  const ArcSizes::Latest sizes = co_await std::move(measuring);
+  figures.measured = sizes.measurement.has_value();
+  figures.measuring = sizes.outdated;
+  figures.table_bytes = parts_.db.stats().table_bytes;
+  if (!sizes.measurement) co_return figures;
+  figures.largest_arc_bucket = sizes.measurement->largest_arc_bucket;
+  for (const auto& [arc, bytes] : sizes.measurement->bytes)
     if (arc.arc_count() == arc_count) figures.arcs[arc.arc].bytes += bytes;
   co_return figures;
 }

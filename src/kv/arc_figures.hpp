@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,9 @@ struct ArcFigures {
   std::map<ring::Arc, Replica> arcs;  ///< In which there is anything.
   bool measured = false;              ///< Whether the bytes are known.
   HintsByArc hints;                   ///< Kept here.
+  bool measuring = false;             ///< Newer bytes are being measured.
+  std::string largest_arc_bucket;     ///< See ArcMeasurement.
+  std::uint64_t table_bytes = 0;      ///< On disk, with garbage, indexes and hints.
 };
 
 /// Puts them together from all event loops, and the disk. Borrows its parts. For any loop.

@@ -82,6 +82,7 @@ kv_units = {
     'replica/replica_read.cpp',
     'replica/stream_merger.cpp',
     'replica/write_rules.cpp',
+    'storage/arc_measurement.cpp',
     'storage/arc_sizes.cpp',
     'storage/bucket_places.cpp',
     'storage/bucket_size.cpp',

@@ -274,7 +274,9 @@ void Transfer::set_feature_level(std::uint32_t level) {
   metadata_->set(make_test_view(level_, arcs));
 }
 
-void Transfer::double_arcs() { metadata_->set(make_test_view(level_, 2 * arcs)); }
+void Transfer::double_arcs(unsigned times) {
+  metadata_->set(make_test_view(level_, arcs << times));
+}
 
 void Transfer::let_last_writer_win() {
   metadata_->set(make_test_view(level_, arcs, false, cluster::Conflicts::lww));

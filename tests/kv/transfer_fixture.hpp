@@ -174,7 +174,7 @@ class Transfer {
   /// Before any other change of the cluster.
   void set_feature_level(std::uint32_t level);
   /// From now on the cluster has twice as many arcs. The hosts do not know yet.
-  void double_arcs();
+  void double_arcs(unsigned times = 1);
   /// From now on "bucket" has replicas of its own, and whatever began before is refused.
   void part_bucket();
   void watch_bucket();

@@ -4,8 +4,6 @@
 #include "base/fields.hpp"
 #include "cluster/state/state.hpp"
 #include "kv/flow/governor.hpp"
-#include "kv/storage/tables.hpp"
-#include "kv/storage/transfer_scan.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -26,17 +24,6 @@ constexpr Duration fresh_for = 1s;
 /// How long a request waits for a measurement before it gets the previous one.
 constexpr Duration sizes_timeout = 10s;
 constexpr Duration progress_timeout = 200ms;
-/// All arcs of a node together.
-constexpr std::size_t sample_all = std::size_t{32} << 20;
-constexpr std::size_t sample_min = std::size_t{4} << 10;
-constexpr std::size_t sample_max = std::size_t{256} << 10;
-/// On fewer tokens nothing can be said of the others: many keys may share one on purpose.
-constexpr std::size_t tokens_min = 16;
-/// The samples of all arcs together have at least this many, however large the values are.
-constexpr std::size_t tokens_all = 128;
-/// Keeps an extrapolation from adjacent tokens within an integer.
-constexpr double arc_size_max = 1e14;
-constexpr ring::Arc arcs_at_once = 16;
 constexpr std::uint8_t format = 1;
 constexpr std::uint8_t report_format = 2;
 constexpr std::uint8_t progress_format = 3;
@@ -111,86 +98,7 @@ void keep_largest(std::map<unsigned, std::vector<std::uint64_t>>& all, const Siz
   }
 }
 
-/// The sum of the samples of arcs that hold the same families.
-struct SamplePool {
-  std::map<unsigned, cluster::ReplicaSize> by_family;
-  std::size_t tokens = 0;
-  double covered = 0;
-  std::vector<ArcId> arcs;
-};
-
 }  // namespace
-
-Result<ArcSample> sample_arc(engine::Db& db, const cluster::View& view, ring::Arc arc,
-                             std::size_t sample) {
-  constexpr ring::Token token_max = std::numeric_limits<ring::Token>::max();
-  const std::uint32_t arc_count = view.ring().arc_count();
-  const ring::Token first = ring::first_token(arc, arc_count), width = token_max / arc_count;
-  const auto rows = db.scan(data_table, arc_range({arc, 1, arc_count}));
-  ArcSample read;
-  std::size_t bytes = 0, token_bytes = 0;
-  ring::Token last = first;
-  for (rows->seek_to_first(); rows->valid();) {
-    const Result<DataKey> key = parse_data_key(rows->key());
-    if (!key) return key.error();
-    if (read.tokens == 0 || key->token != last) {
-      if (bytes >= sample && read.tokens >= tokens_all / arc_count) {
-        read.covered = static_cast<double>(last - first + 1) / static_cast<double>(width);
-        break;
-      }
-      ++read.tokens;
-      token_bytes = 0;
-      last = key->token;
-    }
-    const std::size_t size = rows->key().size() + rows->value().size();
-    const ArcId id{arc, family_of(view, *key), arc_count};
-    read.bytes[id] += size;
-    ++read.keys[id];
-    bytes += size;
-    token_bytes += size;
-    // Where one token has very many keys it is said how much there is at least.
-    if (token_bytes < 16 * sample)
-      rows->next();
-    else if (last - first < width)
-      rows->seek(data_key_prefix(last + 1, "", 0));
-    else
-      break;
-  }
-  if (const Status status = rows->status(); !status) return status.error();
-  return read;
-}
-
-SizeReport extrapolate(const std::vector<ArcSample>& samples) {
-  SizeReport report;
-  std::map<std::vector<unsigned>, SamplePool> pools;
-  for (const ArcSample& sample : samples) {
-    report.bytes.insert(sample.bytes.begin(), sample.bytes.end());
-    report.keys.insert(sample.keys.begin(), sample.keys.end());
-    if (sample.covered >= 1) continue;
-    std::vector<unsigned> families;
-    for (const auto& [id, bytes] : sample.bytes) families.push_back(id.n);
-    SamplePool& pool = pools[families];
-    pool.tokens += sample.tokens;
-    pool.covered += sample.covered;
-    for (const auto& [id, bytes] : sample.bytes) {
-      pool.by_family[id.n].bytes += bytes;
-      pool.by_family[id.n].keys += sample.keys.at(id);
-      pool.arcs.push_back(id);
-    }
-  }
-  for (const auto& [families, pool] : pools) {
-    if (pool.tokens < tokens_min) continue;
-    const auto raise = [covered = pool.covered](std::uint64_t& size, std::uint64_t sum) {
-      const double whole = std::min(static_cast<double>(sum) / covered, arc_size_max);
-      size = std::max(size, static_cast<std::uint64_t>(whole));
-    };
-    for (const ArcId id : pool.arcs) {
-      raise(report.bytes[id], pool.by_family.at(id.n).bytes);
-      raise(report.keys[id], pool.by_family.at(id.n).keys);
-    }
-  }
-  return report;
-}
 
 Message encode_sizes_request() { return make_message(SizesKind::sizes); }
 
@@ -240,55 +148,40 @@ Task<SizeReport> ArcSizes::own(bool fresh, bool with_progress) {
       clock.now() + (with_progress && !fresh ? progress_timeout : sizes_timeout);
   const LoopSemaphore::Permit renewed = co_await renewing_.acquire(clock, 1, deadline);
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  SizeReport report = known_;
+  SizeReport report{known_.bytes, known_.keys, rate_};
   report.measured = view && arc_count_ == view->ring().arc_count();
   if (with_progress) report.progress = meter_.progress();
   co_return report;
 }
 
-void ArcSizes::renew_if_older(Duration age) {
+bool ArcSizes::renew_if_older(Duration age) {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  if (!view) return;  // it joins, and others know of it first
-  if (arc_count_ == view->ring().arc_count() && parts_.loop.clock().now() - measured_ < age) return;
+  if (!view) return false;  // it joins, and others know of it first
+  if (arc_count_ == view->ring().arc_count() && parts_.loop.clock().now() - measured_ < age)
+    return false;
   if (LoopSemaphore::Permit permit = renewing_.try_acquire(1); permit.granted())
     nursery_.spawn(renew(std::move(permit)));
+  return true;
 }
 
 Task<void> ArcSizes::renew(LoopSemaphore::Permit permit) {
-  using Samples = std::vector<ArcSample>;
   const LoopSemaphore::Permit held = std::move(permit);
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const std::uint32_t arc_count = view->ring().arc_count();
-  const std::size_t sample =
-      std::clamp<std::size_t>(sample_all / arc_count, sample_min, sample_max);
-  Samples samples;
-  for (ring::Arc from = 0; from < arc_count; from += arcs_at_once) {
-    auto work = [&db = parts_.db, view, from, arc_count, sample]() -> Result<Samples> {
-      Samples some;
-      for (ring::Arc arc = from; arc < std::min(arc_count, from + arcs_at_once); ++arc) {
-        Result<ArcSample> read = sample_arc(db, *view, arc, sample);
-        if (!read) return read.error();
-        some.push_back(std::move(*read));
-      }
-      return some;
-    };
-    auto measuring = on_lane<Samples>(parts_.lane, std::move(work));
-    const Result<Samples> some = co_await std::move(measuring);
-    if (!some) co_return;  // the disk fails, and says so elsewhere
-    samples.insert(samples.end(), some->begin(), some->end());
-  }
-  SizeReport report = extrapolate(samples);
-  known_.bytes = std::move(report.bytes);
-  known_.keys = std::move(report.keys);
+  auto work = [&db = parts_.db, view, self = parts_.self] { return measure_arcs(db, *view, self); };
+  auto measuring = on_lane<ArcMeasurement>(parts_.lane, std::move(work));
+  Result<ArcMeasurement> measurement = co_await std::move(measuring);
+  if (!measurement) co_return;  // the disk fails, and says so elsewhere
+  known_ = std::move(*measurement);
   arc_count_ = arc_count;
   // From the end: a measurement that took too long for one plan serves the next.
   measured_ = parts_.loop.clock().now();
 }
 
-std::optional<SizeByArc> ArcSizes::latest() {
-  renew_if_older(good_for);
-  if (arc_count_ == 0) return std::nullopt;
-  return known_.bytes;
+ArcSizes::Latest ArcSizes::latest() {
+  const bool outdated = renew_if_older(good_for);
+  if (arc_count_ == 0) return {std::nullopt, outdated};
+  return {known_, outdated};
 }
 
 /// Of a node that does not answer well nothing is known: others have the same arcs.

@@ -1,7 +1,6 @@
 // How much lies in each arc?
 //
-// Nobody counts while writing. A node reads the beginning of each arc that it has and goes by how
-// far it came: tokens are hashes, so keys lie evenly. Small arcs are read whole, and exact.
+// Each node measures its own (arc_measurement.hpp), and plans collect the results.
 #pragma once
 
 #include "base/lane.hpp"
@@ -11,6 +10,7 @@
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/storage/arc_measurement.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/message.hpp"
 #include "runtime/message_kinds.hpp"
@@ -34,21 +34,6 @@ class Inbox;
 
 namespace ouro::kv {
 
-/// Bytes of keys and records in one replica.
-using SizeByArc = std::map<ArcId, std::uint64_t>;
-
-/// The beginning of one arc, or all of it.
-struct ArcSample {
-  SizeByArc bytes;
-  SizeByArc keys;
-  std::size_t tokens = 0;
-  double covered = 1;  ///< The share of the arc's token range that was read.
-};
-
-/// Reads about `sample` bytes of the arc, and more if its values are large. Blocking.
-Result<ArcSample> sample_arc(engine::Db& db, const cluster::View& view, ring::Arc arc,
-                             std::size_t sample);
-
 /// What one node contributes to a plan's estimate.
 struct SizeReport {
   SizeByArc bytes;
@@ -57,10 +42,6 @@ struct SizeReport {
   std::optional<cluster::ReceiverProgress> progress = {};  ///< From feature level 4.
   bool measured = true;  ///< False: the node has no sizes yet. Sent only with `progress`.
 };
-
-/// The `bytes` and `keys` of whole arcs. One sample may hold only a single large value, so the
-/// partly read arcs that have the same families share one estimate of their density.
-SizeReport extrapolate(const std::vector<ArcSample>& samples);
 
 Message encode_sizes_request();
 Message encode(const SizeByArc& sizes);
@@ -89,13 +70,16 @@ class ArcSizes {
     return kind == static_cast<std::uint16_t>(SizesKind::sizes);
   }
   Task<Message> answer(Message request = {});
-  void set_rate(cluster::TransferRate rate) { known_.rate = rate; }
+  void set_rate(cluster::TransferRate rate) { rate_ = rate; }
   /// The source of this node's `progress`. The owner supplies its samples.
   cluster::TransferMeter& meter() { return meter_; }
 
-  /// What was measured last; nothing before the first time. Does not wait: what is old is measured
-  /// anew for whoever asks next.
-  std::optional<SizeByArc> latest();
+  struct Latest {
+    std::optional<ArcMeasurement> measurement;  ///< Nothing before the first.
+    bool outdated = false;                      ///< A new one is in progress.
+  };
+  /// Does not wait: what is old is measured anew for whoever asks next.
+  Latest latest();
 
   /// Sizes, key counts and rates of all nodes that answer before the deadline; of each arc the
   /// largest replica. `fresh` as in encode_report_request().
@@ -107,12 +91,14 @@ class ArcSizes {
   static constexpr std::size_t waiters_max = 64;
 
   Task<SizeReport> own(bool fresh, bool with_progress);
-  void renew_if_older(Duration age);
+  /// Returns whether the last measurement is older.
+  bool renew_if_older(Duration age);
   Task<void> renew(LoopSemaphore::Permit permit);
   Task<void> ask(NodeId node, bool fresh, Instant deadline, std::shared_ptr<Reports> answers);
 
   Parts parts_;
-  SizeReport known_;
+  ArcMeasurement known_;
+  cluster::TransferRate rate_{};
   cluster::TransferMeter meter_;
   std::uint32_t arc_count_ = 0;  // of which they are
   Instant measured_{};

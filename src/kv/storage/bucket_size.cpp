@@ -3,16 +3,17 @@
 #include "base/hash.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
+#include "engine/sampling.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
-#include "kv/storage/transfer_scan.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <cmath>
 #include <iterator>
-#include <limits>
 #include <map>
 #include <optional>
 #include <string>
@@ -20,6 +21,25 @@
 
 namespace ouro::kv {
 namespace {
+
+/// What a sample says about the keys whose sizes have the same number of bits.
+struct SizeClass {
+  double samples = 0;
+  double weight_max = 0;
+  double keys = 0;
+  double bytes = 0;
+};
+using SizeClasses = std::map<unsigned, SizeClass>;
+
+/// Whether the sample of the data covers a class more densely than the lookups, each of which
+/// stands for `lookup_weight` keys.
+bool is_better(const SizeClass& stored, const SizeClass& named, double lookup_weight) {
+  // The memtables are covered completely, even if the sample misses the class in all files. The
+  // lookups then find more keys than three standard deviations explain.
+  const double expected = stored.keys / lookup_weight;
+  const bool has_gaps = named.samples > expected + 3 * std::sqrt(expected) + 2;
+  return !has_gaps && stored.weight_max < lookup_weight;
+}
 
 class BucketSizeEstimator {
  public:
@@ -35,75 +55,129 @@ class BucketSizeEstimator {
     if (arcs_.empty()) return BucketSize();
     const Result<bool> indexed = is_indexed(db_);
     if (!indexed) return indexed.error();
-    Result<BucketSize> named = count_names();
-    if (!named || (*indexed && named->accuracy == SizeAccuracy::counted)) return named;
-    Result<BucketSize> sampled = sample_tokens();
-    if (!sampled || sampled->accuracy == SizeAccuracy::counted || sampled->keys >= named->keys)
-      return sampled;
-    named->accuracy = SizeAccuracy::lower_bound;
-    return named;
+    if (!*indexed) {
+      const Result<SizeClasses> stored = sample_data(nullptr);
+      if (!stored) return stored.error();
+      return sum_of(*stored, SizeAccuracy::sampled);
+    }
+    const Result<Names> names = read_names();
+    if (!names) return names.error();
+    Result<Lookups> named = look_up(*names);
+    if (!named) return named.error();
+    BucketSize size = sum_of(named->classes, names->accuracy);
+    if (named->weight <= 1) return size;
+
+    const bool counted = names->accuracy == SizeAccuracy::counted;
+    const Result<SizeClasses> stored = sample_data(counted ? &names->tokens : nullptr);
+    if (!stored) return stored.error();
+    for (const auto& [bits, found] : *stored)
+      if (is_better(found, named->classes[bits], named->weight)) named->classes[bits] = found;
+    size.bytes = sum_of(named->classes, size.accuracy).bytes;
+    return size;
   }
 
  private:
   static constexpr engine::ReadOptions uncached{.fill_cache = false};
 
-  BucketSize empty_part() const {
-    return {.share = static_cast<double>(arcs_.size()) / view_.ring().arc_count()};
-  }
-
-  /// Adds a key to `size`, unless it has no live value.
-  Status add_key(BucketSize& size, std::string_view key, std::string_view record) const {
-    const Result<Object> object = decode_record(SharedBytes(nullptr, record));
-    if (!object) return object.error();
-    bool live = false;
-    for (const Sibling& sibling : object->live) {
-      if (sibling.removed || expired(sibling, query_.now)) continue;
-      live = true;
-      size.bytes += static_cast<double>(sibling.value.size());
-    }
-    if (!live) return {};
-    size.keys += 1;
-    size.bytes += static_cast<double>(key.size());
-    return {};
-  }
-
   struct Name {
     ring::Token token = 0;
     std::string key;
   };
-  /// The names with the lowest hashes are a uniform sample, and so is each prefix of them.
-  using NamesByHash = std::map<std::uint64_t, Name>;
+  struct Names {
+    double count = 0;
+    SizeAccuracy accuracy = SizeAccuracy::counted;
+    /// Those with the lowest hash per weight are a uniform sample, and so is each prefix of them.
+    std::map<double, Name> chosen;
+    std::vector<ring::Token> tokens;  ///< Of all names, ascending, if they were counted.
+  };
+  struct Lookups {
+    SizeClasses classes;
+    double weight = 1;  ///< How many names each lookup stands for.
+  };
 
-  Result<BucketSize> count_names() {
-    const std::string prefix = names_prefix(query_.bucket, generation_);
-    const auto rows = db_.scan(names_table, {prefix, prefix_end(prefix)}, uncached);
-    NamesByHash chosen;
-    std::size_t visited = 0, bytes = 0, names = 0;
-    for (rows->seek_to_first(); rows->valid(); rows->next()) {
-      if (++visited > query_.limits.rows || bytes > query_.limits.bytes) break;
-      bytes += rows->key().size();
-      const Result<NameEntry> entry = decode_name(rows->value());
-      if (!entry) return entry.error();
-      if (entry->expires != 0 && entry->expires <= query_.now) continue;
-      if (!std::ranges::binary_search(arcs_, view_.arc_of(entry->token))) continue;
-      ++names;
-      const std::string_view key = rows->key().substr(prefix.size());
-      const std::uint64_t hash = hash64(key);
-      if (chosen.size() == query_.limits.lookups && hash > chosen.rbegin()->first) continue;
-      chosen.emplace(hash, Name{entry->token, std::string(key)});
-      if (chosen.size() > query_.limits.lookups) chosen.erase(std::prev(chosen.end()));
+  bool serves(ring::Token token) const {
+    return std::ranges::binary_search(arcs_, view_.arc_of(token));
+  }
+
+  BucketSize sum_of(const SizeClasses& classes, SizeAccuracy accuracy) const {
+    BucketSize size{.share = static_cast<double>(arcs_.size()) / view_.ring().arc_count(),
+                    .accuracy = accuracy};
+    for (const auto& [bits, found] : classes) {
+      size.keys += found.keys;
+      size.bytes += found.bytes;
     }
-    if (const Status status = rows->status(); !status) return status.error();
-    Result<BucketSize> size = look_up(chosen, names);
-    if (size && rows->valid()) size->accuracy = SizeAccuracy::lower_bound;
     return size;
   }
 
+  /// Adds a key to its class, unless it has no live value.
+  Status add_key(SizeClasses& classes, std::string_view key, std::string_view record,
+                 double weight) const {
+    const Result<Object> object = decode_record(SharedBytes(nullptr, record));
+    if (!object) return object.error();
+    bool live = false;
+    std::size_t bytes = key.size();
+    for (const Sibling& sibling : object->live) {
+      if (sibling.removed || expired(sibling, query_.now)) continue;
+      live = true;
+      bytes += sibling.value.size();
+    }
+    if (!live) return {};
+    SizeClass& found = classes[static_cast<unsigned>(std::bit_width(bytes))];
+    found.samples += 1;
+    found.weight_max = std::max(found.weight_max, weight);
+    found.keys += weight;
+    found.bytes += weight * static_cast<double>(bytes);
+    return {};
+  }
+
+  Status add_name(Names& names, std::string_view key, std::string_view row, double weight) const {
+    const Result<NameEntry> entry = decode_name(row);
+    if (!entry) return entry.error();
+    if ((entry->expires != 0 && entry->expires <= query_.now) || !serves(entry->token)) return {};
+    names.count += weight;
+    if (names.accuracy == SizeAccuracy::counted) names.tokens.push_back(entry->token);
+    std::map<double, Name>& chosen = names.chosen;
+    const double rank = static_cast<double>(hash64(key)) / weight;
+    if (chosen.size() == query_.limits.lookups && rank > chosen.rbegin()->first) return {};
+    chosen.emplace(rank, Name{entry->token, std::string(key)});
+    if (chosen.size() > query_.limits.lookups) chosen.erase(std::prev(chosen.end()));
+    return {};
+  }
+
+  Result<Names> read_names() const {
+    const std::string prefix = names_prefix(query_.bucket, generation_);
+    const auto rows = db_.scan(names_table, {prefix, prefix_end(prefix)}, uncached);
+    Names names;
+    std::size_t visited = 0, bytes = 0;
+    for (rows->seek_to_first(); rows->valid(); rows->next()) {
+      if (++visited > query_.limits.rows || bytes > query_.limits.bytes)
+        return sample_names(prefix);
+      bytes += rows->key().size();
+      const Status added = add_name(names, rows->key().substr(prefix.size()), rows->value(), 1);
+      if (!added) return added.error();
+    }
+    if (const Status status = rows->status(); !status) return status.error();
+    std::ranges::sort(names.tokens);
+    return names;
+  }
+
+  Result<Names> sample_names(const std::string& prefix) const {
+    Names names;
+    names.accuracy = SizeAccuracy::sampled;
+    const auto add = [&](const engine::SampledEntry& row) {
+      return add_name(names, row.key.substr(prefix.size()), row.value, row.weight);
+    };
+    const engine::SampleOptions options{{prefix, prefix_end(prefix)}, query_.limits.blocks};
+    if (const Status read = engine::sample_table(db_, names_table, options, add); !read)
+      return read.error();
+    return names;
+  }
+
   /// Scales the chosen keys up to all `names`. A deleted key can keep its name for a while.
-  Result<BucketSize> look_up(const NamesByHash& chosen, std::size_t names) {
-    BucketSize size = empty_part();
+  Result<Lookups> look_up(const Names& names) const {
+    Lookups lookups;
     std::size_t read = 0, bytes = 0;
-    for (const auto& [hash, name] : chosen) {
+    for (const auto& [rank, name] : names.chosen) {
       if (bytes > query_.limits.bytes) break;
       const std::string key = data_key({name.token, query_.bucket, generation_, name.key});
       const auto stored = db_.get(data_table, key, uncached);
@@ -112,56 +186,34 @@ class BucketSizeEstimator {
       const std::optional<SharedBytes>& record = *stored;
       if (!record) continue;
       bytes += record->size();
-      if (const Status added = add_key(size, name.key, *record); !added) return added.error();
+      if (const Status added = add_key(lookups.classes, name.key, *record, 1); !added)
+        return added.error();
     }
-    if (read > 0) scale(size, static_cast<double>(names) / static_cast<double>(read));
-    return size;
-  }
-
-  /// Reads this node's arcs in order until a limit is reached.
-  Result<BucketSize> sample_tokens() {
-    const std::uint32_t arc_count = view_.ring().arc_count();
-    const double width = static_cast<double>(std::numeric_limits<ring::Token>::max()) / arc_count;
-    BucketSize size = empty_part();
-    std::size_t visited = 0, bytes = 0, tokens = 0;
-    ring::Token last_token = 0;
-    double arcs_read = 0;
-    for (const ring::Arc arc : arcs_) {
-      const auto rows = db_.scan(data_table, arc_range({arc, 1, arc_count}), uncached);
-      for (rows->seek_to_first(); rows->valid(); rows->next()) {
-        const Result<DataKey> key = parse_data_key(rows->key());
-        if (!key) return key.error();
-        if (++visited > query_.limits.rows || bytes > query_.limits.bytes ||
-            tokens > query_.limits.tokens_max) {
-          arcs_read += static_cast<double>(key->token - ring::first_token(arc, arc_count)) / width;
-          return extrapolate(size, tokens, arcs_read);
-        }
-        bytes += rows->key().size() + rows->value().size();
-        if (key->bucket != query_.bucket || key->generation != generation_) continue;
-        const double keys_before = size.keys;
-        if (const Status added = add_key(size, key->key, rows->value()); !added)
-          return added.error();
-        if (size.keys == keys_before || (tokens > 0 && key->token == last_token)) continue;
-        ++tokens;
-        last_token = key->token;
-      }
-      if (const Status status = rows->status(); !status) return status.error();
-      arcs_read += 1;
+    if (read > 0) lookups.weight = names.count / static_cast<double>(read);
+    for (auto& [bits, found] : lookups.classes) {
+      found.keys *= lookups.weight;
+      found.bytes *= lookups.weight;
     }
-    return size;
+    return lookups;
   }
 
-  /// Keys that a bucket's placement puts on one token are one observation.
-  BucketSize extrapolate(BucketSize size, std::size_t tokens, double arcs_read) const {
-    const bool enough = tokens >= query_.limits.tokens_min;
-    size.accuracy = enough ? SizeAccuracy::sampled : SizeAccuracy::lower_bound;
-    if (enough) scale(size, static_cast<double>(arcs_.size()) / arcs_read);
-    return size;
-  }
-
-  static void scale(BucketSize& size, double factor) {
-    size.keys *= factor;
-    size.bytes *= factor;
+  /// With the bucket's `tokens`, the large values of other buckets are not read.
+  Result<SizeClasses> sample_data(const std::vector<ring::Token>* tokens) const {
+    engine::SampleOptions options{.blocks = query_.limits.blocks};
+    options.wants_large = [this, tokens](ring::Token token) {
+      return tokens != nullptr ? std::ranges::binary_search(*tokens, token) : serves(token);
+    };
+    SizeClasses classes;
+    const auto add = [&](const engine::SampledEntry& row) -> Status {
+      const Result<DataKey> key = parse_data_key(row.key);
+      if (!key) return key.error();
+      if (key->bucket != query_.bucket || key->generation != generation_ || !serves(key->token))
+        return {};
+      return add_key(classes, key->key, row.value, row.weight);
+    };
+    if (const Status read = engine::sample_table(db_, data_table, options, add); !read)
+      return read.error();
+    return classes;
   }
 
   engine::Db& db_;

@@ -1,7 +1,8 @@
 // Estimates the keys and bytes that one node holds of an eventually consistent bucket.
 //
-// Writes keep no counters. The keys of a small bucket are counted in the table `names`. Those of a
-// large one are extrapolated from a range of tokens, over which keys are spread evenly.
+// Writes keep no counters. The keys are counted or sampled in the table `names`. Their sizes come
+// from two samples: one of names, which finds common values, and one of the data on disk, which
+// finds rare large ones.
 #pragma once
 
 #include "base/node_id.hpp"
@@ -22,7 +23,8 @@ class Db;
 
 namespace ouro::kv {
 
-/// How a number of keys was obtained, from the most to the least accurate.
+/// How a number of keys was obtained, from the most to the least accurate. Only releases up to
+/// 0.4.0 report `lower_bound`.
 enum class SizeAccuracy : std::uint8_t { counted, sampled, lower_bound };
 
 /// One node's part of a bucket.
@@ -35,12 +37,10 @@ struct BucketSize {
 
 /// Bounds the work of one estimate.
 struct BucketSizeLimits {
-  std::size_t rows = 100'000;    ///< Of each of the two tables.
-  std::size_t bytes = 16 << 20;  ///< Of each of the three steps: names, lookups and sample.
-  std::size_t lookups = 256;     ///< Values that are read for their mean size.
-  /// The standard error of a sample is 1 / sqrt(tokens): from 10% down to 2%.
-  std::size_t tokens_min = 100;
-  std::size_t tokens_max = 2'500;
+  std::size_t rows = 100'000;    ///< Names that are counted. More are sampled.
+  std::size_t bytes = 16 << 20;  ///< Of the counted names, and of the lookups.
+  std::size_t lookups = 256;     ///< Values that are read by name.
+  std::size_t blocks = 1024;     ///< Of the sample of each table.
 };
 
 struct BucketSizeQuery {

@@ -36,6 +36,9 @@ std::string arcs_json(const kv::ArcFigures& figures, const cluster::View& view) 
                         {"reads", std::move(reads)},
                         {"writes", std::move(writes)},
                         {"bytes", std::move(bytes)},
+                        {"measuring", figures.measuring},
+                        {"largest_arc_bucket", figures.largest_arc_bucket},
+                        {"table_bytes", figures.table_bytes},
                         {"hints", std::move(hints)}});
 }
 

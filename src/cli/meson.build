@@ -30,6 +30,7 @@ cli_units = {
     'commands/completion.cpp',
     'commands/config.cpp',
     'commands/curl_line.cpp',
+    'commands/balance_report.cpp',
     'commands/doctor.cpp',
     'commands/edit.cpp',
     'commands/encryption_commands.cpp',

@@ -1,5 +1,6 @@
 suites += {'cli': [
   files(
+    'balance_report_test.cpp',
     'cluster_report_test.cpp',
     'command_line_test.cpp',
     'interchange_test.cpp',

@@ -1,6 +1,7 @@
 // `ouro doctor` and `ouro debug bundle`: what is wrong, and all that tells of it.
 #include "api/monitoring/overview/advice_words.hpp"
 #include "cli/commands/access_commands.hpp"
+#include "cli/commands/balance_report.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/encryption_commands.hpp"
 #include "cli/commands/region_report.hpp"
@@ -89,6 +90,24 @@ void look_at_access(client::Client& client, const Reach& reach, Findings& findin
     findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
 }
 
+/// The first request makes the nodes measure their arcs, unless they have done so recently.
+void look_at_balance(client::Client& client, const Reach& reach, const Json& overview,
+                     Findings& findings) {
+  if (!can_compare_nodes(overview)) return;
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(3);
+  Json arcs;
+  for (std::chrono::milliseconds wait(20);; wait *= 2) {
+    const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/arcs"});
+    if (!answer || !answer->ok()) return;  // the other findings say more about such a node
+    arcs = Json::parse(answer->body, nullptr, false);
+    if (!arcs.is_object()) return;
+    if (!is_measuring(arcs) || std::chrono::steady_clock::now() >= deadline) break;
+    pause_for(wait);
+  }
+  for (const BalanceFinding& found : balance_findings(overview, arcs))
+    findings.push_back({Grade::warning, found.what, found.fix});
+}
+
 /// A recent backup. An old one is in the cluster's advice.
 void look_at_backup(const Json& overview, Findings& findings) {
   const Json backup = overview.value("last_backup", Json());
@@ -127,6 +146,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
   if (std::string lag = lag_summary(overview); !lag.empty() && !has_advice(overview, "region_lag"))
     findings.push_back({Grade::fine, std::move(lag)});
   look_at_backup(overview, findings);
+  look_at_balance(client, reach, overview, findings);
   look_at_access(client, reach, findings);
   look_at_encryption(client, reach, overview, findings);
   merge_nodes(overview, findings);

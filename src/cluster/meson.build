@@ -6,6 +6,7 @@ cluster_units = {
     'relay/relay_wire.cpp',
     'relay/relay_world.cpp',
     'relay/route_table.cpp',
+    'state/access.cpp',
     'state/access_rules.cpp',
     'state/arc_lists.cpp',
     'state/boot_numbers.cpp',

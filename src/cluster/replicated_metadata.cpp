@@ -67,6 +67,12 @@ Status check_voters_remain(const State& next, const raft::Configuration& group) 
   return {};
 }
 
+bool has_same_members(const State& a, const State& b) {
+  return std::ranges::equal(a.members, b.members, [](const auto& one, const auto& other) {
+    return one.first == other.first && one.second.lost == other.second.lost;
+  });
+}
+
 bool is_raft(const Message& message) {
   return message.kind >= raft::message_kind_min && message.kind <= raft::message_kind_max;
 }
@@ -122,12 +128,17 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
       return;
     }
     check(current != nullptr);
-    auto next = std::make_shared<State>(*current);
-    Result<Applied> outcome = cluster::apply(*next, *command);
-    const bool news = outcome && outcome->changed;
-    outcomes.emplace_back(index, std::move(outcome));
+    if (!unpublished) unpublished = std::make_shared<State>(*current);
+    outcomes.emplace_back(index, cluster::apply(*unpublished, *command));
     if (outcomes.size() > outcomes_max) outcomes.pop_front();
-    if (news) publish(std::move(next));
+    // Nothing reads the state while open() replays the log, so entries change it in place. Only
+    // the lost and former members are collected from the states in between.
+    if (!replaying || !has_same_members(*unpublished, *current)) publish_applied();
+  }
+
+  void publish_applied() {
+    std::shared_ptr<const State> next = std::exchange(unpublished, nullptr);
+    if (next && next->epoch != current->epoch) publish(std::move(next));
   }
 
   std::string snapshot() override { return encode_state(*current); }
@@ -135,6 +146,7 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
   Status restore(std::string_view bytes, raft::Index) override {
     Result<State> state = decode_state(bytes);
     if (!state) return state.error();
+    check(unpublished == nullptr);
     publish(std::make_shared<State>(std::move(*state)));
     return {};
   }
@@ -333,6 +345,8 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
   Published<StripedView> view;
   Published<State> state;
   std::shared_ptr<const State> current;  // the control loop's
+  std::shared_ptr<State> unpublished;    // `current` with later entries applied
+  bool replaying = true;
   std::deque<std::pair<raft::Index, Result<Applied>>> outcomes;
   std::function<void()> changed;
   Status health;
@@ -352,7 +366,10 @@ Status ReplicatedMetadata::open(const std::optional<State>& founding) {
     initial.foundation->members = first_members(*founding);
     initial.foundation->state = encode_state(*founding);
   }
-  return impl_->group.open(initial);
+  Status opened = impl_->group.open(initial);
+  impl_->replaying = false;
+  impl_->publish_applied();
+  return opened;
 }
 
 void ReplicatedMetadata::start(std::function<void()> changed) {

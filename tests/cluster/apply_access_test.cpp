@@ -1,3 +1,4 @@
+#include "cluster/state/access_fields.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "cluster/state/command_codec.hpp"
 #include "raft/types.hpp"
@@ -191,6 +192,20 @@ TEST_CASE("the largest policy fits into one command") {
   const std::size_t flags = AccessLimits::roles + AccessLimits::users;
   CHECK(AccessLimits::policy_bytes + flags + 1000 < raft::command_size_max);
   CHECK(decode_command(encode_command(command(all))).has_value());
+}
+
+TEST_CASE("the size of the policy is that of its encoding after every change") {
+  AccessState access;
+  for (std::uint32_t i = 0; i < 300; ++i) {
+    const std::string name = std::to_string(i);
+    access.roles[name].grants.assign(i % 3, Grant{"bucket", name, Verb::read});
+    access.users[name] = {{name}, i};
+    if (i % 4 == 0) access.users.erase(std::to_string(i / 2));
+    std::string bytes;
+    FieldEncoder writer(bytes);
+    policy_fields(writer, access);
+    REQUIRE(policy_size(access) == bytes.size());
+  }
 }
 
 TEST_CASE("neither the summary nor the cluster's history names a prefix") {

@@ -1,4 +1,7 @@
 // Properties of buckets, and the generations that keep the past out of sight.
+#include <algorithm>
+#include <string>
+#include <vector>
 #include "cluster/planning/steward_plan.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/families.hpp"
@@ -234,7 +237,7 @@ TEST_CASE("a dropped bucket never sees its past again") {
   CHECK(bucket(state, "b").w == 0);
   for (const Epoch epoch : state.changed_at) CHECK(epoch == state.epoch);
   unchanged(state, DropBucket{"b"});
-  CHECK(bucket_properties(state).at("b").generation == 2);
+  CHECK(view_of(state).bucket("b").generation == 2);
   done(state, SetBucket{"b", properties(3)});  // what was written since is seen
   CHECK(bucket(state, "b").generation == 2);
   done(state, DropBucket{"b"});
@@ -308,6 +311,32 @@ TEST_CASE("epochs that change no bucket have them in common, and no other epoch 
   CHECK(next().bucket("b").w == 1);
   CHECK(old.buckets.at("b").properties.w == 3);
   CHECK(before.bucket("b").w == 3);
+}
+
+TEST_CASE("a change of one bucket among many copies few, and gives the view of a fresh start") {
+  State state = founded(3);
+  for (unsigned i = 0; i < 2000; ++i)
+    state.buckets["b" + std::to_string(i)].properties.ttl_seconds = i;
+  BucketProperties watched = properties(2);
+  watched.watch = true;
+  const std::vector<CommandBody> commands{
+      SetBucket{"b5x", watched}, HoldBucket{"new"},     TruncateBucket{"b7"},
+      DropBucket{"b5x"},         TruncateBucket{"all"}, SetBucket{"b5x", properties(1)}};
+  View before = view_of(state);
+  CHECK(std::ranges::distance(before.bucket_classes()) == 1);
+  for (const CommandBody& body : commands) {
+    done(state, body);
+    const View next = view_of(state, &before), fresh = view_of(state);
+    CHECK(std::ranges::equal(next.parts().buckets, fresh.parts().buckets));
+    CHECK(std::ranges::equal(next.parts().by_defaults, fresh.parts().by_defaults));
+    CHECK(next.families() == fresh.families());
+    CHECK(next.watches(2) == next.bucket("b5x").watch);
+    const auto is_copy = [&](const auto& entry) {
+      return &entry.second != &before.bucket(entry.first);
+    };
+    CHECK(std::ranges::count_if(next.parts().buckets, is_copy) < 300);
+    before = next;
+  }
 }
 
 TEST_CASE("a bucket that began anew while a node was silent keeps its former generation") {

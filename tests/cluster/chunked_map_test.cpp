@@ -4,9 +4,11 @@
 #include "tests/support/catch.hpp"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <iterator>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -48,6 +50,54 @@ TEST_CASE("a chunked map and its earlier copies behave as ordinary maps") {
     map.erase_if([](const auto&) { return true; });
     CHECK(map.begin() == map.end());
     for (const auto& [copy, expected] : copies) CHECK(agrees(copy, expected));
+  }
+}
+
+/// Counts how often it is read.
+struct Probe {
+  static inline std::size_t reads = 0;
+
+  bool operator==(const Probe& other) const {
+    ++reads;
+    return value == other.value;
+  }
+
+  int value = 0;
+};
+
+struct Sum {
+  void add(const std::pair<std::string, Probe>& entry) {
+    ++Probe::reads;
+    total += entry.second.value;
+  }
+  void merge(const Sum& other) { total += other.total; }
+
+  int total = 0;
+};
+
+TEST_CASE("differences and summaries of a chunked map read only the chunks that changed") {
+  using Map = ChunkedMap<Probe, Sum>;
+  SeededRandom random(1);
+  Map map;
+  int total = 5000;
+  for (int i = 0; i < total; ++i) map[std::to_string(i)].value = 1;
+  REQUIRE(map.summary().total == total);
+  for (int step = 2; step < 500; ++step) {
+    const Map before = map;
+    std::set<std::string> changed, found;
+    while (changed.size() < 3) {
+      const std::string name = std::to_string(random.below(10'000));
+      if (!changed.insert(name).second) continue;
+      if (map.contains(name)) total -= map.at(name).value;
+      if (random.one_in(2) || !map.erase(name)) total += map[name].value = step;
+      Probe::reads = 0;
+      REQUIRE(map.summary().total == total);
+      REQUIRE(Probe::reads <= Map::chunk_size_max + 1);
+    }
+    Probe::reads = 0;
+    map.for_each_difference(before, [&found](const std::string& name) { found.insert(name); });
+    REQUIRE(found == changed);
+    REQUIRE(Probe::reads <= changed.size() * Map::chunk_size_max);
   }
 }
 

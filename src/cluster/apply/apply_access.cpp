@@ -1,7 +1,6 @@
 // Applies changes of users, roles, tokens and revocations.
 #include "cluster/apply/access_text.hpp"
 #include "cluster/apply/apply_parts.hpp"
-#include "cluster/state/access_fields.hpp"
 #include "cluster/state/access_rules.hpp"
 
 #include <algorithm>
@@ -68,8 +67,11 @@ class AccessEdit {
       deleted = deleted || !role;
     }
     if (!deleted) return {};
-    for (auto& entry : next_.users.edit())
-      std::erase_if(entry.second.roles, [&](const auto& name) { return deletes(roles, name); });
+    const auto is_deleted = [&roles](const std::string& role) { return deletes(roles, role); };
+    std::vector<std::string> holders;
+    for (const auto& [name, user] : next_.users)
+      if (std::ranges::any_of(user.roles, is_deleted)) holders.push_back(name);
+    for (const std::string& name : holders) std::erase_if(next_.users[name].roles, is_deleted);
     return {};
   }
 
@@ -99,7 +101,7 @@ class AccessEdit {
       return refuse(ErrorCode::invalid_argument,
                     "role " + name + " is built in and cannot be deleted");
     if (!next_.roles.contains(name)) return missing("role", name);
-    next_.roles.edit().erase(name);
+    next_.roles.erase(name);
     note("role " + name + " was deleted");
     return {};
   }
@@ -115,7 +117,7 @@ class AccessEdit {
 
   Status delete_user(const std::string& name) {
     if (!next_.users.contains(name)) return missing("user", name);
-    next_.users.edit().erase(name);
+    next_.users.erase(name);
     note("user " + name + " was deleted");
     return {};
   }
@@ -191,12 +193,9 @@ class AccessEdit {
   }
 
   Status check_size() const {
-    std::string bytes;
-    FieldEncoder writer(bytes);
-    policy_fields(writer, next_);
     const bool fits = next_.roles.size() <= AccessLimits::roles &&
                       next_.users.size() <= AccessLimits::users &&
-                      bytes.size() <= AccessLimits::policy_bytes;
+                      policy_size(next_) <= AccessLimits::policy_bytes;
     return fits ? Status() : too_large();
   }
 

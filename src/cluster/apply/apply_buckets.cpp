@@ -171,7 +171,7 @@ Status check_at_rest(const State& state, const std::string& name, BucketProperti
 
 /// Error denied if new default regions have fewer replicas than a bucket's quorums need.
 Status check_followers_fit(const State& state, const BucketProperties& defaults) {
-  for (const auto& [name, bucket] : state.buckets) {
+  for (const auto& [name, bucket] : bucket_classes(state)) {
     const BucketProperties& present = bucket.properties;
     if (bucket.dropped) continue;
     BucketProperties moved = present;
@@ -297,7 +297,7 @@ Result<Applied> carry_out(State& state, const DropBucket& drop, const Origin& or
   if (const Status room = check_names(state, drop.name); !room) return room.error();
 
   begin(state);
-  if (locked) state.restore_locks.edit().erase(drop.name);
+  state.restore_locks.erase(drop.name);
   end_change_of(state, drop.name);
   forget_indexes(state, drop.name);
   BucketProperties left;
@@ -316,10 +316,10 @@ Result<Applied> carry_out(State& state, const TruncateBucket& truncate, const Or
   begin(state);
   end_change_of(state, truncate.name);
   // One that was never configured goes on by the defaults.
-  const auto at =
-      state.buckets.edit().try_emplace(truncate.name, Bucket{BucketProperties(), true}).first;
-  begin_anew(state, at->second.properties);
-  at->second.properties.former = 0;
+  if (!state.buckets.contains(truncate.name)) state.buckets[truncate.name].dropped = true;
+  BucketProperties& properties = state.buckets[truncate.name].properties;
+  properties.former = 0;
+  begin_anew(state, properties);
   Applied applied = told(state, origin, "bucket " + truncate.name + " was truncated");
   applied.change_ended = settle(state);
   return applied;

@@ -56,9 +56,7 @@ Status check_keeps_indexes(const State& state, const std::string& name,
                  "first (see ouro index list)");
 }
 
-void forget_indexes(State& state, const std::string& name) {
-  if (state.indexes.contains(name)) state.indexes.edit().erase(name);
-}
+void forget_indexes(State& state, const std::string& name) { state.indexes.erase(name); }
 
 Result<Applied> carry_out(State& state, const CreateIndex& create, const Origin& origin) {
   if (const Status checked = check_bucket_name(create.bucket); !checked) return checked.error();

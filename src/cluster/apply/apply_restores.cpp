@@ -15,7 +15,7 @@ Result<Applied> carry_out(State& state, const BeginRestore& restore, const Origi
     return invalid("a restore needs an id other than 0, 1 to " +
                    std::to_string(restore_lock_buckets_max) + " buckets, and a prefix of at most " +
                    std::to_string(restore_prefix_bytes_max) + " bytes");
-  SharedMap<std::vector<RestoreLock>> all = state.restore_locks;
+  ChunkedMap<std::vector<RestoreLock>> all = state.restore_locks;
   bool changed = false;
   for (const std::string& name : restore.buckets) {
     if (const Status checked = check_bucket_name(name); !checked) return checked.error();
@@ -46,7 +46,7 @@ Result<Applied> carry_out(State& state, const BeginRestore& restore, const Origi
 }
 
 Result<Applied> carry_out(State& state, const EndRestore& restore, const Origin& origin) {
-  SharedMap<std::vector<RestoreLock>> rest;
+  ChunkedMap<std::vector<RestoreLock>> rest;
   std::size_t removed = 0;
   for (const auto& [name, locks] : state.restore_locks)
     for (const RestoreLock& lock : locks) {

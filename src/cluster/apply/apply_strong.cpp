@@ -233,7 +233,7 @@ void complete_drops(State& state, const Origin& origin) {
   for (const std::string& name : names) {
     forget_strong(state, name);
     const auto successor = state.successors.extract(name);
-    if (successor.empty()) state.restore_locks.edit().erase(name);
+    if (successor.empty()) state.restore_locks.erase(name);
     // If a limit was reached since the replacement began, the name stays locked.
     const bool replaced = !successor.empty() && install_successor(state, name, successor.mapped());
     told(state, origin, "bucket " + name + (replaced ? " was replaced" : " was dropped"));

@@ -3,7 +3,6 @@
 
 #include "base/node_id.hpp"
 #include "cluster/state/chunked_map.hpp"
-#include "cluster/state/shared_map.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::cluster {
@@ -109,16 +109,28 @@ struct AccessLimits {
   static constexpr std::size_t enrolled = 1000;
 };
 
+/// The encoded size of roles or users. A Summary of ChunkedMap.
+struct PolicySize {
+  void add(const std::pair<std::string, Role>& role);
+  void add(const std::pair<std::string, User>& user);
+  void merge(const PolicySize& other) { bytes += other.bytes; }
+
+  std::size_t bytes = 0;
+};
+
 struct AccessState {
-  Epoch revision = 0;     ///< The epoch of the last change; 0: there was none.
-  SharedMap<Role> roles;  ///< Without the built-in ones.
-  SharedMap<User> users;
+  Epoch revision = 0;                  ///< The epoch of the last change; 0: there was none.
+  ChunkedMap<Role, PolicySize> roles;  ///< Without the built-in ones.
+  ChunkedMap<User, PolicySize> users;
   ChunkedMap<AccessToken> tokens;  ///< By id: 16 hexadecimal digits.
   /// The ids of enrolled tokens, kept after their revocation so that a file cannot revive them.
   std::vector<std::string> enrolled;
   /// By the SHA-256 of the key's SubjectPublicKeyInfo: 64 hexadecimal digits.
   ChunkedMap<Revocation> revocations;
 };
+
+/// The size that AccessLimits::policy_bytes limits.
+std::size_t policy_size(const AccessState& access);
 
 /// A command that changes users, roles and tokens atomically. An entry without a value is deleted.
 /// Deleting a role takes it from its users, and deleting a user revokes its tokens.

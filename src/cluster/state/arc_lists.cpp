@@ -41,7 +41,7 @@ ArcLists::ArcLists(const State& state) : old_(all_rings(state.table)) {
     move(after.family());
     families_[after.family()].quorums = QuorumChange(before, after);
     if (state.change->bucket->name.empty())
-      for (const auto& [name, bucket] : state.buckets)
+      for (const auto& [name, bucket] : bucket_classes(state))
         if (!bucket.dropped && follows_defaults(bucket.properties, after))
           move(bucket.properties.family());
   }
@@ -69,13 +69,12 @@ void ArcLists::add_families(const State& state, const Table& after) {
     family.all_receive = family.before != family.after;
   };
   add(state.defaults);
-  for (const auto& [name, bucket] : state.buckets)
+  for (const auto& [name, bucket] : bucket_classes(state))
     if (!bucket.dropped) add(bucket.properties);
   for (const RegionId region : internal_regions(state, after))
     add(internal_properties(state.defaults, region));
 }
 
-// In one pass: there may be very many buckets.
 void ArcLists::count_holders(const State& state) {
   std::map<RegionId, std::size_t> nodes;  // in every arc
   for (const auto& [region, ring] : new_)
@@ -91,7 +90,7 @@ void ArcLists::count_holders(const State& state) {
     }
   };
   raise(state.defaults);
-  for (const auto& [name, bucket] : state.buckets)
+  for (const auto& [name, bucket] : bucket_classes(state))
     if (!bucket.dropped) raise(bucket.properties);
   for (const RegionId region : internal_regions(state, state.change->target))
     raise(internal_properties(state.defaults, region));

@@ -10,16 +10,22 @@
 #include <cstddef>
 #include <iterator>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace ouro::cluster {
 
 /// Reads as a std::map by name. A change invalidates iterators and references. One thread may
 /// change its copy while others read theirs, if it keeps the one that it copied until it is done.
-template <class Value>
+///
+/// A `Summary` describes all entries; see summary(). It has add(const Entry&) and
+/// merge(const Summary&), which are called in the order of the names.
+template <class Value, class Summary = std::monostate>
 class ChunkedMap {
  public:
   using key_type = std::string;
@@ -27,8 +33,16 @@ class ChunkedMap {
   static constexpr std::size_t chunk_size_max = 128;
 
  private:
-  using Chunk = std::vector<Entry>;  // sorted, and never empty
-  using Chunks = std::vector<std::shared_ptr<Chunk>>;
+  /// A vector with a cached summary, which its copies do not inherit.
+  template <class Element>
+  struct Part : std::vector<Element> {
+    using std::vector<Element>::vector;
+
+    std::mutex mutex;  // guards `summary` while the part is shared
+    std::optional<Summary> summary;
+  };
+  using Chunk = Part<Entry>;  // sorted, and never empty
+  using Chunks = Part<std::shared_ptr<Chunk>>;
 
  public:
   class Iterator {
@@ -87,7 +101,40 @@ class ChunkedMap {
     return found->second;
   }
 
-  /// Adds a default value if there is no entry.
+  /// The same for all copies that have not changed, for as long as it is held.
+  std::shared_ptr<const void> identity() const { return chunks_; }
+
+  /// Valid until the next change. After a change, only the entries of changed chunks are read.
+  const Summary& summary() const {
+    const std::lock_guard lock(chunks_->mutex);
+    if (chunks_->summary) return *chunks_->summary;
+    Summary& all = chunks_->summary.emplace();
+    for (const std::shared_ptr<Chunk>& chunk : *chunks_) all.merge(summary_of(*chunk));
+    return all;
+  }
+
+  /// Calls `visit(name)` for each entry that only one of the two maps has, or that differs between
+  /// them. It skips the chunks that they share.
+  template <class Visit>
+  void for_each_difference(const ChunkedMap& other, Visit visit) const {
+    Iterator ours = begin(), theirs = other.begin();
+    while (ours != end() && theirs != other.end()) {
+      if ((*chunks_)[ours.chunk_] == (*other.chunks_)[theirs.chunk_]) {
+        ours = {chunks_.get(), ours.chunk_ + 1, 0};
+        theirs = {other.chunks_.get(), theirs.chunk_ + 1, 0};
+        continue;
+      }
+      const int order = ours->first.compare(theirs->first);
+      if (order != 0 || ours->second != theirs->second) visit((order < 0 ? ours : theirs)->first);
+      if (order <= 0) ++ours;
+      if (order >= 0) ++theirs;
+    }
+    for (; ours != end(); ++ours) visit(ours->first);
+    for (; theirs != other.end(); ++theirs) visit(theirs->first);
+  }
+
+  /// Adds a default value if there is no entry. Do not write to the result after the map was copied
+  /// or summarized.
   Value& operator[](const std::string& name) {
     Chunks& chunks = unshared(chunks_);
     if (chunks.empty()) chunks.push_back(std::make_shared<Chunk>());
@@ -125,10 +172,19 @@ class ChunkedMap {
   }
 
  private:
-  template <class Part>
-  static Part& unshared(std::shared_ptr<Part>& part) {
-    if (part.use_count() > 1) part = std::make_shared<Part>(*part);
+  template <class Element>
+  static Part<Element>& unshared(std::shared_ptr<Part<Element>>& part) {
+    if (part.use_count() > 1) part = std::make_shared<Part<Element>>(part->cbegin(), part->cend());
+    part->summary.reset();
     return *part;
+  }
+
+  static const Summary& summary_of(Chunk& chunk) {
+    const std::lock_guard lock(chunk.mutex);
+    if (chunk.summary) return *chunk.summary;
+    Summary& all = chunk.summary.emplace();
+    for (const Entry& entry : chunk) all.add(entry);
+    return all;
   }
 
   template <class Vector>
@@ -154,6 +210,7 @@ class ChunkedMap {
     auto upper = std::make_shared<Chunk>(std::make_move_iterator(middle),
                                          std::make_move_iterator(lower.end()));
     lower.erase(middle, lower.end());
+    lower.shrink_to_fit();
     chunks_->insert(iterator_at(*chunks_, at + 1), std::move(upper));
   }
 

@@ -229,7 +229,7 @@ Status check_layouts_keep_owners(const State& state, const Table& after) {
     if (owners_in(after, part.region) == nullptr)
       return layout_needs_region(state, {}, part.region, after);
   if (state.layouts.empty()) return {};
-  for (const auto& [name, bucket] : state.buckets)
+  for (const auto& [name, bucket] : bucket_classes(state))
     for (const RegionReplicas& part : bucket.properties.regions)
       if (owners_in(after, part.region) == nullptr)
         return layout_needs_region(state, name, part.region, after);

@@ -33,7 +33,7 @@ void put_regions(std::string& out, const State& state, const OtherOwners& other_
   }
   std::set<Layout> layouts;
   if (!state.defaults.regions.empty()) layouts.insert(state.defaults.regions);
-  for (const auto& [name, bucket] : state.buckets)
+  for (const auto& [name, bucket] : bucket_classes(state))
     if (!bucket.properties.regions.empty()) layouts.insert(bucket.properties.regions);
   for (const Layout& layout : layouts) {
     put_varint(out, layout.size());

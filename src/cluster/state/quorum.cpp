@@ -155,9 +155,16 @@ std::vector<std::string_view> quorum_classes(const View& view) {
   };
   std::vector<std::string_view> names{std::string_view()};
   std::set<decltype(class_of({}))> seen{class_of({})};
-  for (const auto& [name, bucket] : view.parts().buckets)
-    if (bucket.conflicts != Conflicts::strong && seen.insert(class_of(name)).second)
-      names.emplace_back(name);
+  const auto add = [&](const auto& buckets) {
+    for (const auto& [name, bucket] : buckets)
+      if (bucket.conflicts != Conflicts::strong && seen.insert(class_of(name)).second)
+        names.emplace_back(name);
+  };
+  // A change can apply to some buckets of a class only.
+  if (view.parts().bucket_change)
+    add(view.parts().buckets);
+  else
+    add(view.bucket_classes());
   return names;
 }
 

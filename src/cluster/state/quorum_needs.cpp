@@ -18,7 +18,7 @@ std::size_t least_quorum(const State& state, unsigned family, unsigned BucketPro
   const auto [size, span] = list;
   if (state.defaults.family() == family || is_internal_family(family))
     least = std::min(least, votes(state.defaults.*wanted, size));
-  for (const auto& [name, bucket] : state.buckets) {
+  for (const auto& [name, bucket] : bucket_classes(state)) {
     if (bucket.dropped || bucket.properties.family() != family) continue;
     // Any request may ask for a majority of the whole list.
     const bool counts = span == Span::region || bucket.properties.scope == Scope::global;
@@ -35,7 +35,7 @@ void for_each_with_layout(const State& state, const Layout& layout, Visit visit)
       visit(bucket);
   };
   offer(state.defaults);
-  for (const auto& [name, bucket] : state.buckets)
+  for (const auto& [name, bucket] : bucket_classes(state))
     if (!bucket.dropped) offer(bucket.properties);
 }
 

@@ -231,7 +231,7 @@ std::set<unsigned> keyless_families(const State& state) {
   for (const auto& [name, strong] : state.strong)
     if (const BucketProperties properties = bucket(state, name); !properties.regions.empty())
       keyless.insert(properties.family());
-  for (const auto& [name, other] : state.buckets)
+  for (const auto& [name, other] : bucket_classes(state))
     if (!other.dropped && other.properties.conflicts != Conflicts::strong)
       keyless.erase(other.properties.family());
   return keyless;

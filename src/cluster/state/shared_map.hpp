@@ -1,7 +1,7 @@
 // A map by name that its copies share until one of them changes it.
 //
-// States and views of the cluster are copied with every entry of the metadata log, and hardly any
-// entry is about buckets, of which there may be very many.
+// States and views of the cluster are copied with every entry of the metadata log. The first change
+// copies all entries, so a map that can be large is a ChunkedMap instead.
 #pragma once
 
 #include <cstddef>

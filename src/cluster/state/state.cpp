@@ -301,17 +301,11 @@ Status check_restore_lock(const State& state, const std::string& bucket, std::ui
           "taken over"};
 }
 
-SharedMap<BucketProperties> bucket_properties(const State& state) {
-  SharedMap<BucketProperties> all;
-  auto& map = all.edit();
-  for (const auto& [name, ignored] : state.buckets)
-    map.emplace_hint(map.end(), name, bucket(state, name));
-  return all;
-}
+const BucketClasses<Bucket>& bucket_classes(const State& state) { return state.buckets.summary(); }
 
 std::map<unsigned, unsigned> families(const State& state) {
   std::map<unsigned, unsigned> families{{state.defaults.family(), state.defaults.n}};
-  for (const auto& [name, bucket] : state.buckets)
+  for (const auto& [name, bucket] : bucket_classes(state))
     if (!bucket.dropped) families.emplace(bucket.properties.family(), bucket.properties.n);
   for (const RegionId region :
        internal_regions(state, state.change ? state.change->target : state.table))

@@ -158,7 +158,13 @@ struct Change {
 struct Bucket {
   BucketProperties properties;
   bool dropped = false;
+
+  bool operator==(const Bucket&) const = default;
 };
+
+inline bool class_less(const Bucket& a, const Bucket& b) {
+  return a.dropped != b.dropped ? b.dropped : class_less(a.properties, b.properties);
+}
 
 /// What the owners of an arc had all seen of the boots that were closed.
 struct ArcDigest {
@@ -228,7 +234,7 @@ struct State {
   Epoch staged_at = 0;  ///< The epoch at which `staged` last changed.
   std::optional<Change> change;
   BucketProperties defaults;  ///< Generation 1; family and placement stay as founded.
-  SharedMap<Bucket> buckets;
+  BucketMap<Bucket> buckets;
   /// Buckets to which writes wait, because somebody is about to configure them, and since when.
   std::map<std::string, Epoch, std::less<>> held;
   std::uint64_t next_generation = 2;
@@ -257,12 +263,12 @@ struct State {
   std::vector<Layout> layouts;
   /// It was founded at a level with Feature::founded_tokens, so older forms are not its own.
   bool requires_founding_mark = false;
-  SharedMap<std::vector<RestoreLock>> restore_locks;  ///< By bucket; no entry is empty.
+  ChunkedMap<std::vector<RestoreLock>> restore_locks;  ///< By bucket; no entry is empty.
   /// What strong buckets that are being dropped by ReplaceBucket become once they are sealed.
   std::map<std::string, BucketProperties, std::less<>> successors;
   std::deque<RestoreRecord> restores;  ///< The most recent ones, finished or not. The newest last.
   /// By bucket, which is configured and indexable. Sorted by name; no entry is empty.
-  SharedMap<std::vector<IndexDefinition>> indexes;
+  ChunkedMap<std::vector<IndexDefinition>> indexes;
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };
@@ -323,9 +329,8 @@ BucketProperties bucket(const State& state, std::string_view name);
 IndexDefinitions indexes_of(const State& state, std::string_view bucket);
 /// Error stale_epoch unless that restore has locked the whole bucket.
 Status check_restore_lock(const State& state, const std::string& bucket, std::uint64_t restore);
-/// Every bucket that differs from the defaults, dropped ones (by their generation) too: what
-/// View::bucket must know.
-SharedMap<BucketProperties> bucket_properties(const State& state);
+/// One of `state.buckets` for each class, until they change. Dropped ones have their own classes.
+const BucketClasses<Bucket>& bucket_classes(const State& state);
 /// The families of buckets in use, with their replica counts now. They include those of the
 /// regions' internal buckets.
 std::map<unsigned, unsigned> families(const State& state);

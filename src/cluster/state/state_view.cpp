@@ -8,24 +8,56 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace ouro::cluster {
+
+/// The buckets of a state, and their form in a view if none is suspended.
+struct BucketSource {
+  BucketMap<Bucket> stored;
+  BucketProperties defaults;
+  BucketMap<BucketProperties> properties;
+  ChunkedMap<std::monostate> dropped;
+};
+
 namespace {
 
-// Most epochs leave the buckets as they are. There may be very many.
+void update_source(BucketSource& source, const State& state) {
+  state.buckets.for_each_difference(source.stored, [&](const std::string& name) {
+    const auto at = state.buckets.find(name);
+    if (at == state.buckets.end())
+      source.properties.erase(name);
+    else
+      source.properties[name] = bucket(state, name);
+    if (at != state.buckets.end() && at->second.dropped)
+      source.dropped[name] = {};
+    else
+      source.dropped.erase(name);
+  });
+  if (source.defaults != state.defaults)
+    for (const auto& entry : source.dropped)
+      source.properties[entry.first] = bucket(state, entry.first);
+  source.stored = state.buckets;
+  source.defaults = state.defaults;
+}
+
+// There may be very many buckets, and an epoch changes few.
 void add_buckets(ViewParts& parts, const State& state, const View* previous) {
-  std::vector<std::string> suspended;
-  for (const auto& [name, since] : state.held) suspended.push_back(name);
-  for (const auto& [name, bucket] : state.strong)
-    if (bucket.phase == StrongPhase::creating) suspended.push_back(name);
-  if (suspended.empty()) parts.buckets_of = state.buckets.identity();
-  const bool same = parts.buckets_of != nullptr && previous != nullptr &&
-                    previous->parts().buckets_of == parts.buckets_of &&
-                    previous->defaults() == state.defaults;
-  parts.buckets = same ? previous->parts().buckets : bucket_properties(state);
-  for (const std::string& name : suspended)
-    parts.buckets.edit().try_emplace(name, bucket(state, name)).first->second.value_max = 0;
+  const auto source = std::make_shared<BucketSource>();
+  if (previous != nullptr && previous->parts().bucket_source)
+    *source = *previous->parts().bucket_source;
+  update_source(*source, state);
+  parts.bucket_source = source;
+  parts.buckets = source->properties;
+  parts.by_defaults = source->dropped;
+  const auto suspend = [&](const std::string& name) {
+    (parts.buckets[name] = bucket(state, name)).value_max = 0;
+    if (!state.buckets.contains(name)) parts.by_defaults[name] = {};
+  };
+  for (const auto& [name, since] : state.held) suspend(name);
+  for (const auto& [name, strong] : state.strong)
+    if (strong.phase == StrongPhase::creating) suspend(name);
 }
 
 std::map<NodeId, RegionId> former_members(const State& state, const View* previous) {
@@ -81,11 +113,6 @@ View view_of(const State& state, const View* previous) {
     parts.target = ring_of(state.change->target, state.epoch);
     for (const ArcMove& arc : state.change->arcs) parts.phases.push_back(arc.phase);
     parts.bucket_change = state.change->bucket;
-    if (parts.bucket_change && parts.bucket_change->name.empty())
-      for (const auto& [name, properties] : parts.buckets)
-        if (const auto at = state.buckets.find(name);
-            at == state.buckets.end() || at->second.dropped)
-          parts.by_defaults.insert(name);
   }
   return View(std::move(parts), previous);
 }

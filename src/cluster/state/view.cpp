@@ -4,6 +4,7 @@
 #include "cluster/state/families.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace ouro::cluster {
@@ -35,6 +36,15 @@ bool Replicas::contains(NodeId node) const {
          std::ranges::find(joint, node) != joint.end();
 }
 
+bool class_less(const BucketProperties& a, const BucketProperties& b) {
+  const auto scalars = [](const BucketProperties& v) {
+    return std::tuple(v.n, v.r, v.w, v.pr, v.pw, v.conflicts, v.durability, v.sloppy,
+                      v.require_context, v.watch, v.value_max != 0, v.own_family, v.former != 0,
+                      v.shards, v.type, v.layout_family, v.scope, v.home);
+  };
+  return a.regions != b.regions ? a.regions < b.regions : scalars(a) < scalars(b);
+}
+
 Layout effective_layout(const BucketProperties& bucket, RegionId first) {
   return bucket.regions.empty() ? Layout{{first, bucket.n}} : bucket.regions;
 }
@@ -59,14 +69,14 @@ View::View(ViewParts parts, const View* previous) : parts_(std::move(parts)) {
   check(!parts_.target || parts_.phases.size() == parts_.ring.arc_count());
   check(parts_.target || !parts_.bucket_change);
   add_family(parts_.defaults);
-  for (const auto& [name, bucket] : parts_.buckets) add_family(bucket);
+  for (const auto& [name, bucket] : bucket_classes()) add_family(bucket);
   add_internal_buckets();
   if (parts_.bucket_change) {
     const BucketProperties& after = parts_.bucket_change->properties;
     const Layout layout = effective_layout(after, first_on(Side::next));
     families_[after.family()].next.layout = layout;
     if (parts_.bucket_change->name.empty())
-      for (const auto& [name, bucket] : parts_.buckets)
+      for (const auto& [name, bucket] : bucket_classes())
         if (follows_defaults(bucket, after)) families_[bucket.family()].next.layout = layout;
   }
   walk(Side::now, previous);
@@ -247,6 +257,10 @@ bool View::is_changing(std::string_view bucket) const {
   return parts_.by_defaults.contains(bucket) || !parts_.buckets.contains(bucket);
 }
 
+const BucketClasses<BucketProperties>& View::bucket_classes() const {
+  return parts_.buckets.summary();
+}
+
 std::vector<unsigned> View::families() const {
   std::vector<unsigned> families;
   for (const auto& [number, family] : families_) families.push_back(number);
@@ -262,16 +276,16 @@ unsigned View::n(unsigned family) const {
 }
 
 const std::string* View::bucket_of(unsigned family) const {
-  const auto at = std::ranges::find_if(
-      parts_.buckets, [family](const auto& bucket) { return bucket.second.own_family == family; });
-  return family != 0 && at != parts_.buckets.end() ? &at->first : nullptr;
+  for (const auto& [name, bucket] : bucket_classes())
+    if (family != 0 && bucket.own_family == family) return &name;
+  return nullptr;
 }
 
 bool View::watches(unsigned family) const {
   const auto watched = [family](const BucketProperties& bucket) {
     return bucket.family() == family && bucket.watch;
   };
-  return watched(parts_.defaults) || std::ranges::any_of(parts_.buckets, [&](const auto& bucket) {
+  return watched(parts_.defaults) || std::ranges::any_of(bucket_classes(), [&](const auto& bucket) {
            return watched(bucket.second);
          });
 }

@@ -4,6 +4,7 @@
 #include "base/feature.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/state/bucket_classes.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/founding_mark.hpp"
 #include "cluster/state/indexes.hpp"
@@ -23,6 +24,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 namespace ouro::cluster {
@@ -114,6 +116,10 @@ struct BucketProperties {
   bool operator==(const BucketProperties&) const = default;
 };
 
+/// Orders the classes of bucket_classes.hpp. Buckets of one class differ at most in `generation`,
+/// `placement`, `ttl_seconds`, `siblings_max`, and nonzero values of `value_max` and `former`.
+bool class_less(const BucketProperties& a, const BucketProperties& b);
+
 /// Whether the bucket can have secondary indexes.
 inline bool is_indexable(const BucketProperties& bucket) {
   return bucket.conflicts != Conflicts::strong &&
@@ -198,6 +204,7 @@ struct RegionRings {
   std::map<RegionId, ring::Ring> others = {};  ///< Of the other regions that have owners.
 };
 
+struct BucketSource;
 struct ClosedBoots;
 
 /// What a View is made of.
@@ -207,17 +214,17 @@ struct ViewParts {
   ring::Ring ring;              ///< The owners in the first region. Its epoch() is the view's.
   std::vector<Node> nodes;      ///< All members, also those that own nothing. Sorted by id.
   BucketProperties defaults;    ///< Of a bucket that was never configured.
-  SharedMap<BucketProperties> buckets = {};
-  /// What `buckets` follows from, with `defaults`; null: from more than one map. See view_of().
-  std::shared_ptr<const void> buckets_of = {};
+  BucketMap<BucketProperties> buckets = {};
+  /// What `buckets` was derived from, so that view_of() derives only the changes. May be null.
+  std::shared_ptr<const BucketSource> bucket_source = {};
   /// While a change runs: who will own the arcs (as many), and how far each has come.
   std::optional<ring::Ring> target = {};
   std::vector<ArcPhase> phases = {};
   std::vector<Epoch> changed_at = {};  ///< By arc; empty: none ever changed.
   /// With `target`, if the change is a bucket's.
   std::optional<BucketChange> bucket_change = {};
-  /// If it is that of the defaults: the names in `buckets` that go by them.
-  std::set<std::string, std::less<>> by_defaults = {};
+  /// The names in `buckets` that are not configured, and so change with the defaults.
+  ChunkedMap<std::monostate> by_defaults = {};
   std::uint32_t feature_level = feature_level_min;
   SharedMap<StrongBucket> strong = {};
   /// Of the boot that each member has registered last, if that has one.
@@ -234,8 +241,8 @@ struct ViewParts {
   /// The latest closing of boots; null if there was none.
   std::shared_ptr<const ClosedBoots> closed_boots = {};
   FoundingMark founding_mark = {};
-  SharedMap<std::vector<RestoreLock>> restore_locks = {};  ///< By bucket.
-  SharedMap<std::vector<IndexDefinition>> indexes = {};    ///< By bucket.
+  ChunkedMap<std::vector<RestoreLock>> restore_locks = {};  ///< By bucket.
+  ChunkedMap<std::vector<IndexDefinition>> indexes = {};    ///< By bucket.
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -305,6 +312,8 @@ class View {
   bool is_past(std::string_view bucket, std::uint64_t generation) const;
   Terms terms(std::string_view bucket, ring::Arc arc) const;
   const BucketProperties& defaults() const { return parts_.defaults; }
+  /// One bucket of each class, without the defaults.
+  const BucketClasses<BucketProperties>& bucket_classes() const;
   /// Of all buckets, ascending.
   std::vector<unsigned> families() const;
   /// How many replicas their keys have, or had before the running change; 0: there is no such

@@ -61,7 +61,7 @@ struct FormerKeys::Key {
 };
 
 bool FormerKeys::may_exist(const cluster::View& view) {
-  return std::ranges::any_of(view.parts().buckets,
+  return std::ranges::any_of(view.bucket_classes(),
                              [](const auto& bucket) { return bucket.second.former != 0; });
 }
 

@@ -30,7 +30,7 @@ int rounds_to_answer(const cluster::View& view) {
 }
 
 bool has_counters(const cluster::View& view) {
-  return std::ranges::any_of(view.parts().buckets, [](const auto& bucket) {
+  return std::ranges::any_of(view.bucket_classes(), [](const auto& bucket) {
     return bucket.second.type == cluster::BucketType::counter;
   });
 }

@@ -116,6 +116,8 @@ enum class Feature : std::uint8_t {
 
   /// The identity row has a format that release 0.4.0 rejects.
   identity_v6,
+  /// Nodes report which watched buckets were written, and one read serves all idle watches.
+  idle_watches,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -167,6 +169,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::write_sessions:
       return 4;
     case Feature::identity_v6:
+    case Feature::idle_watches:
       return 5;
   }
   __builtin_unreachable();

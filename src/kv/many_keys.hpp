@@ -38,7 +38,7 @@ class ManyKeys {
         surveyor_({parts.with, parts.db, parts.lane, parts.hints}),
         lists_({parts.with, source_}, parts.coordinator, batches_, surveyor_),
         changes_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),
-                  parts.with.self, parts.run}),
+                  parts.with.self, parts.run, &parts.with.homes}),
         watches_(parts.with, changes_, source_, parts.coordinator),
         backups_({parts.with, source_, parts.db, parts.lane}) {}
 

@@ -220,6 +220,7 @@ kv_units = {
     'feed/feed_cursor.cpp',
     'feed/feed_messages.cpp',
     'feed/feed_source.cpp',
+    'feed/idle_pass.cpp',
     'feed/news_round.cpp',
     'feed/pulse.cpp',
     'feed/subscription.cpp',

@@ -177,9 +177,14 @@ TEST_CASE("feed messages keep their bytes") {
   request(ActivityOrder{7, 300}, decode_activity_order, "70 0700000000000000ac02/ 0 2");
   const auto encode_activity = [](const Activity& activity) { return encode_reply(activity); };
   check_message(Activity{7, 300, {5, 6}}, encode_activity, decode_activity,
-                "71 0700000000000000ac02020506/ 0 2");
+                "71 0700000000000000ac02020506/ 0 1");
+  request(ActivityOrder{7, 300, true}, decode_activity_order, "70 0700000000000000ac0201/ 1 2");
+  check_message(Activity{7, 300, {5}, std::vector<BucketTag>{8, 9}}, encode_activity,
+                decode_activity, "71 0700000000000000ac020105020809/ 1 2");
+  request(ChangesOrder{300, 64, 3, "", 0, "", false, {{5, dots(8)}}, {8, 9}}, decode_changes_order,
+          "72 ac02400300000000020809/0105010203010700 1 2");
   request(ChangesOrder{300, 64, 3, "b", 4, "p", true, {{5, dots(8)}}}, decode_changes_order,
-          "72 ac024003016204017001/0105010203010700 0 2");
+          "72 ac024003016204017001/0105010203010700 0 1");
   const std::vector<ArcNews> news{{5, dots(7), true, dots(8), false, {{"k", dots(9)}}},
                                   {6, {}, false, {}, true, {}}};
   reply<std::vector<ArcNews>>(

@@ -1,5 +1,7 @@
 // Many lasting watches on one node: what they share, and when they fail.
 #include "cluster/state/commands.hpp"
+#include "cluster/state/founding_mark.hpp"
+#include "kv/feed/feed_cursor.hpp"
 #include "kv/feed/subscription.hpp"
 #include "kv/feed/value_backlog.hpp"
 #include "runtime/coroutine.hpp"
@@ -36,6 +38,7 @@ struct Client {
   std::optional<kv::Failure> failure{};
   std::string ended{};
   bool resync = false;
+  std::string from = bucket;
 
   std::vector<std::string> keys() const {
     std::vector<std::string> all;
@@ -52,7 +55,7 @@ Task<void> follow(kv::Watcher& watcher, Clock& clock, std::shared_ptr<Client> cl
   std::unique_ptr<kv::Feed> feed;
   while (!client->failure && client->ended.empty()) {
     if (!feed) {
-      kv::Watch request{bucket, client->prefix, client->cursor, clock.now() + 5s};
+      kv::Watch request{client->from, client->prefix, client->cursor, clock.now() + 5s};
       request.brief = polls && client->poll < 1s;
       request.values = client->values;
       auto opened = co_await watcher.watch(std::move(request));
@@ -108,6 +111,12 @@ struct Watched {
     return client;
   }
 
+  /// Creates another bucket that can be watched, and watches it.
+  std::shared_ptr<Client> watch_other(NodeId at, const std::string& name) {
+    REQUIRE(cluster.carry_out(at, cluster::SetBucket{name, set.properties}, 10s).has_value());
+    return watch(at, {.from = name});
+  }
+
   /// Replaces the key's value, and returns the new ETag.
   std::string put(const std::string& key, NodeId at = n2, const std::string& value = "value") {
     std::optional<std::string>& context = contexts[key];
@@ -160,6 +169,35 @@ TEST_CASE("a thousand watches and long polls read the replicas no more than one 
   CHECK(first->events.size() == 40);
   CHECK(std::ranges::all_of(hot, [](const auto& each) { return each->events.size() == 20; }));
   CHECK(std::ranges::all_of(idle, [](const auto& each) { return each->events.empty(); }));
+}
+
+TEST_CASE("idle watches of forty buckets read the replicas no more than those of one") {
+  Watched watched;
+  Clients idle{watched.watch_other(n1, "idle")};
+  const std::uint64_t for_one = watched.bytes_for_writes("a");
+  for (int i = 1; i < 40; ++i) idle.push_back(watched.watch_other(n1, "idle" + std::to_string(i)));
+  CHECK(watched.bytes_for_writes("b") < for_one * 3 / 2);
+
+  auto putting = watched.cluster.put(n2, {"idle", "key"}, "value", std::nullopt, 5s);
+  const auto put = sim::run(watched.cluster.scheduler(), sim::outside, std::move(putting), 1min);
+  REQUIRE(put.has_value());
+  watched.run_for(200ms);
+  for (const auto& client : idle)
+    CHECK(client->events.size() == (client == idle.front() ? 1U : 0U));
+}
+
+TEST_CASE("the cursor of an idle watch moves past the writes to other buckets") {
+  Watched watched;
+  const auto idle = watched.watch_other(n1, "idle");
+  watched.run_for(1s);
+  for (int i = 0; i < 20; ++i) watched.put("k" + std::to_string(i));
+  watched.run_for(20s);
+  const auto cursor = kv::decode_cursor(cluster::unmarked_cursor(idle->cursor), "idle", "");
+  REQUIRE(cursor.has_value());
+  std::uint64_t passed = 0;
+  for (const auto& [arc, told] : cursor->arcs) passed += told.value_or(kv::DotSet()).dot_count();
+  CHECK(passed == 20);
+  CHECK(idle->events.empty());
 }
 
 TEST_CASE("a watch whose queue overflows catches up by itself, and then shares again") {

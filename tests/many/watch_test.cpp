@@ -65,6 +65,17 @@ class Watching {
     }
   }
 
+  /// Writes to a bucket that shares the clocks of the watched one.
+  Task<void> write_elsewhere(Duration time) {
+    const Instant end = cluster_.clock().now() + time;
+    while (cluster_.clock().now() < end) {
+      kv::KeyName name{"other", "k" + std::to_string(random_.below(12))};
+      if (const NodeId at = some_node(); cluster_.running(at))
+        co_await cluster_.put(at, std::move(name), "value", std::nullopt, 1s);
+      co_await sleep_until(cluster_.clock(), cluster_.clock().now() + 300ms);
+    }
+  }
+
   /// Reads every key at all replicas, which brings them together: what only one of them has is not
   /// told, for it may never be. The watch ends when nothing comes any more.
   Task<void> settle() {
@@ -219,12 +230,15 @@ TEST_CASE("a watch tells every acknowledged write, whatever happens meanwhile") 
     const auto written = sim::start(cluster.scheduler(), sim::outside, ended(watching.write(10s)));
     const auto followed =
         sim::start(cluster.scheduler(), sim::outside, ended(watching.follow((*begun)->cursor)));
+    const auto others =
+        sim::start(cluster.scheduler(), sim::outside, ended(watching.write_elsewhere(18s)));
     cluster.scheduler().run_for(12s);
     nemesis.heal();
     REQUIRE(cluster.scheduler().run_until([&] { return written->has_value(); }, 1min));
     REQUIRE(cluster.wait(1min, [&] { return cluster.serving().size() == cluster.nodes().size(); }));
     REQUIRE(sim::run(cluster.scheduler(), sim::outside, watching.settle(), 5min));
     REQUIRE(cluster.scheduler().run_until([&] { return followed->has_value(); }, 5min));
+    REQUIRE(cluster.scheduler().run_until([&] { return others->has_value(); }, 1min));
     acknowledged += watching.acknowledged();
     const std::string missing = watching.missing();
     CHECK(missing == "");

@@ -34,6 +34,18 @@ std::size_t ArcActivity::show(std::span<const ClockHash> clocks) {
   return changed;
 }
 
+void ArcActivity::note_written(std::span<const BucketTag> tags) {
+  if (!tags.empty()) last_written_ = ++last_;
+  for (const BucketTag tag : tags) written_[tag] = last_;
+}
+
+std::vector<BucketTag> ArcActivity::written_since(std::uint64_t number) const {
+  std::vector<BucketTag> tags;
+  for (const auto& [tag, latest] : written_)
+    if (latest > number) tags.push_back(tag);
+  return tags;
+}
+
 // While the arcs are doubled there are clocks of whole arcs and of their halves.
 std::set<ring::Arc> ArcActivity::since(std::uint64_t number, std::uint32_t arc_count) const {
   std::set<ring::Arc> arcs;

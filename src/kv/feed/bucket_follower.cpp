@@ -1,6 +1,7 @@
 #include "kv/feed/bucket_follower.hpp"
 
 #include "base/check.hpp"
+#include "kv/feed/idle_pass.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -63,7 +64,8 @@ BucketFollower::BucketFollower(FeedContext& context, std::shared_ptr<const clust
     : context_(context),
       bucket_(watch.bucket),
       timer_(context.clock().make_timer()),
-      reader_({context, *this, *timer_}, std::move(view), watch.bucket, watch.prefix),
+      reader_({context, *this, *timer_, bucket_tag(watch.bucket)}, std::move(view), watch.bucket,
+              watch.prefix),
       position_(std::make_shared<ArcClocks>(reader_.view()->ring().arc_count())),
       last_used_(context.now()) {}
 
@@ -94,6 +96,7 @@ Task<void> BucketFollower::run(std::shared_ptr<BucketFollower> self) {
     if (!self->subscribers_.empty() || self->surveying_) self->last_used_ = context.now();
     if (context.now() - self->last_used_ >= follower_linger) co_return self->retire();
     self->check_contact();
+    start_idle_pass(context);
     self->reader_.collect();
     if (self->reader_.has_due()) {
       co_await self->read_and_rest();

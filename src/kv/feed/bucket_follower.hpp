@@ -82,6 +82,9 @@ class BucketFollower final : public ChangeSink,
   /// The arcs of whose changes it could not learn for feed_silence_max.
   const std::set<ring::Arc>& cut_off() const { return cut_off_; }
 
+  /// For the idle pass.
+  ChangeReader& reader() { return reader_; }
+
   /// The token that was last issued for its position. The watches that one event wakes need the
   /// same token, and encoding it costs more than the rest of their work.
   struct IssuedCursor {

@@ -105,6 +105,8 @@ class NewsReader {
   /// An empty row is of a key in the other half of what was one arc.
   bool is_ours(std::string_view data_key) const {
     const Result<DataKey> key = parse_data_key(data_key);
+    if (key && !order_.tags.empty())
+      return std::ranges::binary_search(order_.tags, bucket_tag(key->bucket));
     return key && key->bucket == order_.bucket && key->generation == order_.generation &&
            key->key.starts_with(order_.prefix);
   }

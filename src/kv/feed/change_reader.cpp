@@ -21,7 +21,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t asked_at_once = 64;
 constexpr std::uint32_t keys_at_once = 1000;
 constexpr std::size_t composites_at_once = 128;  // each may have a thousand entries
 // How long a replica may be away that could name what the others have trimmed.
@@ -45,7 +44,7 @@ ChangeReader::ChangeReader(Parts parts, std::shared_ptr<const cluster::View> vie
       view_(std::move(view)),
       bucket_(std::move(bucket)),
       prefix_(std::move(prefix)),
-      listener_(context_.pulse, timer_) {}
+      listener_(context_.pulse, timer_, parts.tag) {}
 
 bool ChangeReader::refresh_view() {
   std::shared_ptr<const cluster::View> view = context_.with.metadata.view();
@@ -112,6 +111,25 @@ void ChangeReader::collect() {
   });
 }
 
+std::vector<ring::Arc> ChangeReader::take_idle_arcs() {
+  std::vector<ring::Arc> arcs = listener_.take_if_idle();
+  std::erase_if(arcs,
+                [this](ring::Arc arc) { return !arcs_.contains(arc) || unlisted_.contains(arc); });
+  return arcs;
+}
+
+void ChangeReader::skip(ring::Arc arc, const SharedClock& dots) {
+  SharedClock& told = arcs_.at(arc).told;
+  ArcReport report{arc};
+  report.told = told = united(dots, told);
+  sink_.report(std::move(report));
+}
+
+void ChangeReader::make_due(ring::Arc arc) {
+  due_.insert(arc);
+  timer_.wake();
+}
+
 Instant ChangeReader::next_retry() const {
   Instant first = Instant::max();
   for (const auto& [arc, again] : later_) first = std::min(first, again);
@@ -120,17 +138,18 @@ Instant ChangeReader::next_retry() const {
 
 Task<std::size_t> ChangeReader::read_some() {
   ChangesOrder order;
+  order.n = properties().family();
   order.bucket = bucket_;
   order.generation = properties().generation;
   order.prefix = prefix_;
   std::vector<ring::Arc> asked;
-  while (!due_.empty() && asked.size() < asked_at_once) {
+  while (!due_.empty() && asked.size() < feed_arcs_at_once) {
     asked.push_back(due_.extract(due_.begin()).value());
     order.arcs.push_back({asked.back(), *arcs_.at(asked.back()).told});
   }
   const std::size_t prefix_size = prefix_.size();
   const std::shared_ptr<const cluster::View> view = view_;
-  NewsByArc news = co_await ask_replicas(view, std::move(order));
+  NewsByArc news = co_await ask_replicas(context_, view, std::move(order));
   if (prefix_.size() != prefix_size) {  // widened meanwhile, so keys may be missing
     due_.insert(asked.begin(), asked.end());
     co_return asked.size();
@@ -153,10 +172,11 @@ Task<std::size_t> ChangeReader::read_some() {
 
 Task<ArcClocks> ChangeReader::read_clocks(std::set<ring::Arc> arcs) {
   ChangesOrder order;
+  order.n = properties().family();
   order.clocks_only = true;
   for (const ring::Arc arc : arcs) order.arcs.push_back({arc, {}});
   const std::shared_ptr<const cluster::View> view = view_;
-  NewsByArc news = co_await ask_replicas(view, std::move(order));
+  NewsByArc news = co_await ask_replicas(context_, view, std::move(order));
   ArcClocks clocks(view_->ring().arc_count());
   for (const ring::Arc arc : arcs) {
     std::vector<DotSet> seen;
@@ -173,15 +193,13 @@ cluster::QuorumList ChangeReader::quorum_in(const cluster::View& view, ring::Arc
   return watch_quorum(view, arc, properties().family(), context_.with.self);
 }
 
-// Every failure shows as an arc with too few answers.
-Task<NewsByArc> ChangeReader::ask_replicas(std::shared_ptr<const cluster::View> view,
-                                           ChangesOrder order) {
+Task<NewsByArc> ask_replicas(FeedContext& context, std::shared_ptr<const cluster::View> view,
+                             ChangesOrder order) {
   const LoopSemaphore::Permit permit =
-      co_await context_.reads.acquire(context_.clock(), 1, context_.now() + feed_silence_max);
+      co_await context.reads.acquire(context.clock(), 1, context.now() + feed_silence_max);
   if (!permit.granted()) co_return NewsByArc();
-  order.n = properties().family();
   Result<NewsByArc> news =
-      co_await ask_for_news(context_.with, context_.source, std::move(view), std::move(order));
+      co_await ask_for_news(context.with, context.source, std::move(view), std::move(order));
   if (!news) co_return NewsByArc();
   co_return *std::move(news);
 }
@@ -293,7 +311,8 @@ Task<void> ChangeReader::list_some() {
   order.keys = keys_at_once;
   order.records = etag_needs_records(properties().type);
   order.start = arcs_.at(first).position;
-  for (auto arc = unlisted_.begin(); arc != unlisted_.end() && order.arcs.size() < asked_at_once;)
+  for (auto arc = unlisted_.begin();
+       arc != unlisted_.end() && order.arcs.size() < feed_arcs_at_once;)
     order.arcs.push_back(*arc++);
   const KeyFilter filter = order.filter;
   ArcReader reader({context_.with, context_.pages}, ArcReader::local_majority());

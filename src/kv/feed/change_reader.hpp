@@ -35,6 +35,13 @@ using ArcClocks = std::vector<SharedClock>;
 /// The union of two clocks: one of them, if it covers the other.
 SharedClock united(const SharedClock& one, const SharedClock& other);
 
+/// The most arcs in one request for changes.
+constexpr std::size_t feed_arcs_at_once = 64;
+
+/// ask_for_news() within the loop's limit on reads. A failure shows as arcs with too few answers.
+Task<NewsByArc> ask_replicas(FeedContext& context, std::shared_ptr<const cluster::View> view,
+                             ChangesOrder order);
+
 struct KeyChange {
   ChangeEvent event;
   DotSet dots;  ///< The writes that led to the event; empty if a listing found the key.
@@ -69,6 +76,9 @@ class ChangeReader {
     FeedContext& context;
     ChangeSink& sink;
     Timer& timer;  ///< Woken when an arc may have become due.
+    /// If set, arcs become due only after a write to such a bucket, and the owner must dispose of
+    /// take_idle_arcs().
+    std::optional<BucketTag> tag{};
   };
   /// Has no arcs at first. `parts` outlive it.
   ChangeReader(Parts parts, std::shared_ptr<const cluster::View> view, std::string bucket,
@@ -100,6 +110,12 @@ class ChangeReader {
   bool is_behind() const { return behind_; }
   /// When collect() finds an arc without the timer being woken; Instant::max() if never.
   Instant next_retry() const;
+
+  /// The arcs that have changed while the bucket seemed idle. Each needs skip() or make_due().
+  std::vector<ring::Arc> take_idle_arcs();
+  /// Reports `dots`, of which the unreported ones are writes to other buckets.
+  void skip(ring::Arc arc, const SharedClock& dots);
+  void make_due(ring::Arc arc);
 
   /// Reports the changes of some due arcs, and returns how many arcs it asked for.
   Task<std::size_t> read_some();
@@ -134,7 +150,6 @@ class ChangeReader {
 
   const cluster::BucketProperties& properties() const { return view_->bucket(bucket_); }
   cluster::QuorumList quorum_in(const cluster::View& view, ring::Arc arc) const;
-  Task<NewsByArc> ask_replicas(std::shared_ptr<const cluster::View> view, ChangesOrder order);
   std::optional<Round> round_of(ring::Arc arc, const std::vector<ArcNews>& answers,
                                 const cluster::QuorumList& quorum) const;
   Task<void> read_keys(Round round);

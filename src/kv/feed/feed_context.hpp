@@ -33,6 +33,7 @@ struct FeedContext {
   LoopSemaphore catch_ups{16, 256};
   std::size_t queued_bytes = 0;  ///< Of the events in subscriptions; each counts once.
   std::map<std::string, std::shared_ptr<BucketFollower>> followers{};  ///< By bucket.
+  Instant next_idle_pass{};  ///< Instant::max() while one runs; see idle_pass.hpp.
 };
 
 }  // namespace ouro::kv

@@ -10,11 +10,20 @@ using namespace wire_parts;
 constexpr std::uint64_t arcs_max = ring::arc_count_max;
 constexpr std::uint64_t keys_max = 65'536;
 
+auto tags_field(std::vector<BucketTag>& tags) {
+  return sequence_of(tags, bucket_tag_count, at_most(bucket_tag_count - 1));
+}
+
 }  // namespace
 
-void fields(auto& io, ActivityOrder& v) { io(fixed_width(v.run), v.after); }
+void fields(auto& io, ActivityOrder& v) {
+  io(fixed_width(v.run), v.after);
+  if (io.trailing(v.by_bucket)) io(bit_flags(v.by_bucket));
+}
 void fields(auto& io, Activity& v) {
   io(fixed_width(v.run), v.last, sequence_of(v.arcs, arcs_max, at_most(arcs_max - 1)));
+  if (!io.trailing(v.written.has_value())) return;
+  io(tags_field(v.written ? *v.written : v.written.emplace()));
 }
 void fields(auto& io, ArcTold& v) { io(at_most(v.arc, arcs_max - 1), v.told); }
 void fields(auto& io, ChangesOrder& v) {
@@ -22,6 +31,7 @@ void fields(auto& io, ChangesOrder& v) {
   io(v.epoch, at_most(v.arc_count, arcs_max), at_most(v.n, family_max), v.bucket, v.generation,
      v.prefix, clocks_only);
   if (io.decoding) v.clocks_only = clocks_only != 0;
+  if (io.trailing(!v.tags.empty())) io(tags_field(v.tags));
 }
 void fields(auto& io, ChangedKey& v) { io(v.data_key, v.dots); }
 void fields(auto& io, ArcNews& v) {

@@ -6,12 +6,14 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "kv/model/bucket_tag.hpp"
 #include "kv/model/dot_set.hpp"
 #include "ring/token.hpp"
 #include "runtime/message.hpp"
 #include "runtime/message_kinds.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,11 +24,15 @@ namespace ouro::kv {
 struct ActivityOrder {
   std::uint64_t run = 0;    ///< Of the node that is asked, as it last said; 0: not known.
   std::uint64_t after = 0;  ///< The number of the last change that is known.
+  /// Respond before the deadline only if a bucket that can be watched was written.
+  bool by_bucket = false;
 };
 struct Activity {
   std::uint64_t run = 0;  ///< Names this run of the node: in another the numbers begin anew.
   std::uint64_t last = 0;
   std::vector<ring::Arc> arcs;
+  /// For ActivityOrder::by_bucket: those buckets, ascending. Nothing: any may have been written.
+  std::optional<std::vector<BucketTag>> written{};
 };
 
 /// An arc, and the writes that somebody was told of.
@@ -45,6 +51,8 @@ struct ChangesOrder {
   std::string prefix;
   bool clocks_only = false;  ///< Only what was seen, not to which keys.
   std::vector<ArcTold> arcs;
+  /// Unless empty, selects the keys instead of `bucket`, `generation` and `prefix`. Ascending.
+  std::vector<BucketTag> tags{};
 };
 
 /// A key of the bucket, and its writes.

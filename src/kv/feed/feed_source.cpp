@@ -2,6 +2,7 @@
 
 #include "kv/feed/change_log.hpp"
 #include "kv/flow/epochs.hpp"
+#include "kv/replica/homes.hpp"
 #include "kv/scan/replica_check.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -19,6 +20,8 @@ constexpr Duration look_interval = std::chrono::milliseconds(20);
 // Each changed arc makes the askers read it, so a busy node reports less often.
 constexpr Duration look_interval_per_arc = std::chrono::microseconds(400);
 constexpr Duration look_interval_max = std::chrono::milliseconds(100);
+// How late a change may be noticed while no watched bucket is written.
+constexpr Duration quiet_look_interval = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -49,16 +52,18 @@ Task<Message> FeedSource::answer(Message request, Instant deadline) {
 Task<Activity> FeedSource::activity(ActivityOrder order, Instant deadline) {
   Activity told;
   told.run = parts_.run;
+  if (!order.by_bucket) eager_until_ = std::max(eager_until_, deadline);
   while (true) {
     co_await look();
     told.last = activity_.last();
     // Of another run nothing is known here: the asker takes all arcs for changed.
     if (order.run != parts_.run) co_return told;
-    // Also at the deadline: the asker continues after `last`, and would never hear of these arcs.
-    if (told.last > order.after) break;
-    if (closing_ || parts_.clock.now() >= deadline) co_return told;
+    const std::uint64_t urgent = order.by_bucket ? activity_.last_written() : told.last;
+    if (urgent > order.after || closing_ || parts_.clock.now() >= deadline) break;
     co_await sleep_until(parts_.clock, std::min(deadline, look_again_));
   }
+  // Also at the deadline: the asker continues after `last`, and would never hear of these arcs.
+  if (order.by_bucket) told.written = activity_.written_since(order.after);
   const std::set<ring::Arc> arcs =
       activity_.since(order.after, parts_.metadata.view()->ring().arc_count());
   told.arcs.assign(arcs.begin(), arcs.end());
@@ -70,8 +75,11 @@ Task<void> FeedSource::look() {
   const Instant now = parts_.clock.now();
   if (now < look_again_) co_return;
   look_again_ = now + look_interval;
+  const std::vector<BucketTag> written = take_written();
+  if (written.empty() && now < quiet_until_ && now > eager_until_) co_return;
+  quiet_until_ = now + quiet_look_interval;
   const engine::Sequence newest = parts_.db.snapshot()->sequence();
-  if (newest == looked_at_) co_return;
+  if (newest == looked_at_) co_return activity_.note_written(written);
   auto work = [&db = parts_.db] { return read_clock_hashes(db); };
   auto reading = on_lane<std::vector<ClockHash>>(parts_.lane, std::move(work));
   const Result<std::vector<ClockHash>> hashes = co_await std::move(reading);
@@ -79,7 +87,19 @@ Task<void> FeedSource::look() {
   const auto changed = static_cast<Duration::rep>(activity_.show(*hashes));
   look_again_ =
       std::max(look_again_, now + std::min(changed * look_interval_per_arc, look_interval_max));
+  activity_.note_written(written);
   looked_at_ = newest;
+}
+
+std::vector<BucketTag> FeedSource::take_written() {
+  std::vector<BucketTag> tags;
+  if (parts_.homes == nullptr) return tags;
+  writes_seen_.resize(parts_.homes->loop_count());
+  for (std::size_t loop = 0; loop < writes_seen_.size(); ++loop) {
+    const WatchedWrites& writes = parts_.homes->home(loop).store->committer().watched_writes();
+    writes_seen_[loop] = writes.collect(writes_seen_[loop], tags);
+  }
+  return tags;
 }
 
 Task<Result<std::vector<ArcNews>>> FeedSource::changes(ChangesOrder order, Instant deadline) {

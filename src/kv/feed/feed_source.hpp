@@ -17,6 +17,8 @@
 
 namespace ouro::kv {
 
+class Homes;
+
 /// Tells which arcs changed here, and which keys in them. One for each event loop; for use there
 /// only.
 class FeedSource {
@@ -27,7 +29,8 @@ class FeedSource {
     const cluster::Metadata& metadata;
     Clock& clock;
     NodeId self{};
-    std::uint64_t run = 0;  ///< Names this loop in this run of the node. Not 0.
+    std::uint64_t run = 0;         ///< Names this loop in this run of the node. Not 0.
+    const Homes* homes = nullptr;  ///< Null: no bucket is reported as written.
   };
   explicit FeedSource(Parts parts) : parts_(parts) {}
 
@@ -47,11 +50,15 @@ class FeedSource {
 
  private:
   Task<void> look();
+  std::vector<BucketTag> take_written();
 
   Parts parts_;
   ArcActivity activity_;
   engine::Sequence looked_at_ = 0;  // the state of the database
   Instant look_again_{};
+  Instant quiet_until_{};  // until then, only a write to a watched bucket has the clocks read,
+  Instant eager_until_{};  // unless a request without `by_bucket` is open
+  std::vector<std::uint64_t> writes_seen_;  // by home loop; see WatchedWrites
   LoopSemaphore disk_reads_{64};
   bool closing_ = false;
 };

@@ -1,8 +1,10 @@
 #include "kv/feed/pulse.hpp"
 
+#include "base/feature.hpp"
 #include "kv/feed/news_round.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <numeric>
 #include <utility>
@@ -32,9 +34,11 @@ std::set<cluster::RegionId> followed_regions(const cluster::View& view, NodeId s
 
 }  // namespace
 
-Pulse::Listener::Listener(Pulse& pulse, Timer& timer)
+Pulse::Listener::Listener(Pulse& pulse, Timer& timer, std::optional<BucketTag> tag)
     : pulse_(pulse),
-      entry_(pulse.listeners_.insert(pulse.listeners_.end(), &timer)),
+      timer_(timer),
+      tag_(tag),
+      entry_(pulse.listeners_.insert(pulse.listeners_.end(), this)),
       taken_(pulse.count_) {
   pulse_.follow_all();
 }
@@ -43,6 +47,14 @@ Pulse::Listener::~Listener() { pulse_.listeners_.erase(entry_); }
 
 std::vector<ring::Arc> Pulse::Listener::take() {
   pulse_.follow_all();  // members may have come
+  return std::exchange(woken_, false) ? take_all() : std::vector<ring::Arc>();
+}
+
+std::vector<ring::Arc> Pulse::Listener::take_if_idle() {
+  return std::exchange(idle_, true) && !woken_ ? take_all() : std::vector<ring::Arc>();
+}
+
+std::vector<ring::Arc> Pulse::Listener::take_all() {
   std::vector<ring::Arc> arcs;
   if (taken_ == pulse_.count_) return arcs;
   for (ring::Arc arc = 0; arc < pulse_.latest_.size(); ++arc)
@@ -81,19 +93,19 @@ Task<void> Pulse::follow(NodeId node) {
   ActivityOrder order;
   // A closed source responds without suspending, so asking it again would never yield the loop.
   while (!source_.is_closed() && !listeners_.empty() && is_followed(node)) {
-    const Result<Activity> told = co_await ask(node, order);
+    order.by_bucket = with_.metadata.view()->supports(Feature::idle_watches);
+    Result<Activity> told = co_await ask(node, order);
     if (!told) {
       co_await sleep_until(with_.loop.clock(), with_.loop.clock().now() + pulse_retry_pause);
       continue;
     }
     heard_[node] = with_.loop.clock().now();
-    if (told->run == order.run) {
-      changed(told->arcs);
-    } else {
-      std::vector<ring::Arc> all(with_.metadata.view()->ring().arc_count());
-      std::iota(all.begin(), all.end(), ring::Arc{0});
-      changed(all);
+    if (told->run != order.run) {
+      told->arcs.resize(with_.metadata.view()->ring().arc_count());
+      std::iota(told->arcs.begin(), told->arcs.end(), ring::Arc{0});
+      told->written.reset();
     }
+    changed(*told);
     order.run = told->run;
     order.after = told->last;
   }
@@ -112,14 +124,22 @@ Task<Result<Activity>> Pulse::ask(NodeId node, ActivityOrder order) {
   co_return decode_activity(*reply);
 }
 
-void Pulse::changed(const std::vector<ring::Arc>& arcs) {
-  if (arcs.empty()) return;
+void Pulse::changed(const Activity& activity) {
+  const std::optional<std::vector<BucketTag>>& written = activity.written;
+  // A bucket can be reported later than its arc.
+  if (activity.arcs.empty() && (!written || written->empty())) return;
   ++count_;
-  for (const ring::Arc arc : arcs) {
+  for (const ring::Arc arc : activity.arcs) {
     if (arc >= latest_.size()) latest_.resize(arc + 1);
     latest_[arc] = count_;
   }
-  for (Timer* const timer : listeners_) timer->wake();
+  for (Listener* const listener : listeners_) {
+    const std::optional<BucketTag>& tag = listener->tag_;
+    if (written && tag && !std::ranges::binary_search(*written, *tag)) continue;
+    listener->woken_ = true;
+    listener->idle_ = false;
+    listener->timer_.wake();
+  }
 }
 
 }  // namespace ouro::kv

@@ -57,10 +57,10 @@ void DotJournal::follow_view() {
   std::shared_ptr<const cluster::View> view = parts_.metadata->view();
   if (view == view_) return;
   view_ = std::move(view);
-  families_.clear();
-  if (!view_->supports(Feature::batched_dot_log)) return;
   families_ = view_->families();
-  std::erase_if(families_, [this](unsigned family) { return view_->watches(family); });
+  has_watches_ =
+      std::erase_if(families_, [this](unsigned family) { return view_->watches(family); }) > 0;
+  if (!view_->supports(Feature::batched_dot_log)) families_.clear();
 }
 
 bool DotJournal::journals(const HomeState::Changed& change) const {

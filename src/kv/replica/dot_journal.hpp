@@ -41,6 +41,8 @@ class DotJournal {
   void write(engine::Batch& batch, const HomeState::Changes& changes);
   void queued(const HomeState::Changes& changes);
 
+  /// Whether any bucket could be watched at the last write().
+  bool has_watches() const { return has_watches_; }
   /// The arc's dots that may still get a per-dot row.
   DotSet held(ArcId arc) const;
   /// The arc is being removed: its entries get no per-dot rows.
@@ -76,6 +78,7 @@ class DotJournal {
   std::uint64_t next_ = 0;          // the row of the next batch
   std::size_t bytes_ = 0;
   std::string row_;  // of the last write(); empty if it wrote none
+  bool has_watches_ = false;
   bool retiring_ = false;
 };
 

@@ -123,7 +123,16 @@ void HomeCommitter::acknowledge(Commit& commit, const Result<engine::Sequence>& 
   // The log keeps the order.
   if (commit.durability == engine::Durability::disk)
     state_.synced_commits = std::max(state_.synced_commits, commit.number);
+  if (journal_.has_watches()) note_watched(commit.changes);
   commit.done(Status());
+}
+
+void HomeCommitter::note_watched(const Changes& changes) {
+  const std::shared_ptr<const cluster::View> view = parts_.metadata->view();
+  for (const Changed& change : changes.all()) {
+    const Result<DataKey> key = parse_data_key(change.key->first);
+    if (key && view->bucket(key->bucket).watch) watched_writes_.add(bucket_tag(key->bucket));
+  }
 }
 
 Task<Status> HomeCommitter::commit(Changes changes, engine::Durability durability) {

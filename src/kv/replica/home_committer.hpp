@@ -5,6 +5,7 @@
 #include "engine/db.hpp"
 #include "kv/replica/dot_journal.hpp"
 #include "kv/replica/home_state.hpp"
+#include "kv/replica/watched_writes.hpp"
 #include "kv/storage/known_places.hpp"
 #include "runtime/mailbox.hpp"
 #include "runtime/task.hpp"
@@ -55,6 +56,8 @@ class HomeCommitter {
   void forget_places() { places_ = KnownPlaces(); }
 
   DotJournal& journal() { return journal_; }
+  /// For any thread.
+  const WatchedWrites& watched_writes() const { return watched_writes_; }
 
  private:
   using ArcState = HomeState::ArcState;
@@ -70,6 +73,7 @@ class HomeCommitter {
   void install(Changed& change);
   void installed(const Changed& change, bool durable);
   void acknowledge(Commit& commit, const Result<engine::Sequence>& committed);
+  void note_watched(const Changes& changes);
 
   HomeState& state_;
   const HomeParts& parts_;
@@ -78,6 +82,7 @@ class HomeCommitter {
   std::unique_ptr<Timer> turn_end_;
   bool start_scheduled_ = false;
   std::optional<Mailbox> acknowledgments_;  // from the commit lane
+  WatchedWrites watched_writes_;
 };
 
 }  // namespace ouro::kv

@@ -11,6 +11,7 @@ strong_units = {
     'host/shard_leader.cpp',
     'host/shard_members.cpp',
     'host/shard_rows.cpp',
+    'host/row_counter.cpp',
     'host/shard_sizes.cpp',
     'host/shard_wire.cpp',
     'host/snapshot_receiver.cpp',

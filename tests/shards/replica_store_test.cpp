@@ -1,9 +1,12 @@
 // What a replica is when it is opened: a founder, a voter, or one that forgot.
 #include "strong/host/replica_store.hpp"
+#include "base/random.hpp"
 #include "sim/machine.hpp"
+#include "strong/host/row_counter.hpp"
 #include "strong/host/shard_rows.hpp"
 #include "tests/shards/must.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 namespace ouro::strong::replica_store_test {
 
@@ -122,6 +125,95 @@ TEST_CASE("a forced recovery commits the whole log of the survivor") {
   CHECK(replica.raft.snapshot.configuration.voters == std::vector{self});
   CHECK(node.has("a"));
   CHECK(node.has("b"));
+}
+
+/// Random changes of a replica's rows, and a counter that follows them.
+struct CountedRows {
+  static inline std::size_t rows_read = 0;
+  static std::optional<std::uint64_t> value_size(std::string_view, std::string_view value) {
+    ++rows_read;
+    return value.size();
+  }
+
+  explicit CountedRows(std::uint64_t seed) : random(seed) {}
+
+  void stage() {
+    std::string command = empty_rows_command();
+    for (int i = 0; i < 4; ++i) {
+      const std::string value(random.below(12'000), 'v');
+      const auto change = random.one_in(4) ? std::nullopt : std::optional<std::string_view>(value);
+      append_row_change(command, std::to_string(random.below(200)), change);
+    }
+    staged.push_back({position.applied.index + staged.size() + 1, 1, raft::EntryKind::command,
+                      SharedBytes(command)});
+    if (counter) REQUIRE(counter->note(staged));
+  }
+
+  void commit() {
+    engine::Batch batch;
+    position = must(stage_turn(batch, shard, position, {staged}));
+    must(db.commit_sync(std::move(batch), engine::Durability::os));
+    staged.clear();
+  }
+
+  void disturb() {
+    while (!random.one_in(3)) random.one_in(3) ? commit() : stage();
+  }
+
+  /// False if there was nothing to do.
+  bool update(bool disturbed) {
+    if (disturbed) disturb();
+    const auto work = counter->begin_update(position.applied.index, true);
+    if (!work) return false;
+    do {
+      if (disturbed) disturb();
+    } while (!must(work->run()));
+    counter->end_update(*work);
+    return true;
+  }
+
+  SeededRandom random;
+  Disk node;
+  engine::Db& db = *node.disk.db;
+  DiskPosition position = node.open().position;
+  std::vector<raft::Entry> staged;
+  std::unique_ptr<RowCounter> counter;
+};
+
+TEST_CASE("a row counter stays exact under writes, and then reads only the rows that change") {
+  for (const std::uint64_t seed : Seeds(5)) {
+    CAPTURE(seed);
+    CountedRows t(seed);
+    for (int i = 0; i < 100; ++i) {
+      t.stage();
+      t.commit();
+    }
+    const RowCounter::Parts parts{&t.db, shard, t.position.applied.slot, CountedRows::value_size};
+    t.counter = std::make_unique<RowCounter>(parts, t.position.applied.index);
+    t.update(true);
+    REQUIRE_FALSE(t.counter->count().complete);
+    for (int i = 0; i < 20; ++i) t.update(true);
+    t.commit();
+    t.update(false);
+    REQUIRE_FALSE(t.update(false));
+
+    CountedRows::rows_read = 0;
+    t.stage();
+    t.commit();
+    t.update(false);
+    CHECK(CountedRows::rows_read <= 8);
+    ShardContents contents;
+    const auto add = [&contents](std::string_view, std::string_view value) {
+      ++contents.keys;
+      contents.bytes += value.size();
+    };
+    const RowChunk all =
+        must(read_row_chunk(*make_shard_rows(t.db, shard, parts.slot), nullptr, {}, SIZE_MAX, add));
+    const RowTotals& totals = t.counter->count().totals;
+    CHECK(totals.bytes == all.command.size() - empty_rows_command().size());
+    CHECK(totals.contents.keys == contents.keys);
+    CHECK(totals.contents.bytes == contents.bytes);
+  }
 }
 
 }  // namespace ouro::strong::replica_store_test

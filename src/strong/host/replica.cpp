@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/host/leader_term.hpp"
+#include "strong/host/row_counter.hpp"
 #include "strong/host/shard_leader.hpp"
 #include "strong/host/snapshot_receiver.hpp"
 #include "strong/host/snapshot_sender.hpp"
@@ -88,6 +89,15 @@ void Replica::tick() {
   receiver_->tick();
   follow_role();
   if (leader_) leader_->tick();
+  keep_row_counter();
+}
+
+// The advice may lapse for a moment, which must not restart a long scan on a full disk.
+void Replica::keep_row_counter() {
+  if (stopped_ || (!leader_ && !host_.is_full())) return discard_row_counter();
+  if (row_counter_ || (!leader_ && !advice_.leader_bytes)) return;
+  const RowCounter::Parts parts{&host_.db(), id_, position_.applied.slot, host_.parts.client_bytes};
+  row_counter_ = std::make_shared<RowCounter>(parts, position_.applied.index);
 }
 
 void Replica::follow_role() {
@@ -157,6 +167,7 @@ void Replica::compact() {
 
 std::optional<Replica::Write> Replica::stage(engine::Batch& batch) {
   if (stopped_ || (committed_.empty() && !ready_)) return std::nullopt;
+  if (row_counter_ && !row_counter_->note(committed_)) discard_row_counter();
   TurnWrites writes{committed_, ready_ ? &*ready_ : nullptr};
   for (const auto& [node, pin] : pins_)
     writes.keep_from = writes.keep_from == 0 ? pin.next : std::min(writes.keep_from, pin.next);
@@ -172,6 +183,7 @@ void Replica::queued(const Write& write) {
   check(after.index <= core_.commit());
   check(after.control.era >= before.control.era &&
         (after.control.sealed || !before.control.sealed));
+  if (after.slot != before.slot) discard_row_counter();
   position_ = write.position;
   committed_.clear();
   ready_.reset();
@@ -210,6 +222,7 @@ void Replica::stop(std::string problem) {
         true, fmt::format("msg=\"a shard replica has stopped\" {} cause={:?}", title(), problem_));
   }
   stopped_ = true;
+  discard_row_counter();
   follow_role();
 }
 

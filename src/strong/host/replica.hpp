@@ -15,6 +15,7 @@
 namespace ouro::strong {
 
 class LeaderTerm;
+class RowCounter;
 class ShardLeader;
 class SnapshotReceiver;
 
@@ -89,12 +90,14 @@ class Replica final : public std::enable_shared_from_this<Replica> {
 
   /// The size of the rows, as measured when the given entry was applied.
   void set_size(std::uint64_t bytes, ShardContents contents, raft::Index index);
-  bool needs_measuring() const {
-    return (leader_ != nullptr || advice_.leader_bytes) && measured_at_ != visible_.index;
-  }
+  /// Null unless it leads or may have to be evicted.
+  const std::shared_ptr<RowCounter>& row_counter() const { return row_counter_; }
+  /// The next tick starts a new count.
+  void discard_row_counter() { row_counter_.reset(); }
 
  private:
   void follow_role();
+  void keep_row_counter();
   void compact();
   void watch_for_rollback();
 
@@ -119,6 +122,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   ServingClock serving_clock_;
   Instant leader_seen_;
   std::uint64_t forgot_;
+  std::shared_ptr<RowCounter> row_counter_;
   std::optional<std::uint64_t> bytes_;
   ShardContents contents_;  // measured with bytes_
   raft::Index measured_at_ = 0;

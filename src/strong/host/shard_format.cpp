@@ -39,6 +39,20 @@ ControlState read_control(Reader& reader) {
   return control;
 }
 
+template <class Visit>
+Status visit_row_changes(std::string_view command, std::size_t key_bytes_max, const Visit& visit) {
+  if (!command.starts_with(rows_command_kind)) return {};
+  Reader reader(command.substr(1));
+  while (!reader.finished()) {
+    const std::string_view key = reader.sized();
+    const std::uint64_t size = reader.varint_up_to(engine::value_size_max);
+    const std::string_view value = reader.bytes(size == 0 ? 0 : size - 1);
+    if (!reader.ok() || key.size() > key_bytes_max) return damaged_shard_record("a command");
+    visit(key, size == 0 ? std::nullopt : std::optional(value));
+  }
+  return {};
+}
+
 }  // namespace
 
 std::vector<engine::TableSpec> shard_tables() { return {{"log", false}, {"rows", false}}; }
@@ -135,26 +149,32 @@ void append_row_change(std::string& command, std::string_view key,
   if (value) command.append(*value);
 }
 
+std::size_t row_change_size(std::string_view key, std::string_view value) {
+  std::string sizes;
+  put_varint(sizes, key.size());
+  put_varint(sizes, value.size() + 1);
+  return sizes.size() + key.size() + value.size();
+}
+
 bool is_rows_entry(const raft::Entry& entry) {
   return entry.kind == raft::EntryKind::command && entry.data.view().starts_with(rows_command_kind);
 }
 
+Status for_each_row_change(std::string_view command, const RowChangeVisitor& visit) {
+  return visit_row_changes(command, engine::key_size_max, visit);
+}
+
 Status stage_rows(engine::Batch& batch, std::string_view prefix, std::string_view command) {
-  if (!command.starts_with(rows_command_kind)) return {};
-  Reader reader(command.substr(1));
   std::string key(prefix);
-  while (!reader.finished()) {
+  const auto stage = [&](std::string_view name, std::optional<std::string_view> value) {
     key.resize(prefix.size());
-    key.append(reader.sized());
-    const std::uint64_t size = reader.varint_up_to(engine::value_size_max);
-    const std::string_view value = reader.bytes(size == 0 ? 0 : size - 1);
-    if (!reader.ok() || key.size() > engine::key_size_max) return damaged_shard_record("a command");
-    if (size == 0)
-      batch.remove(shard_rows_table, key);
+    key.append(name);
+    if (value)
+      batch.put(shard_rows_table, key, *value);
     else
-      batch.put(shard_rows_table, key, value);
-  }
-  return {};
+      batch.remove(shard_rows_table, key);
+  };
+  return visit_row_changes(command, engine::key_size_max - prefix.size(), stage);
 }
 
 Status advance_applied(AppliedState& state, const raft::Entry& entry) {

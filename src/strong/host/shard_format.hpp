@@ -10,6 +10,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -89,8 +90,15 @@ std::string control_command(const ControlState& control);
 std::string empty_rows_command();
 void append_row_change(std::string& command, std::string_view key,
                        std::optional<std::string_view> value);
+/// What append_row_change() adds for a put.
+std::size_t row_change_size(std::string_view key, std::string_view value);
 
 bool is_rows_entry(const raft::Entry& entry);
+/// `value` is nothing if the row is removed.
+using RowChangeVisitor =
+    std::function<void(std::string_view key, std::optional<std::string_view> value)>;
+/// Visits the changes of a rows command in order. Other commands have none.
+Status for_each_row_change(std::string_view command, const RowChangeVisitor& visit);
 /// Adds the changes of a rows command to `batch`, behind `prefix`. Other commands have none.
 Status stage_rows(engine::Batch& batch, std::string_view prefix, std::string_view command);
 /// Moves `state` past the next entry. The entry's rows are left to stage_rows().

@@ -1,52 +1,55 @@
 #include "strong/host/shard_sizes.hpp"
 
 #include "runtime/on_lane.hpp"
-#include "strong/host/shard_rows.hpp"
+#include "strong/host/row_counter.hpp"
 
+#include <memory>
 #include <utility>
 #include <vector>
 
 namespace ouro::strong {
 namespace {
 
-constexpr std::size_t measured_chunk_bytes = std::size_t{256} << 10;
+/// After each chunk of a scan.
 constexpr Duration measuring_pause = std::chrono::milliseconds(100);
 
-Task<void> measure_shard(HostContext& host, std::shared_ptr<Replica> replica) {
-  const raft::Index index = replica->visible().index;
-  const RowSlot slot = replica->visible().slot;
-  const std::shared_ptr<const Rows> rows = make_shard_rows(host.db(), replica->id(), slot);
-  std::uint64_t bytes = 0;
-  const auto contents = std::make_shared<ShardContents>();
-  std::string next;
-  while (!replica->is_stopped() && replica->visible().slot == slot) {
-    auto read = [rows, next, contents, client_bytes = host.parts.client_bytes] {
-      const auto visit = [&](std::string_view key, std::string_view value) {
-        const std::optional<std::uint64_t> size = client_bytes(key, value);
-        contents->keys += size ? 1 : 0;
-        contents->bytes += size.value_or(0);
-      };
-      return read_row_chunk(*rows, nullptr, next, measured_chunk_bytes, visit);
-    };
-    auto reading = on_lane<RowChunk>(host.parts.read_lane, std::move(read));
-    Result<RowChunk> chunk = co_await std::move(reading);
-    if (!chunk) co_return;  // the engine reports damage by itself
-    bytes += chunk->command.size() - 1;
-    next = std::move(chunk->next);
-    if (next.empty()) replica->set_size(bytes, *contents, index);
-    const auto share = static_cast<std::int64_t>(chunk->command.size() * 16 / measured_chunk_bytes);
-    co_await sleep_until(host.parts.loop.clock(), host.now() + measuring_pause * share / 16);
-    if (next.empty()) co_return;
+/// Returns whether it has made progress, and has rows left to scan.
+Task<bool> measure_shard(HostContext& host, std::shared_ptr<Replica> replica, bool scan) {
+  const std::shared_ptr<RowCounter> counter = replica->row_counter();
+  if (!counter) co_return false;
+  const auto update = counter->begin_update(replica->visible().index, scan);
+  if (!update) co_return false;
+  Result<bool> done = false;
+  while (done && !*done) {
+    auto running = on_lane<bool>(host.parts.read_lane, [update] { return update->run(); });
+    done = co_await std::move(running);
+    if (replica->row_counter() != counter) co_return false;
   }
+  if (!done) {
+    replica->discard_row_counter();  // the engine reports damage by itself
+    co_return false;
+  }
+  counter->end_update(*update);
+  const RowCounter::Count& count = counter->count();
+  if (count.complete) replica->set_size(count.totals.bytes, count.totals.contents, count.index);
+  co_return !count.complete;
 }
 
 }  // namespace
 
 Task<void> measure_shards(HostContext& host, const ReplicaSet& replicas, bool& running) {
-  std::vector<std::shared_ptr<Replica>> changed;
-  for (const auto& [id, replica] : replicas.running())
-    if (replica->needs_measuring()) changed.push_back(replica);
-  for (const auto& replica : changed) co_await measure_shard(host, replica);
+  while (!host.closing) {
+    std::vector<std::shared_ptr<Replica>> counted;
+    for (const auto& [id, replica] : replicas.running())
+      if (replica->row_counter()) counted.push_back(replica);
+    bool scanning = false;
+    for (const auto& replica : counted) {
+      const bool unfinished = co_await measure_shard(host, replica, !scanning);
+      scanning = scanning || unfinished;
+    }
+    if (!scanning) break;
+    co_await sleep_until(host.parts.loop.clock(), host.now() + measuring_pause);
+  }
   running = false;
 }
 

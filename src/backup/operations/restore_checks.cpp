@@ -4,6 +4,7 @@
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/parallel.hpp"
 #include "base/feature.hpp"
+#include "base/quorum_counts.hpp"
 #include "runtime/backup_records.hpp"
 
 #include <fmt/format.h>
@@ -31,19 +32,18 @@ Status check_regional_quorums(const std::string& bucket, const nlohmann::json& p
   const std::uint64_t up = nodes - std::min<std::uint64_t>(region.nodes_down, nodes);
   const std::uint64_t primaries = n - std::min<std::uint64_t>(region.nodes_down, n);
   const bool sloppy = !properties.contains("sloppy") || properties.at("sloppy") != false;
-  // Replacing a key reads it first.
-  for (const std::string_view name : {"w", "pw", "r", "pr"}) {
-    const bool of_primaries = name.starts_with('p');
-    const std::uint64_t needed =
-        std::min(n, numeric_property(properties, name.data(), of_primaries ? 0 : n / 2 + 1));
-    if (needed > (of_primaries || (name == "w" && !sloppy) ? primaries : up))
-      return Error{ErrorCode::busy,
-                   fmt::format("bucket {} needs {}={}, but {} of {} nodes{} are up; nothing was "
-                               "changed. Start the others",
-                               bucket, name, needed, up, nodes,
-                               region.name.empty() ? "" : " of region " + region.name)};
-  }
-  return {};
+  const auto quorum = [&](const char* name) {
+    return static_cast<cluster::Quorum>(std::min(n, numeric_property(properties, name, 0)));
+  };
+  // Replacing a key reads it first. The ring is not known here, so any node may hold the key.
+  const auto unmet = cluster::find_shortfall(
+      {quorum("r"), quorum("w"), quorum("pr"), quorum("pw"), sloppy}, {n, primaries, up, up});
+  if (!unmet) return {};
+  return Error{ErrorCode::busy,
+               fmt::format("bucket {} needs {}={}, but {} of {} nodes{} are up; nothing was "
+                           "changed. Start the others",
+                           bucket, unmet->property, unmet->required, up, nodes,
+                           region.name.empty() ? "" : " of region " + region.name)};
 }
 
 void add_to_survey(SelectionSurvey& survey, std::size_t bucket, const BackupRecord& record,

@@ -1,5 +1,6 @@
 #include "cluster/planning/bucket_quorums.hpp"
 
+#include "base/quorum_counts.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/state/arc_lists.hpp"
@@ -74,19 +75,16 @@ std::map<unsigned, WeakestLists> weakest_lists(const State& state, const std::se
   return weakest;
 }
 
-std::optional<UnmetQuorum> unmet_in(const BucketProperties& bucket, const WeakestList& list,
-                                    bool capped) {
-  for (const auto& [property, value] : quorum_properties) {
-    const bool majority = bucket.*value == 0 && !property.starts_with('p');
-    std::size_t required = majority ? majority_of(list.replicas) : bucket.*value;
-    if (capped) required = std::min(required, list.replicas);
-    // Fallback nodes take writes, but cannot answer for keys that they do not have.
-    const std::size_t available =
-        property == "w" && bucket.sloppy ? std::max(list.seats_up, list.up) : list.up;
-    if (required > available && required <= list.replicas)
-      return UnmetQuorum{{}, property, required, available};
-  }
-  return std::nullopt;
+std::optional<QuorumShortfall> shortfall_in(const BucketProperties& bucket, const WeakestList& list,
+                                            bool capped) {
+  // Starting a node does not help a quorum that exceeds the list; oversized_quorums() reports it.
+  const auto fitting = [&](Quorum quorum) {
+    return capped || quorum <= list.replicas ? quorum : 1;
+  };
+  // Fallback nodes take writes, but cannot answer for keys that they do not have.
+  return find_shortfall(
+      {fitting(bucket.r), fitting(bucket.w), fitting(bucket.pr), fitting(bucket.pw), bucket.sloppy},
+      {list.replicas, list.up, list.up, std::max(list.seats_up, list.up)});
 }
 
 /// How many nodes own arcs in each region. No key has more replicas there.
@@ -158,10 +156,8 @@ UnmetQuorums unreachable_quorums(const State& state, const std::function<bool(No
     for (const auto& [region, list] : weakest.at(bucket.family())) {
       if (whole == region.has_value()) continue;
       if (needs_majority && list.up < majority_of(list.replicas)) continue;
-      std::optional<UnmetQuorum> unmet = unmet_in(bucket, list, has_regions(state));
-      if (!unmet) continue;
-      unmet->bucket = name;
-      return add_unmet(all, *std::move(unmet));
+      if (const auto unmet = shortfall_in(bucket, list, has_regions(state)))
+        return add_unmet(all, {name, unmet->property, unmet->required, unmet->available});
     }
   });
   return all;

@@ -19,7 +19,7 @@ struct Demand {
         scope(request.scope.value_or(bucket.scope)) {}
 
   [[nodiscard]] QuorumList in(std::span<const NodeId> list, bool joint) const {
-    const std::size_t own = primaries == 0 ? 0 : cluster::votes(primaries, list.size());
+    const std::size_t own = primary_votes(primaries, list.size());
     return {list, std::max(cluster::votes(votes, list.size()), own), own, joint, false};
   }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "base/quorum_counts.hpp"
 #include "cluster/state/regions.hpp"
 #include "cluster/state/view.hpp"
 
@@ -19,26 +20,6 @@
 #include <vector>
 
 namespace ouro::cluster {
-
-/// A number of replicas, or one of the two constants below. It becomes a count only when it meets a
-/// list, because the lists of one request differ by region and by the phase of a change.
-using Quorum = unsigned;
-/// These values are sent to peers from feature level 3 on.
-inline constexpr Quorum quorum_majority = 100;
-inline constexpr Quorum quorum_all = 101;
-
-constexpr bool is_number(Quorum quorum) {
-  return quorum != quorum_majority && quorum != quorum_all;
-}
-
-constexpr std::size_t majority_of(std::size_t replicas) { return replicas / 2 + 1; }
-
-/// How many of `replicas` a quorum is, at most all. As in a bucket's `r` and `w`, 0 is a majority.
-constexpr std::size_t votes(Quorum quorum, std::size_t replicas) {
-  if (quorum == quorum_all) return replicas;
-  const bool is_majority = quorum == 0 || quorum == quorum_majority;
-  return std::min<std::size_t>(is_majority ? majority_of(replicas) : quorum, replicas);
-}
 
 enum class Access : std::uint8_t { read, write };
 

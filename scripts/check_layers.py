@@ -52,7 +52,7 @@ LAYERS["src/server"] = Layer(CORE + ("net",) + DATABASE + ("src/client", "src/no
                              ("toml++/", "nlohmann/", "spdlog/", "fmt/", "gperftools/") + ASIO)
 LAYERS["src/cli"] = Layer(
     CORE + ("net",) + DATABASE + ("src/client", "src/backup", "src/node", "src/server"),
-    ("CLI/", "nlohmann/", "fmt/") + ASIO)
+    ("CLI/", "nlohmann/", "fmt/", "ouro/sdk/pager.hpp") + ASIO)
 
 
 def in_order(*folders):

@@ -3,6 +3,7 @@
 
 #include <ouro/sdk/iterator.hpp>
 #include <ouro/sdk/outcome.hpp>
+#include <ouro/sdk/pager.hpp>
 
 #include <deque>
 #include <iterator>
@@ -34,7 +35,7 @@ class Members {
   std::default_sentinel_t end() const { return {}; }
 
   /// As Scan::missed().
-  const std::string& missed() const { return missed_; }
+  const std::string& missed() const { return pager_.missed(); }
 
  private:
   friend class Bucket;
@@ -45,9 +46,7 @@ class Members {
   std::shared_ptr<Transport> transport_;
   std::string target_;
   std::deque<std::string> page_;
-  std::string cursor_;
-  std::string missed_;
-  bool more_ = true;
+  Pager pager_;
 };
 
 }  // namespace ouro::sdk

@@ -3,6 +3,7 @@
 
 #include <ouro/sdk/iterator.hpp>
 #include <ouro/sdk/outcome.hpp>
+#include <ouro/sdk/pager.hpp>
 
 #include <cstdint>
 #include <deque>
@@ -65,24 +66,24 @@ class Query {
 
   /// The same query with this cursor lists every match not yet returned; within a page, it repeats
   /// that page. Once next() has returned nothing, it is empty if there are no more matches.
-  const std::string& cursor() const { return page_.empty() ? options_.cursor : page_cursor_; }
+  const std::string& cursor() const { return page_.empty() ? pager_.cursor() : page_cursor_; }
   /// As Scan::missed().
-  const std::string& missed() const { return missed_; }
+  const std::string& missed() const { return pager_.missed(); }
 
  private:
   friend class Bucket;
   Query(std::shared_ptr<Transport> transport, std::string bucket, QueryOptions options)
       : transport_(std::move(transport)),
         bucket_(std::move(bucket)),
-        options_(std::move(options)) {}
+        options_(std::move(options)),
+        pager_(options_.cursor) {}
 
   std::shared_ptr<Transport> transport_;
   std::string bucket_;
-  QueryOptions options_;  // of the next page
+  QueryOptions options_;  // `limit` is what remains
   std::deque<Match> page_;
   std::string page_cursor_;  // with which `page_` was requested
-  std::string missed_;
-  bool more_ = true;
+  Pager pager_;
 };
 
 }  // namespace ouro::sdk

@@ -3,6 +3,7 @@
 
 #include <ouro/sdk/iterator.hpp>
 #include <ouro/sdk/outcome.hpp>
+#include <ouro/sdk/pager.hpp>
 #include <ouro/sdk/value.hpp>
 
 #include <cstdint>
@@ -53,7 +54,7 @@ class Scan {
   const std::string& since() const { return since_; }
   /// If not empty, a page so far was read without these nodes, which may hold the only copies of
   /// some keys. The names are separated by ", ".
-  const std::string& missed() const { return missed_; }
+  const std::string& missed() const { return pager_.missed(); }
 
  private:
   friend class Bucket;
@@ -64,10 +65,8 @@ class Scan {
   std::shared_ptr<Transport> transport_;
   std::string target_;
   std::deque<Item> page_;
-  std::string cursor_;
   std::string since_;
-  std::string missed_;
-  bool more_ = true;
+  Pager pager_;
 };
 
 }  // namespace ouro::sdk

@@ -116,13 +116,14 @@ class BucketExporter {
     options.timeout = std::chrono::milliseconds(std::min(arguments_.reach.timeout_ms, 60'000U));
     if (arguments_.partial) options.r = 1;
     options.scope = arguments_.scope;
+    sdk::Pager pager;
     const Result<client::Answer> last = for_each_member(
-        client_, arguments_.reach, client::key_target(arguments_.bucket, *key, options),
+        client_, arguments_.reach, client::key_target(arguments_.bucket, *key, options), pager,
         [this, &item](const std::string& member) {
           item["member"] = member;
           return enqueue(item);
         });
-    if (last && !accept_missed(*last, !arguments_.partial, warned_)) return fail(unavailable);
+    if (last && !accept_missed(pager, !arguments_.partial, warned_)) return fail(unavailable);
     // A set that is not found was emptied since it was listed.
     if (last && (last->ok() || last->status == 404)) return exit_code_ == done;
     return fail(tell_failure(last, false, "the export is incomplete; run it again",

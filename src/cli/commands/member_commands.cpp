@@ -94,9 +94,10 @@ int list_members(const MemberArguments& arguments) {
       written = print_data(for_standard_output(line) + "\n");
       return written && ++printed != arguments.limit;
     };
+    sdk::Pager pager;
     const Result<client::Answer> last =
-        for_each_member(client, arguments.reach, request.target, print);
-    if (bool warned = false; last) accept_missed(*last, false, warned);
+        for_each_member(client, arguments.reach, request.target, pager, print);
+    if (bool warned = false; last) accept_missed(pager, false, warned);
     if (!last || !last->ok()) return report_key_failure(last, arguments);
     return written ? done : failed;
   });

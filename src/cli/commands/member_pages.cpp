@@ -1,5 +1,6 @@
 #include "cli/commands/member_pages.hpp"
 
+#include "cli/commands/scans.hpp"
 #include "cli/commands/type_hints.hpp"
 #include "cli/response_parser.hpp"
 #include "runtime/url.hpp"
@@ -26,16 +27,11 @@ std::string with_query_parameter(std::string target, const char* name, const std
 }
 
 Result<client::Answer> for_each_member(client::Client& client, const Reach& reach,
-                                       const std::string& first_target,
+                                       const std::string& first_target, sdk::Pager& pager,
                                        const std::function<bool(const std::string&)>& each) {
-  std::string missed;
-  for (std::string target = first_target;;) {
-    Result<client::Answer> answer = ask(client, reach, {"GET", target});
+  while (true) {
+    Result<client::Answer> answer = ask(client, reach, {"GET", pager.target(first_target)});
     if (!answer) return answer;
-    if (missed.empty())
-      missed = answer->field("Ouro-Missed");
-    else
-      answer->fields.emplace_back("Ouro-Missed", missed);
     // Other buckets respond with the key's value, which can look like a page.
     const bool was_read = answer->status < 400 || answer->status == 404;
     if (was_read && bucket_type_of(*answer) != "set") {
@@ -43,14 +39,15 @@ Result<client::Answer> for_each_member(client::Client& client, const Reach& reac
       answer->code = "wrong_type";
       answer->detail = "only sets have members";
     }
+    if (answer->status == 404) pager.advance(*answer, {});
     if (!answer->ok()) return answer;
     const Json page = parse_response(answer->body);
     if (!is_member_page(page))
       return Error{ErrorCode::corruption, "cannot parse the members in the node's response"};
+    pager.advance(*answer, cursor_after(page));
     for (const Json& member : page.at("members"))
       if (!each(member.get_ref<const std::string&>())) return answer;
-    if (!page.value("more", false)) return answer;
-    target = with_query_parameter(first_target, "cursor", page.value("cursor", ""));
+    if (!pager.more()) return answer;
   }
 }
 

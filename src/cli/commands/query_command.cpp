@@ -73,16 +73,18 @@ int print_matches(client::Client& client, const QueryArguments& arguments, kv::J
                   const kv::QueryBody& parsed) {
   std::uint64_t count = 0;
   bool warned = false;
-  while (true) {
+  for (sdk::Pager pager;;) {
     const Result<client::Answer> answer =
         ask(client, arguments.reach, query_request(arguments, query));
     if (!answer || !answer->ok()) return tell_failure(answer, false);
-    accept_missed(*answer, false, warned);
     kv::JsonTree page;
     if (!page.parse_object(answer->body) || !page.member(kv::JsonTree::root, "more")) {
       say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
       return failed;
     }
+    // The cursor stays JSON text, as the next request needs it.
+    pager.advance(*answer, std::string(member_text(page, kv::JsonTree::root, "cursor")));
+    accept_missed(pager, false, warned);
     std::string lines;
     if (const auto items = page.member(kv::JsonTree::root, "items"))
       page.for_each_child(*items, [&](kv::JsonTree::Node item) {
@@ -92,9 +94,8 @@ int print_matches(client::Client& client, const QueryArguments& arguments, kv::J
     if (!print_data(lines)) return failed;
     count +=
         parse_integer<std::uint64_t>(member_text(page, kv::JsonTree::root, "count")).value_or(0);
-    const std::string_view cursor = member_text(page, kv::JsonTree::root, "cursor");
-    if (cursor.empty() || (parsed.limit && count >= *parsed.limit)) break;
-    set_query_member(query, "cursor", cursor);
+    if (!pager.more() || (parsed.limit && count >= *parsed.limit)) break;
+    set_query_member(query, "cursor", pager.cursor());
     if (parsed.limit) set_page_limit(query, *parsed.limit - count);
   }
   const std::string total = std::to_string(count);

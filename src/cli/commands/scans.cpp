@@ -68,11 +68,14 @@ std::string for_standard_output(std::string text) {
   return text;
 }
 
-bool accept_missed(const client::Answer& page, bool must_be_complete, bool& warned) {
-  const std::string_view missed = page.field("Ouro-Missed");
-  if (missed.empty()) return true;
+std::string cursor_after(const Json& page) {
+  return page.value("more", false) ? page.at("cursor").get<std::string>() : std::string();
+}
+
+bool accept_missed(const sdk::Pager& pager, bool must_be_complete, bool& warned) {
+  if (pager.missed().empty()) return true;
   const std::string text =
-      "keys may be missing, because their only copies may be on " + escaped(std::string(missed));
+      "keys may be missing, because their only copies may be on " + escaped(pager.missed());
   if (must_be_complete)
     say_error(text, "retry when these nodes are up, or pass --partial");
   else if (!std::exchange(warned, true))
@@ -87,10 +90,8 @@ int for_each_key(const ScanArguments& scan, bool values,
   const std::string first = first_target(scan, values);
   std::uint64_t seen = 0;
   bool warned = false;
-  for (std::string cursor;;) {
-    const std::string target =
-        cursor.empty() ? first : first + "&cursor=" + percent_encode(cursor, false);
-    const Result<client::Answer> answer = ask(*client, scan.reach, {"GET", target});
+  for (sdk::Pager pager; pager.more();) {
+    const Result<client::Answer> answer = ask(*client, scan.reach, {"GET", pager.target(first)});
     if (!answer || !answer->ok()) {
       const int code = tell_failure(answer, false);
       if (answer && answer->code == "quorum_not_met" && scan.offers_partial)
@@ -110,15 +111,15 @@ int for_each_key(const ScanArguments& scan, bool values,
           "");
       warned = true;
     }
-    if (!accept_missed(*answer, scan.must_be_complete && !scan.partial, warned)) return unavailable;
+    pager.advance(*answer, cursor_after(page));
+    if (!accept_missed(pager, scan.must_be_complete && !scan.partial, warned)) return unavailable;
     for (const Json& item : page.at("items")) {
       if (scan.limit && seen == *scan.limit) return done;
       ++seen;
       if (!each(item)) return failed;
     }
-    if (!page.value("more", false)) return done;
-    cursor = page.value("cursor", "");
   }
+  return done;
 }
 
 void add_range(CLI::App& command, ScanArguments& arguments) {

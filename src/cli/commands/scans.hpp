@@ -3,6 +3,8 @@
 
 #include "cli/commands/command_set.hpp"
 
+#include <ouro/sdk/pager.hpp>
+
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -34,8 +36,11 @@ std::string listed_value(const Json& item);
 /// it.
 std::string for_standard_output(std::string text);
 
-/// If a page has Ouro-Missed, reports that, unless `warned`. False if the command must fail.
-bool accept_missed(const client::Answer& page, bool must_be_complete, bool& warned);
+/// The cursor of the page that follows; empty if there is none.
+std::string cursor_after(const Json& page);
+
+/// If a page had Ouro-Missed, reports that, unless `warned`. False if the command must fail.
+bool accept_missed(const sdk::Pager& pager, bool must_be_complete, bool& warned);
 
 /// Calls each(item) for every key until it says no, or until `limit` were seen. `values`: the items
 /// have them. Says what went wrong, and returns the exit code. `type`, if given, receives the

@@ -1,6 +1,6 @@
 #include "cli/commands/used_buckets.hpp"
 
-#include "runtime/url.hpp"
+#include "cli/commands/scans.hpp"
 
 #include <chrono>
 #include <utility>
@@ -10,9 +10,9 @@ namespace ouro::cli {
 UsedBucketNames fetch_used_buckets(client::Client& client, const Reach& reach) {
   constexpr std::size_t unpaged_limit = 1000;  // where a node that cannot page cuts its list
   UsedBucketNames used;
-  for (std::string query;;) {
+  for (sdk::Pager pager; pager.more();) {
     Result<client::Answer> answer =
-        client.fetch("/v1/used-buckets" + query, std::chrono::milliseconds(reach.timeout_ms));
+        client.fetch(pager.target("/v1/used-buckets"), std::chrono::milliseconds(reach.timeout_ms));
     if (answer && answer->code == "forbidden") return used;  // it sees only configured buckets
     if (!answer || !answer->ok()) {
       used.failure.emplace(std::move(answer));
@@ -23,14 +23,14 @@ UsedBucketNames fetch_used_buckets(client::Client& client, const Reach& reach) {
       const Json buckets = page.value("buckets", Json::array());
       for (const Json& bucket : buckets) used.names.insert(bucket.at("name").get<std::string>());
       used.partial = used.partial || page.value("partial", buckets.size() >= unpaged_limit);
-      if (!page.value("more", false)) return used;
-      query = "?cursor=" + percent_encode(page.at("cursor").get<std::string>(), false);
+      pager.advance(*answer, cursor_after(page));
     } catch (const Json::exception&) {
       used.failure.emplace(
           Error{ErrorCode::corruption, "cannot parse the response of /v1/used-buckets"});
       return used;
     }
   }
+  return used;
 }
 
 }  // namespace ouro::cli

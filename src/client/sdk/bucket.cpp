@@ -228,9 +228,9 @@ Outcome<bool> Bucket::has_member(std::string_view key, std::string_view member,
   // Sent even if it is empty, because the request would otherwise list the set.
   std::string target = key_path("kv", name_, key) + "&member=" + percent_encode(member, false);
   add_parameter(target, "consistency", options.consistency);
-  const Outcome<std::optional<std::string>> found = read_from_set(*transport_, std::move(target));
+  const Outcome<Response> found = read_from_set(*transport_, std::move(target));
   if (!found) return found.error();
-  return found->has_value();
+  return found->status != 404;
 }
 
 Members Bucket::members(std::string_view key, const MembersOptions& options) const {
@@ -315,13 +315,12 @@ Query Bucket::query(QueryOptions options) const { return {transport_, name_, std
 Outcome<std::uint64_t> Bucket::count(QueryOptions options, std::string* missed) const {
   if (missed != nullptr) missed->clear();
   std::uint64_t count = 0;
-  do {
-    Outcome<QueryPage> page = read_query_page(*transport_, name_, options, true);
+  for (Pager pager(std::exchange(options.cursor, {})); pager.more();) {
+    const Outcome<QueryPage> page = read_query_page(*transport_, name_, options, pager, true);
     if (!page) return page.error();
     count += page->count;
-    if (missed != nullptr && missed->empty()) *missed = std::move(page->missed);
-    options.cursor = std::move(page->cursor);
-  } while (!options.cursor.empty());
+    if (missed != nullptr) *missed = pager.missed();
+  }
   return count;
 }
 

@@ -191,6 +191,10 @@ Json compare_json(const Compare& compare) {
   return object;
 }
 
+std::string next_cursor(const Json& page) {
+  return page.at("more").get<bool>() ? page.at("cursor").get<std::string>() : std::string();
+}
+
 }  // namespace
 
 Outcome<std::string> encode_string(const std::string& text) { return encode(Json(text)); }
@@ -262,8 +266,7 @@ Outcome<Entry> decode_siblings(std::string_view body) { return decode<Entry>(bod
 
 Outcome<ScanPage> decode_scan_page(std::string_view body) {
   return decode<ScanPage>(body, [](const Json& object) {
-    ScanPage page{{}, object.at("more").get<bool>(), {}, text_of(object, "since")};
-    if (page.more) page.cursor = object.at("cursor").get<std::string>();
+    ScanPage page{{}, next_cursor(object), text_of(object, "since")};
     for (const Json& item : array_of(object, "items")) page.items.push_back(read_item(item));
     return page;
   });
@@ -299,7 +302,7 @@ Outcome<QueryPage> decode_query_page(std::string_view body) {
   std::vector<std::string> documents = cut_documents(body, rest);
   return decode<QueryPage>(rest, [&documents](const Json& object) {
     QueryPage page;
-    if (object.at("more").get<bool>()) page.cursor = object.at("cursor").get<std::string>();
+    page.cursor = next_cursor(object);
     page.count = object.value("count", std::uint64_t{0});
     if (object.contains("count")) return page;
     for (const Json& item : array_of(object, "items"))
@@ -324,8 +327,7 @@ Outcome<std::vector<IndexStatus>> decode_indexes(std::string_view body) {
 
 Outcome<MembersPage> decode_members_page(std::string_view body) {
   return decode<MembersPage>(body, [](const Json& object) {
-    MembersPage page{{}, object.at("more").get<bool>()};
-    if (page.more) page.cursor = object.at("cursor").get<std::string>();
+    MembersPage page{{}, next_cursor(object)};
     for (const Json& member : array_of(object, "members"))
       page.members.push_back(member.get<std::string>());
     return page;

@@ -21,8 +21,7 @@ namespace ouro::sdk {
 
 struct ScanPage {
   std::deque<Item> items{};
-  bool more = false;
-  std::string cursor{};
+  std::string cursor{};  ///< Empty after the last page.
   std::string since{};
 };
 
@@ -30,13 +29,11 @@ struct QueryPage {
   std::deque<Match> matches{};
   std::uint64_t count = 0;
   std::string cursor{};  ///< Empty after the last page.
-  std::string missed{};  ///< Not in the body.
 };
 
 struct MembersPage {
   std::deque<std::string> members{};
-  bool more = false;
-  std::string cursor{};
+  std::string cursor{};  ///< Empty after the last page.
 };
 
 struct WatchPage {

@@ -2,28 +2,20 @@
 
 #include "client/sdk/json_codec.hpp"
 #include "client/sdk/sets.hpp"
-#include "client/sdk/target.hpp"
+#include "client/sdk/transport.hpp"
 
 namespace ouro::sdk {
 
 Outcome<std::optional<std::string>> Members::next() {
-  while (page_.empty() && more_) {
-    std::string target = target_;
-    add_parameter(target, "cursor", cursor_);
-    const Outcome<std::optional<std::string>> body =
-        read_from_set(*transport_, std::move(target), &missed_);
-    if (!body) return body.error();
+  return pager_.next(page_, [this]() -> Outcome<std::deque<std::string>> {
+    const Outcome<Response> response = read_from_set(*transport_, pager_.target(target_));
+    if (!response) return response.error();
     Outcome<MembersPage> page = MembersPage();
-    if (*body) page = decode_members_page(**body);
+    if (response->status != 404) page = decode_members_page(response->body);
     if (!page) return page.error();
-    page_ = std::move(page->members);
-    more_ = page->more;
-    cursor_ = std::move(page->cursor);
-  }
-  if (page_.empty()) return std::optional<std::string>();
-  std::optional<std::string> member = std::move(page_.front());
-  page_.pop_front();
-  return member;
+    pager_.advance(*response, std::move(page->cursor));
+    return std::move(page->members);
+  });
 }
 
 }  // namespace ouro::sdk

@@ -24,8 +24,9 @@ Failure dot_segment_failure() { return invalid_call(R"(an index cannot be named 
 }  // namespace
 
 Outcome<QueryPage> read_query_page(Transport& transport, const std::string& bucket,
-                                   const QueryOptions& options, bool count) {
+                                   QueryOptions options, Pager& pager, bool count) {
   if (is_dot_segment(options.index)) return dot_segment_failure();
+  options.cursor = pager.cursor();
   Outcome<std::string> body = encode_query(options, count);
   if (!body) return body.error();
   Request request{.method = "POST",
@@ -36,7 +37,7 @@ Outcome<QueryPage> read_query_page(Transport& transport, const std::string& buck
   const Outcome<Response> response = transport.send(std::move(request));
   if (!response) return response.error();
   Outcome<QueryPage> page = decode_query_page(response->body);
-  if (page) page->missed = response->field("Ouro-Missed");
+  if (page) pager.advance(*response, page->cursor);
   return page;
 }
 
@@ -56,19 +57,15 @@ Outcome<Response> send_to_index(Transport& transport, const std::string& bucket,
 }
 
 Outcome<std::optional<Match>> Query::next() {
-  while (page_.empty() && more_ && options_.limit != 0U) {
-    Outcome<QueryPage> page = read_query_page(*transport_, bucket_, options_, false);
+  if (options_.limit == 0U) pager_.stop();
+  return pager_.next(page_, [this]() -> Outcome<std::deque<Match>> {
+    page_cursor_ = pager_.cursor();
+    Outcome<QueryPage> page = read_query_page(*transport_, bucket_, options_, pager_, false);
     if (!page) return page.error();
-    page_ = std::move(page->matches);
-    more_ = !page->cursor.empty();
-    page_cursor_ = std::exchange(options_.cursor, std::move(page->cursor));
-    if (options_.limit) *options_.limit -= std::min<std::uint64_t>(*options_.limit, page_.size());
-    if (missed_.empty()) missed_ = std::move(page->missed);
-  }
-  if (page_.empty()) return std::optional<Match>();
-  std::optional<Match> match = std::move(page_.front());
-  page_.pop_front();
-  return match;
+    if (options_.limit)
+      *options_.limit -= std::min<std::uint64_t>(*options_.limit, page->matches.size());
+    return std::move(page->matches);
+  });
 }
 
 }  // namespace ouro::sdk

@@ -11,9 +11,9 @@
 
 namespace ouro::sdk {
 
-/// One page of matches, or of their count.
+/// The next page of matches, or of their count. Advances `pager`.
 Outcome<QueryPage> read_query_page(Transport& transport, const std::string& bucket,
-                                   const QueryOptions& options, bool count);
+                                   QueryOptions options, Pager& pager, bool count);
 
 /// Sends `request` to the index `name`, which must not be empty.
 Outcome<Response> send_to_index(Transport& transport, const std::string& bucket,

@@ -38,17 +38,14 @@ Outcome<std::vector<std::string>> member_bodies(std::string_view field,
   return bodies;
 }
 
-Outcome<std::optional<std::string>> read_from_set(Transport& transport, std::string target,
-                                                  std::string* missed) {
+Outcome<Response> read_from_set(Transport& transport, std::string target) {
   Outcome<Response> response =
       transport.send({.target = std::move(target), .accepted_code = "not_found"});
   if (!response) return response.error();
   if (response->field("Ouro-Type") != "set")
     return Failure{Failure::Kind::not_applied, "wrong_type",
                    "only a bucket with type=set has members"};
-  if (missed != nullptr && missed->empty()) *missed = response->field("Ouro-Missed");
-  if (response->status == 404) return std::optional<std::string>();
-  return std::optional(std::move(response->body));
+  return response;
 }
 
 }  // namespace ouro::sdk

@@ -3,7 +3,6 @@
 
 #include <ouro/sdk/outcome.hpp>
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +10,7 @@
 namespace ouro::sdk {
 
 class Transport;
+struct Response;
 
 /// The bodies that "add" or "remove" the members, of at most 1000 members and 1 MiB each. Each
 /// member is in exactly one, whatever their order. The longest come first, so that one over the
@@ -18,9 +18,8 @@ class Transport;
 Outcome<std::vector<std::string>> member_bodies(std::string_view field,
                                                 std::vector<std::string> members);
 
-/// The body of a GET of a set or a member, or nothing if that does not exist. Fails with wrong_type
-/// in any other bucket. `missed` receives Ouro-Missed, if the response has it.
-Outcome<std::optional<std::string>> read_from_set(Transport& transport, std::string target,
-                                                  std::string* missed = nullptr);
+/// Reads from a set. The status is 404 if the set or member does not exist. Fails with wrong_type
+/// in any other bucket.
+Outcome<Response> read_from_set(Transport& transport, std::string target);
 
 }  // namespace ouro::sdk

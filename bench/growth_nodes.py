@@ -58,13 +58,13 @@ class Server:
         self.runner.stop(signal.SIGKILL)
 
     def request(self, method: str, path: str, body: bytes | None = None) -> bytes:
-        """The body of a 200 response. Repeats the request while the node is busy or unreachable."""
+        """The body of a successful response. Repeats the request while the node is busy or unreachable."""
         deadline = time.monotonic() + STEP_SECONDS_MAX
         while True:
             client = self.runner.node.clone()
             try:
                 response = client.ask(method, path, body)
-                if response.status == 200:
+                if response.status in (200, 201, 204):
                     return response.body
                 problem, retryable = repr(response), response.status in (429, 503, 504)
             except OSError as error:
@@ -119,9 +119,11 @@ class Cluster:
     def __init__(self, root: pathlib.Path, flags: Sequence[str]) -> None:
         self.root, self.flags = root, flags
         self.servers: list[Server] = []
+        self.environment: dict[str, str] = {}  # additional variables of new servers
 
     def create(self) -> Server:
         self.servers.append(Server(f"n{len(self.servers) + 1}", self.root, self.flags))
+        self.servers[-1].runner.environment = self.environment
         return self.servers[-1]
 
     def running(self) -> list[Server]:

@@ -13,7 +13,7 @@ from growth_clients import client_load
 from growth_data import BATCH, KEY_BYTES, VALUE_BYTES, Dataset
 from growth_lifecycle import BASELINE_SECONDS, start_alone
 from growth_meter import Meter
-from growth_nodes import Failure, temporary_cluster
+from growth_nodes import TRANSFER_SECONDS_MAX, Failure, temporary_cluster
 from growth_operations import ARCS, MISSED_ONE_IN, OPERATIONS, SIZE_RATIO, UNTHROTTLED, fill, measure_staged
 from growth_storage import WINDOW_SECONDS, busy_neighbors, measure_load, measure_start, usual_start
 
@@ -171,9 +171,42 @@ def stalls(settings: Settings) -> list[Figure]:
     return figures
 
 
+def metadata(settings: Settings) -> list[Figure]:
+    figures, costs, created, sampled = [], [], 0, 200
+    with temporary_cluster(["--loops", "1", *settings.flags]) as cluster:
+        server, = cluster.bootstrap(1, ARCS)
+
+        def create(number: int) -> None:
+            server.request("PUT", f"/v1/buckets/tenant-{number}", b'{"ttl":3600}')
+
+        def cpu_of(work: Callable[[], object]) -> float:
+            meter = Meter([server])
+            work()
+            meter.sample()
+            return meter.used([server]).cpu
+
+        def start() -> None:
+            server.launch()
+            cluster.wait(server.is_ready, "the node restarts", TRANSFER_SECONDS_MAX)
+
+        few = max(round(1000 * settings.scale), sampled)
+        for count in few, few * SIZE_RATIO:
+            with concurrent.futures.ThreadPoolExecutor(4) as pool:
+                list(pool.map(create, range(created, count - sampled)))
+                change = cpu_of(lambda: list(pool.map(create, range(count - sampled, count)))) / sampled
+            created = count
+            server.stop()
+            costs.append((cpu_of(start), change))
+            figures += [Figure(f"ms of CPU with {count:,} buckets, to restart", costs[-1][0] * 1000),
+                        Figure("  to create one", change * 1000)]
+    small, large = costs
+    return [*figures, Figure("factor between the restarts", large[0] / small[0], at_most=12),
+            Figure("factor between the changes", large[1] / small[1], at_most=3)]
+
+
 TARGETS: dict[str, Callable[[Settings], list[Figure]]] = {
     "cpu": cpu, "throughput": throughput, "latency": latency, "catch-up": catch_up, "estimate": estimate,
-    "storage": storage, "stalls": stalls}
+    "storage": storage, "stalls": stalls, "metadata": metadata}
 
 
 def check_target(name: str, rounds: int, settings: Settings) -> bool:

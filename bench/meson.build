@@ -56,6 +56,9 @@ executable('serve', 'serve/beast_server.cpp', 'serve/etcd_session.cpp', 'serve/m
   implicit_include_directories: false,
   link_depends: slow_clock, include_directories: here, dependencies: [client, boost, json, cli11])
 
+# The clock of `bench/growth month`.
+shared_module('fast_clock', 'fast_clock.cpp', gnu_symbol_visibility: 'default', dependencies: threads)
+
 # Measurements to run by hand, see the first lines of each source.
 if get_option('bench')
   executable('sim_speed', 'sim_speed.cpp', dependencies: [sim])

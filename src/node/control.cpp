@@ -362,6 +362,9 @@ void Control::state_changed() {
   std::erase_if(hearsay_, [&](const auto& entry) {
     return state->members.contains(entry.first) || state->removed.contains(entry.first);
   });
+  if (!hearsay_.empty() && fence_.is_registered() &&
+      state->members.contains(metadata_.group().status().leader))
+    hearsay_.clear();  // the leader will deliver the rest of the log
   set_addresses();
   keys_.distribute();
   look_at_own_fate();
@@ -533,7 +536,9 @@ bool Control::forget_moved() {
 
 void Control::take_hearsay(const std::vector<PeerAddress>& members) {
   const std::shared_ptr<const cluster::State> state = metadata_.state();
-  hearsay_.clear();
+  // A peer that is as far behind as this node must not make it forget the newer members.
+  if (!state || hearsay_.size() > cluster::StateLimits::members) hearsay_.clear();
+  std::erase_if(hearsay_, [&](const auto& entry) { return entry.first < state->next_node; });
   for (const PeerAddress& member : members)
     if (member.node != parts_.identity.node && !(state && state->removed.contains(member.node)))
       hearsay_[member.node] = member;

@@ -81,6 +81,7 @@ suites += {'node': [
     'region_change_test.cpp',
     'region_outage_test.cpp',
     'region_read_test.cpp',
+    'region_recovery_test.cpp',
     'region_repair_test.cpp',
     'region_sim_test.cpp',
     'region_write_test.cpp',

@@ -23,6 +23,7 @@ constexpr Duration member_probe_interval = 1s;
 constexpr Duration consent_probe_interval = 250ms;
 constexpr std::size_t addresses_per_round = 4;
 constexpr std::size_t own_addresses_max = 8;
+constexpr std::size_t unknown_members_max = 4;
 
 bool is_only_voter(const raft::GroupStatus& group, NodeId node) {
   return group.configuration.voters == std::vector<NodeId>{node};
@@ -79,6 +80,8 @@ Task<std::vector<Seed>> IdentityMonitor::addresses_to_probe(bool all) {
     addresses = seeds_;
   }
   if (all) add_founder_addresses(addresses, parts_.config);  // the file may be newer than the log
+  if (!all) unknown_members_.clear();
+  for (const Seed& address : unknown_members_) add_address(addresses, address);
   const Seed configured{parts_.config.host, parts_.config.peer_port};
   // Followers answer a leader that has moved at its old address, so they cannot catch up to the
   // entry with the new one. A probe tells them where it is.
@@ -255,6 +258,7 @@ Message IdentityMonitor::answer_probe(const NodeDescription& sender) {
   const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
   const NodeDescription self = describe();
   if (auto reason = find_stop_reason(self, sender)) request_stop(std::move(*reason));
+  if (state) note_unknown_member(*state, sender);
   PeerReport report = make_report(self, state.get(), sender);
   report.durable_metadata =
       state && has_regions(*state) && !parts_.metadata.group().status().forgot;
@@ -266,6 +270,18 @@ Message IdentityMonitor::answer_probe(const NodeDescription& sender) {
     if (self.founding == 0 && sender.founding != 0) parts_.adopt_founding(sender.founding);
   }
   return encode_report(report);
+}
+
+// Members that joined during a cut may have replaced all that this node knows on their side. Their
+// probes are then its only way to learn an address.
+void IdentityMonitor::note_unknown_member(const cluster::State& state,
+                                          const NodeDescription& sender) {
+  if (sender.phase < NodePhase::active || sender.node < state.next_node ||
+      sender.cluster != parts_.identity.cluster || sender.founding != parts_.identity.founding)
+    return;
+  add_address(unknown_members_, address_of(sender));
+  if (unknown_members_.size() > unknown_members_max)
+    unknown_members_.erase(unknown_members_.begin());
 }
 
 void IdentityMonitor::request_stop(StopReason reason) {

@@ -68,14 +68,16 @@ class IdentityMonitor {
   Task<std::optional<StopReason>> probe(std::vector<Seed> addresses, Duration timeout);
   void learn_from(const PeerReport& report);
   void note_foreign(const PeerReport& report);
+  void note_unknown_member(const cluster::State& state, const NodeDescription& sender);
   void request_stop(StopReason reason);
 
   Parts parts_;
   Prober prober_;
   std::unique_ptr<Timer> timer_;
   std::vector<PeerAddress> contacts_;
-  std::vector<Seed> own_addresses_;  // at which this node is or was registered
-  std::vector<Seed> seeds_;          // as resolved last
+  std::vector<Seed> own_addresses_;    // at which this node is or was registered
+  std::vector<Seed> seeds_;            // as resolved last
+  std::vector<Seed> unknown_members_;  // senders of probes that the log does not name yet
   std::optional<Seed> registered_address_;
   std::map<std::string, std::string> foreign_peers_;              // descriptions by address
   std::map<NodeId, std::pair<std::uint64_t, Seed>> last_probes_;  // each member's run and address

@@ -118,6 +118,8 @@ enum class Feature : std::uint8_t {
   identity_v6,
   /// Nodes report which watched buckets were written, and one read serves all idle watches.
   idle_watches,
+  /// The metadata and the responses to probes list the recent declarations of lost nodes.
+  loss_records,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -170,6 +172,7 @@ constexpr std::uint32_t level_of(Feature feature) {
       return 4;
     case Feature::identity_v6:
     case Feature::idle_watches:
+    case Feature::loss_records:
       return 5;
   }
   __builtin_unreachable();

@@ -255,7 +255,7 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     if (may_relay && current != nullptr) {
       const std::shared_ptr<const State> state = current;
       for (const auto& [id, other] : state->members) {
-        if (id == parts.self || !parts.loop.peers().reachable(id)) continue;
+        if (id == parts.self || other.lost || !parts.loop.peers().reachable(id)) continue;
         Result<Applied> outcome = co_await forward(id, MessageKind::relay, command, deadline);
         if (outcome || !ask_again(outcome.error().code)) co_return outcome;
       }

@@ -384,6 +384,13 @@ void Control::set_addresses() {
     if (!member.lost) members[id] = {id, member.host, member.peer_port};
   for (const auto& [id, address] : present_)
     if (!members.contains(id)) departed_.try_emplace(id, Departed{address, now});
+  // Lost nodes behind a cut may have a leader and epochs of their own. Without a connection they
+  // send probes, and learn of their loss from the responses.
+  for (const cluster::Loss& loss : state->losses)
+    for (const auto& [id, address] : loss.nodes) {
+      departed_.erase(id);
+      hearsay_.erase(id);
+    }
   std::erase_if(departed_, [&](const auto& entry) {
     return members.contains(entry.first) || now - entry.second.since >= farewell;
   });

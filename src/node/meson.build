@@ -30,6 +30,7 @@ node_units = {
     'bootstrap/identity_rules.cpp',
     'bootstrap/probe.cpp',
     'bootstrap/prober.cpp',
+    'bootstrap/split_brain.cpp',
     'strong/disk_trust.cpp',
     'strong/shard_faults.cpp',
     'strong/startup_wait.cpp',

@@ -155,6 +155,14 @@ std::vector<Condition> standing_conditions(const Control& control, const NodeCon
           memory_condition(engine::index_memory(data), config.memory_bytes,
                            supports(state->feature_level, Feature::partitioned_tables)))
     found.push_back(std::move(*low));
+  if (const std::optional<Seed>& other = control.monitor().second_cluster())
+    found.push_back(
+        {{.code = "second_cluster",
+          .text = fmt::format("has found a second cluster at {}: each side of a cut has "
+                              "declared the other lost, and they cannot merge. Choose "
+                              "one, export what you need from the other, and stop it",
+                              address_text(*other)),
+          .fix = "ouro cluster status"}});
   if (config.faults)
     for (api::NodeFault& fault : config.faults()) found.push_back({std::move(fault)});
   for (const auto& shard : shards)

@@ -167,7 +167,7 @@ TEST_CASE("bootstrap messages keep their bytes") {
                 "686f737418191a1b06070000000000000001/ 0 2");
   const MemberRecord record{NodeId(10), MemberFate::removed, true, false, 11, 12, {"a", 13}};
   const PeerReport report{self,          8,     9,  true, record, {{NodeId(14), "b", 15}},
-                          Seed{"c", 16}, false, {}, false};
+                          Seed{"c", 16}, false, {}, {},   false};
   check_message(report, encode_report, decode_report,
                 "171 "
                 "040100000000000000020000000000000003016e017a05150000000000000016000000000000001704"
@@ -181,6 +181,9 @@ TEST_CASE("bootstrap messages keep their bytes") {
   CHECK(response.meta == encode_report(report).meta + "r\2eu\1");
   const Result<NodeDescription> sender = decode_probe(probe);
   CHECK((sender && sender->region == "eu"));
+  regional.losses = {{5, 0x6867666564636261}};
+  CHECK(encode_report(regional).meta == response.meta + "l\1\5abcdefgh");
+  CHECK(decode_report(encode_report(regional))->losses == regional.losses);
   const Result<PeerReport> received = decode_report(response);
   CHECK((received && received->peer.region == "eu" && received->durable_metadata));
   cluster::Founding founding{11, 12, 64, {}, {{NodeId(1), member(), {"z", 13}}}, 2, {}, 14};

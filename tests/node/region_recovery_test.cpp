@@ -1,8 +1,11 @@
 // How cuts, losses and topology changes end.
 #include "cluster/state/state_check.hpp"
+#include "tests/node/keyed_world.hpp"
 #include "tests/node/region_stage.hpp"
 
 #include <algorithm>
+#include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -56,6 +59,63 @@ TEST_CASE("regions reunite after one has replaced all its nodes during the cut",
     CHECK(s.missing_keys("us", 4).empty());
     CHECK(problems(*s.state()).empty());
   }
+}
+
+/// Gives each node a TLS key. It must outlive the cluster.
+struct NodeKeys {
+  void add_to(SimClusterOptions& options) {
+    options.wrap_world = [this](NodeId machine, World& world) -> World& {
+      keys[machine] = "key-" + std::to_string(to_integer(machine));
+      return *(worlds[machine] = keyed_world(world, keys[machine]));
+    };
+  }
+
+  std::map<NodeId, std::string> keys;
+  std::map<NodeId, std::unique_ptr<World>> worlds;
+};
+
+/// Whether `ouro doctor` reports `code`. Takes a second.
+bool advises(RegionStage& s, NodeId at, const std::string& code) {
+  s.pass(1s);
+  return s.rest(at, "GET", "/v1/overview").body.find('"' + code + '"') != std::string::npos;
+}
+
+void lose_region(RegionStage& s, NodeId at, const std::string& region) {
+  required(s.world.carry_out(at, cluster::LoseRegion{region, true}, 20s));
+  REQUIRE(s.soon([&] { return !s.world.state(at)->change; }));
+}
+
+TEST_CASE("two sides that have declared each other lost keep running and report each other",
+          "[regions][r-recovery]") {
+  NodeKeys keys;
+  SimClusterOptions options = in_regions("eu:1,us:1");
+  SECTION("without TLS") {}
+  SECTION("with TLS") { keys.add_to(options); }
+  RegionStage s(options, "eu:1,us:1");
+  const NodeId us1 = s.first_in("us");
+  s.cut("us");
+  required(s.world.take_over(us1, {eu1}, 20s));
+  lose_region(s, us1, "eu");
+  lose_region(s, eu1, "us");
+  // These get the same id, and each has the other as a seed after its restart.
+  s.join("eu", 1);
+  s.join("us", 1);
+  REQUIRE(s.put(us1, "k", "us"));
+  REQUIRE(s.put(eu1, "k", "eu"));
+
+  s.heal();
+  for (const std::string region : {"us", "eu"}) {
+    CAPTURE(region);
+    CHECK(advises(s, s.first_in(region), "second_cluster"));
+    s.lose_power(region);
+    REQUIRE(s.restart(region));
+    s.pass(10s);
+    CHECK(s.read(s.first_in(region), "k") == RegionStage::Values{region});
+  }
+  CHECK(s.world.serving().size() == 4);
+  s.lose_power("eu");
+  s.pass(10s);
+  CHECK_FALSE(advises(s, us1, "second_cluster"));
 }
 
 }  // namespace

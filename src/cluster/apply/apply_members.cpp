@@ -1,5 +1,6 @@
 // Joining, registering, giving up, and what all members must be able to do.
 #include "base/coding.hpp"
+#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/arc_lists.hpp"
@@ -16,6 +17,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::cluster::apply_parts {
@@ -339,6 +341,24 @@ Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& ori
   return told(state, origin, what);
 }
 
+void mark_lost(State& state, const std::vector<NodeId>& nodes, const Origin& origin) {
+  Loss loss;
+  std::string instances;
+  for (const NodeId node : nodes) {
+    Member& member = state.members.at(node);
+    if (std::exchange(member.lost, true)) continue;
+    loss.nodes[node] = {member.host, member.peer_port};
+    put_fixed(instances, member.instance);
+  }
+  if (loss.nodes.empty() || !has_regions(state) ||
+      !supports(state.feature_level, Feature::loss_records))
+    return;
+  loss.id = {state.epoch, hash64(instances, origin.wall_us)};
+  loss.wall_us = origin.wall_us;
+  if (state.losses.size() == StateLimits::losses) state.losses.erase(state.losses.begin());
+  state.losses.push_back(std::move(loss));
+}
+
 Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin) {
   if (const Status checked = check_lost(state, lost); !checked) return checked.error();
   const auto given_up = [&](NodeId node) { return state.members.at(node).lost; };
@@ -349,10 +369,8 @@ Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& or
 
   begin(state);
   std::string what = "declared lost:";
-  for (const NodeId node : lost.nodes) {
-    state.members.at(node).lost = true;
-    what += " " + title(state, node);
-  }
+  mark_lost(state, lost.nodes, origin);
+  for (const NodeId node : lost.nodes) what += " " + title(state, node);
   if (lost.accept_data_loss) what += ", accepting loss of data";
   if (ArcLists(state).stands_still())
     what += "; no node remains to take over some arcs in the running change: abort it";

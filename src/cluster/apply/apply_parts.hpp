@@ -9,6 +9,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::cluster::apply_parts {
 
@@ -27,6 +28,8 @@ Applied already(const State& state, std::string what, NodeId node = NodeId{});
 Status check_member(const State& state, NodeId node);
 /// Takes a member, which has no seat, into the removed ones.
 void remove_member(State& state, NodeId node);
+/// Marks members as lost, and records that in State::losses. Call it after begin().
+void mark_lost(State& state, const std::vector<NodeId>& nodes, const Origin& origin);
 /// Every arc changes at this epoch: what was begun before is refused, and begun anew by its
 /// coordinator. Arcs that are on their way go on in new sessions.
 void fence_all(State& state);

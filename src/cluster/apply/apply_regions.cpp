@@ -243,8 +243,9 @@ Result<Applied> carry_out(State& state, const LoseRegion& lose, const Origin& or
   change.origin = origin;
   change.target = table_without(state, *region);
   drop_buckets_stored_only_in(state, *region, origin);
-  for (const NodeId node : members_of_region(state, *region)) {
-    state.members.at(node).lost = true;
+  const std::vector<NodeId> nodes = members_of_region(state, *region);
+  mark_lost(state, nodes, origin);
+  for (const NodeId node : nodes) {
     state.staged.erase(node);
     if (state.table.seats.contains(node))
       change.actions.emplace(node, Action{ActionKind::leave, NodeId{}, Seat{}, origin});

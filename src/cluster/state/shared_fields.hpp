@@ -11,6 +11,7 @@
 
 namespace ouro::cluster {
 
+void fields(auto& io, LossId& v) { io(v.epoch, fixed_width(v.hash)); }
 void fields(auto& io, Origin& v) { io(at_most(v.who, StateLimits::who_bytes), v.wall_us); }
 inline constexpr auto region_field = at_most(region_id_max);
 void fields(auto& io, RegionReplicas& v) { io(region_field(v.region), v.n); }

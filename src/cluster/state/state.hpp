@@ -39,6 +39,7 @@ struct StateLimits {
   static constexpr std::size_t held = 100;             ///< Buckets that are being configured.
   static constexpr std::size_t audit = 1000;
   static constexpr std::size_t restores = 256;
+  static constexpr std::size_t losses = 16;
   static constexpr std::size_t own_families = 64;  ///< Each costs a clock for every arc.
   static constexpr std::size_t digests =
       (7 + own_families + layouts_max + RegionLimits::regions) * ring::arc_count_max;
@@ -220,6 +221,26 @@ struct RestoreRecord {
   std::uint64_t wall_us = 0;  ///< By the proposer's clock.
 };
 
+/// Identifies a declaration of lost nodes, also among histories that have diverged.
+struct LossId {
+  Epoch epoch = 0;
+  std::uint64_t hash = 0;
+
+  bool operator==(const LossId&) const = default;
+};
+
+/// Nodes were declared lost in a cluster with regions. They may still be running behind a cut.
+struct Loss {
+  struct Address {
+    std::string host;
+    std::uint16_t peer_port = 0;
+  };
+
+  LossId id;
+  std::uint64_t wall_us = 0;  ///< By the proposer's clock.
+  std::map<NodeId, Address> nodes;
+};
+
 struct State {
   std::uint64_t cluster = 0;
   std::uint64_t hash_seed = 0;
@@ -269,6 +290,7 @@ struct State {
   std::deque<RestoreRecord> restores;  ///< The most recent ones, finished or not. The newest last.
   /// By bucket, which is configured and indexable. Sorted by name; no entry is empty.
   ChunkedMap<std::vector<IndexDefinition>> indexes;
+  std::vector<Loss> losses;  ///< The most recent ones, from feature level 5 on. The newest last.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

@@ -41,6 +41,10 @@ void fields(auto& io, AuditEntry& v) {
   io(v.epoch, at_most(v.what, StateLimits::what_bytes), v.origin);
 }
 void fields(auto& io, RestoreRecord& v) { io(fixed_width(v.restore), v.epoch, v.wall_us); }
+void fields(auto& io, Loss::Address& v) {
+  io(at_most(v.host, StateLimits::host_bytes), v.peer_port);
+}
+void fields(auto& io, Loss& v) { io(v.id, v.wall_us, map_of(v.nodes, StateLimits::members)); }
 void fields(auto& io, Closing& v) {
   io(v.sealed, map_of(v.sealing, input_limited), v.closed.at, map_of(v.closed.up_to, input_limited),
      v.closed.arcs, at_most(v.closed.digests, StateLimits::digests));
@@ -119,7 +123,8 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool indexed = !state.indexes.empty();
+  const bool has_losses = !state.losses.empty();
+  const bool indexed = has_losses || !state.indexes.empty();
   const bool restored = indexed || !state.restores.empty();
   const bool restoring = restored || !state.restore_locks.empty() || !state.successors.empty();
   const bool marked = restoring || state.requires_founding_mark;
@@ -163,6 +168,7 @@ void fields(auto& io, State& state) {
   if (io.trailing(indexed))
     io(map_of(state.indexes, IndexLimits::per_cluster, bucket_name_field,
               at_most(IndexLimits::per_bucket)));
+  if (io.trailing(has_losses)) io(at_most(state.losses, StateLimits::losses));
 }
 
 std::string encode_state(const State& state) {

@@ -170,7 +170,7 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_founding() {
   for (const Seed& caller : callers_) add_address(addresses, caller);
   const std::vector<PeerReport> reports =
       co_await prober_.probe(std::move(addresses), describe(), founder_probe_timeout);
-  if (const std::optional<Error>& ban = prober_.ban()) co_return *ban;
+  if (const auto bans = prober_.take_bans(); !bans.empty()) co_return bans.front().error;
   FoundingStep step = next_founding_step(config, describe(), record_, reports);
   if (step.cluster_seen)
     if (const Status stored = store_flag(&FoundingRecord::cluster_seen); !stored)

@@ -1,6 +1,7 @@
 #include "node/bootstrap/identity_monitor.hpp"
 
 #include "cluster/state/boot_numbers.hpp"
+#include "node/bootstrap/split_brain.hpp"
 #include "node/join.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -24,6 +25,7 @@ constexpr Duration consent_probe_interval = 250ms;
 constexpr std::size_t addresses_per_round = 4;
 constexpr std::size_t own_addresses_max = 8;
 constexpr std::size_t unknown_members_max = 4;
+constexpr std::size_t rounds_per_lost_address = 3;
 
 bool is_only_voter(const raft::GroupStatus& group, NodeId node) {
   return group.configuration.voters == std::vector<NodeId>{node};
@@ -92,7 +94,17 @@ Task<std::vector<Seed>> IdentityMonitor::addresses_to_probe(bool all) {
       add_address(addresses, {member.host, member.port});
   for (const Seed& own : own_addresses_)
     if (all || own != configured) add_address(addresses, own);
+  if (const std::optional<Seed> lost = next_lost_address()) add_address(addresses, *lost);
   co_return addresses;
+}
+
+std::optional<Seed> IdentityMonitor::next_lost_address() {
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  if (!state || ++rounds_ % rounds_per_lost_address != 0) return std::nullopt;
+  if (second_cluster_) return second_cluster_;
+  const std::vector<Seed> lost = lost_addresses(*state, parts_.loop.clock().wall());
+  if (lost.empty()) return std::nullopt;
+  return lost[parts_.loop.random().below(lost.size())];
 }
 
 Task<std::optional<StopReason>> IdentityMonitor::check_at_start(std::vector<PeerAddress> contacts) {
@@ -191,10 +203,13 @@ Task<std::optional<StopReason>> IdentityMonitor::probe(std::vector<Seed> address
                                                        Duration timeout) {
   std::vector<PeerReport> reports = co_await prober_.probe(addresses, describe(), timeout);
   if (closing_) co_return std::nullopt;
+  std::vector<Prober::Ban> bans = prober_.take_bans();
+  drop_untrusted(addresses, reports, bans);
+  if (auto reason = check_join_survived(reports)) co_return reason;
   if (auto reason = find_stop_reason(parts_.identity, describe(), reports)) co_return reason;
-  if (const std::optional<Error>& ban = prober_.ban()) {
+  if (!bans.empty()) {
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-    co_return StopReason{*ban, false, view && !view->stays(parts_.identity.node)};
+    co_return StopReason{bans.front().error, false, view && !view->stays(parts_.identity.node)};
   }
   for (const Seed& address : addresses)
     if (std::ranges::count(reports, address, &PeerReport::place) == 0)
@@ -209,6 +224,44 @@ Task<std::optional<StopReason>> IdentityMonitor::probe(std::vector<Seed> address
     if (std::ranges::count(seeds_, report.place) > 0) seeds_verified_ = true;
   }
   co_return std::nullopt;
+}
+
+void IdentityMonitor::drop_untrusted(const std::vector<Seed>& probed,
+                                     std::vector<PeerReport>& reports,
+                                     std::vector<Prober::Ban>& bans) {
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  if (!state) return;
+  const bool was_known = second_cluster_.has_value();
+  if (second_cluster_ && std::ranges::count(probed, *second_cluster_) > 0) second_cluster_.reset();
+  std::erase_if(reports, [&](const PeerReport& report) {
+    if (!shares_history(parts_.identity, report)) return false;
+    const PeerTrust trust = peer_trust(*state, report);
+    if (trust == PeerTrust::second_cluster) second_cluster_ = report.place;
+    return trust != PeerTrust::trusted;
+  });
+  std::erase_if(bans, [&](const Prober::Ban& ban) {
+    if (trusts_ban(*state, ban.address)) return false;
+    second_cluster_ = ban.address;
+    return true;
+  });
+  if (second_cluster_ && !was_known)
+    spdlog::error(R"(msg="nodes that were declared lost run as a second cluster" address={})",
+                  address_text(*second_cluster_));
+}
+
+std::optional<StopReason> IdentityMonitor::check_join_survived(
+    const std::vector<PeerReport>& reports) const {
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  for (const PeerReport& report : reports)
+    if (state && shares_history(parts_.identity, report) &&
+        joined_lost_side(parts_.identity, *state, report))
+      return StopReason{
+          {ErrorCode::denied,
+           "this node joined through nodes that were declared lost, as the member at " +
+               address_text(report.place) +
+               " reports: to bring the machine back, start it with an empty "
+               "--data-dir and --join"}};
+  return std::nullopt;
 }
 
 void IdentityMonitor::learn_from(const PeerReport& report) {

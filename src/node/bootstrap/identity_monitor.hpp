@@ -57,6 +57,8 @@ class IdentityMonitor {
   const std::optional<Seed>& registered_address() const { return registered_address_; }
   /// Describes a process of another founding at a member's address, if one responded last time.
   std::optional<std::string> foreign_peer() const;
+  /// The address of a node of a second cluster (split_brain.hpp), if it responded last time.
+  const std::optional<Seed>& second_cluster() const { return second_cluster_; }
 
  private:
   NodeDescription describe() const;
@@ -66,6 +68,11 @@ class IdentityMonitor {
   Task<void> probe_region(std::function<void()> vouched);
   Task<std::vector<Seed>> addresses_to_probe(bool all);
   Task<std::optional<StopReason>> probe(std::vector<Seed> addresses, Duration timeout);
+  std::optional<Seed> next_lost_address();
+  /// Removes the responses that are no evidence about this node, and updates second_cluster().
+  void drop_untrusted(const std::vector<Seed>& probed, std::vector<PeerReport>& reports,
+                      std::vector<Prober::Ban>& bans);
+  std::optional<StopReason> check_join_survived(const std::vector<PeerReport>& reports) const;
   void learn_from(const PeerReport& report);
   void note_foreign(const PeerReport& report);
   void note_unknown_member(const cluster::State& state, const NodeDescription& sender);
@@ -82,8 +89,10 @@ class IdentityMonitor {
   std::map<std::string, std::string> foreign_peers_;              // descriptions by address
   std::map<NodeId, std::pair<std::uint64_t, Seed>> last_probes_;  // each member's run and address
   std::optional<Seed> foreign_seed_;
+  std::optional<Seed> second_cluster_;
   std::optional<Instant> active_since_;
   std::size_t next_address_ = 0;
+  std::size_t rounds_ = 0;
   bool seeds_verified_ = false;  // a seed responded, as a member of any cluster
   bool member_responded_ = false;
   bool seeks_consent_ = false;

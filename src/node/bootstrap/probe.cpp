@@ -35,8 +35,13 @@ void fields(auto& io, PeerReport& v) {
   };
   io(v.peer, fixed_width(v.hash_seed), v.epoch, v.unused, v.record,
      sequence_of(v.members, cluster::StateLimits::members, address), v.other_run);
-  region_fields(io, v.durable_metadata || !v.peer.region.empty(), v.peer.region,
-                v.durable_metadata);
+  region_fields(io, v.durable_metadata || !v.peer.region.empty() || !v.losses.empty(),
+                v.peer.region, v.durable_metadata);
+  constexpr std::uint8_t losses_tag = 'l';
+  if (!io.trailing(!v.losses.empty())) return;
+  std::uint8_t tag = losses_tag;
+  io(tag);
+  if (tag == losses_tag) io(at_most(v.losses, cluster::StateLimits::losses));
 }
 
 namespace {
@@ -93,6 +98,7 @@ PeerReport make_report(NodeDescription self, const cluster::State* state,
   report.epoch = state->epoch;
   report.unused = state->epoch == 1 && state->founding_id == 0;
   report.record = record_of(*state, sender);
+  for (const cluster::Loss& loss : state->losses) report.losses.push_back(loss.id);
   for (const auto& [node, member] : state->members)
     if (!member.lost) report.members.push_back({node, member.host, member.peer_port});
   return report;

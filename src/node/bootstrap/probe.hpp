@@ -76,6 +76,7 @@ struct PeerReport {
   std::optional<Seed> other_run;
   /// The peer's cluster has regions, and its metadata includes all that it has ever applied.
   bool durable_metadata = false;
+  std::vector<cluster::LossId> losses = {};  ///< Of cluster::State::losses.
 
   // Not on the wire.
   Seed place;                ///< The address that responded.

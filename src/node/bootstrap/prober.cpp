@@ -40,7 +40,9 @@ Task<std::optional<Message>> Prober::send_one(const Query& query, Instant deadli
     Result<Message> response = co_await loop_.peers().introduce(
         query.address.host, query.address.port, query.request, deadline);
     if (response) co_return std::move(*response);
-    if (response.error().code == ErrorCode::denied) ban_ = response.error();
+    if (response.error().code == ErrorCode::denied &&
+        std::ranges::count(bans_, query.address, &Ban::address) == 0)
+      bans_.push_back({query.address, response.error()});
     if (response.error().code != ErrorCode::busy) break;
     const Duration backoff(loop_.random().below(busy_backoff_max.count()));
     co_await sleep_until(clock, clock.now() + backoff);

@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace ouro::node {
@@ -33,8 +34,13 @@ class Prober {
   /// The configured seeds, with each DNS name replaced by all of its addresses.
   Task<std::vector<Seed>> resolve_seeds();
 
-  /// Set once a peer has responded that this node's TLS key is banned.
-  const std::optional<Error>& ban() const { return ban_; }
+  /// The response that this node's TLS key is banned.
+  struct Ban {
+    Seed address;
+    Error error;
+  };
+  /// Those received since the previous call, one for each address.
+  std::vector<Ban> take_bans() { return std::exchange(bans_, {}); }
 
   Task<void> close();
 
@@ -45,7 +51,7 @@ class Prober {
 
   Loop& loop_;
   const NodeConfig& config_;
-  std::optional<Error> ban_;
+  std::vector<Ban> bans_;
   Nursery nursery_;
 };
 

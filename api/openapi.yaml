@@ -1151,8 +1151,8 @@ paths:
       tags: [cluster]
       summary: Give the metadata a leader after the majority of its voters is lost
       description: >-
-        The running member with the most recent log becomes the only voter. All members but `nodes` must respond (409). Those nodes must never run
-        again; declare them lost next. Changes nothing if there is a leader. Needs feature level 4.
+        The running member with the most recent log becomes the only voter. All members but `nodes` must respond (409). The same step declares
+        those nodes lost. Changes nothing if there is a leader. Needs feature level 4.
       requestBody: { required: true, content: { application/json: { schema: { type: object, required: [nodes, accept_data_loss], properties: { nodes: { type: array, items: { type: string } }, accept_data_loss: { const: true } } } } } }
       responses: *applied
   /v1/cluster/double:

@@ -120,6 +120,8 @@ enum class Feature : std::uint8_t {
   idle_watches,
   /// The metadata and the responses to probes list the recent declarations of lost nodes.
   loss_records,
+  /// A request to take the metadata over names the nodes that it declares lost.
+  atomic_takeover,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -173,6 +175,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::identity_v6:
     case Feature::idle_watches:
     case Feature::loss_records:
+    case Feature::atomic_takeover:
       return 5;
   }
   __builtin_unreachable();

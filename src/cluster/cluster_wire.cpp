@@ -59,6 +59,11 @@ void fields(auto& io, Welcome& v) {
      sequence_of(v.begun, members_max, fixed_width));
   if (io.trailing(v.founding != 0)) io(fixed_width(v.founding));
 }
+void fields(auto& io, LogEnd& v) { io(v.epoch, v.term, v.index, v.has_leader); }
+void fields(auto& io, TakeoverRequest& v) {
+  io(v.surveyed);
+  if (io.trailing(!v.lost.empty())) io(at_most(v.lost, members_max));
+}
 void fields(auto& io, ProcessName& v) {
   io(format_byte(wire_format), fixed_width(v.node), fixed_width(v.run));
 }
@@ -100,16 +105,26 @@ std::optional<Register> asker_of(const Message& roster_request) {
 
 Message encode_who() { return make_message(MessageKind::who, {}); }
 
-Message encode_log_end(MessageKind kind, const LogEnd& end) {
-  return make_message(kind, encode_fields(end.epoch, end.term, end.index, end.has_leader));
+Message encode_log_end(const LogEnd& end) {
+  return make_message(MessageKind::log_end, encode_fields(end));
 }
 
-Result<LogEnd> decode_log_end(MessageKind kind, const Message& message) {
+Result<LogEnd> decode_log_end(const Message& message) {
   LogEnd end;
-  if (!has_kind(message, kind) ||
-      !decode_fields(message.meta, end.epoch, end.term, end.index, end.has_leader))
+  if (!has_kind(message, MessageKind::log_end) || !decode_fields(message.meta, end))
     return damaged();
   return end;
+}
+
+Message encode_takeover(const TakeoverRequest& request) {
+  return make_message(MessageKind::take_over, encode_fields(request));
+}
+
+Result<TakeoverRequest> decode_takeover(const Message& message) {
+  TakeoverRequest request;
+  if (!has_kind(message, MessageKind::take_over) || !decode_fields(message.meta, request))
+    return damaged();
+  return request;
 }
 
 Message encode_me(const ProcessName& process) {

@@ -44,9 +44,16 @@ struct LogEnd {
   auto operator<=>(const LogEnd&) const = default;
 };
 
-/// `kind` is log_end or take_over.
-Message encode_log_end(MessageKind kind, const LogEnd& end);
-Result<LogEnd> decode_log_end(MessageKind kind, const Message& message);
+Message encode_log_end(const LogEnd& end);
+Result<LogEnd> decode_log_end(const Message& message);
+
+struct TakeoverRequest {
+  LogEnd surveyed;
+  std::vector<NodeId> lost;  ///< Ascending. Needs feature level 5 unless it is empty.
+};
+
+Message encode_takeover(const TakeoverRequest& request);
+Result<TakeoverRequest> decode_takeover(const Message& message);
 
 Message encode_request(MessageKind kind, const Command& command);
 Message encode_outcome(const Result<Applied>& outcome);

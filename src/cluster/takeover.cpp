@@ -17,6 +17,26 @@ namespace {
 constexpr Duration leader_timeout = std::chrono::seconds(4);
 constexpr Duration survey_timeout = std::chrono::seconds(3);
 
+/// The commands that declare `nodes` lost; none if they are lost or removed. A change that would
+/// leave only them is aborted first.
+Result<std::vector<Command>> loss_commands(State state, std::vector<NodeId> nodes, WallTime now) {
+  std::erase_if(nodes, [&state](NodeId node) {
+    return !state.members.contains(node) || state.members.at(node).lost;
+  });
+  std::vector<Command> commands;
+  if (nodes.empty()) return commands;
+  const Command loss{ForgetLost{std::move(nodes), true}, {"a takeover of the metadata", now}};
+  Result<Applied> applied = cluster::apply(state, loss);
+  if (!applied && state.change) {
+    const Command abort{Abort{state.change->id}, loss.origin};
+    if (cluster::apply(state, abort)) applied = cluster::apply(state, loss);
+    commands.push_back(abort);
+  }
+  if (!applied) return applied.error();
+  commands.push_back(loss);
+  return commands;
+}
+
 }  // namespace
 
 Task<Result<Applied>> Takeover::run(std::set<NodeId> lost, Instant deadline) {
@@ -49,10 +69,32 @@ Task<Result<Applied>> Takeover::run(std::set<NodeId> lost, Instant deadline) {
                                            "nodes are stopped, and try again"};
     best = std::max(best, std::pair(*end, node));
   }
-  if (best.second == self_) co_return co_await lead(best.first, deadline);
-  Message request = encode_log_end(MessageKind::take_over, best.first);
+  const TakeoverRequest request{best.first, {lost.begin(), lost.end()}};
+  const Result<Applied> applied = co_await appoint(best.second, request, deadline);
+  if (!applied) co_return applied;
+  const Status declared = co_await confirm_loss(request.lost, deadline);
+  if (!declared) co_return declared.error();
+  co_return applied;
+}
+
+// Usually there is nothing to do. But below feature level 5 the request names no nodes, and entries
+// that the new leader had not applied yet can invalidate its commands.
+Task<Status> Takeover::confirm_loss(std::vector<NodeId> lost, Instant deadline) {
+  const auto commands = loss_commands(*metadata_.state(), std::move(lost), loop_.clock().wall());
+  if (!commands) co_return commands.error();
+  for (const Command& command : *commands) {
+    const Result<Applied> applied = co_await metadata_.propose(command, deadline);
+    if (!applied) co_return applied.error();
+  }
+  co_return Status();
+}
+
+Task<Result<Applied>> Takeover::appoint(NodeId node, TakeoverRequest request, Instant deadline) {
+  if (node == self_) co_return co_await lead(std::move(request), deadline);
+  if (!supports(metadata_.state()->feature_level, Feature::atomic_takeover)) request.lost.clear();
+  Message message = encode_takeover(request);
   const auto reply =
-      co_await loop_.peers().call(best.second, PeerLane::control, std::move(request), deadline);
+      co_await loop_.peers().call(node, PeerLane::control, std::move(message), deadline);
   if (!reply) co_return Error{ErrorCode::connection_lost, reply.error().message};
   const Result<Applied> applied = decode_outcome(*reply);
   if (applied) static_cast<void>(co_await metadata_.catch_up(deadline));
@@ -65,11 +107,10 @@ bool Takeover::takes(const Message& request) {
 
 Task<Message> Takeover::answer(Message request, Instant deadline) {
   if (!metadata_.state()) co_return refused_message();
-  if (has_kind(request, MessageKind::survey_log))
-    co_return encode_log_end(MessageKind::log_end, log_end());
-  const Result<LogEnd> surveyed = decode_log_end(MessageKind::take_over, request);
-  if (!surveyed) co_return refused_message();
-  const Result<Applied> applied = co_await lead(*surveyed, deadline);
+  if (has_kind(request, MessageKind::survey_log)) co_return encode_log_end(log_end());
+  const Result<TakeoverRequest> takeover = decode_takeover(request);
+  if (!takeover) co_return refused_message();
+  const Result<Applied> applied = co_await lead(*takeover, deadline);
   co_return encode_outcome(applied);
 }
 
@@ -84,18 +125,20 @@ Task<Result<LogEnd>> Takeover::survey(NodeId node, Instant deadline) {
   const Instant soon = std::min(deadline, loop_.clock().now() + survey_timeout);
   const auto reply = co_await loop_.peers().call(node, PeerLane::control, std::move(request), soon);
   if (!reply) co_return reply.error();
-  co_return decode_log_end(MessageKind::log_end, *reply);
+  co_return decode_log_end(*reply);
 }
 
 // Two takeovers at once choose the same node, whose log the first one changes.
-Task<Result<Applied>> Takeover::lead(LogEnd surveyed, Instant deadline) {
-  if (log_end() != surveyed)
+Task<Result<Applied>> Takeover::lead(TakeoverRequest request, Instant deadline) {
+  if (log_end() != request.surveyed)
     co_return Error{ErrorCode::busy, "the metadata has changed meanwhile: try again"};
+  const auto loss = loss_commands(*metadata_.state(), request.lost, loop_.clock().wall());
+  if (!loss) co_return loss.error();
+  std::vector<SharedBytes> entries;
   // Lost entries may have assigned counter slots.
-  std::string retirement =
-      encode_command({RetireSlots{random_first_slot(loop_.random().next())}, {}});
-  const Status forced =
-      co_await metadata_.group().force_leadership(std::move(retirement), deadline);
+  entries.emplace_back(encode_command({RetireSlots{random_first_slot(loop_.random().next())}, {}}));
+  for (const Command& command : *loss) entries.emplace_back(encode_command(command));
+  const Status forced = co_await metadata_.group().force_leadership(std::move(entries), deadline);
   if (!forced) co_return forced.error();
   const Status applied = co_await metadata_.catch_up(deadline);
   if (!applied) co_return applied.error();

@@ -9,6 +9,7 @@
 
 #include <set>
 #include <string>
+#include <vector>
 
 namespace ouro::cluster {
 
@@ -18,9 +19,9 @@ class Takeover {
   Takeover(ReplicatedMetadata& metadata, Loop& loop, NodeId self)
       : metadata_(metadata), loop_(loop), self_(self) {}
 
-  /// `lost` never runs again; declare these nodes lost next. Changes nothing if there is a leader.
+  /// Declares `lost` lost in the same step. Changes nothing if there is a leader.
   /// Errors: denied if the other voters are a majority; busy if another member does not respond;
-  /// unsupported below feature level 4.
+  /// unsupported below feature level 4; those of ForgetLost.
   Task<Result<Applied>> run(std::set<NodeId> lost, Instant deadline);
 
   static bool takes(const Message& request);
@@ -29,7 +30,9 @@ class Takeover {
  private:
   LogEnd log_end() const;
   Task<Result<LogEnd>> survey(NodeId node, Instant deadline);
-  Task<Result<Applied>> lead(LogEnd surveyed, Instant deadline);
+  Task<Result<Applied>> appoint(NodeId node, TakeoverRequest request, Instant deadline);
+  Task<Result<Applied>> lead(TakeoverRequest request, Instant deadline);
+  Task<Status> confirm_loss(std::vector<NodeId> lost, Instant deadline);
 
   ReplicatedMetadata& metadata_;
   Loop& loop_;

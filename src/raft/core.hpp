@@ -100,8 +100,8 @@ class Core {
   /// log becomes committed. This is safe only if a majority of the voters never
   /// runs again, and no other running member has a more recent log. Error denied if this node is no
   /// member, hears a leader or may have forgotten entries.
-  /// `command` is the first one after it.
-  Status force_leadership(SharedBytes command);
+  /// `commands` are committed together with the new configuration.
+  Status force_leadership(std::vector<SharedBytes> commands);
   /// Asks for a read index; take_reads() tells, unless packets are lost.
   void read(std::uint64_t id);
   /// A packet to `node` was certainly or perhaps not delivered.

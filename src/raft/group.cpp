@@ -14,6 +14,7 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 namespace ouro::raft {
 namespace {
@@ -382,11 +383,11 @@ Task<Status> Group::change_members(Members members, Instant deadline) {
   co_return impl.over();
 }
 
-Task<Status> Group::force_leadership(std::string command, Instant deadline) {
+Task<Status> Group::force_leadership(std::vector<SharedBytes> commands, Instant deadline) {
   Impl& impl = *impl_;
   if (impl.is_over()) co_return Error{ErrorCode::closed, impl.over().message};
   const Waiters::Visit visit(impl.waiters);
-  const Status forced = impl.core->force_leadership(SharedBytes(std::move(command)));
+  const Status forced = impl.core->force_leadership(std::move(commands));
   if (!forced) co_return forced;
   impl.core->campaign_now();
   impl.pump();

@@ -22,6 +22,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ouro::raft {
 
@@ -111,7 +112,7 @@ class Group {
   Task<Status> change_members(Members members, Instant deadline);
 
   /// Core::force_leadership(), and waits until this node leads. Errors: denied, timeout.
-  Task<Status> force_leadership(std::string command, Instant deadline);
+  Task<Status> force_leadership(std::vector<SharedBytes> commands, Instant deadline);
 
   /// Asks a voter to take over (3.10) and waits until this node knows a new leader. Errors:
   /// not_leader, invalid_argument (no voter), timeout (it stays leader, or does not know).

@@ -37,7 +37,7 @@ Result<Index> Core::change_members(const Members& members) {
   return log_.last();
 }
 
-Status Core::force_leadership(SharedBytes command) {
+Status Core::force_leadership(std::vector<SharedBytes> commands) {
   // The lost voters may have reached later terms, whose entries must never be taken for these.
   constexpr Term skipped_terms = 1'000;
   std::vector<NodeId> learners = log_.configuration().members();
@@ -48,7 +48,7 @@ Status Core::force_leadership(SharedBytes command) {
   hard_.vote = options_.self;
   const Configuration alone{{options_.self}, {}, std::move(learners)};
   append(EntryKind::configuration, SharedBytes(encode_configuration(alone)));
-  append(EntryKind::command, std::move(command));
+  for (SharedBytes& command : commands) append(EntryKind::command, std::move(command));
   return {};
 }
 

@@ -77,5 +77,13 @@ TEST_CASE("a process says who it is") {
   CHECK(decode_me(encode_who()).has_error());
 }
 
+TEST_CASE("a takeover request ends with the lost nodes, if it names any") {
+  TakeoverRequest request{{3, 4, 5, true}, {}};
+  CHECK(encode_takeover(request).meta == "\3\4\5\1");
+  request.lost = {NodeId(6), NodeId(7)};
+  CHECK(encode_takeover(request).meta == "\3\4\5\1\2\6\7");
+  CHECK(decode_takeover(encode_takeover(request))->lost == request.lost);
+}
+
 }  // namespace
 }  // namespace ouro::cluster::cluster_wire_test

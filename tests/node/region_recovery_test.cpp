@@ -118,5 +118,20 @@ TEST_CASE("two sides that have declared each other lost keep running and report 
   CHECK_FALSE(advises(s, us1, "second_cluster"));
 }
 
+TEST_CASE("the old side stops if the link returns right after a takeover",
+          "[regions][r-recovery]") {
+  RegionStage s(in_regions("eu:3,us:2"), "eu:3,us:2");
+  const std::set<NodeId> founders = s.world.machines_in("eu");
+  const NodeId us1 = s.first_in("us");
+  s.cut("us");
+  s.join("eu", 1);  // us never hears of this node
+  REQUIRE(required(s.world.take_over(us1, founders, 20s)).changed);
+  for (const NodeId node : founders) CHECK(s.world.state(us1)->members.at(node).lost);
+  s.heal();
+  CHECK(std::ranges::equal(s.world.serving(), s.world.machines_in("us")));
+  lose_region(s, us1, "eu");
+  CHECK(s.put(us1, "k", "v", {.scope = cluster::Scope::each}));
+}
+
 }  // namespace
 }  // namespace ouro::node::region_recovery_test

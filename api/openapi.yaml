@@ -2174,6 +2174,10 @@ components:
         shard_moves: { $ref: "#/components/schemas/ShardMoves" }
         staged: { type: array }
         change: { type: [object, "null"], additionalProperties: true }
+        ended_changes:
+          type: array
+          description: The last 32 topology changes, oldest first. `began` is the epoch that the commit returned. From feature level 5.
+          items: { type: object, required: [began, ended, outcome], properties: { began: { $ref: "#/components/schemas/Count" }, ended: { $ref: "#/components/schemas/Count" }, outcome: { enum: [completed, rolled_back] } } }
     Stage:
       type: object
       required: [action]

@@ -122,6 +122,8 @@ enum class Feature : std::uint8_t {
   loss_records,
   /// A request to take the metadata over names the nodes that it declares lost.
   atomic_takeover,
+  /// The metadata records how the recent topology changes ended.
+  change_outcomes,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -176,6 +178,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::idle_watches:
     case Feature::loss_records:
     case Feature::atomic_takeover:
+    case Feature::change_outcomes:
       return 5;
   }
   __builtin_unreachable();

@@ -83,6 +83,7 @@ api_units = {
     'access/access_routes.cpp',
     'admin/bucket_json.cpp',
     'admin/bucket_routes.cpp',
+    'admin/cluster_history_json.cpp',
     'admin/cluster_json.cpp',
     'admin/cluster_problem.cpp',
     'admin/cluster_request_json.cpp',

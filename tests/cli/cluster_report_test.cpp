@@ -183,6 +183,21 @@ TEST_CASE("when no change runs there is nothing to follow") {
   CHECK(!progress->runs);
 }
 
+TEST_CASE("a followed change is found by its id, whatever runs after it") {
+  const char* const cluster = R"({"epoch":40,"change":{"began":30},"ended_changes":[
+      {"began":10,"ended":15,"outcome":"rolled_back"},{"began":20,"ended":20,"outcome":"completed"}]})";
+  CHECK(*change_result(cluster, 5) == ChangeResult::unknown);
+  CHECK(*change_result(cluster, 10) == ChangeResult::rolled_back);
+  CHECK(*change_result(cluster, 20) == ChangeResult::completed);
+  CHECK(*change_result(cluster, 30) == ChangeResult::pending);
+
+  const char* const level_4 =
+      R"({"epoch":40,"change":null,"audit":[{"what":"the change of epoch 10 was rolled back"}]})";
+  CHECK(*change_result(level_4, 10) == ChangeResult::rolled_back);
+  CHECK(*change_result(level_4, 20) == ChangeResult::completed);
+  CHECK(*change_result(level_4, 41) == ChangeResult::pending);
+}
+
 TEST_CASE("who waits to join is told with how others would") {
   CHECK(has(joiners_text(three_nodes().dump()), "replace  n2 with n3"));
   CHECK(has(joiners_text(three_nodes().dump()), "ouro serve --join n1:7170"));

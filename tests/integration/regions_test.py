@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Several regions on real processes, with TLS between peers and a link that is delayed and cut."""
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -339,6 +340,20 @@ class ChangingRegions(RegionTest, SecureNodesTest):
                          (None, ["e1", "e2", "e3"]))
         for key in keys:
             self.expect(eu[1].node, key, b"from eu")
+
+    def test_a_followed_change_fails_if_it_is_rolled_back(self):
+        eu = self.found_eu()
+        flags, successor = self.flags(eu[0]), self.process("e4")
+        successor.start("--security-dir", str(self.issue("e4")), "--join", eu[0].peer)
+        successor.stop(signal.SIGKILL)
+        self.ouro("cluster", "replace", "e3", "--with", "e4", *flags)
+        plan = json.loads(self.ouro("cluster", "plan", "--json", *flags))["hash"]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            follower = pool.submit(run_ouro, "cluster", "commit", "--plan", plan, "--yes", "-f", *flags, timeout=120)
+            eventually(lambda: eu[0].node.ask("GET", "/v1/cluster").json()["change"], "the change runs")
+            eventually(lambda: run_ouro("cluster", "lost", "e4", *flags).returncode == 0, "e4 is declared lost")
+            self.assertIn("was rolled back", self.finished(follower.result(), 1))
+        self.assertEqual(eu[0].node.ask("GET", "/v1/cluster").json()["ended_changes"][-1]["outcome"], "rolled_back")
 
     def test_nodes_of_several_regions_bootstrap_a_cluster_and_keep_their_regions(self):
         regions = {"a": "eu", "b": "us", "c": "ap"}

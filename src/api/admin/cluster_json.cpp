@@ -1,5 +1,6 @@
 #include "api/admin/cluster_json.hpp"
 
+#include "api/admin/cluster_history_json.hpp"
 #include "api/admin/liveness_json.hpp"
 #include "api/admin/region_plan_json.hpp"
 #include "api/admin/region_status.hpp"
@@ -23,8 +24,6 @@ namespace {
 
 using cluster::ArcPhase;
 using cluster::State;
-
-constexpr std::size_t audit_shown = 30;
 
 std::string_view word(raft::Role role) {
   switch (role) {
@@ -249,19 +248,6 @@ Json shard_moves_entry(const State& state, const std::vector<cluster::ShardMove>
   return list;
 }
 
-Json audit_entry(const State& state) {
-  Json list = Json::array();
-  const std::size_t skipped = state.audit.size() - std::min(state.audit.size(), audit_shown);
-  for (std::size_t i = skipped; i < state.audit.size(); ++i) {
-    const cluster::AuditEntry& entry = state.audit[i];
-    list.push_back({{"epoch", entry.epoch},
-                    {"what", entry.what},
-                    {"who", entry.origin.who},
-                    {"at", rfc3339(entry.origin.wall_us)}});
-  }
-  return list;
-}
-
 /// Sizes are measured or nothing. `of`: a plan, or what is left of one.
 template <class Of>
 Json bytes_entry(const Of& of, std::uint64_t bytes) {
@@ -391,9 +377,8 @@ std::string cluster_json(const ClusterLook& look, const Reachable& reachable) {
                 {"metadata", group_entry(look)},
                 {"staged", actions_entry(state, state.staged)},
                 {"change", change_entry(look)},
-                {"shard_moves", shard_moves_entry(state, cluster::shard_moves(state), {})},
-                {"audit", audit_entry(state)},
-                {"audit_truncated", state.audit.size() > audit_shown}};
+                {"shard_moves", shard_moves_entry(state, cluster::shard_moves(state), {})}};
+  add_history(document, state);
   if (shows_regions(state))
     for (const RegionStatus& region :
          region_statuses(state, look.group.configuration.voters, reachable))

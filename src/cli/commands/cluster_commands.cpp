@@ -103,8 +103,21 @@ std::string status_with_versions(client::Client& client, const std::string& stat
   return merged ? *merged : status;
 }
 
-/// Prints each new state of the running change until there is none.
-int follow(client::Client& client, bool json) {
+int report_result(ChangeResult result, std::uint64_t id) {
+  const std::string change = "change " + std::to_string(id);
+  if (result == ChangeResult::completed) return done;
+  if (result == ChangeResult::rolled_back) {
+    say_error(change + " was rolled back, so the data has not moved",
+              "keep the old nodes running; ouro cluster status lists what is staged again");
+    return failed;
+  }
+  say_error("the outcome of " + change + " is no longer recorded", "check ouro cluster status");
+  return indeterminate;
+}
+
+/// Prints each new state of the running change until there is none. With an `id`, it ends when that
+/// change does, and succeeds only if the change was completed.
+int follow(client::Client& client, bool json, std::optional<std::uint64_t> id = {}) {
   std::string last, last_estimate;
   std::int64_t polls = 0;
   for (int failures = 0;;) {
@@ -127,9 +140,23 @@ int follow(client::Client& client, bool json) {
       last_estimate = std::move(estimate);
     }
     std::fflush(stdout);
-    if (!progress->runs) return done;
+    if (id) {
+      const Result<ChangeResult> result = change_result(answer->body, *id);
+      if (!result) return print(result.error());
+      if (*result != ChangeResult::pending) return report_result(*result, *id);
+    } else if (!progress->runs) {
+      return done;
+    }
     pause_for(follow_interval);
   }
+}
+
+/// The id of a change is the epoch of its commit.
+int follow_commit(client::Client& client, bool json, const std::string& response) {
+  const Json applied = Json::parse(response, nullptr, false);
+  if (!applied.contains("epoch") || !applied.at("epoch").is_number_unsigned())
+    return print(Error{ErrorCode::corruption, "cannot parse the node's response"});
+  return follow(client, json, applied.at("epoch").get<std::uint64_t>());
 }
 
 Result<std::string> text_of(const ClusterCommand& command, const std::string& body) {
@@ -225,7 +252,8 @@ int run(const ClusterCommand& command, client::Client& client) {
   if (command.what == What::status && !command.reach.json)
     if (const auto progress = change_progress(answer->body); progress && progress->runs)
       return print(remaining_line(client) + obstacles(client));
-  if (command.what == What::commit && command.follow) return follow(client, command.reach.json);
+  if (command.what == What::commit && command.follow)
+    return follow_commit(client, command.reach.json, answer->body);
   const bool goes_on = !only_looks(command.what) && !is_done_at_once(command.what);
   if (goes_on && !command.reach.json) say("hint: " + next_step(command));
   return done;
@@ -363,7 +391,7 @@ void add_cluster(CLI::App& app, Chosen& chosen) {
       ->required()
       ->type_name("HASH");
   commit.add_flag("--yes", arguments.yes, "Do not prompt for confirmation");
-  commit.add_flag("-f,--follow", arguments.follow, "Follow the change until it completes");
+  commit.add_flag("-f,--follow", arguments.follow, "Follow the change; fail unless it completes");
   CLI::App& abort =
       operations.add(What::abort, "abort", "Abort the running topology change and roll it back",
                      "  ouro cluster abort");

@@ -385,6 +385,27 @@ Result<std::string> obstacles_text(std::string_view json) try {
   return not_understood();
 }
 
+Result<ChangeResult> change_result(std::string_view json, std::uint64_t id) try {
+  const Json cluster = Json::parse(json);
+  const Json& running = cluster.at("change");
+  if (cluster.at("epoch") < id || (running.is_object() && running.at("began") <= id))
+    return ChangeResult::pending;
+  for (const Json& change : cluster.value("ended_changes", Json::array())) {
+    if (change.at("began") > id || change.at("ended") < id) continue;
+    if (change.at("outcome") == "completed") return ChangeResult::completed;
+    if (change.at("outcome") == "rolled_back") return ChangeResult::rolled_back;
+  }
+  // Below feature level 5, only the audit trail has the outcome.
+  const std::string name = fmt::format("the change of epoch {}", id);
+  for (const Json& entry : cluster.value("audit", Json::array())) {
+    if (entry.at("what") == name + " is complete") return ChangeResult::completed;
+    if (entry.at("what") == name + " was rolled back") return ChangeResult::rolled_back;
+  }
+  return cluster.contains("ended_changes") ? ChangeResult::unknown : ChangeResult::completed;
+} catch (const Json::exception&) {
+  return not_understood();
+}
+
 Result<ChangeProgress> change_progress(std::string_view json) try {
   const Json cluster = Json::parse(json);
   const Json& change = cluster.at("change");

@@ -5,6 +5,7 @@
 
 #include "base/result.hpp"
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -36,6 +37,11 @@ struct ChangeProgress {
   std::string line;
 };
 Result<ChangeProgress> change_progress(std::string_view json);
+
+/// How the change with this id has ended, from the JSON of /v1/cluster. `pending`: it is running,
+/// or the node has not learned of it yet.
+enum class ChangeResult : std::uint8_t { pending, completed, rolled_back, unknown };
+Result<ChangeResult> change_result(std::string_view json, std::uint64_t id);
 
 /// The arcs, bytes and time that remain, from the JSON of /v1/transfers, without a newline. Empty
 /// if no arc remains to be copied.

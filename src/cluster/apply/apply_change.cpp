@@ -1,4 +1,5 @@
 // The change of topology that runs: begun, moved on arc by arc, turned round, ended.
+#include "base/feature.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/layouts.hpp"
@@ -108,6 +109,13 @@ void skip_unchanged(State& state) {
   }
 }
 
+void record_outcome(State& state, const Change& change, ChangeOutcome outcome) {
+  if (!supports(state.feature_level, Feature::change_outcomes)) return;
+  std::vector<EndedChange>& ended = state.ended_changes;
+  if (ended.size() == StateLimits::ended_changes) ended.erase(ended.begin());
+  ended.push_back({change.began, state.epoch, outcome});
+}
+
 // The target is in force. Who had a seat and has none now is removed; who was about to join and was
 // turned back waits again.
 void end_change(State& state) {
@@ -125,11 +133,13 @@ void end_change(State& state) {
     for (auto& [node, action] : change.actions) state.staged.emplace(node, std::move(action));
     state.staged_at = state.epoch;
     told(state, change.origin, began + " was rolled back");
+    record_outcome(state, change, ChangeOutcome::rolled_back);
     return;
   }
   for (const auto& [node, seat] : past.seats)
     if (!state.table.seats.contains(node)) remove_member(state, node);
   told(state, change.origin, began + " is complete");
+  record_outcome(state, change, ChangeOutcome::completed);
 }
 
 }  // namespace

@@ -40,6 +40,7 @@ struct StateLimits {
   static constexpr std::size_t audit = 1000;
   static constexpr std::size_t restores = 256;
   static constexpr std::size_t losses = 16;
+  static constexpr std::size_t ended_changes = 32;
   static constexpr std::size_t own_families = 64;  ///< Each costs a clock for every arc.
   static constexpr std::size_t digests =
       (7 + own_families + layouts_max + RegionLimits::regions) * ring::arc_count_max;
@@ -153,6 +154,18 @@ struct Change {
   Origin origin;
   /// Set if it is this bucket's quorums or replicas that change. The tables are then the same.
   std::optional<BucketChange> bucket;
+};
+
+enum class ChangeOutcome : std::uint8_t {
+  completed,
+  rolled_back,
+};
+
+/// A topology change that has ended. Every id that it had lies between the two epochs.
+struct EndedChange {
+  Epoch began = 0;
+  Epoch ended = 0;
+  ChangeOutcome outcome = ChangeOutcome::completed;
 };
 
 /// A bucket that was configured, or was and is dropped (then only the generation counts).
@@ -291,6 +304,7 @@ struct State {
   /// By bucket, which is configured and indexable. Sorted by name; no entry is empty.
   ChunkedMap<std::vector<IndexDefinition>> indexes;
   std::vector<Loss> losses;  ///< The most recent ones, from feature level 5 on. The newest last.
+  std::vector<EndedChange> ended_changes;  ///< Likewise.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

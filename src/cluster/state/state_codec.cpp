@@ -35,6 +35,9 @@ void fields(auto& io, Change& v) {
   io(v.id, v.began, fixed_width(v.plan), v.aborting, v.target, map_of(v.actions, input_limited),
      at_most(v.arcs, ring::arc_count_max), v.origin);
 }
+void fields(auto& io, EndedChange& v) {
+  io(v.began, v.ended, at_most(v.outcome, ChangeOutcome::rolled_back));
+}
 void fields(auto& io, Bucket& v) { io(v.properties, v.dropped); }
 void fields(auto& io, BucketChange& v) { io(bucket_name_field(v.name), v.properties); }
 void fields(auto& io, AuditEntry& v) {
@@ -123,7 +126,8 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool has_losses = !state.losses.empty();
+  const bool has_outcomes = !state.ended_changes.empty();
+  const bool has_losses = has_outcomes || !state.losses.empty();
   const bool indexed = has_losses || !state.indexes.empty();
   const bool restored = indexed || !state.restores.empty();
   const bool restoring = restored || !state.restore_locks.empty() || !state.successors.empty();
@@ -169,6 +173,7 @@ void fields(auto& io, State& state) {
     io(map_of(state.indexes, IndexLimits::per_cluster, bucket_name_field,
               at_most(IndexLimits::per_bucket)));
   if (io.trailing(has_losses)) io(at_most(state.losses, StateLimits::losses));
+  if (io.trailing(has_outcomes)) io(at_most(state.ended_changes, StateLimits::ended_changes));
 }
 
 std::string encode_state(const State& state) {

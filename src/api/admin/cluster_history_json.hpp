@@ -1,0 +1,12 @@
+// The part of GET /v1/cluster that describes the past.
+#pragma once
+
+#include "api/http/json_parts.hpp"
+#include "cluster/state/state.hpp"
+
+namespace ouro::api {
+
+/// Adds the most recent audit entries and, from feature level 5, the outcomes of topology changes.
+void add_history(Json& document, const cluster::State& state);
+
+}  // namespace ouro::api

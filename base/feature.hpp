@@ -124,6 +124,8 @@ enum class Feature : std::uint8_t {
   atomic_takeover,
   /// The metadata records how the recent topology changes ended.
   change_outcomes,
+  /// A strong bucket that a loss leaves with an even number of replicas gets another.
+  odd_shard_voters,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -179,6 +181,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::loss_records:
     case Feature::atomic_takeover:
     case Feature::change_outcomes:
+    case Feature::odd_shard_voters:
       return 5;
   }
   __builtin_unreachable();

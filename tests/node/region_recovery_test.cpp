@@ -1,4 +1,5 @@
 // How cuts, losses and topology changes end.
+#include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/state_check.hpp"
 #include "tests/node/keyed_world.hpp"
 #include "tests/node/region_stage.hpp"
@@ -131,6 +132,59 @@ TEST_CASE("the old side stops if the link returns right after a takeover",
   CHECK(std::ranges::equal(s.world.serving(), s.world.machines_in("us")));
   lose_region(s, us1, "eu");
   CHECK(s.put(us1, "k", "v", {.scope = cluster::Scope::each}));
+}
+
+void create_bank(RegionStage& s, const std::string& layout) {
+  const std::string properties = R"({"conflict":"strong","shards":2,"regions":")" + layout + "\"}";
+  REQUIRE(s.rest(eu1, "PUT", "/v1/buckets/bank", properties).status == 201);
+  REQUIRE(s.rest(eu1, "PUT", "/v1/kv/bank/k", "v").status / 100 == 2);
+  s.pass(2s);
+}
+
+bool bank_serves(RegionStage& s, NodeId at) {
+  s.pass(10s);
+  return s.rest(at, "GET", "/v1/kv/bank/k").body == "v";
+}
+
+bool shards_settle(RegionStage& s) {
+  return s.soon([&] { return cluster::shard_moves(*s.state()).empty(); });
+}
+
+void recover_bank(RegionStage& s, NodeId at) {
+  const auto response =
+      s.rest(at, "POST", "/v1/shards/bank/recover", R"({"accept_data_loss":true})");
+  INFO(response.body);
+  REQUIRE(response.status == 200);
+}
+
+TEST_CASE("a strong bucket survives a node failure after the loss of a region",
+          "[regions][r-recovery]") {
+  for (const std::string layout : {"eu:2,us:1", "eu:2,us:3"}) {
+    CAPTURE(layout);
+    RegionStage s(in_regions("eu:3,us:3"), "");
+    create_bank(s, layout);
+    s.lose_power("us");
+    s.pass(10s);
+    lose_region(s, eu1, "us");
+    if (layout == "eu:2,us:3") recover_bank(s, eu1);
+    REQUIRE(shards_settle(s));
+    CHECK(cluster::bucket(*s.state(), "bank").n == 3);
+    CHECK(problems(*s.state()).empty());
+    s.world.kill(eu1);
+    CHECK(bank_serves(s, s.world.serving().front()));
+  }
+}
+
+TEST_CASE("a strong bucket with two voters is reported until a third node joins",
+          "[regions][r-recovery]") {
+  RegionStage s(in_regions("eu:2,us:1"), "");
+  create_bank(s, "eu:2,us:1");
+  s.lose_power("us");
+  s.pass(10s);
+  lose_region(s, eu1, "us");
+  CHECK(advises(s, eu1, "two_voters"));
+  run_change(s, s.join("eu", 1).front());
+  CHECK_FALSE(advises(s, eu1, "two_voters"));
 }
 
 }  // namespace

@@ -140,6 +140,7 @@ void end_change(State& state) {
     if (!state.table.seats.contains(node)) remove_member(state, node);
   told(state, change.origin, began + " is complete");
   record_outcome(state, change, ChangeOutcome::completed);
+  restore_odd_voters(state, change.origin);
 }
 
 }  // namespace

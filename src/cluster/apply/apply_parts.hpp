@@ -112,6 +112,9 @@ Status check_shard_room(const State& state);
 /// Forgets the strong buckets that are being dropped and have no shard that could still serve, and
 /// installs their successors.
 void complete_drops(State& state, const Origin& origin);
+/// Adds a replica to each strong bucket that the loss of a region has left with an even number, if
+/// there is room. Does nothing while a change runs. Call it after begin().
+void restore_odd_voters(State& state, const Origin& origin);
 
 Result<Applied> carry_out(State& state, const BeginRestore& restore, const Origin& origin);
 Result<Applied> carry_out(State& state, const EndRestore& restore, const Origin& origin);

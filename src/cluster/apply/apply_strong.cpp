@@ -6,6 +6,7 @@
 #include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -76,6 +77,15 @@ void activate_strong(State& state, const CreateStrong& create) {
   forget_indexes(state, create.name);
   state.strong[create.name] = std::move(strong);
   state.buckets[create.name] = Bucket{std::move(properties), false};
+  place_shards(state, Rebalance::no);
+}
+
+/// Call it after begin().
+void reconfigure_strong(State& state, const std::string& name, BucketProperties wanted) {
+  const BucketProperties present = bucket(state, name);
+  take_layout(state, present, wanted);
+  if (wanted.family() != present.family()) fence_all(state);
+  state.buckets[name].properties = std::move(wanted);
   place_shards(state, Rebalance::no);
 }
 
@@ -187,16 +197,39 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
 
   State next = state;
   begin(next);
-  take_layout(next, present, wanted);
-  if (wanted.family() != present.family()) fence_all(next);
-  next.buckets[set.name].properties = std::move(wanted);
-  place_shards(next, Rebalance::no);
+  reconfigure_strong(next, set.name, std::move(wanted));
   if (const Status room = check_shard_room(next); !room && (moves || set.properties.n > present.n))
     return room.error();
   state = std::move(next);
   Applied applied = told(state, origin, what);
   applied.change_ended = settle(state);
   return applied;
+}
+
+void restore_odd_voters(State& state, const Origin& origin) {
+  if (state.change || !supports(state.feature_level, Feature::odd_shard_voters)) return;
+  // A forced recovery needs a response from every replica, so it comes first.
+  const auto needs_recovery = [&](const ShardPlacement& shard) {
+    return has_lost_majority(state, shard);
+  };
+  std::vector<std::string> names;
+  for (const auto& [name, strong] : state.strong)
+    if (strong.phase == StrongPhase::active && bucket(state, name).n % 2 == 0 &&
+        std::ranges::none_of(strong.shards, needs_recovery))
+      names.push_back(name);
+  for (const std::string& name : names) {
+    BucketProperties wanted = bucket(state, name);
+    const std::optional<Layout> layout = with_another_replica(state, wanted.regions);
+    if (!layout) continue;
+    wanted.regions = *layout;
+    wanted.n = replica_count(*layout);
+    if (!check_layout(state, wanted)) continue;
+    State next = state;
+    reconfigure_strong(next, name, wanted);
+    if (!check_shard_room(next)) continue;
+    state = std::move(next);
+    told(state, origin, strong_summary(state, name, wanted));
+  }
 }
 
 Result<Applied> drop_strong_bucket(State& state, const std::string& name, const Origin& origin) {
@@ -332,7 +365,9 @@ Result<Applied> carry_out(State& state, const RecoverShards& recover, const Orig
         .append(" from ")
         .append(title(state, node));
   }
-  return told(state, origin, std::move(what));
+  Applied applied = told(state, origin, std::move(what));
+  restore_odd_voters(state, origin);
+  return applied;
 }
 
 Result<Applied> carry_out(State& state, const RaiseEra& raise, const Origin& origin) {

@@ -3,6 +3,7 @@
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/state/layouts.hpp"
+#include "cluster/state/shard_placement.hpp"
 
 #include <algorithm>
 #include <map>
@@ -33,7 +34,9 @@ class Survey {
     if (!name.empty() && follows_defaults(bucket, state_.defaults)) return;
     const Layout layout = effective_layout(bucket, state_.table.first);
     if (bucket.n == 1 && state_.table.seats.size() > 1 && nodes_.size() < 2 && !name.empty())
-      note(Weakness::one_replica, {}, name, setting_command(name, "n=3"));
+      note(Weakness::one_replica, {}, name, setting_command(name, three_replicas(bucket)));
+    if (bucket.conflicts == Conflicts::strong && bucket.n == 2)
+      note(Weakness::two_voters, {}, name, setting_command(name, three_replicas(bucket)));
     if (layout.size() == 1 && nodes_.size() > 1)
       note(Weakness::one_region, layout.front().region, name,
            setting_command(name, "regions=" + layout_text(state_, with_second_region(bucket))));
@@ -53,6 +56,14 @@ class Survey {
   }
 
  private:
+  /// The setting for a bucket that has fewer.
+  std::string three_replicas(const BucketProperties& bucket) const {
+    if (bucket.regions.empty()) return "n=3";
+    Layout layout = with_another_replica(state_, bucket.regions).value_or(bucket.regions);
+    layout.front().n += 3 - replica_count(layout);
+    return "regions=" + layout_text(state_, layout);
+  }
+
   Layout with_second_region(const BucketProperties& bucket) const {
     Layout layout = actual_layout(bucket, state_.table);
     const RegionId own = effective_layout(bucket, state_.table.first).front().region;

@@ -15,6 +15,7 @@ struct Exposure {
     one_replica,  ///< They do not survive the loss of a disk.
     few_nodes,    ///< `region` has fewer nodes than they have replicas there.
     not_durable,  ///< Their writes are acknowledged before they are synced.
+    two_voters,   ///< They are strong, and need both of their replicas.
   };
 
   Kind kind = Kind::one_region;

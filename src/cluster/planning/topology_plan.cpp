@@ -1,5 +1,6 @@
 #include "cluster/planning/topology_plan.hpp"
 
+#include "base/feature.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/apply/apply.hpp"
@@ -319,7 +320,9 @@ Result<TopologyPlan> plan_region_loss(const State& state, const std::string& reg
           " of its shards: a forced recovery keeps only what their other replicas have");
     Layout left = bucket(next, name).regions;
     const bool shrinks = std::erase_if(left, [lost](auto part) { return part.region == lost; }) > 0;
-    if (shrinks && stopped == 0 && !left.empty() && replica_count(left) % 2 == 0 &&
+    const bool grows = supports(state.feature_level, Feature::odd_shard_voters) &&
+                       with_another_replica(next, left).has_value();
+    if (shrinks && !grows && stopped == 0 && !left.empty() && replica_count(left) % 2 == 0 &&
         plan.warnings.size() < PlannedRegions::listed_max)
       plan.warnings.push_back(even_layout_warning(state, name, std::move(left)));
   }

@@ -225,6 +225,19 @@ bool has_lost_majority(const State& state, const ShardPlacement& shard) {
   return 2 * static_cast<std::size_t>(left) <= shard.voters.size();
 }
 
+std::optional<Layout> with_another_replica(const State& state, Layout layout) {
+  RegionReplicas* best = nullptr;
+  for (RegionReplicas& part : layout) {
+    const auto nodes = std::ranges::count_if(
+        ring_members(state.table.seats, part.region),
+        [&](const ring::Member& owner) { return !state.members.at(owner.id).lost; });
+    if (std::cmp_greater(nodes, part.n) && (best == nullptr || part.n < best->n)) best = &part;
+  }
+  if (best == nullptr) return std::nullopt;
+  ++best->n;
+  return layout;
+}
+
 std::set<unsigned> keyless_families(const State& state) {
   std::set<unsigned> keyless;
   if (state.layouts.empty()) return keyless;

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 
 namespace ouro::cluster {
@@ -25,6 +26,10 @@ std::size_t most_shard_replicas(const State& state);
 
 /// Whether half or more of the shard's reported voters are removed or declared lost.
 bool has_lost_majority(const State& state, const ShardPlacement& shard);
+
+/// `layout` with one more replica, in the region with the fewest that has a node for it. Nothing if
+/// no region has.
+[[nodiscard]] std::optional<Layout> with_another_replica(const State& state, Layout layout);
 
 /// Whether a topology change must wait for a shard that moves or a bucket that is being dropped.
 bool shards_are_moving(const State& state);

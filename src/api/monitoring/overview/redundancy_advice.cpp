@@ -29,6 +29,12 @@ Advice redundancy_advice(const cluster::Exposure& exposure) {
       return advice("region_few_nodes",
                     fmt::format("region {} has too few nodes for the replicas of {}: add a node",
                                 exposure.region, whose));
+    case cluster::Exposure::Kind::two_voters:
+      return {Severity::warning, "two_voters",
+              fmt::format("the shards of strong {} have two voters, and stop if either fails: give "
+                          "them three replicas on three nodes",
+                          whose),
+              exposure.fix};
     case cluster::Exposure::Kind::not_durable:
       break;
   }

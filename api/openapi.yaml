@@ -2177,7 +2177,7 @@ components:
         ended_changes:
           type: array
           description: The last 32 topology changes, oldest first. `began` is the epoch that the commit returned. From feature level 5.
-          items: { type: object, required: [began, ended, outcome], properties: { began: { $ref: "#/components/schemas/Count" }, ended: { $ref: "#/components/schemas/Count" }, outcome: { enum: [completed, rolled_back] } } }
+          items: { type: object, required: [began, ended, outcome], properties: { began: { $ref: "#/components/schemas/Count" }, ended: { $ref: "#/components/schemas/Count" }, outcome: { enum: [completed, rolled_back, partial], description: "partial: leaving nodes remain members, because their shards wait for an unreachable region." } } }
     Stage:
       type: object
       required: [action]

@@ -126,6 +126,8 @@ enum class Feature : std::uint8_t {
   change_outcomes,
   /// A strong bucket that a loss leaves with an even number of replicas gets another.
   odd_shard_voters,
+  /// A topology change can end before the shards that need an unreachable region have moved.
+  deferred_shard_moves,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -182,6 +184,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::atomic_takeover:
     case Feature::change_outcomes:
     case Feature::odd_shard_voters:
+    case Feature::deferred_shard_moves:
       return 5;
   }
   __builtin_unreachable();

@@ -3,6 +3,7 @@
 #include "cluster/planning/steward_plan.hpp"
 #include "cluster/planning/voters.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/state/layouts.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -39,6 +40,13 @@ bool voters_remain(const State& state, const raft::Configuration& configuration)
     return configuration.is_voter(entry.first) &&
            (entry.second.lost || std::ranges::binary_search(leaving, entry.first));
   });
+}
+
+// The removal of a node without arcs can end before its vote has moved, so it must not gain one.
+bool leaves_without_arcs(const State& state, NodeId node) {
+  const Action* action = staged_action(state, node);
+  if (action == nullptr) action = running_action(state, node);
+  return action != nullptr && action->kind == ActionKind::leave && seat(state, node)->weight == 0;
 }
 
 }  // namespace
@@ -97,6 +105,7 @@ Task<void> Steward::keep_members() {
     if (member.lost || std::ranges::binary_search(leaving, id) ||
         (*cluster::status(*state, id) == MemberStatus::staged && !votes(id)))
       continue;
+    if (!votes(id) && leaves_without_arcs(*state, id)) continue;
     VoterCandidate candidate;
     candidate.node = id;
     if (const Seat* const place = seat(*state, id)) candidate.zone = place->zone;
@@ -154,6 +163,14 @@ Task<void> Steward::carry_on_change() {
                            departures_.are_settled(*state, lists));
   if (!finish.empty() && may_finish) {
     CommandBody body = FinishArcs{state->change->id, std::move(finish)};
+    co_await propose(std::move(body));
+    co_return;
+  }
+  const auto is_gone = [this, now = parts_.loop.clock().now()](NodeId node) {
+    return health_of(node, now) == VoterHealth::gone;
+  };
+  if (may_finish && should_defer_shards(*state, unreachable_regions(*state, is_gone))) {
+    CommandBody body = DeferShardMoves{state->change->id};
     co_await propose(std::move(body));
     co_return;
   }

@@ -1,6 +1,7 @@
 // How cuts, losses and topology changes end.
 #include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/state_check.hpp"
+#include "cluster/state/state_codec.hpp"
 #include "tests/node/keyed_world.hpp"
 #include "tests/node/region_stage.hpp"
 
@@ -185,6 +186,38 @@ TEST_CASE("a strong bucket with two voters is reported until a third node joins"
   CHECK(advises(s, eu1, "two_voters"));
   run_change(s, s.join("eu", 1).front());
   CHECK_FALSE(advises(s, eu1, "two_voters"));
+}
+
+TEST_CASE("a shard whose majority is behind a cut does not block the next replacement",
+          "[regions][r-recovery]") {
+  RegionStage s(in_regions("eu:3,us:3"), "eu:3,us:3");
+  create_bank(s, "eu:1,us:2");
+  s.write_keys(eu1, "k", 4);
+  s.cut("us");
+  NodeId eu{};
+  for (const NodeId old : s.world.machines_in("eu")) eu = replace(s, {old});
+  CHECK(s.state()->ended_changes.back().outcome == cluster::ChangeOutcome::partial);
+  CHECK(s.state()->table.seats.at(eu1).weight == 0);
+  CHECK(cluster::decode_state(encode_state(*s.state())).has_value());
+  CHECK(bank_serves(s, s.first_in("us")));
+
+  SECTION("the link returns") { s.heal(); }
+  SECTION("the other region is lost, and the old nodes have the only copies") {
+    s.lose_power("us");
+    lose_region(s, eu, "us");
+    recover_bank(s, eu);
+  }
+  REQUIRE(shards_settle(s));
+  run_change(s, eu);
+  CHECK(s.state()->ended_changes.back().outcome == cluster::ChangeOutcome::completed);
+  for (const NodeId old : {eu1, NodeId{2}, NodeId{3}}) {
+    CHECK(s.state()->removed.contains(old));
+    if (s.world.running(old)) s.world.kill(old);
+  }
+  CHECK(bank_serves(s, eu));
+  CHECK(s.missing_keys("k", 4).empty());
+  required(s.world.carry_out(eu, cluster::TruncateBucket{"b"}, 20s));
+  CHECK(cluster::decode_state(encode_state(*s.state())).has_value());
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t audit_shown = 30;
 
 Json ended_changes_entry(const cluster::State& state) {
-  constexpr std::array outcomes{"completed", "rolled_back"};
+  constexpr std::array outcomes{"completed", "rolled_back", "partial"};
   Json list = Json::array();
   for (const cluster::EndedChange& change : state.ended_changes)
     list.push_back({{"began", change.began},

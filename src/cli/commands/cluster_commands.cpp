@@ -111,6 +111,13 @@ int report_result(ChangeResult result, std::uint64_t id) {
               "keep the old nodes running; ouro cluster status lists what is staged again");
     return failed;
   }
+  if (result == ChangeResult::partial) {
+    say_error(change +
+                  " has moved the arcs, but the leaving nodes still have shards that wait for an "
+                  "unreachable region",
+              "keep these nodes running; when the link is back, run ouro cluster plan and commit");
+    return failed;
+  }
   say_error("the outcome of " + change + " is no longer recorded", "check ouro cluster status");
   return indeterminate;
 }

@@ -394,6 +394,7 @@ Result<ChangeResult> change_result(std::string_view json, std::uint64_t id) try 
     if (change.at("began") > id || change.at("ended") < id) continue;
     if (change.at("outcome") == "completed") return ChangeResult::completed;
     if (change.at("outcome") == "rolled_back") return ChangeResult::rolled_back;
+    if (change.at("outcome") == "partial") return ChangeResult::partial;
   }
   // Below feature level 5, only the audit trail has the outcome.
   const std::string name = fmt::format("the change of epoch {}", id);

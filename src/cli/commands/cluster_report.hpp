@@ -40,7 +40,7 @@ Result<ChangeProgress> change_progress(std::string_view json);
 
 /// How the change with this id has ended, from the JSON of /v1/cluster. `pending`: it is running,
 /// or the node has not learned of it yet.
-enum class ChangeResult : std::uint8_t { pending, completed, rolled_back, unknown };
+enum class ChangeResult : std::uint8_t { pending, completed, rolled_back, partial, unknown };
 Result<ChangeResult> change_result(std::string_view json, std::uint64_t id);
 
 /// The arcs, bytes and time that remain, from the JSON of /v1/transfers, without a newline. Empty

@@ -116,6 +116,31 @@ void record_outcome(State& state, const Change& change, ChangeOutcome outcome) {
   ended.push_back({change.began, state.epoch, outcome});
 }
 
+// Removes the nodes that have lost their seats. One with a replica of a shard that has yet to move
+// stays: its vote may be needed, and its copy may be the only one on this side of a cut. Returns
+// whether all were removed.
+bool remove_unseated(State& state, const Table& past, const Origin& origin) {
+  std::set<NodeId> needed;
+  for (const ShardPlacement* shard : pending_shards(state))
+    needed.insert(shard->replicas.begin(), shard->replicas.end());
+  std::vector<NodeId> removed;
+  bool all = true;
+  for (const auto& [node, seat] : past.seats) {
+    if (state.table.seats.contains(node)) continue;
+    if (!needed.contains(node) || state.members.at(node).lost) {
+      removed.push_back(node);
+      continue;
+    }
+    state.table.seats[node] = Seat{seat.zone, 0, seat.region};
+    state.staged[node] = Action{ActionKind::leave, NodeId{}, Seat{}, origin};
+    state.staged_at = state.epoch;
+    all = false;
+  }
+  // Last, because this forgets the regions that have no seats.
+  for (const NodeId node : removed) remove_member(state, node);
+  return all;
+}
+
 // The target is in force. Who had a seat and has none now is removed; who was about to join and was
 // turned back waits again.
 void end_change(State& state) {
@@ -136,10 +161,10 @@ void end_change(State& state) {
     record_outcome(state, change, ChangeOutcome::rolled_back);
     return;
   }
-  for (const auto& [node, seat] : past.seats)
-    if (!state.table.seats.contains(node)) remove_member(state, node);
-  told(state, change.origin, began + " is complete");
-  record_outcome(state, change, ChangeOutcome::completed);
+  const bool complete = remove_unseated(state, past, change.origin);
+  told(state, change.origin,
+       began + (complete ? " is complete" : " has ended, but leaving nodes stay for their shards"));
+  record_outcome(state, change, complete ? ChangeOutcome::completed : ChangeOutcome::partial);
   restore_odd_voters(state, change.origin);
 }
 
@@ -250,6 +275,20 @@ Result<Applied> carry_out(State& state, const FinishArcs& finish, const Origin&)
   for (const ring::Arc arc : finish.arcs) advance(state, arc, ArcPhase::after);
   Applied applied = untold(state, std::to_string(finish.arcs.size()) + " arcs have moved");
   applied.change_ended = settle(state);
+  return applied;
+}
+
+Result<Applied> carry_out(State& state, const DeferShardMoves& defer, const Origin& origin) {
+  if (const Status checked = check_change(state, defer.change); !checked) return checked.error();
+  if (std::ranges::count(state.change->arcs, ArcPhase::after, &ArcMove::phase) <
+      std::ssize(state.change->arcs))
+    return stale("arcs are still moving");
+
+  begin(state);
+  Applied applied =
+      told(state, origin, "the remaining shards move when their regions are reachable");
+  end_change(state);
+  applied.change_ended = true;
   return applied;
 }
 

@@ -84,6 +84,7 @@ Result<Applied> carry_out(State& state, const StartArcs& start, const Origin& or
 Result<Applied> carry_out(State& state, const Covered& covered, const Origin& origin);
 Result<Applied> carry_out(State& state, const FinishArcs& finish, const Origin& origin);
 Result<Applied> carry_out(State& state, const Abort& abort, const Origin& origin);
+Result<Applied> carry_out(State& state, const DeferShardMoves& defer, const Origin& origin);
 Result<Applied> carry_out(State& state, const DoubleArcs& twice, const Origin& origin);
 
 Result<Applied> carry_out(State& state, const SealBoots& seal, const Origin& origin);

@@ -64,13 +64,7 @@ std::vector<ShardCrossing> shard_crossings(const State& before, const State& aft
 
 std::size_t shards_awaited_by_change(const State& state) {
   if (!state.change || state.change->bucket) return 0;
-  std::size_t count = 0;
-  for (const auto& [name, bucket] : state.strong)
-    for (const ShardPlacement& shard : bucket.shards) {
-      const bool done = bucket.phase == StrongPhase::dropping ? shard.sealed : shard.settled;
-      if (!done && !has_lost_majority(state, shard)) ++count;
-    }
-  return count;
+  return pending_shards(state).size();
 }
 
 ShardOutage shard_outage(const State& state, const std::set<NodeId>& down) {

@@ -110,6 +110,27 @@ std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
   return finish;
 }
 
+bool should_defer_shards(const State& state, const std::set<RegionId>& unreachable) {
+  if (!state.change || unreachable.empty() ||
+      !supports(state.feature_level, Feature::deferred_shard_moves))
+    return false;
+  const auto has_moved = [](const ArcMove& move) { return move.phase == ArcPhase::after; };
+  const auto is_here = [&](NodeId node) {
+    return !is_lost(state, node) && !unreachable.contains(region_of(state, node));
+  };
+  const auto lacks_majority = [&](const std::vector<NodeId>& voters) {
+    return 2 * std::ranges::count_if(voters, is_here) <= std::ssize(voters);
+  };
+  const auto is_blocked = [&](const ShardPlacement* shard) {
+    return lacks_majority(shard->voters) || lacks_majority(shard->wanted) ||
+           std::ranges::any_of(shard->wanted, [&](NodeId node) {
+             return !is_here(node) && !std::ranges::binary_search(shard->voters, node);
+           });
+  };
+  return std::ranges::all_of(state.change->arcs, has_moved) &&
+         std::ranges::all_of(pending_shards(state), is_blocked);
+}
+
 bool should_roll_back(const State& state) {
   if (!state.change || state.change->aborting) return false;
   const auto lost_joiner = [&](const auto& seat) {

@@ -31,4 +31,8 @@ std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
 /// back. Completing it would leave those arcs a replica short.
 bool should_roll_back(const State& state);
 
+/// Whether the running change waits only for shards that cannot move without the `unreachable`
+/// regions. A cut can last for days, and no other change could begin meanwhile.
+bool should_defer_shards(const State& state, const std::set<RegionId>& unreachable);
+
 }  // namespace ouro::cluster

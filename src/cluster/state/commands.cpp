@@ -53,7 +53,8 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"end_restore", Feature::bucket_replacement},
      {"replace_bucket", Feature::bucket_replacement},
      {"create_index", Feature::indexes},
-     {"drop_index", Feature::indexes}}};
+     {"drop_index", Feature::indexes},
+     {"defer_shard_moves", Feature::deferred_shard_moves}}};
 
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))

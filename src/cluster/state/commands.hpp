@@ -306,6 +306,12 @@ struct DropIndex {
   std::string name{};
 };
 
+/// Ends a change whose arcs have all moved, although shards have not. A leaving node that has a
+/// replica of such a shard stays a member of weight 0, and is staged to leave.
+struct DeferShardMoves {
+  Epoch change = 0;
+};
+
 using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
@@ -313,7 +319,7 @@ using CommandBody =
                  CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
                  CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots,
                  RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket, CreateIndex,
-                 DropIndex>;
+                 DropIndex, DeferShardMoves>;
 
 struct Command {
   CommandBody body;

@@ -250,6 +250,16 @@ std::set<unsigned> keyless_families(const State& state) {
   return keyless;
 }
 
+std::vector<const ShardPlacement*> pending_shards(const State& state) {
+  std::vector<const ShardPlacement*> pending;
+  for (const auto& [name, bucket] : state.strong)
+    for (const ShardPlacement& shard : bucket.shards) {
+      const bool done = bucket.phase == StrongPhase::dropping ? shard.sealed : shard.settled;
+      if (!done && !has_lost_majority(state, shard)) pending.push_back(&shard);
+    }
+  return pending;
+}
+
 bool shards_are_moving(const State& state) {
   const auto moves = [&](const ShardPlacement& shard) {
     return !shard.settled && !has_lost_majority(state, shard);

@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <vector>
 
 namespace ouro::cluster {
 
@@ -30,6 +31,9 @@ bool has_lost_majority(const State& state, const ShardPlacement& shard);
 /// `layout` with one more replica, in the region with the fewest that has a node for it. Nothing if
 /// no region has.
 [[nodiscard]] std::optional<Layout> with_another_replica(const State& state, Layout layout);
+
+/// The shards that have still to move or to be sealed, and can. They point into `state`.
+[[nodiscard]] std::vector<const ShardPlacement*> pending_shards(const State& state);
 
 /// Whether a topology change must wait for a shard that moves or a bucket that is being dropped.
 bool shards_are_moving(const State& state);

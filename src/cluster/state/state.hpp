@@ -159,6 +159,7 @@ struct Change {
 enum class ChangeOutcome : std::uint8_t {
   completed,
   rolled_back,
+  partial,  ///< The arcs have moved, but leaving nodes stay for their shards; see DeferShardMoves.
 };
 
 /// A topology change that has ended. Every id that it had lies between the two epochs.

@@ -36,7 +36,7 @@ void fields(auto& io, Change& v) {
      at_most(v.arcs, ring::arc_count_max), v.origin);
 }
 void fields(auto& io, EndedChange& v) {
-  io(v.began, v.ended, at_most(v.outcome, ChangeOutcome::rolled_back));
+  io(v.began, v.ended, at_most(v.outcome, ChangeOutcome::partial));
 }
 void fields(auto& io, Bucket& v) { io(v.properties, v.dropped); }
 void fields(auto& io, BucketChange& v) { io(bucket_name_field(v.name), v.properties); }

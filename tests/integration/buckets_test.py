@@ -1,9 +1,13 @@
 #!/usr/bin/env python3
 """A bucket gets other replicas, is truncated and listed, while clients use it."""
 import json
+import os
+import pty
+import subprocess
 import time
 
 import cluster
+from fault_proxy import FaultProxy
 from load import Load
 
 CHANGE_SECONDS = 120
@@ -141,6 +145,24 @@ class ThreeNodesTest(Case):
         # Those that n3 was to answer in the moment of its death.
         self.assertLess(len(load.refused), 20, load.refused)
         self.assertGreater(load.writes, 50)
+
+
+class Warnings(Case):
+    size = 1
+
+    def test_a_terminal_is_asked_if_the_warnings_cannot_be_fetched(self):
+        proxy = FaultProxy(self.first)
+        self.addCleanup(proxy.stop)
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        for fault, reply, code, ttl in ("internal", b"n\n", 1, 0), ("garble", b"n\n", 1, 0), ("garble", b"y\n", 0, 9):
+            proxy.script(fault + "*", only="PUT /v1/buckets/b?dry_run=warnings")
+            os.write(keyboard, reply)
+            done = subprocess.run([cluster.OURO, "bucket", "set", "b", "ttl=9", "--node", proxy.url],
+                                  stdin=terminal, capture_output=True, timeout=60)
+            self.assertEqual((done.returncode, self.properties(bucket="b")["ttl"]), (code, ttl), done.stderr)
+            self.assertIn(b"cannot check what this command puts at risk", done.stderr)
 
 
 if __name__ == "__main__":

@@ -243,7 +243,9 @@ int run(const ClusterCommand& command, client::Client& client) {
   if (command.what == What::double_arcs) return double_arcs(command, client);
   if (command.what == What::commit)
     if (const std::optional<int> code = refused_to_commit(command, client)) return *code;
-  if (command.what == What::abort) show_risks(command.reach, request_of(command));
+  if (command.what == What::abort)
+    if (const auto code = confirm_risks(command.reach, request_of(command), command.yes))
+      return *code;
   // The shards of strong buckets can still need their recovery after the region is gone.
   const bool resumes = command.recover && command.accept_data_loss && was_removed(command, client);
   if (command.what == What::lost && !resumes)
@@ -403,6 +405,7 @@ void add_cluster(CLI::App& app, Chosen& chosen) {
       operations.add(What::abort, "abort", "Abort the running topology change and roll it back",
                      "  ouro cluster abort");
   abort.add_option("--change", arguments.change, "Abort only if the running change has this ID");
+  abort.add_flag("--yes", arguments.yes, "Do not prompt for confirmation");
   CLI::App& twice = operations.add(
       What::double_arcs, "double", "Double the number of arcs (partitions); moves no data",
       "  ouro cluster double --dry-run\n  ouro cluster double --to 512 --yes");

@@ -7,11 +7,11 @@
 
 namespace ouro::cli {
 
-/// Prints the node's warnings for `request` on standard error, and returns whether there were any.
-/// A node of an earlier release has none.
+/// Prints the node's warnings for `request` on standard error, and returns whether there were any
+/// or they could not be fetched. A node of an earlier release has none.
 bool show_risks(const Reach& reach, Request request);
 
-/// The same, and then asks for confirmation if there were any, unless `yes` is set or standard
+/// The same, and then asks for confirmation in these cases, unless `yes` is set or standard
 /// input is no terminal. Returns an exit code if the command must end.
 std::optional<int> confirm_risks(const Reach& reach, const Request& request, bool yes);
 

@@ -1010,6 +1010,7 @@ paths:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
         - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
         - { name: leased, in: query, schema: { enum: [0, 1] }, description: "1: include the leased keys of a strong bucket, without expiry times." }
+        - { name: pending, in: query, schema: { enum: [0, 1] }, description: "1: only the keys with a value that a read quorum can miss, as while hints are pending. Not for strong buckets." }
         - { name: scope, in: query, schema: { enum: [each, local], default: each }, description: "each: an arc needs a read quorum in every region of the bucket. local: in one of them, and the page names the others. Ignored for a strong bucket." }
         - { name: since, in: query, schema: { type: integer }, description: "An epoch from GET /v1/backup. Fail with 409 restore_conflict if a restore has locked any keys after it." }
       responses:

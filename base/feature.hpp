@@ -128,6 +128,8 @@ enum class Feature : std::uint8_t {
   odd_shard_voters,
   /// A topology change can end before the shards that need an unreachable region have moved.
   deferred_shard_moves,
+  /// A range read of a backup can list the keys whose writes a quorum read may miss.
+  pending_records,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -185,6 +187,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::change_outcomes:
     case Feature::odd_shard_voters:
     case Feature::deferred_shard_moves:
+    case Feature::pending_records:
       return 5;
   }
   __builtin_unreachable();

@@ -113,7 +113,7 @@ constexpr std::array table{
           operator_body_max},
     Route{del, "/v1/backup/indexes/{bucket}/{name}", backup_users, delete_index},
     Route{get, "/v1/backup/records/{bucket}", backup_users.as_data_access(), get_backup_records,
-          "generation first last limit cursor leased scope since"},
+          "generation first last limit cursor leased pending scope since"},
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
           "generation repeated append remove restore lock", restore_body_max},
     Route{post, "/v1/backup/scan", backup_users.as_data_access().only_reading(), post_backup_scan,

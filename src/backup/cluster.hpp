@@ -92,6 +92,8 @@ struct PageRequest {
   std::vector<BucketGeneration> buckets{};
   /// Fail with `exists` if a restore has taken locks after this epoch. Needs feature level 4.
   std::optional<std::uint64_t> since{};
+  /// Only the keys of an ordinary bucket whose writes a read can miss. Needs feature level 5.
+  bool pending = false;
 };
 
 struct RecordBatch {

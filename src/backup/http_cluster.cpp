@@ -142,6 +142,7 @@ class HttpCluster final : public Cluster {
                           request.range.last, request.limit);
     if (!request.cursor.empty()) target += "&cursor=" + percent_encode(request.cursor, false);
     if (request.leased) target += "&leased=1";
+    if (request.pending) target += "&pending=1";
     if (request.local) target += "&scope=local";
     if (request.since) target += fmt::format("&since={}", *request.since);
     Result<std::string> response =

@@ -207,6 +207,7 @@ struct MemoryCluster final : Cluster {
     return page;
   }
   Result<RecordPage> read(const PageRequest& request) override {
+    if (request.pending) return RecordPage();  // there is one replica
     if (!request.buckets.empty()) return environment.step("scan", [&] { return scan(request); });
     return environment.step("read " + request.bucket, [&]() -> Result<RecordPage> {
       const Bucket& live = buckets[request.bucket];

@@ -198,6 +198,29 @@ class OnlineBackupTest(BackupTest):
         self.assertEqual(cluster.run_ouro("hints", "resume", *flags).returncode, 0)
         cluster.wait_until(lambda: len(cluster.run_ouro("export", "b", *flags).stdout.splitlines()) == 60, 60, "export")
 
+    def test_a_restore_by_prefix_deletes_nothing_while_its_keys_have_pending_writes(self):
+        demo, destination = self.demo(3), self.root / "backups"
+        node, flags = demo.nodes[0], ["--node", f"127.0.0.1:{demo.nodes[0].port}"]
+        self.assertEqual(node.ask("PUT", "/v1/buckets/b", '{"n":1}').status, 201)
+        keys = [f"key{i}" for i in range(20)]
+        for key in (*keys, "other"):
+            self.assertLess(node.put(key, "old", bucket="b").status, 300)
+        self.backup("create", destination, *flags)
+        self.assertEqual(cluster.run_ouro("hints", "pause", *flags).returncode, 0)
+        demo.kill("n3")
+        added = [f"key-new{i}" for i in range(40)]
+        for key in added:
+            cluster.wait_until(lambda key=key: node.put(key, "new", bucket="b").status < 300, 60, "a write")
+        demo.start_node("n3")
+        cluster.wait_until(lambda: not node.ask("GET", "/v1/backup").json()["unreachable"], 60, "n3 is back")
+
+        restore = ["restore", destination, *flags, "--yes", "--prefix"]
+        self.assertIn("nothing was changed", self.failure(4, *restore, "key"))
+        self.assertEqual(self.backup(*restore, "other")["keys"], 1)
+        self.assertEqual(cluster.run_ouro("hints", "resume", *flags).returncode, 0)
+        cluster.wait_until(lambda: all(node.get(key, "b").body == b"new" for key in added), 60, "no key is missing")
+        self.assertEqual(self.backup(*restore, "key")["keys"], len(keys))
+
     def test_a_restore_by_prefix_replaces_only_those_keys(self):
         (node, flags), destination = self.single_node("n1"), self.root / "backups"
         buckets = {"plain": '{"require_context":true}', "strong": '{"conflict":"strong","shards":2}'}

@@ -67,7 +67,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     }
     const bool is_token = name == "first" || name == "last";
     const bool is_flag = name == "repeated" || name == "append" || name == "remove" ||
-                         name == "empty" || name == "leased";
+                         name == "empty" || name == "leased" || name == "pending";
     const auto parsed = parse_integer<std::uint64_t>(text, is_token ? 16 : 10);
     if (!parsed || (is_flag && *parsed > 1)) {
       const char* const wanted = is_flag ? " must be 0 or 1" : " must be a number";
@@ -80,6 +80,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     if (name == "remove") query.remove = number == 1;
     if (name == "empty") query.empty = number == 1;
     if (name == "leased") query.leased = number == 1;
+    if (name == "pending") range.pending = number == 1;
     if (name == "since") query.since = number;
     if (name == "generation") range.generation = number;
     if (name == "limit") range.limit = number;
@@ -309,6 +310,8 @@ Task<HttpResponse> get_backup_records(Call call) {
   if (!query) co_return problem_response(query.error(), call.asked);
   std::optional<Problem> outdated = problem_with_transfer(with, query->range);
   if (outdated) co_return problem_response(*outdated, call.asked);
+  if (query->range.pending && is_strong_bucket(with, call.name.bucket))
+    co_return problem_response(bad_parameter("a strong bucket has no pending writes"), call.asked);
   Task<Checked<RecordPage>> reading = is_strong_bucket(with, call.name.bucket)
                                           ? read_strong(with, query->range, query->leased)
                                           : read_ordinary(with, query->range);

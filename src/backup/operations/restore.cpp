@@ -233,11 +233,7 @@ class RestoreRun {
 
   /// Nothing is deleted unless the user agrees and every chunk that replaces it is intact.
   Status check_replacement(const std::vector<std::string>& occupied) {
-    for (const RegionInfo& region : info_.regions)
-      if (region.nodes > 0 && region.nodes_down == region.nodes)
-        environment_.notify("warning: region " + region.name +
-                            " is unreachable, and may still be serving clients: its writes to the "
-                            "restored buckets are discarded too, until the link returns");
+    warn_of_unreachable_regions(environment_, info_);
     if (occupied.empty()) return {};
     if (!options_.prefix.empty() && !supports(info_.feature_level, Feature::prefix_restore))
       return Error{ErrorCode::unsupported,
@@ -305,8 +301,9 @@ class RestoreRun {
   Status prepare_buckets() {
     const Result<RestorePlan> planned = plan_and_lock();
     if (!planned) return planned.error();
+    Status status = check_removals(cluster_, repository_, info_, options_, *planned);
     // From here on, prune keeps the backup, and a repeated restore knows which one it was.
-    Status status = save_journal();
+    if (status) status = save_journal();
     if (!status) return status;
     for (std::size_t i = 0; i < planned->states.size(); ++i) {
       const BucketState& state = planned->states[i];

@@ -3,6 +3,7 @@
 #include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/parallel.hpp"
+#include "backup/operations/restore_target.hpp"
 #include "base/feature.hpp"
 #include "base/quorum_counts.hpp"
 #include "runtime/backup_records.hpp"
@@ -146,6 +147,26 @@ Status check_setups(Cluster& cluster, Environment& environment,
     rest = rest.subspan(part.size());
   } while (!rest.empty());
   return {};
+}
+
+Status check_removals(Cluster& cluster, Repository& repository, const ClusterInfo& info,
+                      const RestoreOptions& options, const RestorePlan& plan) {
+  if (options.prefix.empty() || !supports(info.feature_level, Feature::pending_records)) return {};
+  for (const BucketState& state : plan.states) {
+    if (!std::ranges::binary_search(plan.occupied, state.info.name)) continue;
+    RestoreTarget keys(cluster, repository, state.info, stored_prefix(state.info, options), true);
+    if (const Status removable = keys.check_removable(); !removable)
+      return cannot_restore(state.info.name, removable.error());
+  }
+  return {};
+}
+
+void warn_of_unreachable_regions(Environment& environment, const ClusterInfo& info) {
+  for (const RegionInfo& region : info.regions)
+    if (region.nodes > 0 && region.nodes_down == region.nodes)
+      environment.notify("warning: region " + region.name +
+                         " is unreachable, and may still be serving clients: its writes to the "
+                         "restored buckets are discarded too, until the link returns");
 }
 
 Status check_merge(const BucketInfo& source, const BucketState& target,

@@ -41,6 +41,13 @@ Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& enviro
 Status check_setups(Cluster& cluster, Environment& environment,
                     const std::vector<BucketSetup>& buckets);
 
+/// RestoreTarget::check_removable() for each bucket in which a restore by prefix deletes keys. A
+/// value that the deletion misses would reappear among the restored keys.
+Status check_removals(Cluster& cluster, Repository& repository, const ClusterInfo& info,
+                      const RestoreOptions& options, const RestorePlan& plan);
+
+void warn_of_unreachable_regions(Environment& environment, const ClusterInfo& info);
+
 // The rest is pure code. `bucket` has the properties with which its keys will be written.
 
 /// check_same_type(), and error unsupported if the target may have keys that cannot be seen.

@@ -4,6 +4,7 @@
 #include "backup/operations/restore_plan.hpp"
 #include "runtime/record_parts.hpp"
 
+#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -59,10 +60,12 @@ Result<std::uint64_t> write_with_retries(Cluster& cluster, Environment& environm
   });
 }
 
-Status RestoreTarget::scan(const std::function<Result<bool>(std::string_view)>& visit) {
+Status RestoreTarget::scan(const std::function<Result<bool>(std::string_view)>& visit,
+                           bool pending) {
   Environment& environment = repository_.environment();
   PageRequest request{bucket_.name, bucket_.generation};
   request.leased = sees_leased_ && bucket_.strong;
+  request.pending = pending;
   do {
     if (environment.interrupted()) return interruption();
     Result<RecordPage> page = with_retries(environment, [&] { return cluster_.read(request); });
@@ -78,14 +81,29 @@ Status RestoreTarget::scan(const std::function<Result<bool>(std::string_view)>& 
   return {};
 }
 
-Result<bool> RestoreTarget::has_keys() {
+Result<bool> RestoreTarget::has_keys(bool pending) {
   bool found = false;
-  const Status scanned = scan([&found](std::string_view) -> Result<bool> {
+  const auto note = [&found](std::string_view) -> Result<bool> {
     found = true;
     return false;
-  });
-  if (!scanned) return scanned.error();
+  };
+  if (const Status scanned = scan(note, pending); !scanned) return scanned.error();
   return found;
+}
+
+Status RestoreTarget::check_removable() {
+  if (bucket_.strong) return {};
+  // The last writes before the lock may still be on their way to the replicas.
+  constexpr int attempts = 3;
+  for (int attempt = 0; attempt < attempts; ++attempt) {
+    if (attempt > 0) repository_.environment().wait(std::chrono::seconds(1));
+    const Result<bool> pending = has_keys(true);
+    if (!pending) return pending.error();
+    if (!*pending) return {};
+  }
+  return Error{ErrorCode::stale_epoch,
+               "earlier writes of keys with that prefix have not reached their replicas; nothing "
+               "was changed. Wait until ouro hints list shows no hints, and repeat the command"};
 }
 
 Status RestoreTarget::remove_keys(std::uint64_t lock) {

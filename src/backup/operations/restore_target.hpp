@@ -37,12 +37,16 @@ class RestoreTarget {
         prefix_(prefix),
         sees_leased_(sees_leased) {}
 
-  Result<bool> has_keys();
+  /// `pending`: as PageRequest::pending.
+  Result<bool> has_keys(bool pending = false);
+  /// Error stale_epoch if remove_keys() could miss a value. Needs feature level 5.
+  Status check_removable();
   /// `lock`: as RecordBatch::lock.
   Status remove_keys(std::uint64_t lock);
 
   /// Visits the records of each page that has any, until `visit` returns false or an error.
-  Status scan(const std::function<Result<bool>(std::string_view)>& visit);
+  /// `pending`: as PageRequest::pending.
+  Status scan(const std::function<Result<bool>(std::string_view)>& visit, bool pending = false);
 
  private:
   Cluster& cluster_;

@@ -108,6 +108,7 @@ class WindowRead {
 
   Task<std::optional<Failure>> run(RangeWalk& walk, RangeWalk::Output& output) {
     window_ = walk.next_window(selection_);
+    window_.only_pending = request_.pending;
     // A write moves in this order: a leaving node passes its hints on, and a hint reaches a
     // replica. The replica that returns the values goes last, so that it is the most recent.
     static constexpr std::array rounds{Round::leaving, Round::hints, Round::versions,

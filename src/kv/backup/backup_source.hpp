@@ -29,6 +29,8 @@ struct RangeRead {
   /// If not empty, these buckets are read in one pass instead of `bucket`. Their names ascend. The
   /// page has RecordPage::buckets, which also reports those that were dropped or truncated.
   std::vector<BucketGeneration> buckets{};
+  /// Return only the keys with a value that a read quorum can miss, as while hints are pending.
+  bool pending = false;
 };
 
 struct BucketNames {

@@ -93,12 +93,51 @@ Status append_key(const MergedKey& key, const BucketSelection& selection,
   return {};
 }
 
+std::size_t regional_votes(const cluster::View& view, const cluster::BucketProperties& bucket,
+                           std::span<const NodeId> list, cluster::Access access) {
+  return cluster::resolve_quorums(view, cluster::ArcPlacement::of(list, bucket), {access})
+      .largest()
+      .votes;
+}
+
+bool page_has_value(const ArcPage& page, const std::string& data_key, const Dot& dot) {
+  const auto key = std::ranges::lower_bound(page.keys, data_key, {}, &PageKey::data_key);
+  return key != page.keys.end() && key->data_key == data_key &&
+         std::ranges::count(key->live, dot, &PageValue::dot) > 0;
+}
+
+/// Whether so many replicas lack a value of the key that a read in each region can miss it.
+bool has_pending_value(const MergedKey& key, ring::Arc arc, const std::vector<ArcPage>& replicas,
+                       const BucketSelection& selection) {
+  const cluster::View& view = selection.view();
+  const cluster::BucketProperties& bucket = *selection.find(key.data_key)->properties;
+  const auto nodes = view.replicas(arc, bucket.family()).reads;
+  std::size_t votes = 0;
+  for (const std::span<const NodeId> list : view.by_region(nodes))
+    votes += regional_votes(view, bucket, list, cluster::Access::read);
+  return std::ranges::any_of(key.live, [&](const PageValue& value) {
+    const auto lacks = [&](const ArcPage& page) {
+      return !page_has_value(page, key.data_key, value.dot);
+    };
+    return std::cmp_greater_equal(std::ranges::count_if(replicas, lacks), votes);
+  });
+}
+
 /// Merges the pages of each family, and returns the keys of all in order.
 std::vector<MergedKey> merge_families(RangeWindow& window, ring::Arc arc,
                                       const BucketSelection& selection) {
   std::vector<MergedKey> keys;
   for (const unsigned family : selection.families()) {
-    MergedArc merged = merge_pages(std::move(window.pages[{arc, family, window.arc_count}]), false);
+    const ArcId group{arc, family, window.arc_count};
+    std::vector<ArcPage>& pages = window.pages[group];
+    std::vector<ArcPage> replicas;
+    if (window.only_pending)
+      replicas.assign(pages.end() - static_cast<std::ptrdiff_t>(window.replica_pages[group]),
+                      pages.end());
+    MergedArc merged = merge_pages(std::move(pages), false);
+    for (MergedKey& key : merged.keys)
+      if (window.only_pending && !has_pending_value(key, arc, replicas, selection))
+        key.live.clear();
     const auto added = keys.insert(keys.end(), std::make_move_iterator(merged.keys.begin()),
                                    std::make_move_iterator(merged.keys.end()));
     std::ranges::inplace_merge(keys, added, {}, &MergedKey::data_key);
@@ -115,9 +154,7 @@ ScanQuorums backup_quorums(const cluster::View& view, const cluster::BucketPrope
   ScanQuorums quorums;
   for (const std::span<const NodeId> list : regions) {
     const auto votes = [&](cluster::Access access) {
-      return cluster::resolve_quorums(view, cluster::ArcPlacement::of(list, bucket), {access})
-          .largest()
-          .votes;
+      return regional_votes(view, bucket, list, access);
     };
     const std::size_t majority = cluster::majority_of(list.size());
     const std::size_t overlap = std::min(list.size() - votes(cluster::Access::write) + 1, majority);
@@ -158,8 +195,10 @@ bool RangeWindow::add(const std::vector<ArcId>& asked, Page page, bool from_repl
       else
         skipped.insert(std::move(key.data_key));
     }
-    for (auto& [family, part] : families)
+    for (auto& [family, part] : families) {
       pages[{arc, family, arc_count}].push_back(std::move(part));
+      if (from_replica) ++replica_pages[{arc, family, arc_count}];
+    }
   }
   return true;
 }

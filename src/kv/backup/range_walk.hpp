@@ -30,6 +30,8 @@ struct RangeWindow {
   std::string end;  ///< Every response is complete before this data key. Empty: no bound.
   std::map<ArcId, std::vector<ArcPage>> pages{};  ///< Each family has its own clocks.
   std::set<std::string> skipped{};                ///< Returned data keys of other buckets.
+  std::map<ArcId, std::size_t> replica_pages{};  ///< How many of the last `pages` are not of hints.
+  bool only_pending = false;                     ///< See RangeRead::pending.
 
   /// Whether some of the arc lies before `end`.
   bool reaches(ring::Arc arc) const;

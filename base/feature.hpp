@@ -130,6 +130,8 @@ enum class Feature : std::uint8_t {
   deferred_shard_moves,
   /// A range read of a backup can list the keys whose writes a quorum read may miss.
   pending_records,
+  /// The session key of a batch gives each of its writes a session key.
+  batch_sessions,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -188,6 +190,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::odd_shard_voters:
     case Feature::deferred_shard_moves:
     case Feature::pending_records:
+    case Feature::batch_sessions:
       return 5;
   }
   __builtin_unreachable();

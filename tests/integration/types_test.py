@@ -4,6 +4,7 @@ import base64
 import gzip
 import hashlib
 import json
+import time
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
@@ -239,6 +240,22 @@ class Types(Users, ClusterTest):
             wait_until(lambda: self.ask("GET", bucket, query).status == 404, 10, "the key expires")
         self.assertEqual(self.members(), ["stays"])
         self.assertEqual(self.add(1), 1)
+
+    def test_a_batch_with_a_session_key_counts_once_after_its_records_are_evicted(self):
+        def session_key(number):
+            return {"Idempotency-Key": f"o1.{number:016x}.{time.time_ns() // 1000}"}
+
+        def add(amount, times, headers):
+            results = self.batch(*[operation("add", "counter", self.key, by=amount)] * times, headers=headers)
+            return {each["status"] for each in results}
+
+        first = session_key(1)
+        retry = {**first, "Ouro-Retry": "1"}
+        self.assertEqual((add(1000, 2, first), add(1000, 2, retry)), ({200}, {200}))
+        for number in range(2, 12):
+            self.assertEqual(add(1, 30, session_key(number)), {200})
+        self.assertLessEqual(add(1000, 2, retry), {200, 409})
+        self.assertEqual(self.batch(operation("get", "counter", self.key))[0]["value"], "2300")
 
     def test_a_batch_applies_every_operation_in_order_and_once(self):
         key = self.key

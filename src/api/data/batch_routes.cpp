@@ -22,6 +22,8 @@
 #include <vector>
 #include "api/http/digest.hpp"
 #include "base/base64.hpp"
+#include "base/feature.hpp"
+#include "kv/model/sessions.hpp"
 
 namespace ouro::api {
 namespace {
@@ -238,14 +240,20 @@ HttpResponse refuse(const Call& batch, const std::vector<BatchItem>& items,
 }
 
 /// Gives each write that has no idempotency key one made of the batch's and its index.
-Task<void> share_idempotency_key(std::string key, std::vector<BatchItem>& items) {
+Task<void> share_idempotency_key(const Services& services, std::string key,
+                                 std::vector<BatchItem>& items) {
   constexpr std::string_view field = "Idempotency-Key";
+  // A retry may reach another node, which must derive the same keys.
+  kv::SessionTag session;
+  if (services.metadata.view()->supports(Feature::batch_sessions))
+    session = kv::parse_session_key(key);
   SharedBytes bytes(std::move(key));
   const std::string digest = co_await sha256(std::move(bytes));
   const std::string stem = encode_base64(digest, Base64::url) + ".";
   for (std::size_t i = 0; i < items.size(); ++i)
     if (items[i].method != HttpMethod::get && !has_idempotency_key(items[i]))
-      items[i].fields.emplace_back(field, stem + std::to_string(i));
+      items[i].fields.emplace_back(
+          field, session ? kv::operation_session_key(session, i) : stem + std::to_string(i));
 }
 
 }  // namespace
@@ -264,7 +272,8 @@ Task<HttpResponse> run_batch(Call call) {
   if (const auto problem = problem_with_keyed_writes(call.services, *items, all_keyed))
     co_return problem_response(*problem, call.asked);
   authorize_operations(call, *items);
-  if (all_keyed) co_await share_idempotency_key(std::string(fields->idempotency_key), *items);
+  if (all_keyed)
+    co_await share_idempotency_key(call.services, std::string(fields->idempotency_key), *items);
   if (!fields->retry.empty())
     for (BatchItem& item : *items)
       if (has_idempotency_key(item)) item.fields.emplace_back("Ouro-Retry", "1");

@@ -1,5 +1,6 @@
 #include "kv/model/sessions.hpp"
 
+#include "base/hash.hpp"
 #include "base/text.hpp"
 
 #include <charconv>
@@ -20,6 +21,15 @@ SessionTag parse_session_key(std::string_view key) {
     return {};
   std::from_chars(session.data(), session.data() + session.size(), tag.session, 16);
   return tag;
+}
+
+std::string operation_session_key(const SessionTag& batch, std::size_t index) {
+  // The top bit makes it 16 digits long.
+  const std::uint64_t session = hash64(std::to_string(index), batch.session) | std::uint64_t{1}
+                                                                                   << 63;
+  std::string digits(16, '0');
+  std::to_chars(digits.data(), digits.data() + digits.size(), session, 16);
+  return "o1." + digits + "." + std::to_string(batch.birth + index);
 }
 
 BirthFloor birth_floor(const std::vector<Sibling>& live, std::uint64_t session) {

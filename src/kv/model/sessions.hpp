@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <iterator>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <tuple>
 #include <vector>
@@ -38,6 +39,11 @@ constexpr std::uint64_t birth_lead_max = 1'000'000;
 /// Empty unless `key` is "o1.", 16 lower-case hex digits, "." and a number of 1 to 16 digits
 /// without a leading zero.
 SessionTag parse_session_key(std::string_view key);
+
+/// The session key of operation `index` of a batch. Each position has a session of its own, because
+/// a session has one request at a time. Births rise with the position, so that the eviction of an
+/// earlier operation's record does not reject a later one.
+std::string operation_session_key(const SessionTag& batch, std::size_t index);
 
 /// The times by which records are evicted, in microseconds since 1970.
 struct Retention {

@@ -14,7 +14,7 @@ sim_cluster = declare_dependency(
 sim_clients = declare_dependency(
   link_with: static_library('sim_clients', 'hot_key_clients.cpp', 'key_history.cpp', 'outage.cpp', 'quorum_probes.cpp',
     'index_audit.cpp', 'query_clients.cpp', 'query_oracle.cpp',
-    'region_audit.cpp', 'region_operator.cpp', 'region_stage.cpp',
+    'region_audit.cpp', 'region_disasters.cpp', 'region_operator.cpp', 'region_stage.cpp',
     'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
     dependencies: [sim_cluster, catch2, json],
     override_options: ['optimization=0'] + no_unity.get('sim_clients', [])),

@@ -1,11 +1,13 @@
 // Random runs of two or three regions. Besides the faults of other runs, links are cut for long or
 // in one direction, bandwidth is limited, dot logs are truncated, disks stall and whole regions
 // lose power. Meanwhile layouts change, regions are added and removed, and nodes are replaced. Some
-// runs end with the loss of a region.
+// runs end with the replacement of a region's nodes during a cut, or with the loss of a region,
+// whose nodes may still be running.
 #include "cluster/state/state_check.hpp"
 #include "tests/consistency/campaign.hpp"
 #include "tests/node/backup_workload.hpp"
 #include "tests/node/region_audit.hpp"
+#include "tests/node/region_disasters.hpp"
 #include "tests/node/region_operator.hpp"
 #include "tests/node/region_stage.hpp"
 #include "tests/node/sequential_clients.hpp"
@@ -253,6 +255,7 @@ class Simulation {
     start_faults({work.bucket}, true);
     transport.complete(campaign.run(fault_time));
     end_faults();
+    if (is_clean() && random_.one_in(3)) disasters_.replace_region_during_cut();
     transport.complete(campaign.verify());
     add(campaign.violations());
     found_.checks += CheckCounts{campaign.checks()};
@@ -260,6 +263,8 @@ class Simulation {
       found_.operations += steps.attempted;
       found_.acknowledged += steps.acknowledged;
     }
+    if (const auto region = region_to_lose(); region && is_clean() && random_.one_in(2))
+      disasters_.lose_shard_replicas(*region, work.bucket);
   }
 
   void converge() {
@@ -298,6 +303,7 @@ class Simulation {
     cluster_.expect_retained_logs(true);
     found_.operations = workload.operations();
     found_.acknowledged = workload.acknowledged();
+    if (is_clean() && random_.one_in(8)) disasters_.replace_region_during_cut();
     converge();
     if (is_clean()) add(workload.verify());
     if (is_clean()) sequential.verify();
@@ -338,6 +344,8 @@ class Simulation {
     operate(8);
     note("loss of " + *region);
     const auto view = cluster_.node(cluster_.serving().front()).metadata().view();
+    if (random_.one_in(2)) disasters_.split(*region);
+    if (!is_clean()) return;
     for (const NodeId machine : cluster_.machines_in(*region)) victims_.power_loss(machine, {});
     ledger.lose_region(*region, view);
     operate(4);
@@ -375,6 +383,7 @@ class Simulation {
   SharedVictims victims_{cluster_};
   CheckLog log_{cluster_.clock()};
   RegionOperator operator_{cluster_, random_.next(), log_};
+  RegionDisasters disasters_{stage_, random_, log_};
   std::optional<sim::Nemesis> nemesis_;
   std::string kept_region_;
   Findings found_;
@@ -407,8 +416,9 @@ TEST_CASE("regions keep the guarantees of each scope through faults and changes"
   CHECK(all.checks
             .missing({survives_loss, region_lost_power, arc_streamed, taken_over, replaced_in_cut})
             .empty());
-  for (const auto& names : {SequentialClients::checks(), TypedClients::checks(),
-                            RegionAudit::checks(), RegionOperator::checks()}) {
+  for (const auto& names :
+       {SequentialClients::checks(), TypedClients::checks(), RegionAudit::checks(),
+        RegionOperator::checks(), RegionDisasters::checks()}) {
     const std::string missing = all.checks.missing(names);
     CAPTURE(missing);
     CHECK(missing.empty());

@@ -75,6 +75,8 @@ FOLDERS = {
         "hints": KV_CORE,
         "coordinator": KV_CORE + ("hints",),
         "repair": KV_CORE + ("transfer", "hints"),
+        "maintenance": KV_CORE + ("hints", "repair"),
+        "rebuild": KV_CORE + ("transfer", "hints", "repair", "maintenance"),
         "scan": KV_CORE + ("hints",),
         "feed": KV_CORE + ("scan",),
         "backup": KV_CORE + ("hints", "scan"),

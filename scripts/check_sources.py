@@ -68,7 +68,7 @@ def text_problems(text: str, is_header: bool, lines_max: int):
     if len(lines) - 1 > lines_max:
         yield 1, f"{len(lines) - 1} lines, the limit is {lines_max}: does it have one job?"
     if is_header and not text.startswith("// "):
-        yield 1, "the first line of a header says which question it answers"
+        yield 1, "the first line of a header states its purpose"
     if is_header and "#pragma once" not in lines:
         yield 1, "#pragma once is missing"
     if text and not text.endswith("\n"):

@@ -11,7 +11,7 @@
 #include "cluster/steward.hpp"
 #include "cluster/takeover.hpp"
 #include "kv/hints/hint_reader.hpp"
-#include "kv/repair/index_builder.hpp"
+#include "kv/maintenance/index_builder.hpp"
 #include "kv/replica/view_fence.hpp"
 #include "kv/storage/arc_sizes.hpp"
 #include "kv/transfer/mover.hpp"

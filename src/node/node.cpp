@@ -6,8 +6,8 @@
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
 #include "kv/flow/value_throttle.hpp"
+#include "kv/rebuild/refill.hpp"
 #include "kv/repair/node_repair.hpp"
-#include "kv/repair/refill.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
 #include "node/bootstrap/bootstrapper.hpp"
@@ -310,7 +310,8 @@ class Node::Impl {
     std::vector<kv::NodeRepair::Part> parts_of_repair;
     for (const auto& shard : shards_)
       parts_of_repair.push_back({&shard->loop, &shard->repair, &shard->scrub});
-    repair_ = std::make_unique<kv::NodeRepair>(std::move(parts_of_repair), *shards_[0]->sweep);
+    repair_ = std::make_unique<kv::NodeRepair>(std::move(parts_of_repair),
+                                               [this] { return shards_[0]->sweep->removed(); });
     api::Traffic traffic{config_.spans};
     for (const auto& shard : shards_) traffic.answers.push_back(&shard->http_counts);
     observatory_ =
@@ -357,7 +358,7 @@ class Node::Impl {
     all.access = &access_->control();
     all.clock_offsets = [this] { return time_->peer_offsets(); };
     all.region_lags = [this] { return repair_->region_lags(); };
-    all.region_backlog = [this] { return shards_.front()->roll_call->backlog(); };
+    all.region_backlog = [this] { return shards_.front()->sync_barrier->backlog(); };
     all.https = config_.https;
     all.shards = [this] { return strong_->report(); };
     all.faults = [this] { return readiness_.faults(); };

@@ -4,7 +4,7 @@
 #include "cluster/state/identity.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
-#include "kv/repair/refill.hpp"
+#include "kv/rebuild/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/recovery.hpp"
 #include "node/storage.hpp"

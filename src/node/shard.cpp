@@ -118,9 +118,9 @@ void Shard::connect(const std::vector<std::unique_ptr<Shard>>& shards, kv::Repai
     shard->hint_taker = std::make_unique<kv::HintTaker>(
         kv::HintTaker::Parts{self, parts.metadata, shard->loop, *shard->homes, shard->governor,
                              shard->nursery, parts.hint_arrivals});
-    shard->hint_courier = std::make_unique<kv::HintCourier>(
-        kv::HintCourier::Parts{shard->hint_shelf, parts.hint_reader, *shard->hint_taker,
-                               shard->loop, parts.metadata, shard->governor, self});
+    shard->hint_sender = std::make_unique<kv::HintSender>(
+        kv::HintSender::Parts{shard->hint_shelf, parts.hint_reader, *shard->hint_taker, shard->loop,
+                              parts.metadata, shard->governor, self});
   }
   std::vector<kv::Store*> stores;
   for (const auto& shard : shards) {
@@ -134,7 +134,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
                         kv::RepairDesk& node_repair, api::Observatory& observatory) {
   std::vector<kv::HintDesk::Shelf> shelves;
   for (const auto& shard : shards)
-    shelves.push_back({&shard->loop, &shard->hint_shelf, shard->hint_courier.get(),
+    shelves.push_back({&shard->loop, &shard->hint_shelf, shard->hint_sender.get(),
                        std::bind_front(&kv::AntiEntropy::wait_for_level, &shard->repair)});
   hints = std::make_unique<kv::HintDesk>(
       kv::HintDesk::Parts{std::move(shelves), parts_.hint_reader, *hint_taker, parts_.metadata,
@@ -263,9 +263,9 @@ void Shard::build_background(const kv::HintCollaborators& with) {
       [this](kv::Put put) {
         return create_strong_key(parts_.strong->service(index), std::move(put));
       }});
-  roll_call = std::make_unique<kv::RollCall>(
-      kv::RollCall::Parts{with, parts_.hint_arrivals, parts_.horizon, *former_keys,
-                          parts_.repair.interval, parts_.db, parts_.transfer_lane});
+  sync_barrier = std::make_unique<kv::SyncBarrier>(
+      kv::SyncBarrier::Parts{with, parts_.hint_arrivals, parts_.horizon, *former_keys,
+                             parts_.repair.interval, parts_.db, parts_.transfer_lane});
   verifier = std::make_unique<kv::KeyVerifier>(
       kv::KeyVerifier::Parts{with, parts_.db, parts_.transfer_lane});
 }
@@ -289,7 +289,7 @@ Task<void> Shard::start() {
   nursery.spawn(beat());
   nursery.spawn(settle_regularly());
   nursery.spawn(watch_queue());
-  hint_courier->start();
+  hint_sender->start();
   repair.start();
   scrub.start();
   lost_dots->start();
@@ -297,14 +297,14 @@ Task<void> Shard::start() {
   if (name_closer) name_closer->start();
   if (sweep) sweep->start();
   if (indexes) indexes->start();
-  if (roll_call) roll_call->start();
+  if (sync_barrier) sync_barrier->start();
   if (verifier) verifier->start();
   co_return;
 }
 
 Task<std::string> Shard::tell_hints() const {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  co_return api::hints_json(hint_courier->report(), *view, loop.clock().wall());
+  co_return api::hints_json(hint_sender->report(), *view, loop.clock().wall());
 }
 Task<std::string> Shard::tell_slow() const { co_return api::slow_json(slow_requests.list()); }
 Task<std::string> Shard::tell_liveness() const {
@@ -389,9 +389,9 @@ Task<void> Shard::close() {
   beat_timer_->wake();
   settle_timer_->wake();
   many->close();
-  if (roll_call) co_await roll_call->close();
+  if (sync_barrier) co_await sync_barrier->close();
   if (verifier) co_await verifier->close();
-  co_await hint_courier->close();
+  co_await hint_sender->close();
   co_await lost_dots->close();
   if (closer) co_await closer->close();
   if (name_closer) co_await name_closer->close();

@@ -17,19 +17,19 @@
 #include "kv/flow/slow_requests.hpp"
 #include "kv/flow/statistics.hpp"
 #include "kv/hints/hint_desk.hpp"
+#include "kv/maintenance/boot_closer.hpp"
+#include "kv/maintenance/bucket_sweep.hpp"
+#include "kv/maintenance/index_builder.hpp"
+#include "kv/maintenance/name_closer.hpp"
+#include "kv/maintenance/sync_barrier.hpp"
 #include "kv/many_keys.hpp"
+#include "kv/rebuild/key_verifier.hpp"
+#include "kv/rebuild/lost_dot_closer.hpp"
+#include "kv/rebuild/refill_door.hpp"
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/arc_scrub.hpp"
-#include "kv/repair/boot_closer.hpp"
-#include "kv/repair/bucket_sweep.hpp"
 #include "kv/repair/door.hpp"
 #include "kv/repair/examiner.hpp"
-#include "kv/repair/index_builder.hpp"
-#include "kv/repair/key_verifier.hpp"
-#include "kv/repair/lost_dot_closer.hpp"
-#include "kv/repair/name_closer.hpp"
-#include "kv/repair/refill_door.hpp"
-#include "kv/repair/roll_call.hpp"
 #include "kv/replica/fence.hpp"
 #include "kv/replica/home_store.hpp"
 #include "kv/replica/homes.hpp"
@@ -147,7 +147,7 @@ class Shard {
   std::unique_ptr<kv::RepairHomes> repair_homes;
   Nursery nursery;
   std::unique_ptr<kv::HintTaker> hint_taker;
-  std::unique_ptr<kv::HintCourier> hint_courier;
+  std::unique_ptr<kv::HintSender> hint_sender;
   std::unique_ptr<kv::HintDesk> hints;
   api::NodeDocuments documents;
   kv::PeerWatch watch;
@@ -166,7 +166,7 @@ class Shard {
   std::unique_ptr<kv::BucketSweep> sweep;
   std::unique_ptr<kv::IndexBuilder> indexes;
   std::unique_ptr<kv::FormerKeys> former_keys;
-  std::unique_ptr<kv::RollCall> roll_call;
+  std::unique_ptr<kv::SyncBarrier> sync_barrier;
   std::unique_ptr<kv::KeyVerifier> verifier;
   std::shared_ptr<api::AccessGate> gate;
   std::unique_ptr<api::Handler> http;

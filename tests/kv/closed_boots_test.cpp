@@ -1,8 +1,8 @@
 // Boots that ended take no room in a clock, and count as seen for ever (rule R14).
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/command_codec.hpp"
+#include "kv/maintenance/boot_closer.hpp"
 #include "kv/model/dot_set.hpp"
-#include "kv/repair/boot_closer.hpp"
 #include "raft/types.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"

@@ -1,5 +1,5 @@
 // What is kept for a node reaches it, but for what it refuses.
-#include "kv/hints/hint_courier.hpp"
+#include "kv/hints/hint_sender.hpp"
 
 #include "base/check.hpp"
 #include "kv/hints/hint_desk.hpp"
@@ -59,7 +59,7 @@ struct Courier {
   HintReader kept{t.a().db(), t.a().lane(), t.a().lane()};
   HintReader kept_by_b{t.b().db(), t.b().lane(), t.b().lane()};
   HintShelf shelf;
-  HintCourier courier{{shelf, kept, a.taker, loop, metadata, a.governor, source_a}};
+  HintSender courier{{shelf, kept, a.taker, loop, metadata, a.governor, source_a}};
   HintDesk desk{{{}, kept_by_b, b.taker, metadata, b.loop, b.nursery, source_b}};
 };
 

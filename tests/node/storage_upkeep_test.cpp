@@ -1,7 +1,7 @@
 // A node recovers from a full disk and from corruption by itself, and says what is wrong meanwhile.
 #include "base/coding.hpp"
 #include "engine/offline/repair.hpp"
-#include "kv/repair/rebuild_marker.hpp"
+#include "kv/rebuild/rebuild_marker.hpp"
 #include "kv/storage/rebuild_gate.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/upkeep/reclaim_policy.hpp"

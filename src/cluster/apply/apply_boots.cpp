@@ -69,7 +69,7 @@ Result<Applied> carry_out(State& state, const SealBoots&, const Origin& origin) 
 
   const Epoch epoch = begin(state);
   fence_all(state);
-  // A rebuilt node needs the fence alone (kv/repair/lost_dot_closer.hpp).
+  // A rebuilt node needs the fence alone (kv/rebuild/lost_dot_closer.hpp).
   if (!unclosed) return told(state, origin, "cleanup of version metadata after a rebuild began");
   state.closing.sealed = epoch;
   state.closing.sealing = ended_boots(state);

@@ -23,8 +23,9 @@ std::vector<std::string> unreachable_holders(const State& state, const std::stri
 
 /// How many unreachable holders can have the only copies of a key: usually as many as acknowledge
 /// a write. One is enough if a configured bucket moves, because a write with w=1 would be lost. An
-/// unconfigured bucket does not wait for that one; its keys follow (kv/repair/former_keys.hpp).
-/// Nor does it wait for a whole region: those of `silent` that form one are added to the result.
+/// unconfigured bucket does not wait for that one; its keys follow
+/// (kv/maintenance/former_keys.hpp). Nor does it wait for a whole region: those of `silent` that
+/// form one are added to the result.
 std::size_t unseen_from(const State& state, const std::string& name, const BucketProperties& wanted,
                         const std::vector<std::string>& silent);
 

@@ -93,7 +93,7 @@ struct BucketProperties {
   std::string placement;    ///< The delimiter of ring::placement_part; empty: the whole key.
   unsigned own_family = 0;  ///< 0: that of all buckets with as many replicas.
   /// The generation in which it went by the defaults, if it left that while a node was silent: keys
-  /// may still turn up there (kv/repair/former_keys.hpp). 0: none.
+  /// may still turn up there (kv/maintenance/former_keys.hpp). 0: none.
   std::uint64_t former = 0;
   unsigned shards = 0;  ///< Of a strong bucket; 0 for all others.
   BucketType type = BucketType::value;

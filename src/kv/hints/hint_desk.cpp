@@ -32,9 +32,9 @@ Task<void> ask(Peers& peers, NodeId node, Message message, Instant deadline,
   answers->send(std::move(answer));
 }
 
-Task<HintReport> report_of(const HintCourier& courier) { co_return courier.report(); }
+Task<HintReport> report_of(const HintSender& courier) { co_return courier.report(); }
 
-Task<Status> pause_at(HintCourier& courier, std::optional<NodeId> target, bool paused) {
+Task<Status> pause_at(HintSender& courier, std::optional<NodeId> target, bool paused) {
   courier.pause(target, paused);
   co_return Status();
 }

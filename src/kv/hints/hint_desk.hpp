@@ -2,8 +2,8 @@
 #pragma once
 
 #include "cluster/state/view.hpp"
-#include "kv/hints/hint_courier.hpp"
 #include "kv/hints/hint_reader.hpp"
+#include "kv/hints/hint_sender.hpp"
 #include "kv/hints/hint_shelf.hpp"
 #include "kv/hints/hint_taker.hpp"
 #include "kv/hints/hints.hpp"
@@ -26,7 +26,7 @@ class HintDesk final : public Hints {
   struct Shelf {
     Loop* loop;
     HintShelf* shelf;
-    HintCourier* courier;
+    HintSender* courier;
     /// Waits until anti-entropy finds that the peer lacks nothing, or the deadline. Call on `loop`.
     std::function<Task<Lacking>(NodeId peer, Instant deadline, std::stop_token stop)>
         wait_for_level;

@@ -93,7 +93,7 @@ std::string drop_prefix();
 Result<ArcId> parse_drop_key(std::string_view bytes);
 
 /// Table `clocks`, 'u': marks a key that a rebuild kept a value of without knowing what that
-/// replaced (kv/repair/key_verifier.hpp); its value is empty.
+/// replaced (kv/rebuild/key_verifier.hpp); its value is empty.
 std::string unverified_key(std::string_view data_key);
 std::string unverified_prefix();
 

@@ -1,7 +1,7 @@
 #include "kv/repair/boot_agreement.hpp"
 
 #include "base/hash.hpp"
-#include "kv/repair/boot_closer.hpp"
+#include "kv/model/closed_boots.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
 

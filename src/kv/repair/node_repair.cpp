@@ -81,7 +81,7 @@ Task<RepairStatus> NodeRepair::status(bool all_arcs) {
     RepairStatus some = co_await std::move(asking);
     add(all, std::move(some));
   }
-  all.swept_keys = sweep_.removed();
+  all.swept_keys = swept_keys_();
   std::ranges::sort(all.arcs, {}, &ArcDifference::arc);
   co_return all;
 }

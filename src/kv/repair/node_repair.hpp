@@ -3,9 +3,11 @@
 
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/arc_scrub.hpp"
-#include "kv/repair/bucket_sweep.hpp"
 #include "kv/repair/desk.hpp"
 
+#include <cstdint>
+#include <functional>
+#include <utility>
 #include <vector>
 
 namespace ouro::kv {
@@ -18,8 +20,8 @@ class NodeRepair final : public RepairDesk {
     AntiEntropy* repair;
     ArcScrub* scrub;
   };
-  NodeRepair(std::vector<Part> parts, const BucketSweep& sweep)
-      : parts_(std::move(parts)), sweep_(sweep) {}
+  NodeRepair(std::vector<Part> parts, std::function<std::uint64_t()> swept_keys)
+      : parts_(std::move(parts)), swept_keys_(std::move(swept_keys)) {}
 
   Task<RepairStatus> status(bool all_arcs) override;
   Task<Status> pause(bool paused) override;
@@ -29,7 +31,7 @@ class NodeRepair final : public RepairDesk {
 
  private:
   std::vector<Part> parts_;
-  const BucketSweep& sweep_;  // of the first loop
+  std::function<std::uint64_t()> swept_keys_;  // for any loop
 };
 
 }  // namespace ouro::kv

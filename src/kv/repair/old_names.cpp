@@ -1,7 +1,7 @@
 #include "kv/repair/old_names.hpp"
 
-#include "kv/repair/bucket_sweep.hpp"
 #include "kv/storage/bucket_places.hpp"
+#include "kv/storage/sweep_mark.hpp"
 #include "kv/wire/wire_parts.hpp"
 
 namespace ouro::kv {

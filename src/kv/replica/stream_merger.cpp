@@ -88,7 +88,7 @@ struct StreamMerger::PartDraft {
   std::deque<Hold> absent;
   std::vector<Key> changed;
   std::vector<std::pair<Dot, std::string_view>> learned;
-  std::vector<std::string_view> unverified;  ///< See kv/repair/key_verifier.hpp.
+  std::vector<std::string_view> unverified;  ///< See kv/rebuild/key_verifier.hpp.
 };
 
 StreamMerger::Watch::Watch(StreamMerger& merger, ArcId arc, std::string start, std::string end)

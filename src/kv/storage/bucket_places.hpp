@@ -41,7 +41,7 @@ Result<bool> is_indexed(engine::Db& db, engine::ReadOptions options = {});
 /// rows that were lost. While the IndexBuilder runs, only it may call this.
 void forget_index(engine::Batch& batch);
 
-/// For the last batch of a pass over all keys (kv/repair/index_builder.hpp).
+/// For the last batch of a pass over all keys (kv/maintenance/index_builder.hpp).
 void mark_indexed(engine::Batch& batch);
 
 /// Has the node had a key of the bucket, in any of its generations that are not swept yet?

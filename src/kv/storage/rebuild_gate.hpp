@@ -56,7 +56,7 @@ class RebuildGate {
   TokenRanges regional() const;
   bool is_regional(ArcId arc) const;
 
-  /// Keys were durably marked for kv/repair/key_verifier.hpp.
+  /// Keys were durably marked for kv/rebuild/key_verifier.hpp.
   void note_unverified() { unverified_notes_.fetch_add(1); }
   /// How often that happened in this run.
   std::uint64_t unverified_notes() const { return unverified_notes_.load(); }

@@ -1,5 +1,5 @@
 // Marks the arcs that a node has filled from its own region only. They do not count for `global`
-// reads until the other regions have delivered too (kv/repair/refill.hpp).
+// reads until the other regions have delivered too (kv/rebuild/refill.hpp).
 #pragma once
 
 #include "engine/db.hpp"

@@ -1,4 +1,4 @@
-// Writes a key of a former generation (kv/repair/former_keys.hpp) to a strong bucket.
+// Writes a key of a former generation (kv/maintenance/former_keys.hpp) to a strong bucket.
 #pragma once
 
 #include "kv/request.hpp"

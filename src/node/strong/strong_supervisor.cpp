@@ -2,7 +2,7 @@
 
 #include "base/feature.hpp"
 #include "engine/partitioned_tables.hpp"
-#include "kv/repair/refill.hpp"
+#include "kv/rebuild/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/strong/shard_faults.hpp"
 #include "node/strong/startup_wait.hpp"

@@ -3,7 +3,7 @@
 
 #include "api/monitoring/vitals/storage_report.hpp"
 #include "engine/maintenance.hpp"
-#include "kv/repair/range_rebuild.hpp"
+#include "kv/rebuild/range_rebuild.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 

@@ -1,7 +1,7 @@
 #include "node/upkeep/space_reclaimer.hpp"
 
 #include "engine/maintenance.hpp"
-#include "kv/repair/bucket_sweep.hpp"
+#include "kv/storage/sweep_mark.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 

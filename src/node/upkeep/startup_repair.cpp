@@ -5,7 +5,7 @@
 #include "cluster/state/identity.hpp"
 #include "cluster/state/state_view.hpp"
 #include "engine/offline/repair.hpp"
-#include "kv/repair/refill.hpp"
+#include "kv/rebuild/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/recovery.hpp"
 #include "node/repaired_meta.hpp"

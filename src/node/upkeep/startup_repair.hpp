@@ -1,7 +1,8 @@
 // Opens a node's databases, and repairs corrupt ones if other members can restore their content.
 //
 // The repair is the one of `ouro engine repair`. It keeps the replaced files in lost/, which makes
-// the node forget its Raft promises (repaired_meta.hpp) or rebuild its arcs (kv/repair/refill.hpp).
+// the node forget its Raft promises (repaired_meta.hpp) or rebuild its arcs
+// (kv/rebuild/refill.hpp).
 #pragma once
 
 #include "base/file_system.hpp"

@@ -4,7 +4,7 @@
 #include "api/monitoring/documents/node_documents.hpp"
 #include "api/monitoring/vitals/storage_report.hpp"
 #include "base/published.hpp"
-#include "kv/repair/refill.hpp"
+#include "kv/rebuild/refill.hpp"
 #include "kv/storage/rebuild_gate.hpp"
 #include "node/storage.hpp"
 #include "node/upkeep/corruption_repair.hpp"

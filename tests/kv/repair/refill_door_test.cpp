@@ -1,5 +1,5 @@
 // What a node that was repaired tells others that were, too.
-#include "kv/repair/refill_door.hpp"
+#include "kv/rebuild/refill_door.hpp"
 
 #include "kv/wire/transfer_wire.hpp"
 #include "tests/kv/transfer_fixture.hpp"

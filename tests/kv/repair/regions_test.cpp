@@ -1,6 +1,6 @@
 // Anti-entropy, lag, boot closing, refills and the scrub on two regions with a slow link.
-#include "kv/repair/range_rebuild.hpp"
-#include "kv/repair/refill.hpp"
+#include "kv/rebuild/range_rebuild.hpp"
+#include "kv/rebuild/refill.hpp"
 #include "kv/repair/region_backlog.hpp"
 #include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"

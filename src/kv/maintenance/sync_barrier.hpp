@@ -1,9 +1,9 @@
-// When can nothing of before come any more?
+// A cluster-wide barrier after which no earlier write can still arrive at this node.
 //
-// No clock says that: a node may be away for a month with a write that nobody else knows of. So now
-// and then, when all members are there, a node waits for its own sync point (Hints::sync()), and
-// then does what must wait for that: it lets the remains of deletes go (kv/storage/expiry.hpp), and
-// moves keys out of former generations (kv/repair/former_keys.hpp).
+// No timeout can establish that: a node may be down for a month with a write that no other has. So
+// when all members are up, a node periodically waits for its own sync point (Hints::sync()). It
+// then releases the records kept after deletes (kv/storage/expiry.hpp), and moves keys out of
+// former generations (kv/maintenance/former_keys.hpp).
 #pragma once
 
 #include "base/lane.hpp"
@@ -11,7 +11,7 @@
 #include "engine/db.hpp"
 #include "kv/hints/hint_arrivals.hpp"
 #include "kv/hints/hint_collaborators.hpp"
-#include "kv/repair/former_keys.hpp"
+#include "kv/maintenance/former_keys.hpp"
 #include "kv/repair/region_report.hpp"
 #include "kv/storage/expiry.hpp"
 #include "runtime/nursery.hpp"
@@ -21,7 +21,7 @@
 namespace ouro::kv {
 
 /// For one loop of a node. Borrows its parts.
-class RollCall {
+class SyncBarrier {
  public:
   struct Parts {
     HintCollaborators with;
@@ -32,7 +32,7 @@ class RollCall {
     engine::Db& db;
     Lane& lane;  ///< Blocking reads.
   };
-  explicit RollCall(Parts parts);
+  explicit SyncBarrier(Parts parts);
 
   void start();
   Task<void> close();

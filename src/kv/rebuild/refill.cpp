@@ -1,4 +1,4 @@
-#include "kv/repair/refill.hpp"
+#include "kv/rebuild/refill.hpp"
 
 #include "base/check.hpp"
 #include "base/coding.hpp"

@@ -16,9 +16,9 @@
 
 #include "base/lane.hpp"
 #include "engine/maintenance.hpp"
-#include "kv/repair/index_builder.hpp"
-#include "kv/repair/rebuild_marker.hpp"
-#include "kv/repair/refill.hpp"
+#include "kv/maintenance/index_builder.hpp"
+#include "kv/rebuild/rebuild_marker.hpp"
+#include "kv/rebuild/refill.hpp"
 #include "kv/storage/rebuild_gate.hpp"
 #include "runtime/peers.hpp"
 #include "runtime/task.hpp"

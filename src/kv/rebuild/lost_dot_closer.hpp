@@ -6,8 +6,8 @@
 // then count the dots as seen. Anti-entropy brings them to the other owners.
 #pragma once
 
+#include "kv/maintenance/boot_closer.hpp"
 #include "kv/model/dot_set.hpp"
-#include "kv/repair/boot_closer.hpp"
 #include "kv/replica/home_store.hpp"
 #include "kv/storage/rebuild_gate.hpp"
 #include "runtime/nursery.hpp"

@@ -1,4 +1,4 @@
-#include "kv/repair/key_verifier.hpp"
+#include "kv/rebuild/key_verifier.hpp"
 
 #include "kv/flow/committed.hpp"
 #include "kv/hints/stand_ins.hpp"

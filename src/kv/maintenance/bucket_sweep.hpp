@@ -53,7 +53,4 @@ class BucketSweep {
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
-/// All keys of buckets that were dropped up to this generation are gone.
-Result<std::uint64_t> swept_up_to(engine::Db& db);
-
 }  // namespace ouro::kv

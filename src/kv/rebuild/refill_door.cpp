@@ -1,4 +1,4 @@
-#include "kv/repair/refill_door.hpp"
+#include "kv/rebuild/refill_door.hpp"
 
 #include "kv/wire/transfer_wire.hpp"
 #include "runtime/coroutine.hpp"

@@ -1,4 +1,4 @@
-#include "kv/repair/range_rebuild.hpp"
+#include "kv/rebuild/range_rebuild.hpp"
 
 #include "base/check.hpp"
 #include "base/coding.hpp"

@@ -1,4 +1,4 @@
-#include "kv/hints/hint_courier.hpp"
+#include "kv/hints/hint_sender.hpp"
 
 #include "kv/model/placed.hpp"
 #include "runtime/bulk_call.hpp"
@@ -57,7 +57,7 @@ bool refuses_all(ErrorCode code) {
 }  // namespace
 
 /// One look at all rows of a target.
-struct HintCourier::Round {
+struct HintSender::Round {
   NodeId target{};
   HintShelf::Tally left;      // rows that stay
   std::size_t owed = 0;       // to the governor
@@ -74,21 +74,21 @@ struct HintCourier::Round {
   }
 };
 
-HintCourier::HintCourier(Parts parts)
+HintSender::HintSender(Parts parts)
     : parts_(parts),
       timer_(parts.loop.clock().make_timer()),
       relay_({parts.loop, parts.metadata, nursery_, parts.self}),
       nursery_(parts.loop.executor(), parts.loop.clock()) {}
 
-void HintCourier::start() { nursery_.spawn(run()); }
+void HintSender::start() { nursery_.spawn(run()); }
 
-Task<void> HintCourier::close() {
+Task<void> HintSender::close() {
   closing_ = true;
   timer_->wake();
   co_await nursery_.close();
 }
 
-void HintCourier::pause(std::optional<NodeId> target, bool paused) {
+void HintSender::pause(std::optional<NodeId> target, bool paused) {
   if (!target) {
     all_paused_ = paused;
     others_.clear();
@@ -100,7 +100,7 @@ void HintCourier::pause(std::optional<NodeId> target, bool paused) {
   timer_->wake();
 }
 
-Task<void> HintCourier::run() {
+Task<void> HintSender::run() {
   Clock& clock = parts_.loop.clock();
   // A disk that cannot be read now fails everything else here too.
   for (Status counted = Error{ErrorCode::busy, ""}; !counted && !closing_;) {
@@ -117,7 +117,7 @@ Task<void> HintCourier::run() {
   }
 }
 
-bool HintCourier::due(NodeId target, const HintShelf::Tally& tally) {
+bool HintSender::due(NodeId target, const HintShelf::Tally& tally) {
   Rounds& rounds = rounds_[target];
   const Instant now = parts_.loop.clock().now();
   const bool there = parts_.loop.peers().reachable(target);
@@ -133,7 +133,7 @@ bool HintCourier::due(NodeId target, const HintShelf::Tally& tally) {
   return tally.oldest + limit.age_max < limit.now && now >= rounds.since + between_old;
 }
 
-Task<void> HintCourier::bring(NodeId target) {
+Task<void> HintSender::bring(NodeId target) {
   Clock& clock = parts_.loop.clock();
   Rounds& rounds = rounds_[target];
   const std::uint64_t number = ++rounds.begun;
@@ -160,7 +160,7 @@ Task<void> HintCourier::bring(NodeId target) {
 
 // Else it would wait for them while others come. Each round says so again, for the target may have
 // been away since.
-Task<Status> HintCourier::tell_of_dropped(Round& round) {
+Task<Status> HintSender::tell_of_dropped(Round& round) {
   const std::uint64_t dropped = parts_.shelf.dropped(round.target);
   if (dropped == 0 || !parts_.loop.peers().reachable(round.target)) co_return Status();
   const BulkCall call{round.target, PeerLane::bulk, answer_within, [this] { return closing_; }};
@@ -176,7 +176,7 @@ Task<Status> HintCourier::tell_of_dropped(Round& round) {
   co_return Status();
 }
 
-Task<Status> HintCourier::bring_all(Round& round) {
+Task<Status> HintSender::bring_all(Round& round) {
   Clock& clock = parts_.loop.clock();
   std::string next = hint_prefix(round.target);
   std::size_t delivery_bytes = delivery_bytes_min;
@@ -212,7 +212,7 @@ Task<Status> HintCourier::bring_all(Round& round) {
 }
 
 // Rows of one arc lie together and go the same way.
-Task<Status> HintCourier::bring_batch(Round& round, std::vector<HintRow> rows) {
+Task<Status> HintSender::bring_batch(Round& round, std::vector<HintRow> rows) {
   std::vector<HintRow> part;
   HintRoute way;
   for (HintRow& row : rows) {
@@ -229,7 +229,7 @@ Task<Status> HintCourier::bring_batch(Round& round, std::vector<HintRow> rows) {
   co_return co_await bring_part(round, std::move(way), std::move(part));
 }
 
-Task<Status> HintCourier::bring_part(Round& round, HintRoute route, std::vector<HintRow> rows) {
+Task<Status> HintSender::bring_part(Round& round, HintRoute route, std::vector<HintRow> rows) {
   for (const HintRow& row : rows) round.owed += size_of(row);
   if (route.past) co_return co_await parts_.shelf.erase(round.target, rows);
   std::vector<std::size_t> takers(rows.size());
@@ -280,7 +280,7 @@ Task<Status> HintCourier::bring_part(Round& round, HintRoute route, std::vector<
 }
 
 // This node leaves, and may not keep what nobody takes now.
-Task<void> HintCourier::pass_on(std::vector<HintRow>& left, std::vector<HintRow>& done) {
+Task<void> HintSender::pass_on(std::vector<HintRow>& left, std::vector<HintRow>& done) {
   const std::vector<bool> kept = co_await relay_.pass_on(left);
   std::vector<HintRow> stay;
   for (std::size_t i = 0; i < left.size(); ++i)
@@ -288,7 +288,7 @@ Task<void> HintCourier::pass_on(std::vector<HintRow>& left, std::vector<HintRow>
   left = std::move(stay);
 }
 
-Task<Deliveries> HintCourier::deliver(NodeId to, std::vector<HintRow> rows) {
+Task<Deliveries> HintSender::deliver(NodeId to, std::vector<HintRow> rows) {
   const std::size_t count = rows.size();
   const Instant deadline = parts_.loop.clock().now() + answer_within;
   DeliverOrder order{parts_.metadata.view()->epoch(), std::move(rows)};
@@ -304,7 +304,7 @@ Task<Deliveries> HintCourier::deliver(NodeId to, std::vector<HintRow> rows) {
   co_return Deliveries(count, Error{ErrorCode::io, deliveries.error().message});
 }
 
-HintRoute HintCourier::route(const HintRow& row) const {
+HintRoute HintSender::route(const HintRow& row) const {
   Result<HintKey> key = parse_hint_key(row.key);
   if (!key) return {};
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
@@ -324,12 +324,12 @@ HintRoute HintCourier::route(const HintRow& row) const {
   return route_hint(*view, *key, hint_since(row.value), times(), parts_.self, reachable, to_all);
 }
 
-HintTimes HintCourier::times() const {
+HintTimes HintSender::times() const {
   const auto age = std::chrono::duration_cast<std::chrono::microseconds>(parts_.shelf.limits().age);
   return {parts_.loop.clock().wall(), static_cast<WallTime>(age.count())};
 }
 
-Task<Status> HintCourier::sync(NodeId target, Instant deadline, std::stop_token stop) {
+Task<Status> HintSender::sync(NodeId target, Instant deadline, std::stop_token stop) {
   Clock& clock = parts_.loop.clock();
   const std::uint64_t needed = rounds_[target].begun + 1;
   rounds_[target].next = Instant();
@@ -352,7 +352,7 @@ Task<Status> HintCourier::sync(NodeId target, Instant deadline, std::stop_token 
   co_return Status();
 }
 
-HintReport HintCourier::report() const {
+HintReport HintSender::report() const {
   HintReport report;
   const Statistics& statistics = parts_.shelf.statistics();
   report.stored_total = statistics.hints_stored.value();

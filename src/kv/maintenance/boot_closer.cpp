@@ -1,6 +1,6 @@
-#include "kv/repair/boot_closer.hpp"
+#include "kv/maintenance/boot_closer.hpp"
 
-#include "kv/repair/agreement_poll.hpp"
+#include "kv/maintenance/agreement_poll.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

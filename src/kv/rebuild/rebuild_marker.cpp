@@ -1,4 +1,4 @@
-#include "kv/repair/rebuild_marker.hpp"
+#include "kv/rebuild/rebuild_marker.hpp"
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"

@@ -1,7 +1,7 @@
-#include "kv/repair/lost_dot_closer.hpp"
+#include "kv/rebuild/lost_dot_closer.hpp"
 
 #include "base/feature.hpp"
-#include "kv/repair/agreement_poll.hpp"
+#include "kv/maintenance/agreement_poll.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

@@ -5,7 +5,7 @@
 // gathered the cluster's leader asks all members, in two steps (cluster/apply/apply_names.cpp).
 #pragma once
 
-#include "kv/repair/boot_closer.hpp"
+#include "kv/maintenance/boot_closer.hpp"
 #include "kv/repair/old_names.hpp"
 
 #include <chrono>

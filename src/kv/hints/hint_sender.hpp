@@ -26,7 +26,7 @@ namespace ouro::kv {
 /// Empties one shelf, in rounds: a round of a target reads its rows from the first to the last, a
 /// batch at a time, delivers them and removes what was durably taken. It may be cut off anywhere;
 /// the next one begins with what is left. For use on the shelf's loop; borrows its parts.
-class HintCourier {
+class HintSender {
  public:
   struct Parts {
     HintShelf& shelf;
@@ -37,7 +37,7 @@ class HintCourier {
     Governor& governor;
     NodeId self{};
   };
-  explicit HintCourier(Parts parts);
+  explicit HintSender(Parts parts);
 
   void start();
   /// Cuts off what is under way and waits for its end.

@@ -1,4 +1,4 @@
-#include "kv/repair/index_builder.hpp"
+#include "kv/maintenance/index_builder.hpp"
 
 #include "base/check.hpp"
 #include "base/coding.hpp"

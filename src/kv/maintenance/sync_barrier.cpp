@@ -1,4 +1,4 @@
-#include "kv/repair/roll_call.hpp"
+#include "kv/maintenance/sync_barrier.hpp"
 
 #include "kv/hints/hint_desk.hpp"
 #include "kv/repair/region_backlog.hpp"
@@ -61,22 +61,22 @@ double owned_share_before(const cluster::View& view, NodeId self, ring::Token to
 
 }  // namespace
 
-RollCall::RollCall(Parts parts)
+SyncBarrier::SyncBarrier(Parts parts)
     : parts_(parts),
       timer_(parts.with.loop.clock().make_timer()),
       due_(parts.with.loop.clock().now() + between_calls * parts.round),
       nursery_(parts.with.loop.executor(), parts.with.loop.clock()) {}
 
-void RollCall::start() { nursery_.spawn(run()); }
+void SyncBarrier::start() { nursery_.spawn(run()); }
 
-Task<void> RollCall::close() {
+Task<void> SyncBarrier::close() {
   closing_ = true;
   parts_.former_keys.close();
   timer_->wake();
   co_await nursery_.close();
 }
 
-Task<void> RollCall::run() {
+Task<void> SyncBarrier::run() {
   Clock& clock = parts_.with.loop.clock();
   int pause = between_looks;
   while (!closing_) {
@@ -93,7 +93,7 @@ Task<void> RollCall::run() {
   }
 }
 
-Task<void> RollCall::measure_backlog(std::shared_ptr<const cluster::View> view) {
+Task<void> SyncBarrier::measure_backlog(std::shared_ptr<const cluster::View> view) {
   const HintCollaborators& with = parts_.with;
   if (!view->has_regions() || !misses_region(*view, with.self, with.loop.peers())) {
     if (std::exchange(backlog_due_, Instant()) != Instant()) backlog_.publish(nullptr);
@@ -112,12 +112,12 @@ Task<void> RollCall::measure_backlog(std::shared_ptr<const cluster::View> view) 
   if (found) backlog_.publish(std::make_shared<const RegionBacklog>(*found));
 }
 
-RegionBacklog RollCall::backlog() const {
+RegionBacklog SyncBarrier::backlog() const {
   const auto backlog = backlog_.read();
   return backlog.get() != nullptr ? *backlog : RegionBacklog();
 }
 
-bool RollCall::is_time(const cluster::View& view) const {
+bool SyncBarrier::is_time(const cluster::View& view) const {
   const HintCollaborators& with = parts_.with;
   const Instant now = with.loop.clock().now();
   const bool wanted = now >= due_ || (view.epoch() != called_at_ && FormerKeys::may_exist(view));
@@ -129,7 +129,7 @@ bool RollCall::is_time(const cluster::View& view) const {
 }
 
 /// Waits until `target` has all that this node has or, if it is this node, all that any member has.
-Task<Status> RollCall::level(const cluster::View& view, NodeId target) {
+Task<Status> SyncBarrier::level(const cluster::View& view, NodeId target) {
   const HintCollaborators& with = parts_.with;
   if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
   const Instant deadline = with.loop.clock().now() + rounds_to_answer(view) * parts_.round;
@@ -137,7 +137,7 @@ Task<Status> RollCall::level(const cluster::View& view, NodeId target) {
   co_return co_await with.hints.bring_level(target, deadline);
 }
 
-Task<Status> RollCall::call(std::shared_ptr<const cluster::View> view) {
+Task<Status> SyncBarrier::call(std::shared_ptr<const cluster::View> view) {
   const NodeId self = parts_.with.self;
   const WallTime then = parts_.horizon.time();
   std::vector<NodeId> targets;

@@ -1,4 +1,4 @@
-#include "kv/repair/former_keys.hpp"
+#include "kv/maintenance/former_keys.hpp"
 
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"

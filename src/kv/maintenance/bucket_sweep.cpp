@@ -1,39 +1,15 @@
-#include "kv/repair/bucket_sweep.hpp"
+#include "kv/maintenance/bucket_sweep.hpp"
 
-#include "base/coding.hpp"
 #include "base/feature.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/repair/in_pieces.hpp"
 #include "kv/storage/bucket_places.hpp"
-#include "kv/storage/tables.hpp"
+#include "kv/storage/sweep_mark.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <utility>
 
 namespace ouro::kv {
-namespace {
-
-/// In the table `clocks`: up to which generation the data table was swept.
-constexpr std::string_view swept_key = "g";
-
-Task<Status> record_swept(engine::Db& db, std::uint64_t generation) {
-  engine::Batch batch;
-  std::string value;
-  put_varint(value, generation);
-  batch.put(clocks_table, swept_key, value);
-  return committed(db, std::move(batch), engine::Durability::disk);
-}
-
-}  // namespace
-
-Result<std::uint64_t> swept_up_to(engine::Db& db) {
-  const auto row = db.get(clocks_table, swept_key);
-  if (!row) return row.error();
-  if (!*row) return std::uint64_t{1};
-  Reader reader((*row)->view());
-  const std::uint64_t generation = reader.varint();
-  return reader.finished() ? generation : 1;  // only costs another sweep
-}
 
 BucketSweep::BucketSweep(Parts parts)
     : parts_(std::move(parts)),

@@ -1,4 +1,4 @@
-#include "kv/repair/agreement_poll.hpp"
+#include "kv/maintenance/agreement_poll.hpp"
 
 #include "runtime/coroutine.hpp"
 

@@ -1,4 +1,4 @@
-#include "kv/repair/name_closer.hpp"
+#include "kv/maintenance/name_closer.hpp"
 
 #include "cluster/state/names.hpp"
 #include "runtime/coroutine.hpp"

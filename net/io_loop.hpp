@@ -4,6 +4,7 @@
 #include "net/os/io_clock.hpp"
 #include "net/os/system_random.hpp"
 #include "net/peer/peer_transport.hpp"
+#include "runtime/worker_registry.hpp"
 #include "runtime/world.hpp"
 
 #include <memory>
@@ -23,6 +24,7 @@ class IoLoop final : public Loop {
   Clock& clock() override { return clock_; }
   Peers& peers() override { return transport_; }
   Random& random() override { return random_; }
+  WorkerRegistry& workers() override { return workers_; }
   PeerTransport& transport() { return transport_; }
 
   /// Runs the loop on the calling thread until stop(). An exception that escapes ends the process.
@@ -38,6 +40,7 @@ class IoLoop final : public Loop {
   std::unique_ptr<Context> context_;
   IoClock clock_;
   SystemRandom random_;
+  WorkerRegistry workers_;
   PeerTransport transport_;
 };
 

@@ -13,6 +13,8 @@
 
 namespace ouro {
 
+class WorkerRegistry;
+
 /// One event loop of a node, and the world as seen from it. Everything in it is for use on that
 /// loop only, except the executor, to which any thread may post.
 class Loop {
@@ -22,6 +24,8 @@ class Loop {
   virtual Clock& clock() = 0;
   virtual Peers& peers() = 0;
   virtual Random& random() = 0;
+  /// Any thread may read it.
+  virtual WorkerRegistry& workers() = 0;
 };
 
 /// Outlives the node.

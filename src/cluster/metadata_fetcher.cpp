@@ -37,38 +37,31 @@ std::vector<NodeId> metadata_sources(const View& view, const LivenessView& liven
 }
 
 MetadataFetcher::MetadataFetcher(Parts parts)
-    : parts_(parts), nursery_(parts.loop.executor(), parts.loop.clock()) {}
+    : Worker("metadata_fetcher", parts.loop, fetch_interval),
+      parts_(parts),
+      timeouts_(fetch_timeout_min, fetch_timeout_max) {}
 
-void MetadataFetcher::wake() {
-  if (timer_ || closing_ || !parts_.metadata.view()->has_regions()) return;
-  timer_ = parts_.loop.clock().make_timer();
-  nursery_.spawn(run());
+void MetadataFetcher::start() {
+  if (running() || !parts_.metadata.view()->has_regions()) return;
+  epoch_ = parts_.metadata.view()->epoch();
+  Worker::start();
 }
 
-Task<void> MetadataFetcher::close() {
-  closing_ = true;
-  if (timer_) timer_->wake();
-  co_await nursery_.close();
-}
-
-Task<void> MetadataFetcher::run() {
-  const Clock& clock = parts_.loop.clock();
+Task<WorkerStep> MetadataFetcher::step() {
+  const std::shared_ptr<const View> view = parts_.metadata.view();
+  if (!view->has_regions()) co_return WorkerStep::finished();
+  if (std::exchange(epoch_, view->epoch()) != view->epoch())
+    co_return WorkerStep::idle(fetch_interval);
   const auto reachable = [this](NodeId node) { return parts_.loop.peers().reachable(node); };
-  Duration timeout = fetch_timeout_min;
-  std::size_t turn = 0;
-  while (!closing_ && parts_.metadata.view()->has_regions()) {
-    const Epoch before = parts_.metadata.view()->epoch();
-    co_await timer_->wait_until(clock.now() + fetch_interval);
-    const std::shared_ptr<const View> view = parts_.metadata.view();
-    if (closing_ || view->epoch() != before) continue;
-    const std::vector<NodeId> sources = metadata_sources(
-        *view, *parts_.liveness.view(), parts_.self, parts_.metadata.take_awaited(), reachable);
-    if (sources.empty()) continue;
-    const NodeId source = sources[turn++ % sources.size()];
-    const Status fetched = co_await parts_.metadata.fetch_from(source, clock.now() + timeout);
-    timeout = fetched ? fetch_timeout_min : std::min(2 * timeout, fetch_timeout_max);
-  }
-  timer_.reset();
+  const std::vector<NodeId> sources = metadata_sources(*view, *parts_.liveness.view(), parts_.self,
+                                                       parts_.metadata.take_awaited(), reachable);
+  if (sources.empty()) co_return WorkerStep::idle(fetch_interval);
+  const NodeId source = sources[turn_++ % sources.size()];
+  const Instant deadline = parts_.loop.clock().now() + timeouts_.next();
+  const Status fetched = co_await parts_.metadata.fetch_from(source, deadline);
+  if (fetched) timeouts_.reset();
+  epoch_ = parts_.metadata.view()->epoch();
+  co_return WorkerStep::of(fetched, fetch_interval);
 }
 
 }  // namespace ouro::cluster

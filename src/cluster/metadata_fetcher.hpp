@@ -7,11 +7,12 @@
 
 #include "cluster/liveness.hpp"
 #include "cluster/replicated_metadata.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/backoff.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
+#include <cstddef>
 #include <functional>
-#include <memory>
 #include <vector>
 
 namespace ouro::cluster {
@@ -24,7 +25,7 @@ namespace ouro::cluster {
                                                    const std::function<bool(NodeId)>& reachable);
 
 /// For use on the control loop. Borrows its parts. Does nothing in a cluster without regions.
-class MetadataFetcher {
+class MetadataFetcher final : public Worker {
  public:
   struct Parts {
     ReplicatedMetadata& metadata;
@@ -35,16 +36,15 @@ class MetadataFetcher {
   explicit MetadataFetcher(Parts parts);
 
   /// Call it after each change of the state.
-  void wake();
-  Task<void> close();
+  void start() override;
 
  private:
-  Task<void> run();
+  Task<WorkerStep> step() override;
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;  // exists while run() does
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
+  Backoff timeouts_;
+  Epoch epoch_ = 0;  // at the end of the last step
+  std::size_t turn_ = 0;
 };
 
 }  // namespace ouro::cluster

@@ -52,31 +52,24 @@ bool leaves_without_arcs(const State& state, NodeId node) {
 }  // namespace
 
 Steward::Steward(Parts parts)
-    : parts_(parts),
-      timer_(parts.loop.clock().make_timer()),
-      departures_({parts.sightings, parts.loop, [this] { wake(); }}),
-      nursery_(parts.loop.executor(), parts.loop.clock()) {}
-
-void Steward::start() { nursery_.spawn(run()); }
-
-void Steward::wake() { timer_->wake(); }
+    : Worker("topology_coordinator", parts.loop),
+      parts_(parts),
+      departures_({parts.sightings, parts.loop, [this] { wake(); }}) {}
 
 Task<void> Steward::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
+  co_await Worker::close();
   co_await departures_.close();
 }
 
-Task<void> Steward::run() {
-  while (!closing_) {
-    if (parts_.metadata.group().status().role == raft::Role::leader && parts_.metadata.state()) {
-      co_await keep_members();
-      co_await carry_on_change();
-      co_await release_buckets();
-    }
-    if (!closing_) co_await timer_->wait_until(parts_.loop.clock().now() + next_look);
+Task<WorkerStep> Steward::step() {
+  outcome_ = Status();
+  if (parts_.metadata.group().status().role == raft::Role::leader && parts_.metadata.state()) {
+    co_await keep_members();
+    co_await carry_on_change();
+    co_await release_buckets();
+    if (outcome_ && parts_.metadata.state()->change) co_return WorkerStep::progress(next_look);
   }
+  co_return WorkerStep::of(outcome_, next_look);
 }
 
 // The voters, and everybody else as learner. A node that was removed stays one for a moment, so
@@ -131,9 +124,9 @@ Task<void> Steward::keep_members() {
   const bool same = members.voters == status.configuration.voters &&
                     members.learners == status.configuration.learners;
   if (same || members.voters.empty()) co_return;
-  // An error shows in the group's status, and the next look tries again.
-  static_cast<void>(
-      co_await parts_.metadata.group().change_members(std::move(members), now + proposal_time));
+  const auto changed =
+      co_await parts_.metadata.group().change_members(std::move(members), now + proposal_time);
+  if (!changed) outcome_ = changed.error();
 }
 
 VoterHealth Steward::health_of(NodeId node, Instant now) const {
@@ -208,7 +201,7 @@ void Steward::ask_for_words(const std::map<NodeId, Epoch>& needed) {
   for (const auto& [node, epoch] : needed) {
     if (node == parts_.self) applied_[node] = parts_.metadata.state()->epoch;
     if (applied_[node] >= epoch || !asked_.insert(node).second) continue;
-    nursery_.spawn(ask_for_word(node, epoch));
+    spawn(ask_for_word(node, epoch));
   }
 }
 
@@ -227,7 +220,8 @@ Task<void> Steward::propose(CommandBody body) {
   command.origin.wall_us = parts_.loop.clock().wall();
   const Instant deadline = parts_.loop.clock().now() + proposal_time;
   // Refused or not known: the next look sees what became of it.
-  static_cast<void>(co_await parts_.metadata.propose(std::move(command), deadline));
+  const auto applied = co_await parts_.metadata.propose(std::move(command), deadline);
+  if (!applied) outcome_ = applied.error();
 }
 
 }  // namespace ouro::cluster

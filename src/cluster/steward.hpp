@@ -9,18 +9,17 @@
 #include "cluster/planning/voters.hpp"
 #include "cluster/replicated_metadata.hpp"
 #include "cluster/sightings.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <map>
-#include <memory>
 #include <set>
 
 namespace ouro::cluster {
 
 /// For use on the control loop. Borrows its parts. Runs on every node and does something only where
-/// the leader is.
-class Steward {
+/// the leader is. Call wake() when the state or the liveness changes.
+class Steward final : public Worker {
  public:
   struct Parts {
     ReplicatedMetadata& metadata;
@@ -30,13 +29,10 @@ class Steward {
   };
   explicit Steward(Parts parts);
 
-  void start();
-  /// The state or the liveness changed: looks again soon.
-  void wake();
-  Task<void> close();
+  Task<void> close() override;
 
  private:
-  Task<void> run();
+  Task<WorkerStep> step() override;
   Task<void> keep_members();
   VoterHealth health_of(NodeId node, Instant now) const;
   Task<void> carry_on_change();
@@ -46,14 +42,12 @@ class Steward {
   Task<void> propose(CommandBody body);
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;
   std::map<NodeId, Epoch> applied_;       // as each node said
   std::set<NodeId> asked_;                // whose answer is under way
   std::map<NodeId, Instant> gone_since_;  // members of the group that are none of the cluster
   std::map<Epoch, Instant> held_since_;   // buckets, by the epochs of their holds
-  bool closing_ = false;
+  Status outcome_;                        // of the proposals of the current step
   Departures departures_;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::cluster

@@ -52,6 +52,7 @@ class ClockMonitor::ClusterLoop final : public Loop {
   kv::ClusterClock& clock() override { return clock_; }
   Peers& peers() override { return local_.peers(); }
   Random& random() override { return local_.random(); }
+  WorkerRegistry& workers() override { return local_.workers(); }
 
  private:
   Loop& local_;
@@ -60,15 +61,14 @@ class ClockMonitor::ClusterLoop final : public Loop {
 
 ClockMonitor::ClockMonitor(World& world, const cluster::Metadata& metadata, NodeId self,
                            kv::ExpiryHorizon& horizon)
-    : world_(world),
+    : Worker("clock_monitor", world.loop(0)),
+      world_(world),
       loop_(world.loop(0)),
       metadata_(metadata),
       self_(self),
       horizon_(horizon),
       survey_(self),
-      log_(write_clock_line, [this](NodeId id) { return member_name(*view_, id); }),
-      timer_(loop_.clock().make_timer()),
-      nursery_(loop_.executor(), loop_.clock()) {
+      log_(write_clock_line, [this](NodeId id) { return member_name(*view_, id); }) {
   for (std::size_t i = 0; i < world.loop_count(); ++i)
     loops_.push_back(std::make_unique<ClusterLoop>(world.loop(i), estimates_));
   follow_members();
@@ -94,22 +94,12 @@ void ClockMonitor::provide(api::NodeDocuments& documents) {
   documents.provide("clock", [](const api::DocumentRequest&) { return empty_clock_document(); });
 }
 
-void ClockMonitor::start() { nursery_.spawn(run()); }
-
-Task<void> ClockMonitor::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
-}
-
-Task<void> ClockMonitor::run() {
-  while (!closing_) {
-    follow_members();
-    read_local();
-    send_probes();
-    if (!agreed_ || loop_.clock().now() >= publish_due_) publish();
-    co_await timer_->wait_until(loop_.clock().now() + monitor_tick);
-  }
+Task<WorkerStep> ClockMonitor::step() {
+  follow_members();
+  read_local();
+  send_probes();
+  if (!agreed_ || loop_.clock().now() >= publish_due_) publish();
+  co_return WorkerStep::idle(monitor_tick);
 }
 
 void ClockMonitor::follow_members() {
@@ -147,7 +137,7 @@ void ClockMonitor::send_probes() {
     } else if (now >= state.due) {
       state.sent = now;
       state.due = now + (now < hurry_until_ ? quick_probe_interval : survey_.probe_interval());
-      nursery_.spawn(probe(peer));
+      spawn(probe(peer));
     }
   }
 }

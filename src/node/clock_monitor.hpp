@@ -9,8 +9,8 @@
 #include "kv/model/step_detector.hpp"
 #include "kv/storage/expiry.hpp"
 #include "node/clock_log.hpp"
-#include "runtime/nursery.hpp"
 #include "runtime/time_state.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <atomic>
@@ -29,11 +29,11 @@ namespace ouro::node {
 /// One per node; it works on data loop 0. Every member that was not declared lost is probed, staged
 /// ones too. The probe is the request for the node document "clock", which every release answers
 /// with its local wall time. Borrows its arguments.
-class ClockMonitor {
+class ClockMonitor final : public Worker {
  public:
   ClockMonitor(World& world, const cluster::Metadata& metadata, NodeId self,
                kv::ExpiryHorizon& horizon);
-  ~ClockMonitor();
+  ~ClockMonitor() override;
   ClockMonitor(const ClockMonitor&) = delete;
   ClockMonitor& operator=(const ClockMonitor&) = delete;
 
@@ -51,10 +51,6 @@ class ClockMonitor {
   /// Provides the document "clock". It is empty: its timestamp is what a probe asks for.
   static void provide(api::NodeDocuments& documents);
 
-  /// Both on data loop 0.
-  void start();
-  Task<void> close();
-
  private:
   class ClusterLoop;
   struct Probe {
@@ -63,7 +59,7 @@ class ClockMonitor {
     bool failed = false;          ///< The last one did, although the peer seemed reachable.
   };
 
-  Task<void> run();
+  Task<WorkerStep> step() override;
   Task<void> probe(NodeId peer);
   void follow_members();
   void read_local();
@@ -88,9 +84,6 @@ class ClockMonitor {
   Instant publish_due_{};
   Instant hurry_until_{};  // after a local step, which peers may be about to follow
   bool agreed_ = false;
-  bool closing_ = false;
-  std::unique_ptr<Timer> timer_;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::node

@@ -72,7 +72,8 @@ Control::Control(Parts parts, std::function<void(Error)> failed)
               parts.identity.node}),
       fence_(metadata_, parts.identity.node, false),
       monitor_(monitor_parts()),
-      timer_(parts.world.control().clock().make_timer()),
+      peer_monitor_(
+          "peer_monitor", parts.world.control(), [this] { return monitor_peers(); }, look_again),
       registering_(parts.world.control().clock().make_timer()),
       nursery_(parts.world.control().executor(), parts.world.control().clock()) {}
 
@@ -145,7 +146,7 @@ Task<Status> Control::begin(const bool& closing) {
       metadata_.view()->has_regions() ? catching_up_max_with_regions : catching_up_max;
   found_leader_ = (co_await metadata_.catch_up(loop.clock().now() + patience)).has_value();
   steward_.start();
-  nursery_.spawn(look_regularly());
+  peer_monitor_.start();
   co_return Status();
 }
 
@@ -234,7 +235,7 @@ Task<void> Control::hand_over() {
 
 Task<void> Control::close() {
   closing_ = true;
-  timer_->wake();
+  peer_monitor_.stop();
   registering_->wake();
   // First, for the others wait for what they asked of it.
   co_await metadata_.close();
@@ -244,6 +245,7 @@ Task<void> Control::close() {
   co_await sizes_.close();
   co_await steward_.close();
   co_await liveness_.close();
+  co_await peer_monitor_.close();
   co_await nursery_.close();
 }
 
@@ -369,7 +371,7 @@ void Control::state_changed() {
   keys_.distribute();
   look_at_own_fate();
   steward_.wake();
-  fetcher_.wake();
+  fetcher_.start();
   if (mover_) mover_->wake();
   if (listener_) listener_();
 }
@@ -496,17 +498,13 @@ Task<void> Control::commit_meta(engine::Batch batch) {
   static_cast<void>(co_await std::move(waiting));
 }
 
-Task<void> Control::look_regularly() {
-  Loop& loop = parts_.world.control();
-  while (!closing_) {
-    co_await timer_->wait_until(loop.clock().now() + look_again);
-    if (closing_) break;
-    remember_looks();  // whoever is slow is not always told as a change
-    sample_transfers();
-    parts_.world.region_links().measure(*liveness_.view());
-    if (fence_.is_registered() && keys_.is_stale()) nursery_.spawn(keys_.record_own_key());
-    if (forget_moved() || !departed_.empty()) set_addresses();
-  }
+Task<WorkerStep> Control::monitor_peers() {
+  remember_looks();  // whoever is slow is not always told as a change
+  sample_transfers();
+  parts_.world.region_links().measure(*liveness_.view());
+  if (fence_.is_registered() && keys_.is_stale()) nursery_.spawn(keys_.record_own_key());
+  if (forget_moved() || !departed_.empty()) set_addresses();
+  co_return WorkerStep::idle(look_again);
 }
 
 // A node that was away, or that joins, has a log that names members of long ago: it lets only those

@@ -21,6 +21,7 @@
 #include "node/storage.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/peers.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <chrono>
@@ -115,7 +116,7 @@ class Control final : private PeerHandler {
   Task<void> remember_refusal(std::string why);
   Task<void> commit_meta(engine::Batch batch);
   Task<void> stop(StopReason reason);
-  Task<void> look_regularly();
+  Task<WorkerStep> monitor_peers();
   void take_hearsay(const std::vector<PeerAddress>& members);
   void meet(PeerAddress member);
   bool forget_moved();
@@ -147,7 +148,7 @@ class Control final : private PeerHandler {
   /// Members that are met elsewhere than the log says. It cannot say it before a majority of its
   /// voters has found each other.
   std::map<NodeId, Moved> moved_;
-  std::unique_ptr<Timer> timer_;
+  FunctionWorker peer_monitor_;
   std::unique_ptr<Timer> registering_;  // between two attempts
   Instant begun_{};
   std::optional<Instant> turned_away_at_;

@@ -155,7 +155,7 @@ NodeAccess::NodeAccess(Parts parts, const NodeConfig& config)
                with_audit_directory(config)),
       keeper_(keeper_parts(parts, control_)),
       first_identity_(identity_settings_of(config)),
-      jwks_(loop_.executor(), jwks_parts(parts, config, control_)) {}
+      jwks_(loop_, jwks_parts(parts, config, control_)) {}
 
 NodeAccess::~NodeAccess() {
   for (security::AuditLog* const log : control_.audit.logs()) log->abandon();

@@ -98,22 +98,15 @@ void FaultDetector::add_conditions(const std::vector<Condition>& conditions, Ins
 }
 
 SelfCheck::SelfCheck(Loop& loop, Readiness& readiness, std::function<SelfSigns()> signs)
-    : loop_(loop),
+    : Worker("self_check", loop, self_check_interval_at_start),
+      loop_(loop),
       readiness_(readiness),
       signs_(std::move(signs)),
-      detector_(loop.clock().now()),
-      timer_(loop.clock().make_timer()),
-      nursery_(loop.executor(), loop.clock()) {}
+      detector_(loop.clock().now()) {}
 
 void SelfCheck::start() {
   publish();
-  nursery_.spawn(run());
-}
-
-Task<void> SelfCheck::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
+  Worker::start();
 }
 
 void SelfCheck::publish() {
@@ -126,13 +119,10 @@ void SelfCheck::publish() {
   readiness_.set_faults(std::move(faults));
 }
 
-Task<void> SelfCheck::run() {
-  while (!closing_) {
-    const Duration pause =
-        detector_.starting() ? self_check_interval_at_start : self_check_interval;
-    co_await timer_->wait_until(loop_.clock().now() + pause);
-    if (!closing_) publish();
-  }
+Task<WorkerStep> SelfCheck::step() {
+  publish();
+  const Duration pause = detector_.starting() ? self_check_interval_at_start : self_check_interval;
+  co_return WorkerStep::idle(pause);
 }
 
 }  // namespace ouro::node

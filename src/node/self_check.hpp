@@ -4,14 +4,13 @@
 #include "api/http/node_fault.hpp"
 #include "base/node_id.hpp"
 #include "node/readiness.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -76,25 +75,21 @@ class FaultDetector {
 };
 
 /// Runs a FaultDetector on the control loop and publishes what it finds. Borrows its parts.
-class SelfCheck {
+class SelfCheck final : public Worker {
  public:
   SelfCheck(Loop& loop, Readiness& readiness, std::function<SelfSigns()> signs);
 
   /// The first result is published when this returns.
-  void start();
-  Task<void> close();
+  void start() override;
 
  private:
   void publish();
-  Task<void> run();
+  Task<WorkerStep> step() override;
 
   Loop& loop_;
   Readiness& readiness_;
   std::function<SelfSigns()> signs_;
   FaultDetector detector_;
-  std::unique_ptr<Timer> timer_;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::node

@@ -28,6 +28,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration second = 1s, minute = 60s;
+constexpr Duration queue_tick = kv::Door::interval / 4;
 constexpr std::size_t hot_keys_shown = 50;
 
 // With authentication, users who may see no keys can read the log.
@@ -80,9 +81,9 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
       watch(on.clock(), &parts.liveness),
       door(statistics.refusals[kv::Refusal::slow]),
       parts_(parts),
-      beat_timer_(on.clock().make_timer()),
-      settle_timer_(on.clock().make_timer()),
-      queue_timer_(on.clock().make_timer()) {
+      heartbeat_("heartbeat", on, std::bind_front(&Shard::beat, this), second),
+      arc_upkeep_("arc_upkeep", on, std::bind_front(&Shard::keep_arcs, this), second),
+      queue_monitor_("queue_monitor", on, std::bind_front(&Shard::watch_queue, this), queue_tick) {
   parts.strong->set_sync_latency(index, statistics.latency[kv::Operation::put][kv::Stage::storage]);
   if (index == 0)
     sweep = std::make_unique<kv::BucketSweep>(kv::BucketSweep::Parts{
@@ -126,6 +127,7 @@ void Shard::connect(const std::vector<std::unique_ptr<Shard>>& shards, kv::Repai
   for (const auto& shard : shards) {
     shard->build_store(shards, node_repair, observatory);
     stores.push_back(shard->store.get());
+    shard->list_workers();
   }
   for (kv::Store* const store : stores) store->connect(stores);
 }
@@ -270,6 +272,12 @@ void Shard::build_background(const kv::HintCollaborators& with) {
       kv::KeyVerifier::Parts{with, parts_.db, parts_.transfer_lane});
 }
 
+void Shard::list_workers() {
+  workers_ = WorkerSet({sync_barrier.get(), verifier.get(), hint_sender.get(), lost_dots.get(),
+                        closer.get(), name_closer.get(), sweep.get(), indexes.get(), &scrub,
+                        &repair, &heartbeat_, &arc_upkeep_, &queue_monitor_});
+}
+
 Task<void> Shard::change(Terms terms) {
   http->set_names(std::move(terms.http_names));
   http->set_slow(terms.slow_request);
@@ -286,19 +294,9 @@ Task<void> Shard::serve_repaired() {
 Task<void> Shard::start() {
   loop.peers().serve(*dispatcher);
   if (index == 0) parts_.time.start();
-  nursery.spawn(beat());
-  nursery.spawn(settle_regularly());
-  nursery.spawn(watch_queue());
-  hint_sender->start();
-  repair.start();
-  scrub.start();
-  lost_dots->start();
-  if (closer) closer->start();
-  if (name_closer) name_closer->start();
-  if (sweep) sweep->start();
-  if (indexes) indexes->start();
-  if (sync_barrier) sync_barrier->start();
-  if (verifier) verifier->start();
+  pulse = queue_watched_ = loop.clock().now();
+  next_minute_ = queue_watched_ + minute;
+  workers_.start();
   co_return;
 }
 
@@ -336,46 +334,37 @@ Task<std::string> Shard::tell_hot_keys() const {
 }
 
 // Waits for nothing else, so that it shows whether the loop turns whatever work is under way.
-Task<void> Shard::beat() {
-  Instant next_minute = loop.clock().now() + minute;
-  while (!closing_) {
-    pulse = loop.clock().now();
-    const Instant due = pulse.load() + second;
-    co_await beat_timer_->wait_until(due);
-    if (closing_) break;
-    const Instant now = loop.clock().now();
-    statistics.loop_lag.record(now - due);
-    source.expire();
-    data_faults.look(scrub.scrubbed(), former_keys ? former_keys->retaining() : std::string());
-    store->load().turn(now);
-    if (now < next_minute) continue;
-    next_minute += minute;
+Task<WorkerStep> Shard::beat() {
+  const Instant now = loop.clock().now();
+  statistics.loop_lag.record(now - (pulse.load() + second));
+  source.expire();
+  data_faults.look(scrub.scrubbed(), former_keys ? former_keys->retaining() : std::string());
+  store->load().turn(now);
+  if (now >= next_minute_) {
+    next_minute_ += minute;
     hot_keys.age();
     slow_requests.next_minute();
   }
+  pulse = loop.clock().now();
+  co_return WorkerStep::idle(second);
 }
 
 // After an outage this may wait for the disk for long.
-Task<void> Shard::settle_regularly() {
-  while (!closing_) {
-    co_await settle_timer_->wait_until(loop.clock().now() + second);
-    if (closing_) break;
-    co_await home.upkeep().settle(parts_.transfer_lane);
-    // What an error leaves undone is done at the next look.
-    static_cast<void>(co_await home.upkeep().finish_halving(parts_.transfer_lane));
-    // An arc whose removal a crash cut off lets nothing in until it is gone, also where this node
-    // is to have it again by now. (Busy: the mover is at it.)
-    static_cast<void>(co_await receiver.drop(home.state().drops()));
-  }
+Task<WorkerStep> Shard::keep_arcs() {
+  co_await home.upkeep().settle(parts_.transfer_lane);
+  const Status halved = co_await home.upkeep().finish_halving(parts_.transfer_lane);
+  // An arc whose removal a crash cut off lets nothing in until it is gone, also where this node
+  // is to have it again by now. (Busy: the mover is at it.)
+  const Status dropped = co_await receiver.drop(home.state().drops());
+  co_return WorkerStep::of(halved ? dropped : halved, second);
 }
 
-Task<void> Shard::watch_queue() {
-  while (!closing_) {
-    const Instant due = loop.clock().now() + kv::Door::interval / 4;
-    co_await queue_timer_->wait_until(due);
-    if (!closing_) door.turn(loop.clock().now(), loop.clock().now() - due);
-    if (!closing_) gate->sweep();
-  }
+Task<WorkerStep> Shard::watch_queue() {
+  const Instant now = loop.clock().now();
+  door.turn(now, now - (queue_watched_ + queue_tick));
+  gate->sweep();
+  queue_watched_ = loop.clock().now();
+  co_return WorkerStep::idle(queue_tick);
 }
 
 Task<void> Shard::interrupt_requests() {
@@ -384,21 +373,11 @@ Task<void> Shard::interrupt_requests() {
 }
 
 Task<void> Shard::close() {
-  closing_ = true;
-  queue_timer_->wake();
-  beat_timer_->wake();
-  settle_timer_->wake();
+  queue_monitor_.stop();
+  heartbeat_.stop();
+  arc_upkeep_.stop();
   many->close();
-  if (sync_barrier) co_await sync_barrier->close();
-  if (verifier) co_await verifier->close();
-  co_await hint_sender->close();
-  co_await lost_dots->close();
-  if (closer) co_await closer->close();
-  if (name_closer) co_await name_closer->close();
-  if (sweep) co_await sweep->close();
-  if (indexes) co_await indexes->close();
-  co_await scrub.close();
-  co_await repair.close();
+  co_await workers_.close();
   co_await nursery.close();
   if (index == 0) co_await parts_.time.close();
 }

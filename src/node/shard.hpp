@@ -44,6 +44,7 @@
 #include "node/request_log.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/tracer.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <atomic>
@@ -176,10 +177,11 @@ class Shard {
   void build_store(const std::vector<std::unique_ptr<Shard>>& shards, kv::RepairDesk& node_repair,
                    api::Observatory& observatory);
   void build_background(const kv::HintCollaborators& with);
+  void list_workers();
   bool has_quorum() const;
-  Task<void> beat();
-  Task<void> settle_regularly();
-  Task<void> watch_queue();
+  Task<WorkerStep> beat();
+  Task<WorkerStep> keep_arcs();
+  Task<WorkerStep> watch_queue();
   Task<std::string> tell_hints() const;
   Task<std::string> tell_slow() const;
   Task<std::string> tell_hot_keys() const;
@@ -188,11 +190,11 @@ class Shard {
   Task<std::string> tell_index_builds(std::string bucket) const;
 
   Parts parts_;
-  std::unique_ptr<Timer> beat_timer_;
-  std::unique_ptr<Timer> settle_timer_;
-  std::unique_ptr<Timer> queue_timer_;
+  FunctionWorker heartbeat_, arc_upkeep_, queue_monitor_;
+  WorkerSet workers_;
+  Instant next_minute_{};
+  Instant queue_watched_{};
   std::stop_source shutdown_;
-  bool closing_ = false;
 };
 
 }  // namespace ouro::node

@@ -32,14 +32,15 @@ constexpr Duration expiry_interval = 5s;
 AccessKeeper::AccessKeeper(Parts parts)
     : parts_(std::move(parts)),
       clock_(parts_.loop.clock()),
-      timer_(clock_.make_timer()),
-      store_timer_(clock_.make_timer()),
-      nursery_(parts_.loop.executor(), clock_) {
-  parts_.control.on_request([executor = parts_.loop.executor(), timer = std::weak_ptr(timer_)] {
-    post_to(executor, [timer] {
-      if (const auto alive = timer.lock()) alive->wake();
-    });
-  });
+      refresher_(std::make_shared<FunctionWorker>("access_refresh", parts_.loop,
+                                                  [this] { return keep_current(); })),
+      storer_("access_store", parts_.loop, [this] { return keep_stored(); }) {
+  parts_.control.on_request(
+      [executor = parts_.loop.executor(), worker = std::weak_ptr(refresher_)] {
+        post_to(executor, [worker] {
+          if (const auto alive = worker.lock()) alive->wake();
+        });
+      });
 }
 
 Status AccessKeeper::start() {
@@ -52,14 +53,14 @@ Status AccessKeeper::start() {
     // Then only the leader can say whether the grants on this disk are the newest.
     if (!known || !reader.finished()) stored_ = ~Epoch{0};
   }
-  nursery_.spawn(keep_current());
-  nursery_.spawn(keep_stored());
+  refresher_->start();
+  storer_.start();
   return {};
 }
 
 Task<void> AccessKeeper::settle() {
   const Instant deadline = clock_.now() + leader_timeout + enrollment_timeout;
-  while (parts_.control.mode() != AuthMode::off && !settled_ && !closing_ &&
+  while (parts_.control.mode() != AuthMode::off && !settled_ && !refresher_->closing() &&
          clock_.now() < deadline)
     co_await sleep_until(clock_, clock_.now() + keeper_poll);
 }
@@ -77,16 +78,19 @@ Task<void> AccessKeeper::configure(AccessSettings settings) {
   if (!begins && !new_token) co_return;
   next_enrollment_ = clock_.now();
   settled_ = false;
-  timer_->wake();
-  store_timer_->wake();
+  refresher_->wake();
+  storer_.wake();
   co_await settle();
 }
 
 Task<void> AccessKeeper::close() {
-  closing_ = true;
-  timer_->wake();
-  store_timer_->wake();
-  co_await nursery_.close();
+  storer_.stop();
+  co_await refresher_->close();
+  co_await storer_.close();
+}
+
+Duration AccessKeeper::tick() const {
+  return parts_.control.mode() == AuthMode::off ? keeper_idle_tick : keeper_tick;
 }
 
 Duration AccessKeeper::confirmation_interval() const {
@@ -96,28 +100,24 @@ Duration AccessKeeper::confirmation_interval() const {
                              : std::min(bound / 4, confirmation_interval_max);
 }
 
-Task<void> AccessKeeper::keep_current() {
-  bool requested = false;
-  while (!closing_) {
-    const bool enabled = parts_.control.mode() != AuthMode::off;
-    if (requested || (enabled && clock_.now() >= next_confirmation_)) co_await confirm();
-    if (enabled && clock_.now() >= next_enrollment_) {
-      co_await enroll();
-      settled_ = true;
-    }
-    if (clock_.now() >= next_expiry_) co_await delete_expired();
-    requested = parts_.control.take_request();
-    if (requested || closing_) continue;
-    const bool idle = parts_.control.mode() == AuthMode::off;
-    const Instant due = clock_.now() + (idle ? keeper_idle_tick : keeper_tick);
-    co_await timer_->wait_until(due);
-    requested = parts_.control.take_request();
+Task<WorkerStep> AccessKeeper::keep_current() {
+  const bool requested = parts_.control.take_request() || requested_;
+  const bool enabled = parts_.control.mode() != AuthMode::off;
+  if (requested || (enabled && clock_.now() >= next_confirmation_)) co_await confirm();
+  if (enabled && clock_.now() >= next_enrollment_) {
+    co_await enroll();
+    settled_ = true;
   }
+  if (clock_.now() >= next_expiry_) expiry_ = co_await delete_expired();
+  requested_ = parts_.control.take_request();
+  const Duration pause = requested_ ? Duration() : tick();
+  co_return WorkerStep::of(enabled && !confirmation_ ? confirmation_ : expiry_, pause);
 }
 
 Task<void> AccessKeeper::confirm() {
   const Instant began = clock_.now();
   const Status caught_up = co_await parts_.catch_up(began + leader_timeout);
+  confirmation_ = caught_up;
   if (caught_up) {
     // Offline recovery may have replaced the log with an older one. The leader's is the truth.
     if (!confirmed_ && stored_ > parts_.control.state()->access.revision) stored_ = 0;
@@ -177,65 +177,63 @@ Task<void> AccessKeeper::enroll() {
 
 // Every node rejects an expired token at once. Deleting it makes that final, so it waits for a time
 // that no clock error can have produced.
-Task<void> AccessKeeper::delete_expired() {
+Task<Status> AccessKeeper::delete_expired() {
   next_expiry_ = clock_.now() + expiry_interval;
   const std::shared_ptr<const cluster::State> state = parts_.control.state();
   const WallTime now = parts_.steady_time();
   const bool due = std::ranges::any_of(state->access.tokens, [now](const auto& entry) {
     return entry.second.expires != 0 && entry.second.expires <= now;
   });
-  if (!due) co_return;
+  if (!due) co_return Status();
   const raft::GroupStatus group = co_await parts_.administration.group();
-  if (group.role != raft::Role::leader) co_return;
+  if (group.role != raft::Role::leader) co_return Status();
   cluster::ChangeAccess change;
   change.expired_until = now;
   Task<Result<cluster::Applied>> proposed = parts_.administration.carry_out(
       std::move(change), "token expiry", clock_.now() + leader_timeout);
-  static_cast<void>(co_await std::move(proposed));  // the next round tries again
+  const Result<cluster::Applied> applied = co_await std::move(proposed);
+  if (!applied) co_return applied.error();
+  co_return Status();
 }
 
-Task<void> AccessKeeper::keep_stored() {
-  while (!closing_) {
-    const Epoch revision = parts_.control.state()->access.revision;
-    if (revision > stored_) {
-      const bool durable = co_await store(revision);
-      if (durable) stored_ = revision;
-      if (durable || closing_) continue;
-    }
-    const bool idle = parts_.control.mode() == AuthMode::off;
-    const Instant due = clock_.now() + (idle ? keeper_idle_tick : keeper_tick);
-    co_await store_timer_->wait_until(due);
-  }
+Task<WorkerStep> AccessKeeper::keep_stored() {
+  const Epoch revision = parts_.control.state()->access.revision;
+  if (revision <= stored_) co_return WorkerStep::idle(tick());
+  const Status durable = co_await store(revision);
+  if (!durable) co_return WorkerStep::of(durable, tick());
+  stored_ = revision;
+  co_return WorkerStep::progress();
 }
 
-Task<bool> AccessKeeper::store(Epoch revision) {
+Task<Status> AccessKeeper::store(Epoch revision) {
   std::string record;
   put_fixed(record, revision_format);
   put_fixed(record, revision);
   engine::Batch batch;
   batch.put(parts_.table, revision_key, record);
-  auto begin = [&](Reply<bool> reply) {
-    const auto done = std::make_shared<Reply<bool>>(std::move(reply));
+  auto begin = [&](Reply<Status> reply) {
+    const auto done = std::make_shared<Reply<Status>>(std::move(reply));
     const auto ended = [done](const Result<engine::Sequence>& written) {
-      (*done)(written.has_value());
+      (*done)(written ? Status() : Status(written.error()));
     };
-    if (!parts_.meta.commit(std::move(batch), engine::Durability::disk, ended)) (*done)(false);
+    const Status queued = parts_.meta.commit(std::move(batch), engine::Durability::disk, ended);
+    if (!queued) (*done)(queued);
   };
-  Task<bool> committed = await_reply<bool>(begin);
+  Task<Status> committed = await_reply<Status>(begin);
   co_return co_await std::move(committed);
 }
 
 Task<Epoch> AccessKeeper::reach(Epoch revision, Instant deadline) {
   const auto held = [this] { return std::min(stored_, parts_.control.state()->access.revision); };
-  while (held() < revision && !closing_ && clock_.now() < deadline) {
-    if (parts_.control.state()->access.revision > stored_) store_timer_->wake();
+  while (held() < revision && !refresher_->closing() && clock_.now() < deadline) {
+    if (parts_.control.state()->access.revision > stored_) storer_.wake();
     co_await sleep_until(clock_, clock_.now() + keeper_poll);
   }
   co_return held();
 }
 
 void AccessKeeper::warn_once(const std::string& text) {
-  if (!closing_ && std::exchange(warned_, text) != text) parts_.warn(text);
+  if (!refresher_->closing() && std::exchange(warned_, text) != text) parts_.warn(text);
 }
 
 }  // namespace ouro::security

@@ -3,7 +3,7 @@
 
 #include "cluster/administration.hpp"
 #include "engine/db.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 #include "security/access_control.hpp"
 
@@ -48,20 +48,22 @@ class AccessKeeper {
   Task<Epoch> reach(Epoch revision, Instant deadline);
 
  private:
-  Task<void> keep_current();
-  Task<void> keep_stored();
+  Task<WorkerStep> keep_current();
+  Task<WorkerStep> keep_stored();
   Task<void> confirm();
   Task<void> enroll();
-  Task<void> delete_expired();
-  Task<bool> store(Epoch revision);
+  Task<Status> delete_expired();
+  Task<Status> store(Epoch revision);
   bool may_trust_disk(const raft::GroupStatus& group) const;
+  Duration tick() const;
   Duration confirmation_interval() const;
   void warn_once(const std::string& text);
 
   Parts parts_;
   Clock& clock_;
-  std::shared_ptr<Timer> timer_;  // shared with wake-ups that other loops have posted
-  std::unique_ptr<Timer> store_timer_;
+  std::shared_ptr<Worker> refresher_;  // shared with wake-ups that other loops have posted
+  FunctionWorker storer_;
+  Status confirmation_, expiry_;  // of the last attempts
   Epoch stored_ = 0;
   Instant next_confirmation_{};
   Instant next_enrollment_{};
@@ -70,8 +72,7 @@ class AccessKeeper {
   std::string maybe_enrolled_;  // the id of a token whose enrollment had an unknown outcome
   bool confirmed_ = false;      // at least once in this run
   bool settled_ = false;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
+  bool requested_ = false;  // a confirmation, during the last step
 };
 
 }  // namespace ouro::security

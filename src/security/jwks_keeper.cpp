@@ -37,8 +37,7 @@ struct JwksKeeper::Outcome {
   std::optional<Status> stored{};
 };
 
-JwksKeeper::JwksKeeper(const asio::any_io_executor& executor, Parts parts)
-    : parts_(std::move(parts)), nursery_(executor, parts_.clock) {}
+JwksKeeper::JwksKeeper(Loop& loop, Parts parts) : loop_(loop), parts_(std::move(parts)) {}
 
 void JwksKeeper::configure(IdentitySettings settings) {
   check(settings.issuers.size() <= jwt_issuers_max);
@@ -60,11 +59,13 @@ void JwksKeeper::configure(IdentitySettings settings) {
   trust_ = {std::move(settings), std::move(key_sets), trust_.version + 1,
             trust_.version == 0 || trust_.awaits_keys};
   publish();
-  while (workers_.size() < sources_.size() && !closing_) {
-    workers_.push_back({parts_.clock.make_timer(), parts_.make_lane()});
-    nursery_.spawn(run(workers_.size() - 1));
+  while (loaders_.size() < sources_.size() && !closing_) {
+    const auto next = std::bind_front(&JwksKeeper::step, this, loaders_.size());
+    loaders_.push_back(
+        {std::make_unique<FunctionWorker>("jwt_keys", loop_, next), parts_.make_lane()});
+    loaders_.back().worker->start();
   }
-  for (const Worker& worker : workers_) worker.timer->wake();
+  for (const Loader& loader : loaders_) loader.worker->wake();
 }
 
 Task<void> JwksKeeper::settle() {
@@ -76,22 +77,18 @@ Task<void> JwksKeeper::settle() {
 
 Task<void> JwksKeeper::close() {
   closing_ = true;
-  for (const Worker& worker : workers_) worker.timer->wake();
-  co_await nursery_.close();
+  for (const Loader& loader : loaders_) loader.worker->stop();
+  for (const Loader& loader : loaders_) co_await loader.worker->close();
 }
 
-Task<void> JwksKeeper::run(std::size_t issuer) {
-  Timer& timer = *workers_[issuer].timer;
-  while (!closing_) {
-    const Instant now = parts_.clock.now();
-    const bool enabled = issuer < sources_.size();
-    if (enabled && is_due(issuer, now)) {
-      co_await load(issuer);
-      continue;
-    }
-    const Instant next = now + (enabled ? jwks_tick : jwks_idle_tick);
-    co_await timer.wait_until(next);
-  }
+Task<WorkerStep> JwksKeeper::step(std::size_t issuer) {
+  if (issuer >= sources_.size()) co_return WorkerStep::idle(jwks_idle_tick);
+  if (!is_due(issuer, parts_.clock.now())) co_return WorkerStep::unchanged(jwks_tick);
+  co_await load(issuer);
+  // No pause, because the settings may have changed during the load.
+  if (issuer < sources_.size() && !trust_.key_sets[issuer].problem.empty())
+    co_return WorkerStep::failed(trust_.key_sets[issuer].problem, Duration());
+  co_return WorkerStep::idle(Duration());
 }
 
 bool JwksKeeper::is_due(std::size_t issuer, Instant now) {
@@ -114,7 +111,7 @@ Task<void> JwksKeeper::load(std::size_t issuer) {
                 settings.jwks.remote && parts_.may_store(),
                 began >= source.next_store};
   auto begin = [this, issuer, &job](Reply<Outcome> reply) {
-    workers_[issuer].lane->post([job, reply = std::move(reply)]() mutable { reply(perform(job)); });
+    loaders_[issuer].lane->post([job, reply = std::move(reply)]() mutable { reply(perform(job)); });
   };
   Task<Outcome> loading = await_reply<Outcome>(begin);
   Outcome outcome = co_await std::move(loading);

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/lane.hpp"
-#include "runtime/nursery.hpp"
 #include "runtime/task.hpp"
+#include "runtime/worker.hpp"
 #include "security/identity_trust.hpp"
 #include "security/jwks_cache.hpp"
 
@@ -34,7 +34,7 @@ class JwksKeeper {
     std::function<void(const IssuerSettings&, const KeySet&)> changed;
     std::function<void(const Error&)> cannot_store;  ///< Called for the first of several failures.
   };
-  JwksKeeper(const asio::any_io_executor& executor, Parts parts);
+  JwksKeeper(Loop& loop, Parts parts);
 
   /// Applies the settings, and loads the keys again in the background.
   void configure(IdentitySettings settings);
@@ -54,27 +54,27 @@ class JwksKeeper {
     Instant next_store = Instant::min();  // of an unchanged text, to renew its date
     bool store_failed = false;
   };
-  struct Worker {
-    std::unique_ptr<Timer> timer;
+  struct Loader {
+    std::unique_ptr<Worker> worker;
     std::unique_ptr<Lane> lane;
   };
   struct Job;
   struct Outcome;
 
-  Task<void> run(std::size_t issuer);
+  Task<WorkerStep> step(std::size_t issuer);
   bool is_due(std::size_t issuer, Instant now);
   Task<void> load(std::size_t issuer);
   static Outcome perform(const Job& job);
   void adopt(std::size_t issuer, Instant began, Outcome outcome);
   void publish();
 
+  Loop& loop_;
   Parts parts_;
   Trust trust_;                  // as last published
   std::vector<Source> sources_;  // by issuer
-  std::vector<Worker> workers_;  // by issuer; never shrinks
+  std::vector<Loader> loaders_;  // by issuer; never shrinks
   std::uint64_t last_source_ = 0;
   bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::security

@@ -9,6 +9,7 @@
 #include "sim/run.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/must.hpp"
+#include "tests/support/timer_loop.hpp"
 
 #include <openssl/evp.h>
 
@@ -108,7 +109,8 @@ struct Issuer {
   sim::SimClock clock{scheduler, life};
   std::vector<sim::QueueLane*> lanes;
   IdentityTrust trust;
-  JwksKeeper keeper{scheduler.get_executor(),
+  TimerLoop loop{scheduler.get_executor(), clock};
+  JwksKeeper keeper{loop,
                     {trust, clock, JwksCache(*files, "node/jwks"), [this] { return may_store; },
                      [this] { return make_lane(); }, [](const IssuerSettings&, const KeySet&) {},
                      [](const Error&) {}}};

@@ -75,18 +75,9 @@ struct HintSender::Round {
 };
 
 HintSender::HintSender(Parts parts)
-    : parts_(parts),
-      timer_(parts.loop.clock().make_timer()),
-      relay_({parts.loop, parts.metadata, nursery_, parts.self}),
-      nursery_(parts.loop.executor(), parts.loop.clock()) {}
-
-void HintSender::start() { nursery_.spawn(run()); }
-
-Task<void> HintSender::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
-}
+    : Worker("hint_sender", parts.loop),
+      parts_(parts),
+      relay_({parts.loop, parts.metadata, nursery(), parts.self}) {}
 
 void HintSender::pause(std::optional<NodeId> target, bool paused) {
   if (!target) {
@@ -97,24 +88,40 @@ void HintSender::pause(std::optional<NodeId> target, bool paused) {
   } else {
     others_.insert(*target);
   }
-  timer_->wake();
+  wake();
 }
 
-Task<void> HintSender::run() {
-  Clock& clock = parts_.loop.clock();
-  // A disk that cannot be read now fails everything else here too.
-  for (Status counted = Error{ErrorCode::busy, ""}; !counted && !closing_;) {
-    counted = co_await parts_.shelf.count();
-    if (!counted) co_await timer_->wait_until(clock.now() + backoff_most);
+Task<WorkerStep> HintSender::step() {
+  if (!counted_) {
+    const Status counted = co_await parts_.shelf.count();
+    if (!counted) co_return WorkerStep::of(counted, backoff_most);
+    counted_ = true;
   }
-  while (!closing_) {
-    for (const auto& [target, tally] : parts_.shelf.tallies()) {
-      if (!due(target, tally)) continue;
+  WorkerStep worst = WorkerStep::idle(look_again);
+  for (const auto& [target, tally] : parts_.shelf.tallies()) {
+    if (due(target, tally)) {
       rounds_[target].running = true;
-      nursery_.spawn(bring(target));
+      spawn(bring(target));
     }
-    co_await timer_->wait_until(clock.now() + look_again);
+    if (tally.hints == 0) continue;
+    if (WorkerStep one = outcome(target); *one.state > *worst.state) worst = std::move(one);
   }
+  co_return worst;
+}
+
+WorkerStep HintSender::outcome(NodeId target) const {
+  if (paused(target)) return WorkerStep::paused("until ouro hints resume", look_again);
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const cluster::Node* const node = view->node(target);
+  const std::string name = node != nullptr ? node->name : "a removed node";
+  if (node != nullptr && !parts_.loop.peers().reachable(target))
+    return WorkerStep::waiting(name + " is unreachable", look_again);
+  const Rounds& rounds = rounds_.at(target);
+  // A round that outlasts the timeout is delivering, however the previous one has ended.
+  const bool delivers =
+      rounds.running && parts_.loop.clock().now() - rounds.since > 2 * answer_within;
+  if (rounds.last_error.empty() || delivers) return WorkerStep::progress(look_again);
+  return WorkerStep::failed("hints for " + name + ": " + rounds.last_error, look_again);
 }
 
 bool HintSender::due(NodeId target, const HintShelf::Tally& tally) {
@@ -155,7 +162,7 @@ Task<void> HintSender::bring(NodeId target) {
   const Status& why = status ? round.refused : status;
   rounds.last_error = why || stopped(target) ? std::string() : why.error().message;
   rounds.running = false;
-  timer_->wake();
+  wake();
 }
 
 // Else it would wait for them while others come. Each round says so again, for the target may have
@@ -163,7 +170,7 @@ Task<void> HintSender::bring(NodeId target) {
 Task<Status> HintSender::tell_of_dropped(Round& round) {
   const std::uint64_t dropped = parts_.shelf.dropped(round.target);
   if (dropped == 0 || !parts_.loop.peers().reachable(round.target)) co_return Status();
-  const BulkCall call{round.target, PeerLane::bulk, answer_within, [this] { return closing_; }};
+  const BulkCall call{round.target, PeerLane::bulk, answer_within, [this] { return closing(); }};
   const HintControl order{HintControl::Verb::dropped, round.target};
   Message message = encode(order);
   const Result<Message> reply =
@@ -294,7 +301,7 @@ Task<Deliveries> HintSender::deliver(NodeId to, std::vector<HintRow> rows) {
   DeliverOrder order{parts_.metadata.view()->epoch(), std::move(rows)};
   if (to == parts_.self) co_return co_await parts_.taker.take(std::move(order), deadline);
   Message message = encode(order);
-  const BulkCall call{to, PeerLane::bulk, answer_within, [this] { return closing_; }};
+  const BulkCall call{to, PeerLane::bulk, answer_within, [this] { return closing(); }};
   const Result<Message> reply =
       co_await call_bulk(parts_.loop.peers(), parts_.loop.clock(), call, std::move(message));
   if (!reply) co_return Deliveries(count, reply.error());
@@ -333,13 +340,13 @@ Task<Status> HintSender::sync(NodeId target, Instant deadline, std::stop_token s
   Clock& clock = parts_.loop.clock();
   const std::uint64_t needed = rounds_[target].begun + 1;
   rounds_[target].next = Instant();
-  timer_->wake();
+  wake();
   while (rounds_[target].clean < needed) {
     const auto tally = parts_.shelf.tallies().find(target);
     if (parts_.shelf.counted() &&
         (tally == parts_.shelf.tallies().end() || tally->second.hints == 0))
       break;
-    if (clock.now() >= deadline || closing_ || stop.stop_requested()) {
+    if (clock.now() >= deadline || closing() || stop.stop_requested()) {
       const std::string& why = rounds_[target].last_error;
       const std::uint64_t hints = tally == parts_.shelf.tallies().end() ? 0 : tally->second.hints;
       co_return Error{

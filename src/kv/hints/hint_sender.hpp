@@ -8,13 +8,12 @@
 #include "kv/hints/hint_shelf.hpp"
 #include "kv/hints/hint_taker.hpp"
 #include "kv/hints/hints.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <stop_token>
@@ -26,7 +25,7 @@ namespace ouro::kv {
 /// Empties one shelf, in rounds: a round of a target reads its rows from the first to the last, a
 /// batch at a time, delivers them and removes what was durably taken. It may be cut off anywhere;
 /// the next one begins with what is left. For use on the shelf's loop; borrows its parts.
-class HintSender {
+class HintSender final : public Worker {
  public:
   struct Parts {
     HintShelf& shelf;
@@ -38,10 +37,6 @@ class HintSender {
     NodeId self{};
   };
   explicit HintSender(Parts parts);
-
-  void start();
-  /// Cuts off what is under way and waits for its end.
-  Task<void> close();
 
   /// Of one target, whatever was said of all; or of all, whatever was said of single ones.
   void pause(std::optional<NodeId> target, bool paused);
@@ -63,7 +58,9 @@ class HintSender {
   };
   struct Round;
 
-  Task<void> run();
+  Task<WorkerStep> step() override;
+  /// The state of the delivery to a target that has hints.
+  WorkerStep outcome(NodeId target) const;
   bool due(NodeId target, const HintShelf::Tally& tally);
   Task<void> bring(NodeId target);
   Task<Status> tell_of_dropped(Round& round);
@@ -74,17 +71,15 @@ class HintSender {
   Task<Deliveries> deliver(NodeId to, std::vector<HintRow> rows);
   HintRoute route(const HintRow& row) const;
   bool paused(NodeId target) const { return all_paused_ != others_.contains(target); }
-  bool stopped(NodeId target) const { return closing_ || paused(target); }
+  bool stopped(NodeId target) const { return closing() || paused(target); }
   HintTimes times() const;
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;
   std::map<NodeId, Rounds> rounds_;
+  bool counted_ = false;
   bool all_paused_ = false;
   std::set<NodeId> others_;  // of whom the opposite was said since
-  bool closing_ = false;
   HintRelay relay_;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::kv

@@ -26,15 +26,25 @@ Task<Result<Agreement>> ask_for_agreement(const AgreementPoll& poll, NodeId memb
 
 }  // namespace
 
-Task<std::optional<Agreements>> AgreementPoll::run(std::shared_ptr<const cluster::State> state,
-                                                   AgreeOrder order) const {
+Task<Result<Agreements>> AgreementPoll::run(std::shared_ptr<const cluster::State> state,
+                                            AgreeOrder order) const {
   Agreements answers;
   for (const auto& [id, member] : state->members) {
     Result<Agreement> answer = co_await ask_for_agreement(*this, id, encode(order));
-    if (!answer || answer->keeps_hints || closing) co_return std::nullopt;
+    if (!answer) co_return Error{answer.error().code, member.name + ": " + answer.error().message};
+    if (answer->keeps_hints)
+      co_return Error{ErrorCode::busy, member.name + " has hints or arcs to hand over"};
+    if (worker.closing()) co_return Error{ErrorCode::closed, "this node is shutting down"};
     answers.emplace(id, std::move(*answer));
   }
   co_return answers;
+}
+
+Status check_all_members_up(const cluster::State& state, NodeId self, const Peers& peers) {
+  for (const auto& [node, member] : state.members)
+    if (member.lost || (node != self && !peers.reachable(node)))
+      return Error{ErrorCode::unreachable, member.name + " is unreachable"};
+  return {};
 }
 
 std::optional<std::uint64_t> agreed_hash(ArcId arc, std::span<const NodeId> owners,

@@ -4,6 +4,7 @@
 #include "cluster/state/state.hpp"
 #include "kv/repair/agreement.hpp"
 #include "runtime/task.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <cstdint>
@@ -21,12 +22,14 @@ struct AgreementPoll {
   Loop& loop;
   PeerHandler& self;  ///< Responds for this node.
   NodeId node{};
-  const bool& closing;
+  const Worker& worker;
 
-  /// Nothing if a member does not respond or keeps hints, or once `closing` is set.
-  Task<std::optional<Agreements>> run(std::shared_ptr<const cluster::State> state,
-                                      AgreeOrder order) const;
+  /// Fails if a member does not respond or keeps hints, or once `worker` is closing.
+  Task<Result<Agreements>> run(std::shared_ptr<const cluster::State> state, AgreeOrder order) const;
 };
+
+/// Error unreachable, naming a member, unless `self` reaches all of them and none is lost.
+Status check_all_members_up(const cluster::State& state, NodeId self, const Peers& peers);
 
 /// The hash of what the owners have seen in the arc; nothing unless all report the same hash and
 /// the same residual contexts.

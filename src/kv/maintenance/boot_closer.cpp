@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <string>
 #include <utility>
 
 namespace ouro::kv {
@@ -42,45 +43,39 @@ std::vector<cluster::CloseBoots> closing_commands(Epoch sealed,
 }
 
 BootCloser::BootCloser(Parts parts)
-    : parts_(std::move(parts)),
-      timer_(parts_.loop.clock().make_timer()),
-      nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
+    : Worker("boot_closer", parts.loop, parts.limits.interval), parts_(std::move(parts)) {}
 
-void BootCloser::start() { nursery_.spawn(run()); }
-
-Task<void> BootCloser::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
+Task<WorkerStep> BootCloser::step() {
+  const Status closed = co_await close_boots();
+  co_return WorkerStep::of(closed, parts_.limits.interval);
 }
 
-Task<void> BootCloser::run() {
-  while (!closing_) {
-    co_await timer_->wait_until(parts_.loop.clock().now() + parts_.limits.interval);
-    if (!closing_) co_await look();
-  }
-}
-
-Task<void> BootCloser::look() {
+Task<Status> BootCloser::close_boots() {
   const std::shared_ptr<const cluster::State> state = parts_.administration.state();
-  if (!is_time(*state) || !co_await leads()) co_return;
+  if (!is_time(*state)) co_return Status();
+  if (state->change) co_return Error{ErrorCode::busy, "a topology change is running"};
+  const Status all_up = check_all_members_up(*state, parts_.node, parts_.loop.peers());
+  if (!all_up) co_return all_up;
+  const bool is_leader = co_await leads();
+  if (!is_leader) co_return Status();
   if (!sealed_anew(*state)) {
     cluster::CommandBody seal = cluster::SealBoots();
-    co_await propose(std::move(seal));
-    co_return;
+    co_return co_await propose(std::move(seal));
   }
   const auto first = co_await agreed(state);
-  if (!first || closing_) co_return;
+  if (!first) co_return first.error();
   // A hint may have come to an owner that had already answered.
   auto second = co_await agreed(state);
-  if (!second || *first != *second || closing_) co_return;
+  if (!second) co_return second.error();
+  if (*first != *second) co_return Error{ErrorCode::busy, "writes of ended boots still arrive"};
   std::vector<cluster::CloseBoots> parts =
       closing_commands(state->closing.sealed, std::move(*second));
   for (cluster::CloseBoots& part : parts) {
     cluster::CommandBody told = std::move(part);
-    const bool taken = co_await propose(std::move(told));
-    if (!taken) co_return;
+    const Status taken = co_await propose(std::move(told));
+    if (!taken) co_return taken;
   }
+  co_return Status();
 }
 
 bool BootCloser::is_time(const cluster::State& state) {
@@ -88,13 +83,9 @@ bool BootCloser::is_time(const cluster::State& state) {
   if (std::exchange(epoch_, state.epoch) != state.epoch) since_ = now;
   if (std::exchange(closed_at_, state.closing.closed.at) != state.closing.closed.at)
     watches_until_ = now + parts_.limits.watched_interval;
-  if (state.change || !has_unclosed_boots(state)) return false;
+  if (!has_unclosed_boots(state)) return false;
   if (now < watches_until_ && has_watched_bucket(*parts_.metadata.view())) return false;
-  if (!sealed_anew(state) && now - since_ < parts_.limits.calm) return false;
-  return std::ranges::all_of(state.members, [&](const auto& entry) {
-    const auto& [node, member] = entry;
-    return !member.lost && (node == parts_.node || parts_.loop.peers().reachable(node));
-  });
+  return sealed_anew(state) || now - since_ >= parts_.limits.calm;
 }
 
 Task<bool> BootCloser::leads() {
@@ -102,31 +93,33 @@ Task<bool> BootCloser::leads() {
   co_return group.role == raft::Role::leader;
 }
 
-Task<std::optional<std::vector<cluster::ArcDigest>>> BootCloser::agreed(
+Task<Result<std::vector<cluster::ArcDigest>>> BootCloser::agreed(
     std::shared_ptr<const cluster::State> state) {
   const AgreeOrder order{state->closing.sealed, dots_of(state->closing.sealing)};
-  const AgreementPoll poll{parts_.loop, parts_.self, parts_.node, closing_};
-  const std::optional<Agreements> answers = co_await poll.run(state, order);
-  if (!answers) co_return std::nullopt;
+  const AgreementPoll poll{parts_.loop, parts_.self, parts_.node, *this};
+  const Result<Agreements> answers = co_await poll.run(state, order);
+  if (!answers) co_return answers.error();
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   std::vector<cluster::ArcDigest> digests;
   for (ring::Arc arc = 0; arc < state->arc_count(); ++arc) {
     for (const unsigned n : view->families()) {
       const ArcId id{arc, n, state->arc_count()};
       const auto word = agreed_hash(id, view->replicas(arc, n).reads, *answers);
-      if (!word) co_return std::nullopt;
+      if (!word)
+        co_return Error{ErrorCode::busy, "the replicas of arc " + std::to_string(arc) + " differ"};
       digests.push_back({arc, id.n, *word});
     }
   }
   co_return digests;
 }
 
-// False: refused or not known; the next look sees what became of it.
-Task<bool> BootCloser::propose(cluster::CommandBody body) {
+// After an error, the next step sees whether the command was applied.
+Task<Status> BootCloser::propose(cluster::CommandBody body) {
   const Instant deadline = parts_.loop.clock().now() + proposal_time;
   const auto carried_out =
       co_await parts_.administration.carry_out(std::move(body), "the cluster itself", deadline);
-  co_return carried_out.has_value();
+  if (!carried_out) co_return carried_out.error();
+  co_return Status();
 }
 
 }  // namespace ouro::kv

@@ -11,18 +11,17 @@
 #include "kv/model/closed_boots.hpp"
 #include "kv/repair/agreement.hpp"
 #include "kv/repair/repair_limits.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <chrono>
 #include <memory>
-#include <optional>
 #include <vector>
 
 namespace ouro::kv {
 
 /// For use on one data loop of a node. Does something only where the leader is. Borrows its parts.
-class BootCloser {
+class BootCloser final : public Worker {
  public:
   struct Parts {
     cluster::Administration& administration;
@@ -34,26 +33,19 @@ class BootCloser {
   };
   explicit BootCloser(Parts parts);
 
-  void start();
-  Task<void> close();
-
  private:
-  Task<void> run();
-  Task<void> look();
+  Task<WorkerStep> step() override;
+  Task<Status> close_boots();
   Task<bool> leads();
   bool is_time(const cluster::State& state);
-  Task<std::optional<std::vector<cluster::ArcDigest>>> agreed(
-      std::shared_ptr<const cluster::State> state);
-  Task<bool> propose(cluster::CommandBody body);
+  Task<Result<std::vector<cluster::ArcDigest>>> agreed(std::shared_ptr<const cluster::State> state);
+  Task<Status> propose(cluster::CommandBody body);
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;
   Epoch epoch_ = 0;  // of the cluster when it changed last
   Instant since_{};
   Epoch closed_at_ = 0;      // of the latest closing
   Instant watches_until_{};  // cursors from before that closing are valid until then
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 /// The commands that tell the log of the proof, each of a size that it takes.

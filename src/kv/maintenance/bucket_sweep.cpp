@@ -1,6 +1,5 @@
 #include "kv/maintenance/bucket_sweep.hpp"
 
-#include "base/feature.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/repair/in_pieces.hpp"
 #include "kv/storage/bucket_places.hpp"
@@ -10,54 +9,49 @@
 #include <utility>
 
 namespace ouro::kv {
+namespace {
+
+/// The time that writes which were under way at a drop get to arrive.
+Duration sweep_grace(Duration interval) { return interval / 5; }
+
+}  // namespace
 
 BucketSweep::BucketSweep(Parts parts)
-    : parts_(std::move(parts)),
-      timer_(parts_.loop.clock().make_timer()),
-      nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
+    : Worker("bucket_sweep", parts.loop, parts.interval - sweep_grace(parts.interval)),
+      parts_(std::move(parts)) {}
 
-void BucketSweep::start() { nursery_.spawn(run()); }
-
-Task<void> BucketSweep::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
+Task<WorkerStep> BucketSweep::step() {
+  const Status swept = co_await sweep_if_due();
+  co_return WorkerStep::of(swept, parts_.interval - sweep_grace(parts_.interval));
 }
 
-Task<void> BucketSweep::run() {
-  // Releases up to 0.3.0 remove all rows of dropped places when they shut down during a sweep.
-  bool may_lack_places = !parts_.metadata.view()->supports(Feature::identity_v5);
-  while (!closing_) {
-    // Writes that were under way at the drop get the last fifth of the interval to arrive.
-    const Duration grace = parts_.interval / 5;
-    if (!closing_) co_await timer_->wait_until(parts_.loop.clock().now() + parts_.interval - grace);
-    const std::uint64_t newest = parts_.administration.state()->next_generation - 1;
-    auto reading =
-        on_lane<std::uint64_t>(parts_.lane, [&db = parts_.db] { return swept_up_to(db); });
-    const Result<std::uint64_t> swept = co_await std::move(reading);
-    if (closing_ || !swept) continue;
-    if (*swept >= newest) {
-      may_lack_places = false;
-      continue;
-    }
-    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();  // as new, or newer
-    co_await timer_->wait_until(parts_.loop.clock().now() + grace);
-    if (closing_) break;
-    // The builder of `names` could write the rows of a swept generation again.
-    auto checking = on_lane<bool>(parts_.lane, [&db = parts_.db] { return is_indexed(db); });
-    const Result<bool> indexed = co_await std::move(checking);
-    if (!indexed || !*indexed) continue;
-    // Commits are ordered, so this one makes the writes that are queued before it visible.
-    Status done = co_await record_swept(parts_.db, *swept);
-    if (done) done = co_await sweep(view, may_lack_places);
-    if (!done || closing_) continue;  // begun anew at the next look
-    may_lack_places = false;
-    static_cast<void>(co_await record_swept(parts_.db, newest));
+Task<Status> BucketSweep::sweep_if_due() {
+  const std::uint64_t newest = parts_.administration.state()->next_generation - 1;
+  auto reading = on_lane<std::uint64_t>(parts_.lane, [&db = parts_.db] { return swept_up_to(db); });
+  const Result<std::uint64_t> swept = co_await std::move(reading);
+  if (!swept) co_return swept.error();
+  if (*swept >= newest) {
+    may_lack_places_ = false;
+    co_return Status();
   }
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();  // as new, or newer
+  co_await rest(sweep_grace(parts_.interval));
+  if (closing()) co_return Status();
+  // The builder of `names` could write the rows of a swept generation again.
+  auto checking = on_lane<bool>(parts_.lane, [&db = parts_.db] { return is_indexed(db); });
+  const Result<bool> indexed = co_await std::move(checking);
+  if (!indexed) co_return indexed.error();
+  if (!*indexed) co_return Error{ErrorCode::busy, "the key index is being built"};
+  // Commits are ordered, so this one makes the writes that are queued before it visible.
+  Status done = co_await record_swept(parts_.db, *swept);
+  if (done) done = co_await sweep(view, may_lack_places_);
+  if (!done || closing()) co_return done;  // the next step begins again
+  may_lack_places_ = false;
+  co_return co_await record_swept(parts_.db, newest);
 }
 
 Task<Status> BucketSweep::sweep(std::shared_ptr<const cluster::View> view, bool whole_table) {
-  for (bool more = true; more && !closing_;) {
+  for (bool more = true; more && !closing();) {
     auto find = [&db = parts_.db, view] { return dropped_places(db, *view); };
     auto finding = on_lane<DroppedPlaces>(parts_.lane, std::move(find));
     Result<DroppedPlaces> found = co_await std::move(finding);
@@ -79,9 +73,10 @@ Task<Status> BucketSweep::sweep(std::shared_ptr<const cluster::View> view, bool 
         if (!gone) co_return gone;
         removed_ += piece->keys;
       }
+      note_activity();
       start = std::move(piece->next);
       if (!start.empty()) co_await admit_in_pieces(parts_.governor, piece->visited);
-    } while (!start.empty() && !closing_);
+    } while (!start.empty() && !closing());
   }
   co_return Status();
 }

@@ -5,12 +5,13 @@
 // of all dropped generations (kv/storage/bucket_places.hpp) and removes their keys.
 #pragma once
 
+#include "base/feature.hpp"
 #include "base/lane.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/flow/governor.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <atomic>
@@ -22,7 +23,7 @@
 namespace ouro::kv {
 
 /// For one loop of a node. Borrows its parts.
-class BucketSweep {
+class BucketSweep final : public Worker {
  public:
   struct Parts {
     engine::Db& db;
@@ -36,21 +37,19 @@ class BucketSweep {
   };
   explicit BucketSweep(Parts parts);
 
-  void start();
-  Task<void> close();
   /// Keys, in this run. On any loop.
   std::uint64_t removed() const { return removed_.load(); }
 
  private:
-  Task<void> run();
+  Task<WorkerStep> step() override;
+  Task<Status> sweep_if_due();
   /// `whole_table`: also reads where no place is recorded.
   Task<Status> sweep(std::shared_ptr<const cluster::View> view, bool whole_table);
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;
+  // Releases up to 0.3.0 remove all rows of dropped places when they shut down during a sweep.
+  bool may_lack_places_ = !parts_.metadata.view()->supports(Feature::identity_v5);
   std::atomic<std::uint64_t> removed_ = 0;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::kv

@@ -32,18 +32,7 @@ bool is_obsolete(const LocalIndex& index, const cluster::View& view) {
 
 }  // namespace
 
-IndexBuilder::IndexBuilder(Parts parts)
-    : parts_(parts),
-      timer_(parts_.loop.clock().make_timer()),
-      nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
-
-void IndexBuilder::start() { nursery_.spawn(run()); }
-
-Task<void> IndexBuilder::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
-}
+IndexBuilder::IndexBuilder(Parts parts) : Worker("index_builder", parts.loop), parts_(parts) {}
 
 template <class T>
 Task<T> IndexBuilder::on_own_loop(Task<T> task) {
@@ -63,8 +52,8 @@ Task<void> IndexBuilder::resume() { return on_own_loop(continue_building()); }
 Task<IndexBuilder::Shares> IndexBuilder::shares_of(std::string bucket) {
   Clock& clock = parts_.loop.clock();
   const Instant until = clock.now() + small_build_time;
-  if (adopted_ != parts_.metadata.view()) timer_->wake();
-  while (has_work() && !closing_ && clock.now() < until)
+  if (adopted_ != parts_.metadata.view()) wake();
+  while (has_work() && !closing() && clock.now() < until)
     co_await sleep_until(clock, clock.now() + step_poll);
 
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
@@ -105,7 +94,7 @@ Task<void> IndexBuilder::continue_building() {
   check(suspended_);
   suspended_ = false;
   has_garbage_ = true;  // the loss may have uncovered removed rows
-  timer_->wake();
+  wake();
   co_return;
 }
 
@@ -122,25 +111,19 @@ bool IndexBuilder::has_work() const {
          std::ranges::any_of(indexes_, is_building);
 }
 
-Task<void> IndexBuilder::run() {
-  Clock& clock = parts_.loop.clock();
-  while (!closing_) {
-    if (suspended_ || !has_work()) {
-      co_await timer_->wait_until(clock.now() + view_poll);
-      continue;
-    }
-    working_ = true;
-    const Result<std::size_t> cost = co_await step();
-    working_ = false;
-    if (closing_) break;
-    // Whatever failed is reported by the engine, and is tried again.
-    if (!cost) co_await timer_->wait_until(clock.now() + pause_after_error);
-    if (cost && *cost > 0) co_await admit_in_pieces(parts_.governor, *cost);
-  }
+Task<WorkerStep> IndexBuilder::step() {
+  if (suspended_) co_return WorkerStep::waiting("corrupt data is being discarded", view_poll);
+  if (!has_work()) co_return WorkerStep::idle(view_poll);
+  working_ = true;
+  const Result<std::size_t> cost = co_await advance();
+  working_ = false;
+  if (!cost) co_return WorkerStep::of(cost.error(), pause_after_error);
+  if (*cost > 0 && !closing()) co_await admit_in_pieces(parts_.governor, *cost);
+  co_return WorkerStep::progress();
 }
 
 /// Returns the bytes that it has cost.
-Task<Result<std::size_t>> IndexBuilder::step() {
+Task<Result<std::size_t>> IndexBuilder::advance() {
   if (!loaded_) {
     const Status loaded = co_await load();
     if (!loaded) co_return loaded.error();

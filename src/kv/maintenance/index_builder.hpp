@@ -11,7 +11,7 @@
 #include "kv/replica/homes.hpp"
 #include "kv/storage/build_piece.hpp"
 #include "kv/storage/local_indexes.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <cstddef>
@@ -25,7 +25,7 @@ namespace ouro::kv {
 
 /// One for each node. It runs on one loop; the functions that return a task may be called from any.
 /// Borrows its parts.
-class IndexBuilder {
+class IndexBuilder final : public Worker {
  public:
   struct Parts {
     engine::Db& db;
@@ -37,10 +37,6 @@ class IndexBuilder {
     PieceLimits limits = {};
   };
   explicit IndexBuilder(Parts parts);
-
-  /// On its loop.
-  void start();
-  Task<void> close();
 
   /// For each index of the bucket that this node knows, by id: the part of the ring that is built.
   /// It is 1 only if the index is complete.
@@ -68,8 +64,8 @@ class IndexBuilder {
   Task<Status> stop_and_invalidate(Loss loss);
   Task<void> continue_building();
 
-  Task<void> run();
-  Task<Result<std::size_t>> step();
+  Task<WorkerStep> step() override;
+  Task<Result<std::size_t>> advance();
   Task<Status> load();
   Task<Status> invalidate(Loss loss);
   Task<Status> adopt_view();
@@ -79,7 +75,6 @@ class IndexBuilder {
   bool has_work() const;
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;
   std::vector<LocalIndex> indexes_;  // as on the disk
   BuildProgress key_index_;
   std::shared_ptr<const cluster::View> adopted_;
@@ -88,8 +83,6 @@ class IndexBuilder {
   bool has_garbage_ = true;  // rows of dropped indexes may exist
   bool working_ = false;
   bool suspended_ = false;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::kv

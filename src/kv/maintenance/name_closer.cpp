@@ -1,6 +1,7 @@
 #include "kv/maintenance/name_closer.hpp"
 
 #include "cluster/state/names.hpp"
+#include "kv/maintenance/agreement_poll.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -31,81 +32,71 @@ std::vector<std::string> oldest_names(const cluster::State& state, std::size_t k
 }
 
 NameCloser::NameCloser(BootCloser::Parts parts, Limits limits)
-    : parts_(std::move(parts)),
-      limits_(limits),
-      timer_(parts_.loop.clock().make_timer()),
-      nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
+    : Worker("name_closer", parts.loop, limits.interval),
+      parts_(std::move(parts)),
+      limits_(limits) {}
 
-void NameCloser::start() { nursery_.spawn(run()); }
-
-Task<void> NameCloser::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
+Task<WorkerStep> NameCloser::step() {
+  const Status closed = co_await close_names();
+  co_return WorkerStep::of(closed, limits_.interval);
 }
 
-Task<void> NameCloser::run() {
-  while (!closing_) {
-    co_await timer_->wait_until(parts_.loop.clock().now() + limits_.interval);
-    if (!closing_) co_await look();
-  }
-}
-
-Task<void> NameCloser::look() {
+Task<Status> NameCloser::close_names() {
   std::shared_ptr<const cluster::State> state = parts_.administration.state();
   Names names = oldest_names(*state, limits_.kept, limits_.at_once);
   const bool begun = !closed_names(*state).empty();  // perhaps by a leader that is gone
-  if (!begun && names.empty()) co_return;
+  if (!begun && names.empty()) co_return Status();
   const raft::GroupStatus group = co_await parts_.administration.group();
-  if (group.role != raft::Role::leader) co_return;
+  if (group.role != raft::Role::leader) co_return Status();
   if (!begun) {
-    if (state->change) co_return;
-    std::optional<Names> free = co_await unused(std::move(names));
-    if (!free || free->empty() || closing_) co_return;
+    if (state->change) co_return Error{ErrorCode::busy, "a topology change is running"};
+    Result<Names> free = co_await unused(std::move(names));
+    if (!free) co_return free.error();
+    if (free->empty() || closing()) co_return Status();
     cluster::CommandBody close = cluster::CloseNames{std::move(*free)};
-    const bool closed = co_await propose(std::move(close));
-    if (!closed) co_return;
+    const Status closed = co_await propose(std::move(close));
+    if (!closed) co_return closed;
   }
-  co_await forget();
+  co_return co_await forget();
 }
 
 // Whatever the members say, no name stays closed.
-Task<void> NameCloser::forget() {
+Task<Status> NameCloser::forget() {
   const std::shared_ptr<const cluster::State> state = parts_.administration.state();
   const Epoch closed = std::ranges::max(state->changed_at);
-  const std::optional<Names> first = co_await unused(closed_names(*state));
+  const Result<Names> first = co_await unused(closed_names(*state));
   // A hint may have come to a member that had already answered.
-  const std::optional<Names> second = co_await unused(closed_names(*state));
+  const Result<Names> second = co_await unused(closed_names(*state));
   cluster::ForgetNames forget{closed, {}};
   if (first && second && *first == *second) forget.names = *second;
   const bool some = !forget.names.empty();
   cluster::CommandBody told = std::move(forget);
-  const bool forgotten = co_await propose(std::move(told));
-  if (forgotten || !some) co_return;
+  const Status forgotten = co_await propose(std::move(told));
+  if (!first) co_return first.error();
+  if (!second) co_return second.error();
+  if (forgotten || !some) co_return forgotten;
   cluster::CommandBody open_again = cluster::ForgetNames{closed, {}};
-  co_await propose(std::move(open_again));
+  const Status opened = co_await propose(std::move(open_again));
+  if (!opened) co_return opened;
+  co_return forgotten;
 }
 
-/// Those of which no member has anything; none if a member does not know, or does not answer.
-Task<std::optional<NameCloser::Names>> NameCloser::unused(Names names) {
+/// Those of which no member has anything. Fails if a member does not know, or does not answer.
+Task<Result<NameCloser::Names>> NameCloser::unused(Names names) {
   const std::shared_ptr<const cluster::State> state = parts_.administration.state();
-  if (!all_are_there(*state)) co_return std::nullopt;
+  const Status all_up = check_all_members_up(*state, parts_.node, parts_.loop.peers());
+  if (!all_up) co_return all_up.error();
   const OldNamesOrder order{state->epoch, state->next_generation - 1, names};
   for (const auto& [node, member] : state->members) {
     const Result<OldNames> answer = co_await ask(node, encode(order));
-    if (!answer || !answer->swept || closing_) co_return std::nullopt;
+    if (!answer) co_return Error{answer.error().code, member.name + ": " + answer.error().message};
+    if (!answer->swept || closing())
+      co_return Error{ErrorCode::busy, member.name + " has not swept its dropped buckets yet"};
     std::erase_if(names, [&](const std::string& name) {
       return std::ranges::binary_search(answer->used, name);
     });
   }
   co_return names;
-}
-
-bool NameCloser::all_are_there(const cluster::State& state) const {
-  return std::ranges::all_of(state.members, [&](const auto& entry) {
-    const auto& [node, member] = entry;
-    return !member.lost && (node == parts_.node || parts_.loop.peers().reachable(node));
-  });
 }
 
 Task<Result<OldNames>> NameCloser::ask(NodeId node, Message request) {
@@ -120,11 +111,12 @@ Task<Result<OldNames>> NameCloser::ask(NodeId node, Message request) {
   co_return decode_old_names_reply(*reply);
 }
 
-Task<bool> NameCloser::propose(cluster::CommandBody body) {
+Task<Status> NameCloser::propose(cluster::CommandBody body) {
   const Instant deadline = parts_.loop.clock().now() + proposal_time;
   const auto carried_out =
       co_await parts_.administration.carry_out(std::move(body), "the cluster itself", deadline);
-  co_return carried_out.has_value();
+  if (!carried_out) co_return carried_out.error();
+  co_return Status();
 }
 
 }  // namespace ouro::kv

@@ -7,18 +7,17 @@
 
 #include "kv/maintenance/boot_closer.hpp"
 #include "kv/repair/old_names.hpp"
+#include "runtime/worker.hpp"
 
 #include <chrono>
 #include <cstddef>
-#include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
 namespace ouro::kv {
 
 /// For use on one data loop of a node. Does something only where the leader is. Borrows its parts.
-class NameCloser {
+class NameCloser final : public Worker {
  public:
   struct Limits {
     Duration interval = std::chrono::seconds(10);
@@ -28,25 +27,18 @@ class NameCloser {
   /// `parts.limits` are not looked at.
   NameCloser(BootCloser::Parts parts, Limits limits);
 
-  void start();
-  Task<void> close();
-
  private:
   using Names = std::vector<std::string>;
 
-  Task<void> run();
-  Task<void> look();
-  Task<void> forget();
-  Task<std::optional<Names>> unused(Names names);
+  Task<WorkerStep> step() override;
+  Task<Status> close_names();
+  Task<Status> forget();
+  Task<Result<Names>> unused(Names names);
   Task<Result<OldNames>> ask(NodeId node, Message request);
-  Task<bool> propose(cluster::CommandBody body);
-  bool all_are_there(const cluster::State& state) const;
+  Task<Status> propose(cluster::CommandBody body);
 
   BootCloser::Parts parts_;
   const Limits limits_;
-  std::unique_ptr<Timer> timer_;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 /// Of the oldest dropped buckets, ascending; nothing while there are no more than `kept`.

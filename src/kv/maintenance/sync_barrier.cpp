@@ -62,35 +62,35 @@ double owned_share_before(const cluster::View& view, NodeId self, ring::Token to
 }  // namespace
 
 SyncBarrier::SyncBarrier(Parts parts)
-    : parts_(parts),
-      timer_(parts.with.loop.clock().make_timer()),
+    : Worker("sync_barrier", parts.with.loop, between_looks * parts.round),
+      parts_(parts),
       due_(parts.with.loop.clock().now() + between_calls * parts.round),
-      nursery_(parts.with.loop.executor(), parts.with.loop.clock()) {}
-
-void SyncBarrier::start() { nursery_.spawn(run()); }
+      pause_(between_looks * parts.round) {}
 
 Task<void> SyncBarrier::close() {
-  closing_ = true;
   parts_.former_keys.close();
-  timer_->wake();
-  co_await nursery_.close();
+  co_await Worker::close();
 }
 
-Task<void> SyncBarrier::run() {
-  Clock& clock = parts_.with.loop.clock();
-  int pause = between_looks;
-  while (!closing_) {
-    co_await timer_->wait_until(clock.now() + pause * parts_.round);
-    const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
-    if (!closing_) co_await measure_backlog(view);
-    if (closing_ || !is_time(*view)) continue;
-    const Status called = co_await call(view);
+Task<WorkerStep> SyncBarrier::step() {
+  const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
+  co_await measure_backlog(view);
+  if (closing() || !is_due(*view)) co_return WorkerStep::idle(pause_);
+  if (const Status possible = check_possible(*view); !possible)
+    co_return WorkerStep::of(possible, pause_);
+  const Status called = co_await call(view);
+  if (!called) {
     // Each try has all hints for this node offered again, also those that it refuses.
-    pause = called ? between_looks : std::min(2 * pause, between_calls);
-    if (!called) continue;
-    called_at_ = view->epoch();
-    due_ = clock.now() + between_calls * parts_.round;
+    pause_ = std::min(2 * pause_, between_calls * parts_.round);
+    // A timeout says which writes are still missing, and is no fault of this worker.
+    if (called.error().code == ErrorCode::timeout)
+      co_return WorkerStep::waiting(called.error().message, pause_);
+    co_return WorkerStep::of(called, pause_);
   }
+  pause_ = between_looks * parts_.round;
+  called_at_ = view->epoch();
+  due_ = parts_.with.loop.clock().now() + between_calls * parts_.round;
+  co_return WorkerStep::idle(pause_);
 }
 
 Task<void> SyncBarrier::measure_backlog(std::shared_ptr<const cluster::View> view) {
@@ -117,21 +117,27 @@ RegionBacklog SyncBarrier::backlog() const {
   return backlog.get() != nullptr ? *backlog : RegionBacklog();
 }
 
-bool SyncBarrier::is_time(const cluster::View& view) const {
+bool SyncBarrier::is_due(const cluster::View& view) const {
+  if (!view.stays(parts_.with.self)) return false;
+  return parts_.with.loop.clock().now() >= due_ ||
+         (view.epoch() != called_at_ && FormerKeys::may_exist(view));
+}
+
+Status SyncBarrier::check_possible(const cluster::View& view) const {
   const HintCollaborators& with = parts_.with;
-  const Instant now = with.loop.clock().now();
-  const bool wanted = now >= due_ || (view.epoch() != called_at_ && FormerKeys::may_exist(view));
-  if (!wanted || view.target() || !view.stays(with.self) || parts_.arrivals.suffice(now))
-    return false;
-  return std::ranges::all_of(view.nodes(), [&](const cluster::Node& node) {
-    return node.id == with.self || !view.may_hold(node) || with.loop.peers().reachable(node.id);
-  });
+  if (view.target()) return Error{ErrorCode::busy, "a topology change is running"};
+  if (parts_.arrivals.suffice(with.loop.clock().now()))
+    return Error{ErrorCode::busy, "hints are being delivered to this node"};
+  for (const cluster::Node& node : view.nodes())
+    if (node.id != with.self && view.may_hold(node) && !with.loop.peers().reachable(node.id))
+      return Error{ErrorCode::unreachable, node.name + " is unreachable"};
+  return {};
 }
 
 /// Waits until `target` has all that this node has or, if it is this node, all that any member has.
 Task<Status> SyncBarrier::level(const cluster::View& view, NodeId target) {
   const HintCollaborators& with = parts_.with;
-  if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
+  if (closing()) co_return Error{ErrorCode::closed, "this node is shutting down"};
   const Instant deadline = with.loop.clock().now() + rounds_to_answer(view) * parts_.round;
   if (target == with.self) co_return co_await with.hints.sync(target, deadline);
   co_return co_await with.hints.bring_level(target, deadline);
@@ -154,7 +160,7 @@ Task<Status> SyncBarrier::call(std::shared_ptr<const cluster::View> view) {
     const Status reached = co_await level(*view, target);
     if (!reached) co_return reached;
   }
-  if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
+  if (closing()) co_return Error{ErrorCode::closed, "this node is shutting down"};
   parts_.horizon.heard_all(then);
   co_return co_await parts_.former_keys.move_all(std::move(view));
 }

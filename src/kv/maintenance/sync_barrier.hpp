@@ -14,14 +14,14 @@
 #include "kv/maintenance/former_keys.hpp"
 #include "kv/repair/region_report.hpp"
 #include "kv/storage/expiry.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 
 #include <memory>
 
 namespace ouro::kv {
 
 /// For one loop of a node. Borrows its parts.
-class SyncBarrier {
+class SyncBarrier final : public Worker {
  public:
   struct Parts {
     HintCollaborators with;
@@ -34,27 +34,25 @@ class SyncBarrier {
   };
   explicit SyncBarrier(Parts parts);
 
-  void start();
-  Task<void> close();
+  Task<void> close() override;
 
   /// What waits for an unreachable region. On any thread.
   RegionBacklog backlog() const;
 
  private:
-  Task<void> run();
+  Task<WorkerStep> step() override;
   Task<void> measure_backlog(std::shared_ptr<const cluster::View> view);
-  bool is_time(const cluster::View& view) const;
+  bool is_due(const cluster::View& view) const;
+  Status check_possible(const cluster::View& view) const;
   Task<Status> level(const cluster::View& view, NodeId target);
   Task<Status> call(std::shared_ptr<const cluster::View> view);
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;
   Instant due_;
+  Duration pause_;
   Epoch called_at_ = 0;  // the last time that all went well
   Instant backlog_due_{};
   Published<RegionBacklog> backlog_;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::kv

@@ -123,16 +123,13 @@ class KeyReconciliation {
 }  // namespace
 
 KeyVerifier::KeyVerifier(Parts parts)
-    : parts_(parts),
-      timer_(parts.with.loop.clock().make_timer()),
-      nursery_(parts.with.loop.executor(), parts.with.loop.clock()) {}
+    : Worker("key_verifier", parts.with.loop),
+      parts_(parts),
+      backoff_(verifier_tick, verifier_pause_max) {}
 
-void KeyVerifier::start() { nursery_.spawn(run()); }
-
-Task<void> KeyVerifier::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
+void KeyVerifier::start() {
+  final_from_ = parts_.with.loop.clock().now() + frame_lifetime;
+  Worker::start();
 }
 
 std::size_t KeyVerifier::reachable_members() const {
@@ -143,51 +140,42 @@ std::size_t KeyVerifier::reachable_members() const {
   return static_cast<std::size_t>(std::ranges::count_if(view->nodes(), is_reachable));
 }
 
-Task<void> KeyVerifier::run() {
+Task<WorkerStep> KeyVerifier::step() {
   const Clock& clock = parts_.with.loop.clock();
-  bool marked = true;  // an earlier run may have left marks
-  std::size_t reached = 0;
-  Duration pause = verifier_tick;
-  Instant due = clock.now();
-  final_from_ = due + frame_lifetime;
-  while (!closing_) {
-    const std::uint64_t notes = parts_.with.reader.rebuilding().unverified_notes();
-    const bool has_news = std::exchange(notes_, notes) != notes;
-    if (has_news) final_from_ = clock.now() + frame_lifetime;
-    marked = marked || has_news;
-    if (marked) {
-      const std::size_t before = std::exchange(reached, reachable_members());
-      if (has_news || reached > before) {
-        pause = verifier_tick;
-        due = clock.now();
-      }
-    }
-    if (marked && clock.now() >= due) {
-      const bool done = co_await pass();
-      marked = !done;
-      due = clock.now() + pause;
-      pause = std::min(2 * pause, verifier_pause_max);
-    }
-    if (!closing_) co_await timer_->wait_until(clock.now() + verifier_tick);
+  const std::uint64_t notes = parts_.with.reader.rebuilding().unverified_notes();
+  const bool has_news = std::exchange(notes_, notes) != notes;
+  if (has_news) final_from_ = clock.now() + frame_lifetime;
+  marked_ = marked_ || has_news;
+  if (!marked_) co_return WorkerStep::idle(verifier_tick);
+  const std::size_t before = std::exchange(reached_, reachable_members());
+  if (has_news || reached_ > before) {
+    backoff_.reset();
+    due_ = clock.now();
   }
+  if (clock.now() < due_) co_return WorkerStep::unchanged(verifier_tick);
+  const Status done = co_await pass();
+  marked_ = !done;
+  due_ = clock.now() + backoff_.next();
+  co_return WorkerStep::of(done, verifier_tick);
 }
 
-Task<bool> KeyVerifier::pass() {
+Task<Status> KeyVerifier::pass() {
   const HintCollaborators& with = parts_.with;
   const std::string prefix = unverified_prefix();
   engine::Range marks{prefix, prefix_end(prefix)};
-  bool done = true;
+  Status done;
   while (marks.start != marks.end) {
     auto work = [&db = parts_.db, marks] {
       return rows_between(db, clocks_table, marks, ScanLimits());
     };
     auto looking = on_lane<FoundKeys>(parts_.lane, std::move(work));
     const Result<FoundKeys> found = co_await std::move(looking);
-    if (!found) co_return false;
+    if (!found) co_return found.error();
     const bool is_final = with.loop.clock().now() >= final_from_;
     engine::Batch verified;
     for (const std::string& mark : found->keys) {
-      if (closing_) co_return false;
+      if (closing()) co_return Error{ErrorCode::closed, "this node is shutting down"};
+      note_activity();
       const std::string data_key = mark.substr(prefix.size());
       bool complete = true;  // if the mark names no key
       if (const Result<DataKey> key = parse_data_key(data_key)) {
@@ -195,14 +183,18 @@ Task<bool> KeyVerifier::pass() {
         complete = co_await reconciliation.run();
       }
       if (complete && is_final) verified.remove(clocks_table, mark);
-      done = done && complete && is_final;
+      if (!complete)
+        done = Error{ErrorCode::unreachable, "not all members have confirmed the rebuilt keys"};
+      else if (!is_final && done)
+        done = Error{ErrorCode::busy, "writes from before the rebuild may still be in flight"};
     }
     // A later rebuild may have marked these keys again.
-    if (with.reader.rebuilding().unverified_notes() != notes_) co_return false;
+    if (with.reader.rebuilding().unverified_notes() != notes_)
+      co_return Error{ErrorCode::busy, "a rebuild is still running"};
     if (!verified.empty()) {
       const Status removed =
           co_await committed(parts_.db, std::move(verified), engine::Durability::os);
-      if (!removed) co_return false;
+      if (!removed) co_return removed;
     }
     marks.start = found->end;
   }

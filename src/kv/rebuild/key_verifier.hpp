@@ -10,10 +10,10 @@
 #include "base/lane.hpp"
 #include "engine/db.hpp"
 #include "kv/hints/hint_collaborators.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/backoff.hpp"
+#include "runtime/worker.hpp"
 
 #include <cstddef>
-#include <memory>
 #include <string>
 
 namespace ouro::kv {
@@ -21,7 +21,7 @@ namespace ouro::kv {
 /// Repeats its passes over the marked keys, with growing pauses, until every member has responded
 /// at a time when no frame from before the rebuild can be in flight. For one loop of a node.
 /// Borrows its parts.
-class KeyVerifier {
+class KeyVerifier final : public Worker {
  public:
   struct Parts {
     HintCollaborators with;
@@ -30,21 +30,21 @@ class KeyVerifier {
   };
   explicit KeyVerifier(Parts parts);
 
-  void start();
-  Task<void> close();
+  void start() override;
 
  private:
-  Task<void> run();
+  Task<WorkerStep> step() override;
   std::size_t reachable_members() const;
-  /// Returns whether no mark is left.
-  Task<bool> pass();
+  /// Succeeds if no mark is left.
+  Task<Status> pass();
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;
   std::uint64_t notes_ = 0;  // RebuildGate::unverified_notes(), when it was last read
   Instant final_from_;       // a key that is verified after this needs no further pass
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
+  bool marked_ = true;       // an earlier run may have left marks
+  std::size_t reached_ = 0;  // members, at the last step
+  Instant due_ = Instant::min();
+  Backoff backoff_;
 };
 
 }  // namespace ouro::kv

@@ -10,39 +10,37 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/replica/home_store.hpp"
 #include "kv/storage/rebuild_gate.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/backoff.hpp"
+#include "runtime/worker.hpp"
 
 #include <map>
-#include <memory>
+#include <optional>
 #include <vector>
 
 namespace ouro::kv {
 
 /// For the arcs that are at home on one loop. Needs feature level 3. Borrows its parts.
-class LostDotCloser {
+class LostDotCloser final : public Worker {
  public:
   LostDotCloser(BootCloser::Parts parts, HomeStore& home, const RebuildGate& gate);
-
-  void start();
-  Task<void> close();
 
  private:
   using LostDots = std::map<ArcId, DotSet>;
 
   LostDots find_lost_dots() const;
-  Task<void> run();
-  /// Returns whether no operation that began at `begun` or earlier can still change the arcs.
-  Task<bool> fence(Epoch begun);
-  Task<std::vector<ArcId>> agreed_arcs();
-  Task<void> close_agreed_dots();
+  Task<WorkerStep> step() override;
+  /// Succeeds once no operation that began at `begun` or earlier can still change the arcs.
+  Task<Status> fence(Epoch begun);
+  Task<Result<std::vector<ArcId>>> agreed_arcs();
+  Task<Status> close_agreed_dots();
 
   BootCloser::Parts parts_;
   HomeStore& home_;
   const RebuildGate& gate_;
   LostDots lost_;
-  std::unique_ptr<Timer> timer_;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
+  std::optional<Epoch> begun_;  // of the first attempt to close them
+  Instant due_{};
+  Backoff backoff_;
 };
 
 }  // namespace ouro::kv

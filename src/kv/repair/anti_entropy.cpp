@@ -48,16 +48,15 @@ bool arrived_late(const OwnerRecord& record, Instant oldest, Duration grace, Ins
 }  // namespace
 
 AntiEntropy::AntiEntropy(Parts parts)
-    : parts_(std::move(parts)),
+    : Worker("anti_entropy", parts.loop),
+      parts_(std::move(parts)),
       arcs_(parts_.home.state(), parts_.self),
       trimmer_(parts_, arcs_),
       boots_(parts_, arcs_),
       sharer_(parts_, arcs_),
       meter_(parts_, arcs_),
-      timer_(parts_.loop.clock().make_timer()),
-      region_timer_(parts_.loop.clock().make_timer()),
-      remote_window_(parts_.limits.remote_pulls),
-      nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
+      region_watch_("region_lag", parts_.loop, [this] { return watch_regions(); }),
+      remote_window_(parts_.limits.remote_pulls) {}
 
 AntiEntropy::~AntiEntropy() = default;
 
@@ -84,34 +83,45 @@ bool AntiEntropy::catching_up() const {
 
 void AntiEntropy::start() {
   started_ = parts_.loop.clock().now();
-  nursery_.spawn(run());
+  Worker::start();
 }
 
 Task<void> AntiEntropy::close() {
-  closing_ = true;
   trimmer_.stop();
   boots_.stop();
   sharer_.stop();
-  timer_->wake();
-  region_timer_->wake();
-  co_await nursery_.close();
+  region_watch_.stop();
+  co_await Worker::close();
+  co_await region_watch_.close();
 }
 
-Task<void> AntiEntropy::run() {
-  while (!closing_) {
-    if (!paused_) {
-      look_at_ring();
-      compare_all();
-      begin_pulls();
-      trimmer_.start_round(nursery_);
-      boots_.start_round(nursery_);
-      sharer_.start_round(nursery_);
-      if (arcs_.view()->has_regions() && !std::exchange(watches_regions_, true))
-        nursery_.spawn(watch_regions());
-    }
-    const Duration pause = parts_.limits.interval / (catching_up() ? catch_up_speed : 1);
-    co_await timer_->wait_until(parts_.loop.clock().now() + pause);
+Task<WorkerStep> AntiEntropy::step() {
+  if (!paused_) {
+    look_at_ring();
+    compare_all();
+    begin_pulls();
+    trimmer_.start_round(nursery());
+    boots_.start_round(nursery());
+    sharer_.start_round(nursery());
+    if (arcs_.view()->has_regions()) region_watch_.start();
   }
+  co_return outcome(parts_.limits.interval / (catching_up() ? catch_up_speed : 1));
+}
+
+WorkerStep AntiEntropy::outcome(Duration pause) const {
+  if (paused_) return WorkerStep::paused("until ouro repair resume", pause);
+  WorkerStep worst = pulling_.empty() ? WorkerStep::idle(pause) : WorkerStep::progress(pause);
+  const auto consider = [&](const char* task, const Status& result) {
+    if (result) return;
+    WorkerStep candidate = WorkerStep::of(result, pause);
+    candidate.reason.insert(0, task);
+    if (*candidate.state > *worst.state) worst = std::move(candidate);
+  };
+  if (parts_.loop.clock().now() < pull_retried_by_) consider("fetching writes: ", pull_failure_);
+  consider("trimming the dot log: ", trimmer_.status());
+  consider("closing boots: ", boots_.status());
+  consider("sharing a partial transfer: ", sharer_.status());
+  return worst;
 }
 
 // Who owns what, anew whenever the cluster changed.
@@ -133,7 +143,7 @@ void AntiEntropy::compare_all() {
     if (!parts_.loop.peers().reachable(peer)) {
       miss(peer);
     } else if (comparing_.insert(peer).second) {
-      nursery_.spawn(compare(peer, next_arcs(peer)));
+      spawn(compare(peer, next_arcs(peer)));
     }
   }
 }
@@ -158,7 +168,7 @@ Task<void> AntiEntropy::compare(NodeId peer, std::vector<ArcId> arcs) {
   const std::shared_ptr<const cluster::View> view = arcs_.view();
   bool answered = true;
   for (auto next = arcs.begin();
-       next != arcs.end() && answered && !closing_ && view == arcs_.view();) {
+       next != arcs.end() && answered && !closing() && view == arcs_.view();) {
     if (next != arcs.begin())
       co_await sleep_until(parts_.loop.clock(), parts_.loop.clock().now() + pause);
     const auto end = next + std::min<std::ptrdiff_t>(at_once, arcs.end() - next);
@@ -293,7 +303,7 @@ std::vector<AntiEntropy::DuePull> AntiEntropy::due_pulls() {
 }
 
 void AntiEntropy::begin_pulls() {
-  if (closing_ || paused_) return;
+  if (closing() || paused_) return;
   const std::vector<DuePull> due = due_pulls();
   if (pulling_remotely_.empty() &&
       std::ranges::none_of(due, [](const DuePull& each) { return each.source.remote; })) {
@@ -321,7 +331,7 @@ void AntiEntropy::begin_pull(ArcId arc, FetchSource source, bool with_rests) {
   check(source.node != parts_.self);
   if (!pulling_.insert(arc).second) return;
   if (source.remote) pulling_remotely_.insert(arc);
-  nursery_.spawn(pull(arc, source, with_rests));
+  spawn(pull(arc, source, with_rests));
 }
 
 Task<void> AntiEntropy::pull(ArcId arc, FetchSource source, bool with_rests) {
@@ -349,6 +359,8 @@ Task<void> AntiEntropy::pull(ArcId arc, FetchSource source, bool with_rests) {
     const Instant now = parts_.loop.clock().now();
     (source_failed ? record.failed : ledger.failed_here) = now;
     if (!source_failed) ledger.rests_until = now + rest_after(pulled.error(), now - began);
+    pull_failure_ = pulled.error();
+    pull_retried_by_ = std::max(now, ledger.rests_until) + 3 * comparison_period();
     co_return;  // tried again after the next look
   }
   record.failed = ledger.failed_here = Instant();
@@ -407,18 +419,17 @@ bool AntiEntropy::region_covers(ArcId arc, cluster::RegionId region, const DotSe
   return !has_owner;
 }
 
-Task<void> AntiEntropy::watch_regions() {
-  Clock& clock = parts_.loop.clock();
-  co_await meter_.load();
-  while (!closing_) {
-    note_arrivals();
-    meter_.measure(comparison_period() + 3 * parts_.limits.interval / 2);
-    begin_pulls();
-    if (!arcs_.view()->has_regions()) break;
-    if (!std::exchange(saves_lag_, true)) nursery_.spawn(save_lag());
-    co_await region_timer_->wait_until(clock.now() + parts_.limits.interval / region_ticks);
+Task<WorkerStep> AntiEntropy::watch_regions() {
+  if (!std::exchange(has_loaded_lag_, true)) co_await meter_.load();
+  note_arrivals();
+  meter_.measure(comparison_period() + 3 * parts_.limits.interval / 2);
+  begin_pulls();
+  if (!arcs_.view()->has_regions()) {
+    has_loaded_lag_ = false;
+    co_return WorkerStep::finished();
   }
-  watches_regions_ = false;
+  if (!std::exchange(saves_lag_, true)) spawn(save_lag());
+  co_return WorkerStep::idle(parts_.limits.interval / region_ticks);
 }
 
 // Apart from the measurements, which must not wait for the disk.
@@ -455,7 +466,7 @@ void AntiEntropy::hurry(std::optional<ring::Arc> arc) {
     owned.ledger.rests_until = Instant();
     for (auto& [peer, record] : owned.ledger.peers) record.urgent = true;
   }
-  timer_->wake();
+  wake();
 }
 
 Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline, std::stop_token stop) {
@@ -481,10 +492,10 @@ Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline, std::st
     at = arcs_.view();
     Lacking now = lacking(peer, had, since);
     now.unknown += busy;
-    if (now == Lacking() || closing_ || stop.stop_requested() || clock.now() >= deadline)
+    if (now == Lacking() || closing() || stop.stop_requested() || clock.now() >= deadline)
       co_return now;
     if (!now.away && arcs_.by_peer().contains(peer) && comparing_.insert(peer).second)
-      nursery_.spawn(compare(peer, next_arcs(peer)));
+      spawn(compare(peer, next_arcs(peer)));
     co_await sleep_until(clock, std::min(deadline, clock.now() + level_poll_interval));
   }
 }

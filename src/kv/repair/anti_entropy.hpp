@@ -20,7 +20,7 @@
 #include "kv/repair/repair_parts.hpp"
 #include "kv/repair/stream_sharer.hpp"
 #include "kv/replica/lag.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -34,7 +34,7 @@
 namespace ouro::kv {
 
 /// For the arcs at home on one loop; for use on that loop only. Borrows its parts.
-class AntiEntropy final : public RemoteOwners {
+class AntiEntropy final : public Worker, public RemoteOwners {
  public:
   using Parts = RepairParts;
   explicit AntiEntropy(Parts parts);
@@ -42,9 +42,9 @@ class AntiEntropy final : public RemoteOwners {
 
   /// Marks every arc as not caught up with any co-owner. Once, before the node answers reads.
   void begin_catch_up();
-  void start();
+  void start() override;
   /// Waits for what is under way, once the receiver was told to end.
-  Task<void> close();
+  Task<void> close() override;
 
   void pause(bool paused);
   /// The arc, or all, are compared now; what is missing is fetched at once, without waiting whether
@@ -90,7 +90,9 @@ class AntiEntropy final : public RemoteOwners {
     FetchSource source;
   };
 
-  Task<void> run();
+  Task<WorkerStep> step() override;
+  /// Summarizes the tasks that earlier steps have started.
+  WorkerStep outcome(Duration pause) const;
   bool catching_up() const;
   void look_at_ring();
   void compare_all();
@@ -111,7 +113,7 @@ class AntiEntropy final : public RemoteOwners {
   Task<void> pull(ArcId arc, FetchSource source, bool with_rests);
   void end_remote_pull(ArcId arc, bool delivered, bool source_failed);
   void forget_fetched(ArcId arc, ArcLedger& ledger);
-  Task<void> watch_regions();
+  Task<WorkerStep> watch_regions();
   Task<void> save_lag();
   void note_arrivals();
 
@@ -121,8 +123,7 @@ class AntiEntropy final : public RemoteOwners {
   BootAgreement boots_;
   StreamSharer sharer_;
   RegionLagMeter meter_;
-  std::unique_ptr<Timer> timer_;
-  std::unique_ptr<Timer> region_timer_;
+  FunctionWorker region_watch_;
   Lag lag_;
   Lag startup_lag_;
   Lag remote_startup_lag_;
@@ -134,12 +135,12 @@ class AntiEntropy final : public RemoteOwners {
   Instant remote_idle_{};             // when none was last running or due
   Instant late_arrival_{};            // when a remote write last arrived late without being fetched
   std::uint64_t rounds_ = 0, keys_repaired_ = 0, arcs_streamed_ = 0;
+  Status pull_failure_;        // the latest
+  Instant pull_retried_by_{};  // if it has not recurred by then, it is over
   Instant started_{};
   std::atomic<bool> paused_ = false;
-  bool watches_regions_ = false;
+  bool has_loaded_lag_ = false;
   bool saves_lag_ = false;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::kv

@@ -54,28 +54,16 @@ bool lacks_clock(const Sums& sums) {
 }  // namespace
 
 ArcScrub::ArcScrub(Parts parts)
-    : parts_(std::move(parts)),
-      timer_(parts_.loop.clock().make_timer()),
-      canary_due_(parts_.loop.clock().now() + parts_.schedule.first_canary),
-      nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
+    : Worker("replica_scrub", parts.loop, parts.schedule.interval),
+      parts_(std::move(parts)),
+      canary_due_(parts_.loop.clock().now() + parts_.schedule.first_canary) {}
 
-void ArcScrub::start() { nursery_.spawn(run()); }
-
-Task<void> ArcScrub::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
-}
-
-Task<void> ArcScrub::run() {
-  while (!closing_) {
-    co_await timer_->wait_until(parts_.loop.clock().now() + parts_.schedule.interval);
-    if (closing_) break;
-    const std::optional<ArcId> arc = next_arc();
-    if (!arc) continue;
+Task<WorkerStep> ArcScrub::step() {
+  if (const std::optional<ArcId> arc = next_arc()) {
     co_await scrub(*arc);
-    if (!closing_ && parts_.loop.clock().now() >= canary_due_) co_await prove();
+    if (!closing() && parts_.loop.clock().now() >= canary_due_) co_await prove();
   }
+  co_return WorkerStep::idle(parts_.schedule.interval);
 }
 
 Task<void> ArcScrub::scrub(ArcId arc) {
@@ -93,7 +81,7 @@ Task<void> ArcScrub::scrub(ArcId arc) {
     // Under load, clocks in different regions are seldom equal. That must not stall the round.
     compared = compared && (found.complete || (has_local && !is_local(other)));
   }
-  if (closing_) co_return;
+  if (closing()) co_return;
   std::erase(postponed_, arc);
   if (compared) {
     ++report_.arcs;
@@ -202,7 +190,7 @@ Task<std::optional<ArcScrub::Pair>> ArcScrub::look_at_both(SumsOrder order, Node
   clock_only.arc = order.arc;
   clock_only.keys = engine::Range{"-", "-"};
   unsigned reads = 0;
-  for (unsigned attempt = 0; attempt < tries_max && reads < reads_max && !closing_; ++attempt) {
+  for (unsigned attempt = 0; attempt < tries_max && reads < reads_max && !closing(); ++attempt) {
     const Result<std::optional<Pair>> clocks = co_await try_both(clock_only, other);
     if (!clocks) break;
     if (!*clocks) continue;
@@ -259,7 +247,7 @@ Task<Result<Sums>> ArcScrub::look(SumsOrder order, std::shared_ptr<const engine:
     auto adding = on_lane<SumsStep>(parts_.lane, std::move(work));
     Result<SumsStep> next = co_await std::move(adding);
     if (!next) co_return next.error();
-    if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
+    if (closing()) co_return Error{ErrorCode::closed, "this node is shutting down"};
     if (next->bytes > 0) co_await admit_in_pieces(parts_.governor, next->bytes);
     step = std::move(*next);
   } while (!step.next.empty());

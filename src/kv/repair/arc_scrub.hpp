@@ -16,7 +16,7 @@
 #include "kv/repair/desk.hpp"
 #include "kv/repair/scrub_sums.hpp"
 #include "kv/replica/home_store.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <chrono>
@@ -39,7 +39,7 @@ struct ScrubSchedule {
 };
 
 /// For the arcs at home on one loop; for use on that loop only. Borrows its parts.
-class ArcScrub {
+class ArcScrub final : public Worker {
  public:
   struct Parts {
     engine::Db& db;
@@ -56,8 +56,6 @@ class ArcScrub {
   };
   explicit ArcScrub(Parts parts);
 
-  void start();
-  Task<void> close();
   const ScrubReport& scrubbed() const { return report_; }
   const CanaryReport& canary() const { return canary_; }
 
@@ -87,7 +85,7 @@ class ArcScrub {
   /// What is wrong; empty: nothing is. None: nobody can tell now.
   using Verdict = std::optional<std::string>;
 
-  Task<void> run();
+  Task<WorkerStep> step() override;
   Task<void> scrub(ArcId arc);
   std::optional<ArcId> next_arc();
   std::optional<ArcId> next_in_round();
@@ -116,7 +114,6 @@ class ArcScrub {
   Task<Result<Coordinated>> write(const Planted& planted, std::optional<std::string> value);
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;
   ArcId last_;                   // in the round
   std::deque<ArcId> postponed_;  // each once
   bool again_ = false;           // the turn is theirs
@@ -124,8 +121,6 @@ class ArcScrub {
   Instant canary_due_{};
   ScrubReport report_;
   CanaryReport canary_;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::kv

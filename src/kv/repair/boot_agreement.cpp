@@ -107,17 +107,20 @@ Task<void> BootAgreement::close_boots() {
   std::shared_ptr<const cluster::State> state;
   if (parts_.administration != nullptr) state = parts_.administration->state();
   const bool due = state && state->closing.closed.at != closed_at_;
-  if (due && co_await take_closed(state->closing.closed)) closed_at_ = state->closing.closed.at;
+  Status taken;
+  if (due) taken = co_await take_closed(state->closing.closed);
+  status_ = taken;
+  if (due && taken && !stopping_) closed_at_ = state->closing.closed.at;
   closing_boots_ = false;
 }
 
-Task<bool> BootAgreement::take_closed(const cluster::ClosedBoots& closed) {
+Task<Status> BootAgreement::take_closed(const cluster::ClosedBoots& closed) {
   const DotSet boots = dots_of(closed.up_to);
   // Of arcs that were cut in two since, each half has what the whole had.
   const std::uint32_t arc_count = arcs_.view()->ring().arc_count();
   const std::uint32_t halves = arc_count / closed.arcs;
-  if (halves == 0) co_return false;  // this loop has not heard of all arcs yet
-  bool all = true;
+  if (halves == 0) co_return Error{ErrorCode::busy, "the number of arcs is changing"};
+  Status all;
   for (const cluster::ArcDigest& digest : closed.digests) {
     for (std::uint32_t half = 0; half < halves && !stopping_; ++half) {
       const ArcId arc{digest.arc * halves + half, digest.n, arc_count};
@@ -127,10 +130,10 @@ Task<bool> BootAgreement::take_closed(const cluster::ClosedBoots& closed) {
         of_clock -= hash_record(*arcs_.view(), arc, record,
                                 parts_.home.state().arcs.find(arc)->second.seen, boots);
       const Status taken = co_await parts_.home.upkeep().close_boots(arc, boots, of_clock);
-      all = all && taken;
+      if (!taken) all = taken;
     }
   }
-  co_return all && !stopping_;
+  co_return all;
 }
 
 }  // namespace ouro::kv

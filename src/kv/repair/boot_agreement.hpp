@@ -31,16 +31,19 @@ class BootAgreement {
   void ring_changed() { closed_at_ = 0; }
   /// A running round ends after its current arc.
   void stop() { stopping_ = true; }
+  /// Of the last completed round.
+  const Status& status() const { return status_; }
 
  private:
   Task<Result<std::uint64_t>> rests_of(ArcId arc, std::optional<DotSet> only);
   Task<void> close_boots();
-  Task<bool> take_closed(const cluster::ClosedBoots& closed);
+  Task<Status> take_closed(const cluster::ClosedBoots& closed);
 
   const RepairParts& parts_;
   OwnedArcs& arcs_;
   std::map<ArcId, std::vector<NodeId>> rests_wanted_;
   Epoch closed_at_ = 0;  // the closing of boots that all arcs here have taken in
+  Status status_;
   bool closing_boots_ = false;
   bool stopping_ = false;
 };

@@ -43,7 +43,7 @@ Task<void> ArcScrub::prove() {
   canary_.planted = parts_.loop.clock().wall();
   Verdict verdict = co_await prove_exchange(*planted);
   if (verdict && verdict->empty()) verdict = co_await prove_scrub(*planted);
-  if (closing_) co_return;
+  if (closing()) co_return;
   if (verdict) {
     canary_due_ = parts_.loop.clock().now() + parts_.schedule.canary;
     if (verdict->empty()) canary_.passed = parts_.loop.clock().wall();
@@ -73,7 +73,7 @@ Task<ArcScrub::Verdict> ArcScrub::prove_exchange(const Planted& planted) {
   const Instant end = parts_.loop.clock().now() + parts_.schedule.canary_patience;
   for (const NodeId other : planted.others) {
     bool was_silent = false;
-    while (!closing_) {
+    while (!closing()) {
       const std::optional<bool> arrived = co_await has_arrived(planted, other);
       if (arrived && *arrived) break;
       was_silent = was_silent || !arrived;

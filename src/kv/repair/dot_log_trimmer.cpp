@@ -64,21 +64,23 @@ Task<void> DotLogTrimmer::retire_journal() {
   Task<Status> retiring = parts_.home.committer().journal().retire(
       parts_.lane, journal_intervals * parts_.limits.interval, std::move(obsolete));
   // After an error the next round continues.
-  static_cast<void>(co_await std::move(retiring));
+  retired_ = co_await std::move(retiring);
   retiring_ = false;
 }
 
 Task<void> DotLogTrimmer::keep_logs() {
   keeping_since_ = parts_.loop.clock().now();
   const std::vector<ArcId> arcs = arcs_.ids();
+  Status all;
   for (const ArcId arc : arcs) {
     if (stopping_ || paused_) break;
     // Of an arc that was just cut in two a part of the log is still on its way.
     if (arcs_.find(arc) == nullptr || !parts_.home.state().log_is_whole(arc)) continue;
-    // A disk that fails says so to reads and writes; the next look tries again.
-    static_cast<void>(co_await keep_log(arc));
+    const Status kept = co_await keep_log(arc);
+    if (!kept) all = kept;
   }
-  co_await cut_logs();
+  const Status cut = co_await cut_logs();
+  kept_ = cut ? all : cut;
   keeping_ = false;
 }
 
@@ -183,7 +185,7 @@ Task<Status> DotLogTrimmer::date_log(ArcId arc) {
 
 // The log is bounded, however long somebody is away: the largest are cut first, of what all who are
 // there have. Who comes back streams those arcs.
-Task<void> DotLogTrimmer::cut_logs() {
+Task<Status> DotLogTrimmer::cut_logs() {
   while (!stopping_) {
     std::uint64_t bytes = 0;
     ArcId largest;
@@ -194,14 +196,15 @@ Task<void> DotLogTrimmer::cut_logs() {
       largest = arc;
       largest_bytes = owned.ledger.log_bytes;
     }
-    if (bytes <= parts_.limits.log_bytes || largest_bytes == 0) co_return;
+    if (bytes <= parts_.limits.log_bytes || largest_bytes == 0) break;
     const ArcLedger& ledger = arcs_.find(largest)->ledger;
-    if (ledger.measured.empty()) co_return;
+    if (ledger.measured.empty()) break;
     DotSet cut = held_by_present_owners(ledger, parts_.loop.clock().now());
     if (cut.empty()) cut = ledger.measured;
     const Status done = co_await trim(largest, std::move(cut));
-    if (!done) co_return;
+    if (!done) co_return done;
   }
+  co_return Status();
 }
 
 }  // namespace ouro::kv

@@ -20,6 +20,8 @@ class DotLogTrimmer {
   void pause(bool paused) { paused_ = paused; }
   /// A running round ends after its current batch.
   void stop() { stopping_ = true; }
+  /// Of the last completed rounds.
+  const Status& status() const { return retired_ ? kept_ : retired_; }
 
  private:
   Task<void> retire_journal();
@@ -28,12 +30,13 @@ class DotLogTrimmer {
   Task<Status> trim(ArcId arc, DotSet dots);
   Task<Status> measure(ArcId arc, DotSet dots);
   Task<Status> date_log(ArcId arc);
-  Task<void> cut_logs();
+  Task<Status> cut_logs();
 
   const RepairParts& parts_;
   OwnedArcs& arcs_;
   LogRetention retention_;
   Instant keeping_since_{};  // when the last round over the arcs began
+  Status retired_, kept_;
   bool keeping_ = false;
   bool retiring_ = false;
   bool paused_ = false;

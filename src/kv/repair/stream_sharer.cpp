@@ -35,6 +35,7 @@ bool StreamSharer::is_orphaned(ArcId arc) {
 Task<void> StreamSharer::share_all() {
   const std::set<ArcId> before = std::exchange(orphaned_, {});
   const std::vector<ArcId> arcs = arcs_.ids();
+  Status all;
   for (const ArcId arc : arcs) {
     if (!is_orphaned(arc)) continue;
     orphaned_.insert(arc);
@@ -44,9 +45,11 @@ Task<void> StreamSharer::share_all() {
     for (const NodeId owner : owners) {
       if (stopping_ || !parts_.loop.peers().reachable(owner)) continue;
       // After an error, the next pass asks again.
-      static_cast<void>(co_await ask_to_take(parts_.loop, owner, order));
+      const auto taken = co_await ask_to_take(parts_.loop, owner, order);
+      if (!taken) all = taken.error();
     }
   }
+  status_ = std::move(all);
   due_ = parts_.loop.clock().now() + sharing_intervals * parts_.limits.interval;
 }
 

@@ -19,6 +19,8 @@ class StreamSharer {
   /// Starts a pass over the arcs, if one is due and none is running.
   void start_round(Nursery& nursery);
   void stop() { stopping_ = true; }
+  /// Of the last completed pass.
+  const Status& status() const { return status_; }
 
  private:
   bool is_orphaned(ArcId arc);
@@ -28,6 +30,7 @@ class StreamSharer {
   OwnedArcs& arcs_;
   std::set<ArcId> orphaned_;  // at the previous pass
   Instant due_{};             // Instant::max() during a pass
+  Status status_;
   bool stopping_ = false;
 };
 

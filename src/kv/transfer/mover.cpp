@@ -48,20 +48,12 @@ Epoch epoch_of(const cluster::Liveness& liveness, NodeId node) {
 
 }  // namespace
 
-Mover::Mover(Parts parts)
-    : parts_(std::move(parts)),
-      timer_(parts_.control.clock().make_timer()),
-      nursery_(parts_.control.executor(), parts_.control.clock()) {}
-
-void Mover::start() { nursery_.spawn(run()); }
-
-void Mover::wake() { timer_->wake(); }
+Mover::Mover(Parts parts) : Worker("arc_mover", parts.control), parts_(std::move(parts)) {}
 
 Task<void> Mover::close() {
-  closing_ = true;
-  timer_->wake();
+  stop();
   co_await parts_.homes.end_transfers();
-  co_await nursery_.close();
+  co_await Worker::close();
 }
 
 std::vector<Transfer> Mover::transfers() const {
@@ -77,17 +69,20 @@ std::vector<Transfer> Mover::transfers() const {
   return transfers;
 }
 
-Task<void> Mover::run() {
-  std::pair<std::uint32_t, unsigned> followed;  // arcs, and the family that parted last
-  while (!closing_) {
-    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-    const std::pair now(view->ring().arc_count(), view->youngest());
-    if (std::exchange(followed, now) != now)
-      co_await parts_.homes.homes().follow(static_cast<unsigned>(std::countr_zero(now.first)));
-    begin_fetches();
-    if (!dropping_) nursery_.spawn(drop_left());
-    if (!closing_) co_await timer_->wait_until(parts_.control.clock().now() + look_again);
-  }
+Task<WorkerStep> Mover::step() {
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const std::pair now(view->ring().arc_count(), view->youngest());
+  if (std::exchange(followed_, now) != now)
+    co_await parts_.homes.homes().follow(static_cast<unsigned>(std::countr_zero(now.first)));
+  begin_fetches();
+  if (!dropping_) spawn(drop_left());
+  if (!released_) co_return WorkerStep::of(released_, look_again);
+  for (const auto& [arc, transfer] : under_way_)
+    if (!transfer.problem.empty())
+      co_return WorkerStep::waiting("arc " + std::to_string(arc) + ": " + transfer.problem,
+                                    look_again);
+  if (under_way_.empty()) co_return WorkerStep::idle(look_again);
+  co_return WorkerStep::progress(look_again);
 }
 
 void Mover::begin_fetches() {
@@ -112,7 +107,7 @@ void Mover::begin_fetches() {
     transfer.arc = arc;
     transfer.session = move.session;
     transfer.since = parts_.control.clock().now();
-    nursery_.spawn(fetch(arc, state->change->id, move.session));
+    spawn(fetch(arc, state->change->id, move.session));
   }
 }
 
@@ -151,7 +146,7 @@ bool Mover::awaits_regional_source(const cluster::State& state, const cluster::A
 Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
   const auto goes_on = [&] {
     const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
-    return !closing_ && state->change && state->change->id == change &&
+    return !closing() && state->change && state->change->id == change &&
            state->change->arcs[arc].phase == cluster::ArcPhase::write_both &&
            state->change->arcs[arc].session == session;
   };
@@ -169,7 +164,7 @@ Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
         under_way_[arc].problem = "waiting for this node to build its indexes";
         co_await sleep_until(parts_.control.clock(), parts_.control.clock().now() + try_again);
       }
-      if (!closing_) co_await tell(arc, change, session);
+      if (!closing()) co_await tell(arc, change, session);
       break;
     }
     under_way_[arc].problem = fetched.error().message;
@@ -181,7 +176,7 @@ Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
                       parts_.control.clock().now() - under_way_[arc].since < quick_fetch;
   extra_fetches_ = widens ? std::min(extra_fetches_ + 1, extra_fetches_max) : extra_fetches_ / 2;
   under_way_.erase(arc);
-  timer_->wake();
+  wake();
 }
 
 Task<Status> Mover::fetch_all(ring::Arc arc, Epoch session, Told& told) {
@@ -287,17 +282,21 @@ Task<void> Mover::tell(ring::Arc arc, Epoch change, Epoch session) {
 // What no list gives to this node any more.
 Task<void> Mover::drop_left() {
   dropping_ = true;
+  if (not_taken_.empty()) released_ = Status();
   const Instant now = parts_.control.clock().now();
   std::erase_if(not_taken_, [now](const auto& arc) { return arc.second <= now; });
   const std::vector<ArcId> held = co_await parts_.homes.homes().arcs();
   for (const ArcId arc : held) {
-    if (closing_) break;
+    if (closing()) break;
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
     if (arc.arc_count() != view->ring().arc_count() || not_taken_.contains(arc)) continue;
     if (handed_over_.contains(arc, view->changed_at(arc.arc))) continue;
     if (!view->replicas(arc.arc, arc.n).contains(parts_.self)) co_await let_go(view, arc);
   }
-  if (!closing_) static_cast<void>(co_await drop_due(held));
+  if (!closing()) {
+    const Status dropped = co_await drop_due(held);
+    if (!dropped) released_ = dropped;
+  }
   dropping_ = false;
 }
 
@@ -306,6 +305,7 @@ Task<void> Mover::let_go(std::shared_ptr<const cluster::View> view, ArcId arc) {
   const Instant began = parts_.control.clock().now();
   const Status taken = co_await parts_.homes.hand_over(view, arc);
   if (!taken) {
+    released_ = taken;
     const Instant now = parts_.control.clock().now();
     not_taken_[arc] = now + try_again + rest_after(taken.error(), now - began);
     co_return;

@@ -14,7 +14,7 @@
 #include "kv/transfer/drop_queue.hpp"
 #include "kv/transfer/old_owners.hpp"
 #include "kv/transfer/transfer_homes.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <cstdint>
@@ -40,8 +40,9 @@ struct Transfer {
   double fraction = 0;  ///< How much of the arc this node has received, from 0 to 1.
 };
 
-/// For use on the control loop; works on the arcs' home loops. Borrows its parts.
-class Mover {
+/// For use on the control loop; works on the arcs' home loops. Borrows its parts. Call wake() when
+/// the state changes.
+class Mover final : public Worker {
  public:
   struct Parts {
     cluster::ReplicatedMetadata& metadata;
@@ -56,10 +57,7 @@ class Mover {
   };
   explicit Mover(Parts parts);
 
-  void start();
-  /// The state changed: looks again soon.
-  void wake();
-  Task<void> close();
+  Task<void> close() override;
 
   /// The arcs that this node fetches now.
   std::vector<Transfer> transfers() const;
@@ -74,7 +72,7 @@ class Mover {
     std::map<unsigned, std::shared_ptr<PullProgress>> families;
   };
 
-  Task<void> run();
+  Task<WorkerStep> step() override;
   void begin_fetches();
   bool is_my_turn(const std::vector<NodeId>& waited_for, const cluster::ArcLists& lists,
                   ring::Arc arc, Epoch session);
@@ -92,7 +90,6 @@ class Mover {
   bool will_hand_over_more(const std::vector<ArcId>& held) const;
 
   Parts parts_;
-  std::unique_ptr<Timer> timer_;
   std::map<ring::Arc, Fetch> under_way_;
   DropQueue handed_over_;
   /// Sessions of arcs that another witness sees to, and since when.
@@ -100,9 +97,9 @@ class Mover {
   std::map<NodeId, Instant> silent_;    ///< Sources that look alive and do not answer: since when.
   std::map<ArcId, Instant> not_taken_;  ///< Left arcs that no owner took: when to ask again.
   std::size_t extra_fetches_ = 0;       ///< How many more than usual may run at once.
+  std::pair<std::uint32_t, unsigned> followed_;  ///< Arcs, and the family that parted last.
+  Status released_;                              ///< Why a left arc is still here.
   bool dropping_ = false;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::kv

@@ -39,10 +39,9 @@ bool lags(const raft::GroupStatus& group, NodeId node) {
 }  // namespace
 
 IdentityMonitor::IdentityMonitor(Parts parts)
-    : parts_(std::move(parts)),
-      prober_(parts_.loop, parts_.config),
-      timer_(parts_.loop.clock().make_timer()),
-      nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
+    : Worker("identity_monitor", parts.loop, member_probe_interval),
+      parts_(std::move(parts)),
+      prober_(parts_.loop, parts_.config) {}
 
 NodeDescription IdentityMonitor::describe() const {
   NodeDescription self;
@@ -145,18 +144,17 @@ Task<std::optional<StopReason>> IdentityMonitor::check_at_start(std::vector<Peer
 
 void IdentityMonitor::start() {
   active_since_ = parts_.loop.clock().now();
-  nursery_.spawn(watch());
+  Worker::start();
 }
 
 void IdentityMonitor::seek_consent(std::function<void()> vouched) {
-  if (!closing_ && !std::exchange(seeks_consent_, true))
-    nursery_.spawn(probe_region(std::move(vouched)));
+  if (!closing() && !std::exchange(seeks_consent_, true)) spawn(probe_region(std::move(vouched)));
 }
 
 // The regular rounds would take too long, because they wait for the members behind the cut.
 Task<void> IdentityMonitor::probe_region(std::function<void()> vouched) {
   Clock& clock = parts_.loop.clock();
-  while (!closing_ && !stopped_ && !parts_.fence.may_mint()) {
+  while (!closing() && !stopped_ && !parts_.fence.may_mint()) {
     if (vouched_) co_return vouched();
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
     std::vector<Seed> addresses;
@@ -178,31 +176,27 @@ Task<void> IdentityMonitor::probe_region(std::function<void()> vouched) {
 }
 
 Task<void> IdentityMonitor::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
+  co_await Worker::close();
   co_await prober_.close();
 }
 
-Task<void> IdentityMonitor::watch() {
-  while (!closing_ && !stopped_) {
-    co_await timer_->wait_until(parts_.loop.clock().now() + member_probe_interval);
-    if (closing_) break;
-    const std::vector<Seed> candidates = co_await addresses_to_probe(is_cut_off());
-    std::erase_if(foreign_peers_, [&](const auto& entry) {
-      return std::ranges::count(candidates, entry.first, address_text) == 0;
-    });
-    std::vector<Seed> addresses(std::min(candidates.size(), addresses_per_round));
-    for (Seed& address : addresses) address = candidates[next_address_++ % candidates.size()];
-    std::optional<StopReason> reason = co_await probe(std::move(addresses), member_probe_timeout);
-    if (reason) request_stop(std::move(*reason));
-  }
+Task<WorkerStep> IdentityMonitor::step() {
+  if (stopped_) co_return WorkerStep::finished();
+  const std::vector<Seed> candidates = co_await addresses_to_probe(is_cut_off());
+  std::erase_if(foreign_peers_, [&](const auto& entry) {
+    return std::ranges::count(candidates, entry.first, address_text) == 0;
+  });
+  std::vector<Seed> addresses(std::min(candidates.size(), addresses_per_round));
+  for (Seed& address : addresses) address = candidates[next_address_++ % candidates.size()];
+  std::optional<StopReason> reason = co_await probe(std::move(addresses), member_probe_timeout);
+  if (reason) request_stop(std::move(*reason));
+  co_return WorkerStep::idle(member_probe_interval);
 }
 
 Task<std::optional<StopReason>> IdentityMonitor::probe(std::vector<Seed> addresses,
                                                        Duration timeout) {
   std::vector<PeerReport> reports = co_await prober_.probe(addresses, describe(), timeout);
-  if (closing_) co_return std::nullopt;
+  if (closing()) co_return std::nullopt;
   std::vector<Prober::Ban> bans = prober_.take_bans();
   drop_untrusted(addresses, reports, bans);
   if (auto reason = check_join_survived(reports)) co_return reason;

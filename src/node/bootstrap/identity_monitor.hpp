@@ -9,10 +9,10 @@
 #include "kv/replica/fence.hpp"
 #include "node/bootstrap/identity_rules.hpp"
 #include "node/bootstrap/prober.hpp"
+#include "runtime/worker.hpp"
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -21,7 +21,7 @@
 namespace ouro::node {
 
 /// Lives on the control loop. Await close() before destroying it.
-class IdentityMonitor {
+class IdentityMonitor final : public Worker {
  public:
   /// All references outlive the monitor.
   struct Parts {
@@ -45,11 +45,11 @@ class IdentityMonitor {
   /// the group. `contacts` are the members known apart from the log.
   Task<std::optional<StopReason>> check_at_start(std::vector<PeerAddress> contacts);
   /// The node is active from now on. Keeps probing the addresses that it is not connected to.
-  void start();
+  void start() override;
   /// Probes the other members of this node's region until the run may allocate dots, and calls
   /// `vouched` if one of them allows that first (vouches_for_boot()). Only the first call counts.
   void seek_consent(std::function<void()> vouched);
-  Task<void> close();
+  Task<void> close() override;
 
   Message answer_probe(const NodeDescription& sender);
 
@@ -64,7 +64,7 @@ class IdentityMonitor {
   NodeDescription describe() const;
   std::vector<PeerAddress> other_members() const;
   bool is_cut_off() const;
-  Task<void> watch();
+  Task<WorkerStep> step() override;
   Task<void> probe_region(std::function<void()> vouched);
   Task<std::vector<Seed>> addresses_to_probe(bool all);
   Task<std::optional<StopReason>> probe(std::vector<Seed> addresses, Duration timeout);
@@ -80,7 +80,6 @@ class IdentityMonitor {
 
   Parts parts_;
   Prober prober_;
-  std::unique_ptr<Timer> timer_;
   std::vector<PeerAddress> contacts_;
   std::vector<Seed> own_addresses_;    // at which this node is or was registered
   std::vector<Seed> seeds_;            // as resolved last
@@ -98,8 +97,6 @@ class IdentityMonitor {
   bool seeks_consent_ = false;
   bool vouched_ = false;  // by a member that responded to a probe of this run
   bool stopped_ = false;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::node

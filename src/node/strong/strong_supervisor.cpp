@@ -37,8 +37,7 @@ StrongSupervisor::StrongSupervisor(Parts parts)
               [this] { return on_executor(parts_.world.control().executor(), quiesce()); },
               [this] { post_to(parts_.world.control().executor(), [this] { note_rollback(); }); },
               parts.time, parts.config.machine_boot}),
-      timer_(parts.world.control().clock().make_timer()),
-      nursery_(parts.world.control().executor(), parts.world.control().clock()) {
+      worker_("strong_supervisor", parts.world.control(), [this] { return step(); }) {
   parts_.storage.strong_database = [this] { return database_.db(); };
   parts_.storage.strong_commit_lane = [this]() -> Lane& { return database_.commit_lane(); };
 }
@@ -52,7 +51,7 @@ Status StrongSupervisor::start() {
   wake();
   if (needs_database()) {
     catching_up_ = StartupWait::initial_fault();
-    nursery_.spawn(await_replicas());
+    worker_.spawn(await_replicas());
   }
   return {};
 }
@@ -62,7 +61,7 @@ Task<void> StrongSupervisor::await_replicas() {
   StartupWait wait(clock.now());
   strong::CatchUp progress{parts_.self};
   const Instant deadline = clock.now() + StartupWait::total_max;
-  while (catching_up_ && !closing_) {
+  while (catching_up_ && !worker_.closing()) {
     auto surveying = on_executor(parts_.world.loop(0).executor(),
                                  loops_.admin(0).find_lag(progress, deadline, stop_.get_token()));
     std::vector<strong::ShardLag> lags = co_await std::move(surveying);
@@ -91,13 +90,13 @@ bool StrongSupervisor::has_work() const {
 }
 
 void StrongSupervisor::wake() {
-  if (!started_ || closing_) return;
+  if (!started_ || worker_.closing()) return;
   const unsigned rollbacks = parts_.metadata.group().status().rollbacks;
   if (std::exchange(rollbacks_, rollbacks) != rollbacks) return note_rollback();
   if (attached_) return loops_.refresh();
   woken_ = true;
-  timer_->wake();
-  if (has_work() && !std::exchange(running_, true)) nursery_.spawn(run());
+  worker_.wake();
+  if (has_work()) worker_.start();
 }
 
 void StrongSupervisor::note_rollback() {
@@ -106,35 +105,32 @@ void StrongSupervisor::note_rollback() {
   wake();
 }
 
-Task<void> StrongSupervisor::run() {
-  Clock& clock = parts_.world.control().clock();
-  while (!closing_ && has_work()) {
-    // The metadata does not change on a node whose log has just been found to be rolled back.
-    if (parts_.metadata.group().status().rollbacks != rollbacks_) wake();
-    woken_ = false;
-    const Status done = co_await step();
-    if (!done && !closing_ && problem_.empty() && needs_database())
-      spdlog::warn("msg=\"the shard replicas of this node are unavailable\" cause={:?}",
-                   done.error().message);
-    problem_ = done ? std::string() : done.error().message;
-    if (!closing_ && (!done || !woken_))
-      co_await timer_->wait_until(clock.now() + strong_look_interval);
-  }
-  running_ = false;
+Task<WorkerStep> StrongSupervisor::step() {
+  if (!has_work()) co_return WorkerStep::finished();
+  // The metadata does not change on a node whose log has just been found to be rolled back.
+  if (parts_.metadata.group().status().rollbacks != rollbacks_) wake();
+  woken_ = false;
+  const Status done = co_await maintain();
+  if (!done && !worker_.closing() && problem_.empty() && needs_database())
+    spdlog::warn("msg=\"the shard replicas of this node are unavailable\" cause={:?}",
+                 done.error().message);
+  problem_ = done ? std::string() : done.error().message;
+  if (done && woken_) co_return WorkerStep::progress();
+  co_return WorkerStep::of(done, strong_look_interval);
 }
 
-Task<Status> StrongSupervisor::step() {
+Task<Status> StrongSupervisor::maintain() {
   if (rolled_back_ || trust_.doubt != DiskDoubt::none) {
     const Status resolved = co_await resolve_doubt();
     if (!resolved) co_return resolved;
   }
-  if (closing_ || !needs_database()) co_return Status();
+  if (worker_.closing() || !needs_database()) co_return Status();
   if (database_.db() == nullptr) {
     const Status opened = co_await open_database();
     if (!opened) co_return opened;
   }
   if (const auto state = parts_.metadata.state();
-      !closing_ && state && supports(state->feature_level, Feature::partitioned_tables))
+      !worker_.closing() && state && supports(state->feature_level, Feature::partitioned_tables))
     engine::enable_partitioned_tables(*database_.db());
   if (!attached_) co_return co_await attach();
   co_return co_await repair_files();
@@ -193,7 +189,7 @@ Task<Status> StrongSupervisor::open_database() {
   };
   auto opening = on_lane<void>(database_.upkeep_lane(), std::move(work));
   const Status opened = co_await std::move(opening);
-  if (!opened || closing_) co_return opened;
+  if (!opened || worker_.closing()) co_return opened;
   reclaimer_.emplace(SpaceReclaimer::Parts{*database_.db(), *parts_.storage.upkeep_lane, loop,
                                            std::min(config.memtable_bytes, memory.engine / 8),
                                            false, parts_.storage.data.get()});
@@ -217,7 +213,7 @@ Task<Status> StrongSupervisor::attach() {
     const Status saved = co_await save(trust);
     if (!saved) co_return saved;
   }
-  if (closing_ || rolled_back_) co_return Status();
+  if (worker_.closing() || rolled_back_) co_return Status();
   attached_ = true;
   loops_.attach({{database_.db(), parts_.storage.meta.get(), system_table, trust_.identity,
                   trust_.founded_up_to},
@@ -284,11 +280,10 @@ Task<void> StrongSupervisor::retire() {
 }
 
 Task<void> StrongSupervisor::close() {
-  closing_ = true;
+  worker_.stop();
   stop_.request_stop();
-  timer_->wake();
   if (engine::Db* const db = database_.db()) engine::maintenance(*db).stop_resuming();
-  co_await nursery_.close();
+  co_await worker_.close();
   if (reclaimer_) co_await reclaimer_->close();
   co_await loops_.close();
 }

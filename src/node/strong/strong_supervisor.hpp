@@ -10,7 +10,7 @@
 #include "node/strong/strong_database.hpp"
 #include "node/strong/strong_loops.hpp"
 #include "node/upkeep/space_reclaimer.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 
 #include <functional>
 #include <memory>
@@ -58,9 +58,9 @@ class StrongSupervisor {
   bool has_work() const;
   bool needs_database() const;
   void note_rollback();
-  Task<void> run();
+  Task<WorkerStep> step();
   Task<void> await_replicas();
-  Task<Status> step();
+  Task<Status> maintain();
   Task<Status> resolve_doubt();
   Task<Status> open_database();
   Task<Status> attach();
@@ -81,9 +81,8 @@ class StrongSupervisor {
   std::optional<api::NodeFault> catching_up_;  // see StartupWait
   std::stop_source stop_;
   bool has_directory_ = false;
-  bool started_ = false, running_ = false, attached_ = false, woken_ = false, closing_ = false;
-  std::unique_ptr<Timer> timer_;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
+  bool started_ = false, attached_ = false, woken_ = false;
+  FunctionWorker worker_;
 };
 
 }  // namespace ouro::node

@@ -36,19 +36,15 @@ api::StorageIssue unrepaired(const engine::DamagedFile& file, const Error& why,
 
 CorruptionRepair::CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts,
                                    std::uint64_t instance)
-    : loop_(loop),
+    : Worker("corruption_repair", loop),
       instance_(instance),
       parts_(parts),
-      rebuild_(std::move(parts)),
-      timer_(loop.clock().make_timer()),
-      nursery_(loop.executor(), loop.clock()) {}
-
-void CorruptionRepair::start() { nursery_.spawn(run()); }
+      rebuild_(std::move(parts)) {}
 
 Task<void> CorruptionRepair::close() {
-  timer_->wake();
+  stop();
   co_await parts_.node.homes.end_transfers();
-  co_await nursery_.close();
+  co_await Worker::close();
 }
 
 api::StorageIssue CorruptionRepair::issue() const {
@@ -57,27 +53,29 @@ api::StorageIssue CorruptionRepair::issue() const {
           "keep the other replicas running, and check the disk"};
 }
 
-Task<void> CorruptionRepair::run() {
-  while (!parts_.node.closing) {
-    co_await repair_files();
-    // Arcs that could not be rebuilt stay pending, which issue() reports.
-    static_cast<void>(co_await rebuild_.advance());
-    if (!parts_.node.closing) co_await timer_->wait_until(loop_.clock().now() + repair_tick);
-  }
+Task<WorkerStep> CorruptionRepair::step() {
+  if (parts_.node.closing) co_return WorkerStep::finished();
+  const Status repaired = co_await repair_files();
+  const Status rebuilt = co_await rebuild_.advance();
+  co_return WorkerStep::of(repaired ? rebuilt : repaired, repair_tick);
 }
 
-Task<void> CorruptionRepair::repair_files() {
+Task<Status> CorruptionRepair::repair_files() {
   const engine::Health health = engine::maintenance(parts_.node.db).health();
   if (health.damaged.empty()) assessed_.clear();
   api::StorageIssue obstacle;
+  Status all;
   for (const engine::DamagedFile& file : health.damaged) {
     if (parts_.node.closing) break;
     // A node that cannot store the rebuilt data is more useful with the rest of the arc in service.
     Status repaired = health.cause ? Status(*health.cause) : Status();
     if (repaired) repaired = co_await repair(file);
-    if (!repaired) obstacle = unrepaired(file, repaired.error(), parts_.node.directory);
+    if (repaired) continue;
+    all = repaired;
+    obstacle = unrepaired(file, repaired.error(), parts_.node.directory);
   }
   obstacle_ = std::move(obstacle);
+  co_return all;
 }
 
 // The row that ties the data database to the node's identity may be in the lost blocks, and the

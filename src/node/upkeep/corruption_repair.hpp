@@ -4,46 +4,41 @@
 #include "api/monitoring/vitals/storage_report.hpp"
 #include "engine/maintenance.hpp"
 #include "kv/rebuild/range_rebuild.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <string>
 
 namespace ouro::node {
 
 /// Drives kv::RangeRebuild. For use on the control loop only. Borrows its parts.
-class CorruptionRepair {
+class CorruptionRepair final : public Worker {
  public:
   /// `instance` is that of the node's identity.
   CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts, std::uint64_t instance);
 
   /// Call before the node serves.
   Status load() { return rebuild_.load(); }
-  void start();
   /// The `closing` flag of the parts must be set first.
-  Task<void> close();
+  Task<void> close() override;
 
   /// What is damaged or being rebuilt; empty if nothing is.
   api::StorageIssue issue() const;
   double rebuilding() const { return rebuild_.pending().share(); }
 
  private:
-  Task<void> run();
-  Task<void> repair_files();
+  Task<WorkerStep> step() override;
+  Task<Status> repair_files();
   Task<Status> repair(engine::DamagedFile file);
   Task<Status> renew_claim();
 
-  Loop& loop_;
   std::uint64_t instance_;
   kv::RangeRebuild::Parts parts_;
   kv::RangeRebuild rebuild_;
   std::map<std::uint64_t, engine::Damage> assessed_;  // of files that wait for replicas
   api::StorageIssue obstacle_;                        // why a damaged file is still in use
-  std::unique_ptr<Timer> timer_;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::node

@@ -37,24 +37,23 @@ engine::Health worst_write_health(const Storage& storage) {
 }
 
 DiskMonitor::DiskMonitor(Parts parts)
-    : parts_(std::move(parts)),
+    : Worker("disk_monitor", parts.loop),
+      parts_(std::move(parts)),
       marker_(run_marker_path(parts_.directory)),
       recorded_(parts_.storage.disk->exists(marker_)),
       policy_(parts_.loop.clock().now(), recorded_),
-      timer_(parts_.loop.clock().make_timer()),
-      record_timer_(parts_.loop.clock().make_timer()),
-      nursery_(parts_.loop.executor(), parts_.loop.clock()) {}
+      recorder_("run_marker", parts_.loop, [this] { return record_run(); }) {}
 
 void DiskMonitor::start() {
-  nursery_.spawn(run());
-  nursery_.spawn(record_run());
+  Worker::start();
+  recorder_.start();
 }
 
 Task<void> DiskMonitor::close() {
-  retired_ = closing_ = true;
-  timer_->wake();
-  record_timer_->wake();
-  co_await nursery_.close();
+  retired_ = true;
+  recorder_.stop();
+  co_await Worker::close();
+  co_await recorder_.close();
   if (has_disk_error(worst_write_health(parts_.storage))) co_return;
   auto work = [&disk = *parts_.storage.disk, path = marker_] { return disk.remove(path); };
   auto removing = on_lane<void>(*parts_.storage.scrub_lane, std::move(work));
@@ -63,27 +62,23 @@ Task<void> DiskMonitor::close() {
 }
 
 // Does no I/O, so that a disk that hangs is reported too.
-Task<void> DiskMonitor::run() {
-  while (!closing_) {
-    check_failure();
-    check_stalls();
-    report_health();
-    if (!closing_) co_await timer_->wait_until(parts_.loop.clock().now() + disk_monitor_tick);
-  }
+Task<WorkerStep> DiskMonitor::step() {
+  check_failure();
+  check_stalls();
+  report_health();
+  co_return WorkerStep::idle(disk_monitor_tick);
 }
 
-Task<void> DiskMonitor::record_run() {
-  while (!recorded_ && !closing_) {
-    auto work = [&disk = *parts_.storage.disk, path = marker_]() -> Status {
-      if (const auto file = disk.create(path); !file) return file.error();
-      return disk.sync_directory(directory_of(path));
-    };
-    auto creating = on_lane<void>(*parts_.storage.scrub_lane, std::move(work));
-    const Status created = co_await std::move(creating);
-    recorded_ = created.has_value();
-    if (!recorded_ && !closing_)
-      co_await record_timer_->wait_until(parts_.loop.clock().now() + disk_monitor_tick);
-  }
+Task<WorkerStep> DiskMonitor::record_run() {
+  if (recorded_) co_return WorkerStep::finished();
+  auto work = [&disk = *parts_.storage.disk, path = marker_]() -> Status {
+    if (const auto file = disk.create(path); !file) return file.error();
+    return disk.sync_directory(directory_of(path));
+  };
+  auto creating = on_lane<void>(*parts_.storage.scrub_lane, std::move(work));
+  const Status created = co_await std::move(creating);
+  recorded_ = created.has_value();
+  co_return WorkerStep::of(created, disk_monitor_tick);
 }
 
 std::string DiskMonitor::check_failure() {

@@ -8,12 +8,11 @@
 #include "node/storage.hpp"
 #include "node/upkeep/restart_policy.hpp"
 #include "node/upkeep/stall_detector.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 
 namespace ouro::node {
@@ -24,7 +23,7 @@ class Control;
 engine::Health worst_write_health(const Storage& storage);
 
 /// For use on the control loop. Borrows its parts.
-class DiskMonitor {
+class DiskMonitor final : public Worker {
  public:
   struct Parts {
     Loop& loop;
@@ -39,10 +38,10 @@ class DiskMonitor {
   };
   explicit DiskMonitor(Parts parts);
 
-  void start();
+  void start() override;
   /// The node is shutting down, so it needs no restart.
   void retire() { retired_ = true; }
-  Task<void> close();
+  Task<void> close() override;
 
   /// Applies the policy now. Returns what to do about failed storage; empty if it has not failed.
   std::string check_failure();
@@ -50,8 +49,8 @@ class DiskMonitor {
   bool stalled() const { return stalled_; }
 
  private:
-  Task<void> run();
-  Task<void> record_run();
+  Task<WorkerStep> step() override;
+  Task<WorkerStep> record_run();
   void check_stalls();
   void report_health();
   Survivors survivors() const;
@@ -63,9 +62,8 @@ class DiskMonitor {
   unsigned impaired_looks_ = 0;  // in a row
   std::string remedy_;
   std::map<std::string, StallDetector> stalls_;  // by database
-  bool stalled_ = false, retired_ = false, closing_ = false;
-  std::unique_ptr<Timer> timer_, record_timer_;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
+  bool stalled_ = false, retired_ = false;
+  FunctionWorker recorder_;
 };
 
 }  // namespace ouro::node

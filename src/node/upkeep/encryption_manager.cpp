@@ -36,33 +36,30 @@ Error shutting_down() { return {ErrorCode::closed, "the node is shutting down"};
 }  // namespace
 
 EncryptionManager::EncryptionManager(Loop& loop, const Storage& storage, const NodeConfig& config)
-    : loop_(loop),
+    : Worker("encryption", loop),
+      loop_(loop),
       storage_(storage),
       directory_(config.directory),
-      load_keys_(config.load_master_keys),
-      timer_(loop.clock().make_timer()),
-      nursery_(loop.executor(), loop.clock()) {
+      load_keys_(config.load_master_keys) {
   status_.active_key = active_key_text(*keyring_of(storage));
 }
 
 void EncryptionManager::start() {
-  if (storage_.encrypted) nursery_.spawn(run());
+  if (storage_.encrypted) Worker::start();
 }
 
 Task<void> EncryptionManager::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
+  co_await Worker::close();
   while (requests_ > 0) co_await sleep_until(loop_.clock(), loop_.clock().now() + key_request_poll);
 }
 
 Task<void> EncryptionManager::refresh() {
-  if (closing_ || requests_ >= key_requests_max) co_return;
+  if (closing() || requests_ >= key_requests_max) co_return;
   ++requests_;
   if (files_scanned_ <= files_scanned_on_request_max)
     static_cast<void>(co_await scan());  // the status has the error
   else if (requests_ == 1)
-    nursery_.spawn(refresh_later());
+    spawn(refresh_later());
   --requests_;
 }
 
@@ -74,7 +71,7 @@ Task<void> EncryptionManager::refresh_later() {
 
 Task<Status> EncryptionManager::reload_keys() {
   if (!storage_.encrypted) co_return Status();
-  if (closing_) co_return shutting_down();
+  if (closing()) co_return shutting_down();
   if (requests_ >= key_requests_max)
     co_return Error{ErrorCode::busy, "too many reloads of the master keys are waiting; try again"};
   auto work = [&files = *storage_.encrypted, load = load_keys_,
@@ -94,7 +91,7 @@ Task<Status> EncryptionManager::reload_keys() {
   else if (status_.active_key != before)
     spdlog::info("msg=\"master key rotated\" active_key={}",
                  key_id_text(keyring_of(storage_)->active_id()));
-  timer_->wake();
+  wake();
   --requests_;
   co_return loaded;
 }
@@ -107,27 +104,27 @@ void EncryptionManager::start_rewrite() {
           ? ""
           : "no master key is configured; restart the node with --encryption-key-file or "
             "--encryption-key-command";
-  timer_->wake();
+  wake();
 }
 
-Task<void> EncryptionManager::run() {
-  while (!closing_) {
-    if (status_.rewrite == api::RewriteState::running) {
-      rewrite_requested_ = false;
-      const Status rewritten = co_await rewrite_all();
-      if (rewrite_requested_) continue;  // the keys may have changed since it loaded them
-      status_.rewrite = rewritten ? api::RewriteState::done : api::RewriteState::failed;
-      status_.rewrite_error = rewritten ? std::string() : rewritten.error().message;
-      if (rewritten)
-        spdlog::info("msg=\"all files use the active master key\"");
-      else
-        spdlog::error("msg=\"files were not rewritten\" cause={:?}", status_.rewrite_error);
-      continue;
-    }
-    static_cast<void>(co_await scan());
-    if (closing_ || status_.rewrite == api::RewriteState::running) continue;
-    co_await timer_->wait_until(loop_.clock().now() + scan_interval());
+Task<WorkerStep> EncryptionManager::step() {
+  if (status_.rewrite == api::RewriteState::running) {
+    rewrite_requested_ = false;
+    const Status rewritten = co_await rewrite_all();
+    // The keys may have changed since it loaded them.
+    if (rewrite_requested_) co_return WorkerStep::progress();
+    status_.rewrite = rewritten ? api::RewriteState::done : api::RewriteState::failed;
+    status_.rewrite_error = rewritten ? std::string() : rewritten.error().message;
+    if (rewritten)
+      spdlog::info("msg=\"all files use the active master key\"");
+    else
+      spdlog::error("msg=\"files were not rewritten\" cause={:?}", status_.rewrite_error);
+    co_return WorkerStep::of(rewritten, Duration());
   }
+  const Result<std::vector<NodeFile>> scanned = co_await scan();
+  if (status_.rewrite == api::RewriteState::running) co_return WorkerStep::progress();
+  if (!scanned) co_return WorkerStep::of(scanned.error(), scan_interval());
+  co_return WorkerStep::idle(scan_interval());
 }
 
 Task<Result<std::vector<NodeFile>>> EncryptionManager::scan() {
@@ -154,7 +151,7 @@ Task<Status> EncryptionManager::rewrite_all() {
   if (!loaded) co_return loaded;
   std::size_t fewest = SIZE_MAX;
   Instant progressed = loop_.clock().now();
-  while (!closing_) {
+  while (!closing()) {
     Result<std::vector<NodeFile>> outdated = co_await scan();
     if (!outdated) co_return outdated.error();
     if (outdated->empty()) {
@@ -175,7 +172,7 @@ Task<Status> EncryptionManager::rewrite_all() {
     }
     const Status rewritten = co_await rewrite_each(*std::move(outdated));
     if (!rewritten) co_return rewritten;
-    if (!closing_) co_await timer_->wait_until(loop_.clock().now() + rewrite_pause);
+    co_await rest(rewrite_pause);
   }
   co_return shutting_down();
 }
@@ -186,12 +183,13 @@ Task<Status> EncryptionManager::rewrite_each(std::vector<NodeFile> files) {
   Instant scanned = loop_.clock().now();
   for (const NodeFile& each : files) {
     engine::Db* const db = storage_.database(each.database);
-    if (closing_ || db == nullptr) continue;
+    if (closing() || db == nullptr) continue;
     auto work = [&encrypted = *storage_.encrypted, db, file = each.file] {
       return rewrite_stored_file(encrypted, *db, file);
     };
     auto rewriting = on_lane<void>(*storage_.upkeep_lane, work);
     const Status rewritten = co_await std::move(rewriting);
+    note_activity();
     if (!rewritten) outcome = rewritten;
     if (loop_.clock().now() - scanned < scan_interval()) continue;
     static_cast<void>(co_await scan());

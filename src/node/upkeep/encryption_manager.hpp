@@ -3,11 +3,10 @@
 
 #include "api/monitoring/documents/encryption_json.hpp"
 #include "node/storage.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <cstddef>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -16,13 +15,13 @@ namespace ouro::node {
 struct NodeFile;
 
 /// For use on its loop only. Borrows `loop` and `storage`.
-class EncryptionManager {
+class EncryptionManager final : public Worker {
  public:
   EncryptionManager(Loop& loop, const Storage& storage, const NodeConfig& config);
 
-  void start();
+  void start() override;
   /// Waits for the file that is being rewritten, and for reloads.
-  Task<void> close();
+  Task<void> close() override;
 
   /// As of the latest scan of the directory.
   const api::EncryptionStatus& status() const { return status_; }
@@ -36,7 +35,7 @@ class EncryptionManager {
   void start_rewrite();
 
  private:
-  Task<void> run();
+  Task<WorkerStep> step() override;
   Task<void> refresh_later();
   Duration scan_interval() const;
   /// Updates the status, and returns the files that are not under the active key.
@@ -50,11 +49,8 @@ class EncryptionManager {
   const MasterKeyLoader load_keys_;
   api::EncryptionStatus status_;
   std::size_t files_scanned_ = 0;
-  unsigned requests_ = 0;  // refreshes and reloads in progress
-  std::unique_ptr<Timer> timer_;
+  unsigned requests_ = 0;           // refreshes and reloads in progress
   bool rewrite_requested_ = false;  // since the running one began
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::node

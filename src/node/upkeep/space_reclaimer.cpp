@@ -21,39 +21,30 @@ constexpr Duration pause_between_files = std::chrono::milliseconds(20);
 }  // namespace
 
 SpaceReclaimer::SpaceReclaimer(Parts parts)
-    : parts_(parts),
-      policy_(parts.memtable_bytes, parts.loop.clock().now()),
-      timer_(parts.loop.clock().make_timer()),
-      nursery_(parts.loop.executor(), parts.loop.clock()) {}
-
-void SpaceReclaimer::start() { nursery_.spawn(run()); }
-
-Task<void> SpaceReclaimer::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
-}
+    : Worker("space_reclaimer", parts.loop),
+      parts_(parts),
+      policy_(parts.memtable_bytes, parts.loop.clock().now()) {}
 
 void SpaceReclaimer::compact() {
   if (manual_.running) return;
   manual_ = {.running = true, .runs = manual_.runs + 1};
-  timer_->wake();
+  wake();
 }
 
-Task<void> SpaceReclaimer::run() {
-  while (!closing_) {
-    if (manual_.running) {
-      const ReclaimPass everything;
-      co_await run_pass(everything, manual_);
-      manual_.running = false;
-      continue;
-    }
+Task<WorkerStep> SpaceReclaimer::step() {
+  api::CompactionStatus progress;
+  if (manual_.running) {
+    const ReclaimPass everything;
+    co_await run_pass(everything, manual_);
+    manual_.running = false;
+    progress = manual_;
+  } else {
     const std::optional<ReclaimPass> pass = co_await plan();
-    api::CompactionStatus progress;
     if (pass) co_await run_pass(*pass, progress);
-    if (!closing_ && !manual_.running)
-      co_await timer_->wait_until(parts_.loop.clock().now() + reclaim_tick);
   }
+  const Duration pause = manual_.running ? Duration() : reclaim_tick;
+  if (!progress.error.empty()) co_return WorkerStep::failed(progress.error, pause);
+  co_return WorkerStep::idle(pause);
 }
 
 Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {
@@ -93,21 +84,21 @@ Task<void> SpaceReclaimer::run_pass(ReclaimPass pass, api::CompactionStatus& pro
   progress.files = files.size();
   std::uint64_t cost = 0;
   for (const std::uint64_t file : files) {
-    if (closing_) co_return;
+    if (closing()) co_return;
     const engine::ReclaimOptions options{pass.garbage_permille, pass.garbage_bytes,
                                          parts_.loop.random().next()};
     auto work = [&maintenance, file, options] { return maintenance.reclaim(file, options); };
     auto reclaiming = on_lane<engine::Reclaimed>(parts_.lane, work);
     const Result<engine::Reclaimed> reclaimed = co_await std::move(reclaiming);
     ++progress.files_done;
+    note_activity();
     if (!reclaimed) {
       progress.error = reclaimed.error().message;
       continue;
     }
     cost += reclaimed->sampling_cost;
     progress.freed_bytes += reclaimed->freed_bytes;
-    if (reclaimed->sampling_cost > 0 && !closing_)
-      co_await timer_->wait_until(parts_.loop.clock().now() + pause_between_files);
+    if (reclaimed->sampling_cost > 0) co_await rest(pause_between_files);
   }
   if (const engine::Health health = maintenance.health(); !health.damaged.empty())
     progress.error = health.damaged.front().path + " is corrupt and was skipped; see `ouro doctor`";

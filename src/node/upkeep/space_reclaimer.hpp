@@ -5,18 +5,17 @@
 #include "base/lane.hpp"
 #include "engine/db.hpp"
 #include "node/upkeep/reclaim_policy.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 
 namespace ouro::node {
 
 /// Runs the passes that ReclaimPolicy or an operator asks for, one table file at a time. For use on
 /// its loop only. Borrows its parts.
-class SpaceReclaimer {
+class SpaceReclaimer final : public Worker {
  public:
   struct Parts {
     engine::Db& db;
@@ -28,17 +27,13 @@ class SpaceReclaimer {
   };
   explicit SpaceReclaimer(Parts parts);
 
-  void start();
-  /// Waits for the file that is being rewritten.
-  Task<void> close();
-
   /// Starts a pass that rewrites every table file, unless one is already running.
   void compact();
   /// Of the latest pass that compact() started.
   const api::CompactionStatus& status() const { return manual_; }
 
  private:
-  Task<void> run();
+  Task<WorkerStep> step() override;
   Task<std::optional<ReclaimPass>> plan();
   Task<void> run_pass(ReclaimPass pass, api::CompactionStatus& progress);
 
@@ -46,9 +41,6 @@ class SpaceReclaimer {
   ReclaimPolicy policy_;
   api::CompactionStatus manual_;
   std::optional<std::uint64_t> swept_;  // the generation up to which dropped buckets are deleted
-  std::unique_ptr<Timer> timer_;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
 };
 
 }  // namespace ouro::node

@@ -59,21 +59,18 @@ void log_change(const api::StorageIssue& before, const api::StorageIssue& now, c
 }  // namespace
 
 StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config)
-    : loop_(loop),
+    : Worker("storage_supervisor", loop),
+      loop_(loop),
       storage_(storage),
       directory_(config.directory),
       // The engine limits the memtable to an eighth of its memory.
       reclaimer_({*storage.data, *storage.upkeep_lane, loop,
                   std::min(config.memtable_bytes, config.memory_bytes / 8)}),
-      encryption_(loop, storage, config),
-      timer_(loop.clock().make_timer()),
-      nursery_(loop.executor(), loop.clock()) {
+      encryption_(loop, storage, config) {
   api::StorageReport first;
   first.encryption = encryption_.status();
   report_.publish(std::make_shared<const api::StorageReport>(std::move(first)));
 }
-
-void StorageSupervisor::start() { nursery_.spawn(run()); }
 
 void StorageSupervisor::monitor(Control& control, NodeId self, std::function<void(Error)> exit) {
   const auto is_incomplete = [this] { return !serving_ || (repair_ && repair_->rebuilding() > 0); };
@@ -137,29 +134,28 @@ void StorageSupervisor::retire() {
 }
 
 Task<void> StorageSupervisor::close() {
-  closing_ = true;
-  timer_->wake();
+  stop();
   if (repair_) co_await repair_->close();
   co_await encryption_.close();
   co_await reclaimer_.close();
-  co_await nursery_.close();
+  co_await Worker::close();
   if (monitor_) co_await monitor_->close();
 }
 
 // On the scrub's lane, whose jobs are short: the upkeep lane may be waiting for a long compaction.
-Task<void> StorageSupervisor::run() {
-  while (!closing_) {
-    publish();  // first, so that even a short suspension is logged
-    for (engine::Db* const db :
-         {storage_.meta.get(), storage_.data.get(), storage_.database("strong")}) {
-      if (db == nullptr) continue;
-      auto work = [db] { return engine::maintenance(*db).resume(); };
-      auto resuming = on_lane<void>(*storage_.scrub_lane, work);
-      static_cast<void>(co_await std::move(resuming));  // health() has the cause
-    }
-    publish();
-    if (!closing_) co_await timer_->wait_until(loop_.clock().now() + supervisor_tick);
+Task<WorkerStep> StorageSupervisor::step() {
+  publish();  // first, so that even a short suspension is logged
+  Status all;
+  for (engine::Db* const db :
+       {storage_.meta.get(), storage_.data.get(), storage_.database("strong")}) {
+    if (db == nullptr) continue;
+    auto work = [db] { return engine::maintenance(*db).resume(); };
+    auto resuming = on_lane<void>(*storage_.scrub_lane, work);
+    const Status resumed = co_await std::move(resuming);
+    if (!resumed) all = resumed;
   }
+  publish();
+  co_return WorkerStep::of(all, supervisor_tick);
 }
 
 void StorageSupervisor::publish() {

@@ -11,24 +11,22 @@
 #include "node/upkeep/disk_monitor.hpp"
 #include "node/upkeep/encryption_manager.hpp"
 #include "node/upkeep/space_reclaimer.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 
 namespace ouro::node {
 
-/// For use on the control loop, unless noted. Borrows what it is given.
-class StorageSupervisor {
+/// For use on the control loop, unless noted. Borrows what it is given. Its steps resume suspended
+/// writes, so start it before the first asynchronous commit.
+class StorageSupervisor final : public Worker {
  public:
   StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config);
 
-  /// Resumes suspended writes from now on. Call before the node's first asynchronous commit.
-  void start();
   /// Starts a DiskMonitor. Call once `control` has begun.
   void monitor(Control& control, NodeId self, std::function<void(Error)> exit);
   /// Restores an unfinished rebuild. Call before the node serves.
@@ -43,13 +41,13 @@ class StorageSupervisor {
 
   /// The node is shutting down: writes that wait for a full disk fail instead.
   void retire();
-  Task<void> close();
+  Task<void> close() override;
 
   /// At most a second old. Any thread.
   api::StorageReport report() const { return *report_.share(); }
 
  private:
-  Task<void> run();
+  Task<WorkerStep> step() override;
   void publish();
   Task<std::string> compaction_status(bool start);
   Task<std::string> encryption_status(bool rewrite);
@@ -62,9 +60,7 @@ class StorageSupervisor {
   std::optional<CorruptionRepair> repair_;
   std::optional<DiskMonitor> monitor_;
   Published<api::StorageReport> report_;
-  std::unique_ptr<Timer> timer_;
-  bool serving_ = false, closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
+  bool serving_ = false;
 };
 
 }  // namespace ouro::node

@@ -17,37 +17,30 @@ constexpr Duration interval = 1s;
 
 Observatory::Observatory(Instruments instruments, Traffic traffic, Loop& loop,
                          NodeDocuments& documents, std::string run)
-    : instruments_(std::move(instruments)),
+    : Worker("metrics_recorder", loop),
+      instruments_(std::move(instruments)),
       loop_(loop),
       recorder_(instruments_, loop, documents),
       copies_(
           {documents, instruments_.metadata, loop.peers(), instruments_.self, recorder_.history()}),
       metrics_(instruments_, recorder_, std::move(traffic)),
-      hub_(instruments_, documents, recorder_, loop, std::move(run)),
-      timer_(loop.clock().make_timer()),
-      nursery_(loop.executor(), loop.clock()) {}
+      hub_(instruments_, documents, recorder_, loop, std::move(run)) {}
 
-void Observatory::start() { nursery_.spawn(run()); }
-
-Task<void> Observatory::run() {
-  Instant due = loop_.clock().now();
-  Instant copies_due = due;
-  while (!closing_) {
-    co_await recorder_.tick();
-    if (due >= copies_due) {
-      copies_due = due + HistoryCopies::interval;
-      nursery_.spawn(copies_.refresh());
-    }
-    co_await hub_.tick();
-    due = std::max(due + interval, loop_.clock().now());
-    if (!closing_) co_await timer_->wait_until(due);
-  }
+void Observatory::start() {
+  due_ = copies_due_ = loop_.clock().now();
+  Worker::start();
 }
 
-Task<void> Observatory::close() {
-  closing_ = true;
-  timer_->wake();
-  co_await nursery_.close();
+Task<WorkerStep> Observatory::step() {
+  co_await recorder_.tick();
+  if (due_ >= copies_due_) {
+    copies_due_ = due_ + HistoryCopies::interval;
+    spawn(copies_.refresh());
+  }
+  co_await hub_.tick();
+  const Instant now = loop_.clock().now();
+  due_ = std::max(due_ + interval, now);
+  co_return WorkerStep::idle(due_ - now);
 }
 
 HealthSigns Observatory::signs(Instant now) const {

@@ -7,23 +7,21 @@
 #include "api/monitoring/vitals/history_copies.hpp"
 #include "api/monitoring/vitals/instruments.hpp"
 #include "api/monitoring/vitals/recorder.hpp"
-#include "runtime/nursery.hpp"
+#include "runtime/worker.hpp"
 
-#include <memory>
 #include <string>
 
 namespace ouro::api {
 
 /// One of a node. Built before its loops serve; begins its work with start(), on the loop that it
 /// was given; what may be used from other loops says so.
-class Observatory {
+class Observatory final : public Worker {
  public:
   /// `documents` are those of `loop`. `run` names this run of this node in ids of events.
   Observatory(Instruments instruments, Traffic traffic, Loop& loop, NodeDocuments& documents,
               std::string run);
 
-  void start();
-  Task<void> close();
+  void start() override;
 
   // From any loop:
   const Instruments& instruments() const { return instruments_; }
@@ -32,7 +30,7 @@ class Observatory {
   HealthSigns signs(Instant now) const;
 
  private:
-  Task<void> run();
+  Task<WorkerStep> step() override;
 
   const Instruments instruments_;
   Loop& loop_;
@@ -40,9 +38,8 @@ class Observatory {
   HistoryCopies copies_;
   Metrics metrics_;
   EventHub hub_;
-  std::unique_ptr<Timer> timer_;
-  bool closing_ = false;
-  Nursery nursery_;  // last: what runs in it refers to all of the above
+  Instant due_{};
+  Instant copies_due_{};
 };
 
 }  // namespace ouro::api

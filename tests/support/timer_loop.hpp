@@ -1,0 +1,30 @@
+// A simulated event loop for code that needs only an executor and a clock.
+#pragma once
+
+#include "base/check.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/worker_registry.hpp"
+#include "runtime/world.hpp"
+
+#include <utility>
+
+namespace ouro {
+
+class TimerLoop final : public Loop {
+ public:
+  TimerLoop(asio::any_io_executor executor, Clock& clock)
+      : executor_(std::move(executor)), clock_(clock) {}
+
+  asio::any_io_executor executor() override { return executor_; }
+  Clock& clock() override { return clock_; }
+  Peers& peers() override { check_failed(__FILE__, __LINE__); }
+  Random& random() override { check_failed(__FILE__, __LINE__); }
+  WorkerRegistry& workers() override { return workers_; }
+
+ private:
+  asio::any_io_executor executor_;
+  Clock& clock_;
+  WorkerRegistry workers_;
+};
+
+}  // namespace ouro

@@ -1313,6 +1313,8 @@ paths:
     post: { operationId: compact, tags: [node], summary: "Start rewriting all table files without their garbage; returns at once", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/compaction:
     get: { operationId: get_compaction, tags: [node], summary: "Progress of the latest compaction started by POST /v1/compact", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+  /v1/workers:
+    get: { operationId: get_workers, tags: [node], summary: "The background workers: state, reason for waiting, last success and last error", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/encryption:
     get: { operationId: get_encryption, tags: [node], summary: "Encryption at rest: whether it is enabled, the files and bytes under each master key, and the state of the latest rewrite", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/encryption/rewrite:

@@ -46,6 +46,7 @@ cli_units = {
     'commands/member_pages.cpp',
     'commands/node_commands.cpp',
     'commands/node_compact.cpp',
+    'commands/node_workers.cpp',
     'commands/operations.cpp',
     'commands/recover_command.cpp',
     'commands/ring_commands.cpp',

@@ -22,6 +22,7 @@ node_units = {
     'self_check.cpp',
     'standing_faults.cpp',
     'storage.cpp',
+    'worker_reports.cpp',
     'bootstrap/bootstrapper.cpp',
     'bootstrap/founding_record.cpp',
     'bootstrap/founding_rules.cpp',

@@ -1,6 +1,7 @@
 #include "node/node.hpp"
 
 #include "api/http/text.hpp"
+#include "api/monitoring/documents/workers_json.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
 #include "cluster/relay/relay_world.hpp"
 #include "cluster/state/state_view.hpp"
@@ -27,6 +28,7 @@
 #include "node/storage.hpp"
 #include "node/strong/strong_supervisor.hpp"
 #include "node/upkeep/storage_supervisor.hpp"
+#include "node/worker_reports.hpp"
 #include "runtime/reply.hpp"
 
 #include <bit>
@@ -66,6 +68,7 @@ class Node::Impl {
         supervisor_(world_.control(), storage_, config_),
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
+    log_worker_events(world_);
   }
 
   // The databases and lanes go first: with them goes whatever waits for them, while what it refers
@@ -236,6 +239,9 @@ class Node::Impl {
 
   Task<std::string> tell_settings() const { co_return config_.settings; }
   Task<std::string> trust_document() const { co_return config_.trust(); }
+  Task<std::string> workers_document() {
+    co_return api::workers_json(worker_statuses(world_), world_.loop(0).clock());
+  }
   Task<void> set_settings(std::string settings) {
     config_.settings = std::move(settings);
     co_return;
@@ -331,6 +337,8 @@ class Node::Impl {
     provide_data_documents(documents, {world_.control(), *control_, *administration_, *repair_,
                                        *arcs_, strong_->loops()});
     documents.provide("config", [this](const api::DocumentRequest&) { return tell_settings(); });
+    documents.provide("workers",
+                      [this](const api::DocumentRequest&) { return workers_document(); });
     if (config_.reload)
       documents.provide("reload", [this](const api::DocumentRequest&) { return config_.reload(); });
     if (config_.trust)
@@ -365,6 +373,9 @@ class Node::Impl {
     all.routes = [this] { return world_.lasting_routes(); };
     all.region_traffic = [this] { return world_.region_links().traffic(); };
     all.storage = [this] { return supervisor_.report(); };
+    all.workers = [this] {
+      return api::WorkerReport{worker_statuses(world_), world_.control().clock().now()};
+    };
     return all;
   }
 
@@ -372,6 +383,8 @@ class Node::Impl {
     const raft::GroupStatus group = control_->metadata().group().status();
     SelfSigns signs{
         standing_conditions(*control_, config_, *storage_.data, access_->control(), shards_)};
+    for (api::NodeFault& fault : worker_faults(worker_statuses(world_)))
+      signs.conditions.push_back({std::move(fault)});
     if (group.stopped) signs.metadata_stopped = group.problem;
     signs.foreign_peer = control_->monitor().foreign_peer().value_or("");
     signs.forgot = group.forgot;

@@ -186,6 +186,8 @@ class Simulation {
     }
     if (!settled) log_.report("a topology change ends", "it did not");
     transport_.complete(campaign_.verify());
+    for (const std::string& failing : cluster_.failing_workers())
+      log_.report("background workers recover", failing);
     return findings();
   }
 

@@ -87,4 +87,5 @@ suites += {'node': [
     'region_write_test.cpp',
     'narrow_link_test.cpp',
     'change_progress_test.cpp',
+    'workers_test.cpp',
   ), [sim_cluster, sim_clients, campaign, backup, json]]}

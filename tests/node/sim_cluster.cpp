@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/storage.hpp"
+#include "node/worker_reports.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
 #include "tests/node/sim_encryption.hpp"
@@ -551,6 +552,22 @@ std::string SimCluster::unsettled() {
              std::to_string(to_integer(target.target)) + ": " + target.last_error;
   }
   return {};
+}
+
+std::vector<std::string> SimCluster::failing_workers() {
+  std::vector<std::string> failing;
+  wait(11min, [&] {
+    failing.clear();
+    for (const NodeId at : serving()) {
+      if (failure(at)) continue;
+      for (const WorkerStatus& worker : worker_statuses(machine(at).world()))
+        if (worker.state == WorkerState::failing)
+          failing.push_back(worker.name + " still fails on machine " +
+                            std::to_string(to_integer(at)) + ": " + worker.reason);
+    }
+    return failing.empty();
+  });
+  return failing;
 }
 
 bool SimCluster::wait(Duration time, const std::function<bool()>& holds) {

@@ -181,6 +181,9 @@ class SimCluster final : public sim::Victims {
   bool whole();
   /// What keeps it from that, of one node; empty: nothing.
   std::string unsettled();
+  /// After all faults have healed: waits until no background worker fails, and describes those
+  /// that still do after their longest backoff.
+  std::vector<std::string> failing_workers();
   /// While a bucket is watched, whole() must not wait for the dot logs to be trimmed.
   void expect_retained_logs(bool retained) { retains_logs_ = retained; }
   /// Lets time pass until `holds`, at most `time`; whether it held.

@@ -219,7 +219,9 @@ bool Workload::settle() {
 
 std::vector<std::string> Workload::verify() {
   if (!settle()) wrong_.push_back("not settled long after healing: " + cluster_.unsettled());
-  return verify_reads();
+  verify_reads();
+  for (std::string& failing : cluster_.failing_workers()) wrong_.push_back(std::move(failing));
+  return wrong_;
 }
 
 std::vector<std::string> Workload::verify_reads() {

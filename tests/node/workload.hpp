@@ -40,9 +40,9 @@ class Workload {
 
   /// After healing: waits until all clocks agree, reads every key through every node, from one
   /// replica each, and returns what is wrong, a sentence each. Nothing is repaired by that: equal
-  /// clocks must mean equal data (R16).
+  /// clocks must mean equal data (R16). Then no background worker may keep failing.
   std::vector<std::string> verify();
-  /// The two halves of verify(). settle() returns whether the cluster became whole.
+  /// The first two parts of verify(). settle() returns whether the cluster became whole.
   bool settle();
   std::vector<std::string> verify_reads();
 

@@ -264,6 +264,12 @@ std::string duration_text(double seconds) {
   return fmt::format("{:.1f} s", seconds);
 }
 
+std::string time_cell(const Json& time) {
+  if (time.is_null()) return "-";
+  const std::string text = time;
+  return text.substr(0, text.find_first_of(".Z")) + "Z";
+}
+
 std::string node_rows(const Json& document, std::vector<std::string> heading,
                       const NodeRows& rows_of) {
   heading.insert(heading.begin(), "NODE");

@@ -117,6 +117,9 @@ int ask_and_print(const Reach& reach, const Request& request, const Render& rend
 /// "4.2 s", "3 min", "2 h", "5 days"
 std::string duration_text(double seconds);
 
+/// An RFC 3339 time of a response without its fraction, or "-" for null.
+std::string time_cell(const Json& time);
+
 /// The rows of a document that every member was asked for, one after the other, each with its
 /// node's name first; for nodes that did not answer one that says so. `rows_of` gets the node's
 /// document. Empty if there is not a row.

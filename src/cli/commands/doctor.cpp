@@ -219,9 +219,10 @@ int doctor(const DoctorArguments& arguments) {
 }
 
 int bundle(const DoctorArguments& arguments) {
-  std::vector<std::string> targets{
-      "/v1/overview",     "/v1/cluster", "/v1/ring",   "/v1/transfers", "/v1/hints",
-      "/v1/anti-entropy", "/v1/buckets", "/v1/config", "/v1/history",   "/metrics"};
+  std::vector<std::string> targets{"/v1/overview",  "/v1/cluster", "/v1/ring",
+                                   "/v1/transfers", "/v1/hints",   "/v1/anti-entropy",
+                                   "/v1/buckets",   "/v1/config",  "/v1/history",
+                                   "/v1/workers",   "/metrics"};
   if (arguments.with_keys) targets.insert(targets.end(), {"/v1/slow", "/v1/hot-keys"});
   Result<client::Client> client = client_for(arguments.reach);
   if (!client) return tell_failure(client.error(), false);

@@ -150,6 +150,7 @@ void add_node_commands(CLI::App& app, Chosen& chosen) {
   add_logs(group, chosen);
   add_node_config(group, chosen);
   add_node_compact(group, chosen);
+  add_node_workers(group, chosen);
 }
 
 }  // namespace ouro::cli

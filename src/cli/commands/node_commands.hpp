@@ -17,4 +17,7 @@ void add_node_commands(CLI::App& app, Chosen& chosen);
 /// `ouro node compact`.
 void add_node_compact(CLI::App& group, Chosen& chosen);
 
+/// `ouro node workers`.
+void add_node_workers(CLI::App& group, Chosen& chosen);
+
 }  // namespace ouro::cli

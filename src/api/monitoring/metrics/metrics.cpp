@@ -24,6 +24,7 @@ std::string Metrics::text(MetricsFormat format) const {
   write_shards(out, shards);
   write_storage(out, databases);
   write_storage_health(out, instruments_);
+  write_workers(out, instruments_.workers());
   write_process(out, *vitals);
   return std::move(out).finish();
 }

@@ -12,6 +12,7 @@
 #include "kv/flow/statistics.hpp"
 #include "kv/repair/region_report.hpp"
 #include "runtime/resources.hpp"
+#include "runtime/worker_status.hpp"
 #include "strong/report.hpp"
 
 #include <atomic>
@@ -26,6 +27,11 @@ class AccessControl;
 }
 
 namespace ouro::api {
+
+struct WorkerReport {
+  std::vector<WorkerStatus> workers;
+  Instant now{};
+};
 
 /// Never changes once the node serves; all of it outlives whoever reads it.
 struct Instruments {
@@ -64,6 +70,7 @@ struct Instruments {
   std::function<std::map<NodeId, Duration>()> clock_offsets = [] {
     return std::map<NodeId, Duration>();
   };
+  std::function<WorkerReport()> workers = [] { return WorkerReport(); };  ///< Any thread.
 };
 
 }  // namespace ouro::api

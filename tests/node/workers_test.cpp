@@ -1,0 +1,64 @@
+// How a node reports its background workers.
+#include "tests/node/disk_probe.hpp"
+#include "tests/node/sim_cluster.hpp"
+#include "tests/support/catch.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <string>
+
+namespace ouro::node::workers_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr NodeId n1{1}, n2{2}, n3{3};
+
+nlohmann::json worker_of(const DiskProbe& probe, const std::string& name) {
+  const auto document = nlohmann::json::parse(probe.ask("/v1/workers?node=n1").body.view());
+  for (const nlohmann::json& worker : document.at("nodes").at(0).at("workers"))
+    if (worker.at("name") == name) return worker;
+  return nullptr;
+}
+
+TEST_CASE("a sweep that keeps failing is reported until it succeeds", "[workers]") {
+  SimCluster cluster(1, {.nodes = 1, .n = 1});
+  REQUIRE(cluster.wait(30s, [&] { return cluster.ready(n1); }));
+  const DiskProbe probe{cluster, n1};
+  REQUIRE(probe.ask("/v1/kv/b/k", HttpMethod::put).status == 201);
+  REQUIRE(probe.compact_all());
+  REQUIRE(probe.ask("/v1/buckets/b", HttpMethod::del).status / 100 == 2);
+  probe.leave_free(0);
+  cluster.scheduler().run_for(1min);
+  CHECK_FALSE(probe.says("/v1/overview", "worker_stuck"));
+  CHECK_FALSE(cluster.failing_workers().empty());
+  CHECK(worker_of(probe, "bucket_sweep").at("state") == "failing");
+  CHECK(probe.says("/v1/overview", "bucket_sweep, that keeps failing"));
+  CHECK(probe.says("/metrics", R"(ouro_worker_stuck{worker="bucket_sweep"} 1)"));
+
+  probe.disk().set_capacity(UINT64_MAX);
+  CHECK(cluster.failing_workers().empty());
+  cluster.scheduler().run_for(5s);
+  CHECK_FALSE(probe.says("/v1/overview", "worker_stuck"));
+  CHECK(worker_of(probe, "bucket_sweep").at("last_error_at").is_string());
+}
+
+TEST_CASE("a worker names the member that it waits for", "[workers]") {
+  SimClusterOptions options;
+  close_boots_early(options);
+  SimCluster cluster(2, options);
+  REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == 3; }));
+  const DiskProbe probe{cluster, n1};
+  cluster.kill(n3);
+  cluster.kill(n2);
+  cluster.start(n2);
+  cluster.scheduler().run_for(20s);
+  CHECK(worker_of(probe, "boot_closer").at("state") == "waiting");
+  CHECK(worker_of(probe, "boot_closer").at("reason") == "n3 is unreachable");
+  cluster.start(n3);
+  cluster.scheduler().run_for(20s);
+  CHECK(worker_of(probe, "boot_closer").at("state") == "idle");
+}
+
+}  // namespace
+}  // namespace ouro::node::workers_test

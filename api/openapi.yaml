@@ -1313,6 +1313,21 @@ paths:
     post: { operationId: compact, tags: [node], summary: "Start rewriting all table files without their garbage; returns at once", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/compaction:
     get: { operationId: get_compaction, tags: [node], summary: "Progress of the latest compaction started by POST /v1/compact", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+  /v1/scrub:
+    get: { operationId: get_scrub, tags: [node], summary: "The state and schedule of the disk scrub and the replica scrub", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+  /v1/scrub/start:
+    post:
+      operationId: start_scrub
+      tags: [node]
+      summary: Start a round of the scrubs from the beginning; returns at once
+      parameters: &scrub_parameters
+        - { $ref: "#/components/parameters/node" }
+        - { name: kind, in: query, description: Only this scrub; both by default., schema: { type: string, enum: [disk, replicas] } }
+      responses: *nodes
+  /v1/scrub/pause:
+    post: { operationId: pause_scrub, tags: [node], summary: "Pause the scrubs, also across restarts", parameters: *scrub_parameters, responses: *nodes }
+  /v1/scrub/resume:
+    post: { operationId: resume_scrub, tags: [node], summary: "Resume the scrubs where they were paused", parameters: *scrub_parameters, responses: *nodes }
   /v1/workers:
     get: { operationId: get_workers, tags: [node], summary: "The background workers: state, reason for waiting, last success and last error", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/encryption:

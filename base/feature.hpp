@@ -132,6 +132,8 @@ enum class Feature : std::uint8_t {
   pending_records,
   /// The session key of a batch gives each of its writes a session key.
   batch_sessions,
+  /// Nodes store the schedule and the position of their scrubs.
+  stored_scrubs,
 };
 
 /// The lowest level at which `feature` may be used.
@@ -191,6 +193,7 @@ constexpr std::uint32_t level_of(Feature feature) {
     case Feature::deferred_shard_moves:
     case Feature::pending_records:
     case Feature::batch_sessions:
+    case Feature::stored_scrubs:
       return 5;
   }
   __builtin_unreachable();

@@ -564,6 +564,20 @@ Status DbImpl::verify_log(std::uint64_t number, std::uint64_t end, VerifyReport&
   return {};
 }
 
+ScrubCursor scrub_cursor(Db& db) { return dynamic_cast<DbImpl&>(db).scrub_cursor(); }
+
+void seek_scrub(Db& db, ScrubCursor cursor) { dynamic_cast<DbImpl&>(db).seek_scrub(cursor); }
+
+ScrubCursor DbImpl::scrub_cursor() {
+  const std::lock_guard lock(scrub_mutex_);
+  return scrubber_.cursor();
+}
+
+void DbImpl::seek_scrub(ScrubCursor cursor) {
+  const std::lock_guard lock(scrub_mutex_);
+  scrubber_.seek(cursor);
+}
+
 ScrubProgress DbImpl::scrub(std::size_t bytes) {
   const std::lock_guard lock(scrub_mutex_);
   // The number first: files that come between the two belong to the next round.

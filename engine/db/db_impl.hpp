@@ -70,6 +70,8 @@ class DbImpl final : public Db, public Maintenance {
   Result<IngestReport> ingest(TableId table, const std::string& directory) override;
   Result<VerifyReport> verify() override;
   ScrubProgress scrub(std::size_t bytes) override;
+  ScrubCursor scrub_cursor();
+  void seek_scrub(ScrubCursor cursor);
   Pressure pressure() const override;
   Stats stats() const override;
 

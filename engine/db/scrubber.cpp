@@ -14,6 +14,14 @@ TableFile Scrubber::next_file(const Version& version) const {
   return next;
 }
 
+void Scrubber::seek(ScrubCursor to) {
+  if (to == cursor()) return;
+  verifier_.reset();
+  file_.reset();
+  last_ = to.after;
+  round_end_ = to.before;
+}
+
 ScrubProgress Scrubber::advance(const Version& version, std::uint64_t next_number,
                                 std::size_t bytes) {
   ScrubProgress progress;
@@ -24,10 +32,10 @@ ScrubProgress Scrubber::advance(const Version& version, std::uint64_t next_numbe
   }
   while (progress.bytes < bytes) {
     if (!file_) {
-      if (last_ == 0) round_end_ = next_number;
+      if (round_end_ == 0) round_end_ = next_number;
       file_ = next_file(version);
       if (!file_) {
-        last_ = 0;
+        last_ = round_end_ = 0;
         progress.round_complete = true;
         return progress;
       }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "engine/db.hpp"
+#include "engine/scrub_cursor.hpp"
 #include "engine/table/table_verifier.hpp"
 #include "engine/version/version.hpp"
 
@@ -20,6 +21,10 @@ class Scrubber {
   /// Checks about `bytes` of the files of `version`. All file numbers below `next_number` have been
   /// given out. A file that cannot be read counts as damaged and is left at that place.
   ScrubProgress advance(const Version& version, std::uint64_t next_number, std::size_t bytes);
+
+  /// See engine/scrub_cursor.hpp.
+  ScrubCursor cursor() const { return {file_ ? last_ - 1 : last_, round_end_}; }
+  void seek(ScrubCursor to);
 
  private:
   /// The file after the last one, if the round has one left.

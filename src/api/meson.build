@@ -129,6 +129,7 @@ api_units = {
     'monitoring/documents/node_documents.cpp',
     'monitoring/documents/redaction_json.cpp',
     'monitoring/documents/requests_json.cpp',
+    'monitoring/documents/scrub_json.cpp',
     'monitoring/documents/workers_json.cpp',
     'monitoring/documents/used_buckets_json.cpp',
     'monitoring/events/event_hub.cpp',

@@ -66,8 +66,8 @@ void add_all_commands(CLI::App& app, Chosen& chosen) {
   section("Documents, counters and sets", {add_patch, add_addition, add_member_commands});
   section("Indexes and queries", {add_indexes, add_query});
   section("Strong buckets", {add_strong_commands});
-  section("Cluster administration", {add_cluster, add_ring, add_inspection, add_operations, add_top,
-                                     add_doctor, add_backup, add_bench});
+  section("Cluster administration", {add_cluster, add_ring, add_inspection, add_operations,
+                                     add_scrub, add_top, add_doctor, add_backup, add_bench});
   section("Access control", {add_access});
   section("Configuration and storage", {add_config, add_encryption, add_security, add_engine});
   section("Other commands", {add_shell, add_version});

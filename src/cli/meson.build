@@ -47,6 +47,7 @@ cli_units = {
     'commands/node_commands.cpp',
     'commands/node_compact.cpp',
     'commands/node_workers.cpp',
+    'commands/scrub_commands.cpp',
     'commands/operations.cpp',
     'commands/recover_command.cpp',
     'commands/ring_commands.cpp',

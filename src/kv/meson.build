@@ -167,6 +167,7 @@ kv_units = {
     'repair/region_sync.cpp',
     'repair/repair_homes.cpp',
     'maintenance/sync_barrier.cpp',
+    'repair/replica_scrub.cpp',
     'repair/scrub_sums.cpp',
     'repair/stream_sharer.cpp',
   ),

@@ -5,9 +5,7 @@
 #include "base/published.hpp"
 #include "kv/repair/desk.hpp"
 
-#include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,17 +18,12 @@ class DataFaults {
  public:
   /// `retaining` is a bucket that rejects keys of its former generation, or empty.
   void look(const kv::ScrubReport& scrub, const std::string& retaining) {
-    if (std::exchange(differences_, scrub.differences) != scrub.differences)
-      found_in_round_ = scrub.rounds;
-    // A difference that remains is found again in the next round.
-    if (found_in_round_ && scrub.rounds > *found_in_round_ + 1) found_in_round_.reset();
-
     std::vector<api::NodeFault> faults;
-    if (found_in_round_)
+    if (scrub.replicas_differ)
       faults.push_back({.code = "replicas_differ",
                         .text = "has keys that differ from another replica although both have seen "
                                 "the same writes: write their correct values again. This is "
-                                "reported until a later round of comparisons finds none",
+                                "reported until a later scrub (ouro scrub start) finds none",
                         .fix = "ouro repair status"});
     if (!retaining.empty())
       faults.push_back({.code = "keys_retained",
@@ -48,8 +41,6 @@ class DataFaults {
   }
 
  private:
-  std::uint64_t differences_ = 0;
-  std::optional<std::uint64_t> found_in_round_;
   Published<std::vector<api::NodeFault>> faults_;
 };
 

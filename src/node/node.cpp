@@ -21,7 +21,7 @@
 #include "node/readiness.hpp"
 #include "node/region_setting.hpp"
 #include "node/repaired_meta.hpp"
-#include "node/scrub.hpp"
+#include "node/scrub/node_scrubs.hpp"
 #include "node/self_check.hpp"
 #include "node/shard.hpp"
 #include "node/standing_faults.hpp"
@@ -181,6 +181,7 @@ class Node::Impl {
     reader_.stored_from(*stored);
     const kv::HomeMap map{world_.loop_count(), *stored};
     if (const Status built = build_shards(map); !built) co_return built.error();
+    build_scrubs();
     hint_reader_.changed(-1);
     homes_ = std::make_unique<kv::Homes>(Shard::homes_of(shards_), map, kv::Homes::nowhere);
     transfer_homes_ = std::make_unique<kv::TransferHomes>(*homes_, Shard::transfers_of(shards_));
@@ -203,22 +204,20 @@ class Node::Impl {
     control_->serve(*transfer_homes_, reader_.rebuilding(), indexes);
     Task<void> observing = on_executor(world_.loop(0).executor(), observe());
     co_await std::move(observing);
-    begin_scrub();
+    scrub_->start();
     supervisor_.start_upkeep();
     if (const Status started = strong_->start(); !started) co_return started;
     co_return co_await access_->start();
   }
 
-  void begin_scrub() {
+  void build_scrubs() {
     const auto turn = [&first = *shards_.front()](std::size_t bytes) {
       return on_executor(first.loop.executor(), first.governor.admit(bytes));
     };
-    scrub_.emplace(Scrub::Parts{{{"data", *storage_.data}, {"meta", *storage_.meta}},
-                                *storage_.scrub_lane,
-                                world_.control(),
-                                turn,
-                                config_.scrub_bytes_per_second});
-    scrub_->start();
+    NodeScrubs::Parts parts{world_.control(), storage_, control_->metadata(), {}, turn};
+    for (const auto& shard : shards_) parts.homes.push_back({&shard->loop, &shard->scrub});
+    scrub_.emplace(parts, config_);
+    scrub_->provide(shards_.front()->documents);
   }
 
   unsigned ring_bits() const {
@@ -251,7 +250,7 @@ class Node::Impl {
     administration_->set_rate(pace_limits(config), world_.loop_count(),
                               config.region_bytes_per_second);
     world_.region_links().set_bulk_rate(config.region_bytes_per_second);
-    scrub_->set_rate(config.scrub_bytes_per_second);
+    scrub_->change(config);
     co_await access_->change(config);
     const Shard::Terms terms{config.http_names, pace_limits(config), config.slow_request,
                              config.query_plus_literal};
@@ -484,7 +483,7 @@ class Node::Impl {
   std::unique_ptr<kv::TransferHomes> transfer_homes_;
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
-  std::optional<Scrub> scrub_;
+  std::optional<NodeScrubs> scrub_;
   std::optional<SelfCheck> self_check_;
   StorageSupervisor supervisor_;
   std::optional<Status> begun_;

@@ -17,6 +17,7 @@
 #include "kv/repair/desk.hpp"
 #include "kv/repair/repair_limits.hpp"
 #include "kv/scan/lister.hpp"
+#include "node/scrub/scrub_times.hpp"
 #include "runtime/http.hpp"
 #include "runtime/resources.hpp"
 #include "runtime/trace.hpp"
@@ -110,6 +111,7 @@ struct NodeConfig {
   std::size_t compaction_threads = 2;  ///< At work while compaction is behind. At least 1.
   /// How fast what is on disk is read over again in search of damage; 0: never.
   std::size_t scrub_bytes_per_second = std::size_t{8} << 20;
+  ScrubTimes scrub{};
   /// What the process uses and its disk has left. Called from any thread.
   std::function<Resources()> resources = [] { return Resources(); };
   /// The current faults of the process, which the node reports with its own. On the control loop.

@@ -87,7 +87,7 @@ class Shard {
     kv::HintLimits hint_limits = {};
     kv::RepairLimits repair = {};
     std::vector<std::string> http_names = {};
-    kv::ScrubSchedule scrub = {};
+    kv::CanarySchedule scrub = {};
     SpanSink* spans = nullptr;
     Duration slow_request = {};
     bool query_plus_literal = false;

@@ -83,6 +83,7 @@ node::NodeConfig node_config(const Config& config) {
   made.memory_bytes = config.memory_mib << 20;
   made.memtable_bytes = config.memtable_mib << 20;
   made.scrub_bytes_per_second = config.scrub_mib_per_second << 20;
+  made.scrub.period = std::chrono::hours(config.scrub_period_hours);
   made.transfer_bytes_per_second = config.transfer_mib_per_second << 20;
   made.region_bytes_per_second = config.region_mib_per_second << 20;
   made.repair.log_bytes = config.dot_log_mib << 20;

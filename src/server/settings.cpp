@@ -280,6 +280,13 @@ constexpr std::array table{
          .most = 1 << 12,
          .help = "Rate in MiB/s of the background scan for disk corruption; 0 disables it.",
          .live = true}),
+    plain<&Config::scrub_period_hours>({.name = "scrub_period_hours",
+                                        .kind = Kind::number,
+                                        .least = 0,
+                                        .most = 8760,
+                                        .help = "Hours from one round of the disk and replica "
+                                                "scrubs to the next; 0 runs them only on request.",
+                                        .live = true}),
     plain<&Config::transfer_mib_per_second>(
         {.name = "transfer_mib_per_second",
          .kind = Kind::number,

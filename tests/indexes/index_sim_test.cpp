@@ -188,6 +188,7 @@ TEST_CASE("indexes are rebuilt after corruption and a full disk", "[index-sim][i
     SeededRandom random(seed);
     SimClusterOptions options;
     vary(options, random);
+    options.scrub = frequent_scrubs;  // which find the corruption while queries run
     SimCluster cluster(seed, options);
     await_all(cluster);
     Run run(cluster, random);

@@ -67,6 +67,7 @@ class StrongDiskTest(unittest.TestCase):
             wait_until(lambda: "shard_degraded" in findings(node), 60, "the shards miss the node")
             corrupt(max(directories[name].glob(pattern), key=lambda path: path.stat().st_size))
             demo.start_node(name)
+            self.assertEqual(demo.node(name).ask("POST", f"/v1/scrub/start?node={name}&kind=disk").status, 200)
             wait_until(lambda: metric(demo.node(name), 'ouro_shard_snapshots_total{direction="received"}') > 0
                        and not any(code.startswith("shard_") for code in findings(node)), 120, f"{name} recovers")
         demo.kill("n1")

@@ -119,6 +119,23 @@ void TransferHost::start() {
   life_ = std::move(life);
 }
 
+void TransferHost::start_scrub() {
+  scrub().start();
+  const ReplicaScrub::Home here{&world().loop(0), &scrub()};
+  life_->rounds =
+      std::make_unique<ReplicaScrub>(std::vector{here}, metadata_, scrub_schedule.interval);
+  begin(scrub_forever());
+}
+
+Task<bool> TransferHost::scrub_forever() {
+  Clock& time = world().loop(0).clock();
+  for (ScrubPiece piece{.round_complete = true};;) {
+    if (piece.round_complete) piece.pause = scrub_schedule.interval;
+    co_await sleep_until(time, time.now() + piece.pause);
+    piece = co_await life_->rounds->advance(piece.next, false);
+  }
+}
+
 void TransferHost::kill() {
   machine_.kill();
   life_.reset();

@@ -5,6 +5,7 @@
 #include "kv/repair/anti_entropy.hpp"
 #include "kv/repair/arc_scrub.hpp"
 #include "kv/repair/repair_homes.hpp"
+#include "kv/repair/replica_scrub.hpp"
 #include "kv/replica/home_store.hpp"
 #include "kv/replica/homes.hpp"
 #include "kv/storage/local_reader.hpp"
@@ -85,6 +86,8 @@ class TransferHost final : public PeerHandler {
   // Do nothing before they are started.
   AntiEntropy& repair() { return *life_->repair; }
   ArcScrub& scrub() { return *life_->scrub; }
+  /// Starts the canary, and scrubs one round after another.
+  void start_scrub();
   engine::Db& db() { return *life_->db; }
   Lane& lane() { return *life_->bulk; }
   sim::Machine& machine() { return machine_; }
@@ -129,7 +132,7 @@ class TransferHost final : public PeerHandler {
   ScanLimits limits;
   TransferSourceLimits source_limits;
   RepairLimits repair_limits;
-  ScrubSchedule scrub_schedule;
+  CanarySchedule scrub_schedule;
   HintArrivals arrivals;              ///< What anti-entropy hears of hints.
   HintDesk* hints = nullptr;          ///< Null: what others say about hints is refused.
   std::vector<std::string> findings;  ///< Of the scrub.
@@ -152,8 +155,11 @@ class TransferHost final : public PeerHandler {
     std::unique_ptr<RepairHomes> repairs;
     std::unique_ptr<AntiEntropy> repair;
     std::unique_ptr<ArcScrub> scrub;
+    std::unique_ptr<ReplicaScrub> rounds;
     std::unique_ptr<engine::Db> db;
   };
+
+  Task<bool> scrub_forever();
 
   sim::Scheduler& scheduler_;
   const cluster::Metadata& metadata_;

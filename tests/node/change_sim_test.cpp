@@ -69,7 +69,7 @@ Run simulate(std::uint64_t seed) {
   options.n = static_cast<unsigned>(2 + shape.below(2));
   options.loops = 1 + shape.below(3);
   options.random_encryption = true;
-  vary_chunks(options, seed);
+  vary_background_work(options, seed);
   if (seed % 3 == 1) close_boots_early(options);
   sim::NemesisOptions trouble;
   trouble.max_down = 1;

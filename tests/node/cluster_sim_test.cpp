@@ -37,7 +37,7 @@ SimClusterOptions draw_options(std::uint64_t seed, Random& shape) {
   options.nodes = sizes[shape.below(std::size(sizes))];
   options.loops = 1 + shape.below(4);
   options.random_encryption = true;
-  vary_chunks(options, seed);
+  vary_background_work(options, seed);
   if (seed % 3 == 1 && seed % 7 != 0) close_boots_early(options);
   return options;
 }

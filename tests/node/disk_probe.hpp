@@ -72,6 +72,9 @@ struct DiskProbe {
            metric("rebuilding_ratio") == 0;
   }
 
+  /// On all nodes.
+  void start_scrub() const { REQUIRE(ask("/v1/scrub/start", HttpMethod::post).status == 200); }
+
   /// Compacts all nodes, which reads every block. False if that does not end.
   bool compact_all() const {
     REQUIRE(ask("/v1/compact", HttpMethod::post).status == 200);

@@ -159,7 +159,8 @@ void run_with_faults(std::uint64_t seed, bool io_errors, Effects& effects) {
   constexpr unsigned sizes[] = {1, 3, 3, 3, 5};
   SimCluster cluster(seed, {.nodes = sizes[shape.below(std::size(sizes))],
                             .loops = 1 + shape.below(3),
-                            .random_encryption = true});
+                            .random_encryption = true,
+                            .scrub = seed % 2 == 0 ? frequent_scrubs : ScrubTimes()});
   REQUIRE(cluster.wait(30s, [&] { return cluster.serving() == cluster.nodes(); }));
   Workload workload(cluster, shape.next());
   ResourceFaults faults(cluster, shape.next(), io_errors);

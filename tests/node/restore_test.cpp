@@ -230,7 +230,7 @@ TEST_CASE("doctor names a node at whose address a new one has joined") {
 TEST_CASE("a throttled join of small keys takes about as long as its plan says") {
   Bench bench({.nodes = 1, .transfer_bytes_per_second = 8 << 10});
   bench.join();
-  bench.cluster.scheduler().run_for(70s);  // the first scrub round shares the throttle
+  bench.cluster.scheduler().run_for(70s);  // until the work of the start is over
   REQUIRE(bench.cluster.plan(n1, 10s));    // measures the node while it is empty
   bench.put_all(n1, "b", 200);
   bench.cluster.scheduler().run_for(2s);

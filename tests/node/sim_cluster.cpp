@@ -236,6 +236,7 @@ NodeConfig SimCluster::config_of(NodeId machine) const {
   config.machine_boot = host.machine->clock_id();
   config.hints = options_.hints;
   config.repair = options_.repair;
+  config.scrub = options_.scrub;
   config.spans = options_.spans;
   config.transfer_bytes_per_second = options_.transfer_bytes_per_second;
   config.memory_bytes = 256 << 10;

@@ -47,6 +47,7 @@ struct SimClusterOptions {
   /// The region of each founder, as many as `nodes`. Empty: a cluster without regions.
   std::vector<std::string> regions = {};
   sim::SiteLink region_link = {std::chrono::milliseconds(40)};  ///< Each way between two regions.
+  ScrubTimes scrub = {};
 };
 
 /// Turns a founder's configuration into one with --bootstrap-expect and the founders as seeds.
@@ -59,9 +60,19 @@ inline void close_boots_early(SimClusterOptions& options) {
   options.repair.closer.watched_interval = Duration();
 }
 
+/// Scrubs that run every few seconds, and so during the faults of a short run.
+inline constexpr ScrubTimes frequent_scrubs{
+    std::chrono::seconds(10), {}, {}, std::chrono::seconds(1)};
+
 /// For half of the seeds, even small arcs take several chunks, so that faults interrupt streams.
 inline void vary_chunks(SimClusterOptions& options, std::uint64_t seed) {
   if (seed % 4 < 2) options.repair.chunk_keys = 1 + seed / 4 % 4;
+}
+
+/// The same, and for half of the seeds the scrubs run too.
+inline void vary_background_work(SimClusterOptions& options, std::uint64_t seed) {
+  vary_chunks(options, seed);
+  if (seed % 2 == 0) options.scrub = frequent_scrubs;
 }
 
 /// Nodes n1, n2, ... on machines 1, 2, ..., all running after construction. Machines name nodes

@@ -88,20 +88,13 @@ TEST_CASE("the key of a removed node is a fault, and the node's own is none") {
   CHECK(node.look(1s) == "peer_key_rejected");
 }
 
-TEST_CASE("replicas differ until a full round of comparisons finds no difference") {
+TEST_CASE("replicas that differ and retained keys are faults while they last") {
   DataFaults faults;
   kv::ScrubReport scrub;
-  const auto after = [&](std::uint64_t rounds, std::uint64_t differences) {
-    scrub.rounds = rounds;
-    scrub.differences = differences;
-    faults.look(scrub, "");
-    return codes_of(faults.current());
-  };
-  CHECK(after(0, 0).empty());
-  CHECK(after(0, 1) == "replicas_differ");
-  CHECK(after(1, 2) == "replicas_differ");
-  CHECK(after(2, 2) == "replicas_differ");
-  CHECK(after(3, 2).empty());
+  scrub.replicas_differ = true;
+  faults.look(scrub, "");
+  CHECK(codes_of(faults.current()) == "replicas_differ");
+  scrub.replicas_differ = false;
   faults.look(scrub, "carts");
   CHECK(codes_of(faults.current()) == "keys_retained");
 }

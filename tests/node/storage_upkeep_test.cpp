@@ -225,6 +225,7 @@ TEST_CASE("a corrupt block is rebuilt from the other replicas", "[upkeep]") {
   t.stop_flushed();
   t.corrupt_value("7");
   t.start(n1);
+  t.first.start_scrub();
   REQUIRE(t.heals());
   CHECK(t.wrong(n1, 1) == 0);
   CHECK(t.wrong(n2, 3) == 0);
@@ -287,6 +288,7 @@ TEST_CASE("nothing is discarded until enough replicas are up", "[upkeep]") {
   t.corrupt_value("7");
   t.cluster.kill(n3);
   t.start(n1);
+  t.first.start_scrub();
   t.pass(10s);
   CHECK(t.first.metric("quarantined_files") == 0);
   CHECK(t.first.says("/readyz", "start the other replicas"));
@@ -336,6 +338,7 @@ TEST_CASE("the only replica keeps a corrupt file, serves the rest and names the 
   t.stop_flushed();
   t.corrupt_value("7");
   t.start(n1);
+  t.first.start_scrub();
   t.pass(5s);
   CHECK(t.get(n1, "7", 1).find("copy is corrupt") != std::string::npos);
   CHECK(t.first.says("/v1/kv/b?order=token", "copy is corrupt"));

@@ -54,6 +54,7 @@ TEST_CASE("a configuration is read as it was written") {
   config.memory_mib = 5;
   config.memtable_mib = 6;
   config.scrub_mib_per_second = 7;
+  config.scrub_period_hours = 24;
   config.cluster.cluster = ~std::uint64_t{0};
   config.cluster.hash_seed = 0x123456789abcdef0;
   config.cluster.arcs = 64;

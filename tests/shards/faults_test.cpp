@@ -1,5 +1,6 @@
 // Shards under crashes, lost and damaged disks, and forced recovery, in the simulator.
 #include "node/recovery.hpp"
+#include "tests/node/disk_probe.hpp"
 #include "tests/shards/must.hpp"
 #include "tests/shards/shard_cluster.hpp"
 #include "tests/support/catch.hpp"
@@ -192,6 +193,8 @@ TEST_CASE("a follower with a corrupt table file fetches the shard again") {
     }
   REQUIRE(flipped > 0);
   restart(cluster, victim);
+  cluster.work(1s);
+  node::DiskProbe{cluster.sim, victim}.start_scrub();
   const auto was_streamed = [&] {
     return cluster.sim.node(victim).shard_report().counters.snapshots_received > 0;
   };

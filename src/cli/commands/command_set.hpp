@@ -148,6 +148,7 @@ void add_patch(CLI::App& app, Chosen& chosen);
 void add_query(CLI::App& app, Chosen& chosen);
 void add_ring(CLI::App& app, Chosen& chosen);
 void add_scans(CLI::App& app, Chosen& chosen);
+void add_scrub(CLI::App& app, Chosen& chosen);
 void add_security(CLI::App& app, Chosen& chosen);
 void add_serve(CLI::App& app, Chosen& chosen);
 void add_shell(CLI::App& app, Chosen& chosen);

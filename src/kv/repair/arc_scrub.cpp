@@ -54,73 +54,51 @@ bool lacks_clock(const Sums& sums) {
 }  // namespace
 
 ArcScrub::ArcScrub(Parts parts)
-    : Worker("replica_scrub", parts.loop, parts.schedule.interval),
+    : Worker("canary", parts.loop, parts.schedule.interval),
       parts_(std::move(parts)),
       canary_due_(parts_.loop.clock().now() + parts_.schedule.first_canary) {}
 
 Task<WorkerStep> ArcScrub::step() {
-  if (const std::optional<ArcId> arc = next_arc()) {
-    co_await scrub(*arc);
-    if (!closing() && parts_.loop.clock().now() >= canary_due_) co_await prove();
-  }
-  co_return WorkerStep::idle(parts_.schedule.interval);
+  Status proved;
+  if (parts_.loop.clock().now() >= canary_due_) proved = co_await prove();
+  co_return WorkerStep::of(proved, parts_.schedule.interval);
 }
 
-Task<void> ArcScrub::scrub(ArcId arc) {
-  bool compared = true;
-  const std::vector<NodeId> with = others(arc);
-  if (with.empty()) co_return;
+Task<ArcScrub::Outcome> ArcScrub::scrub(ArcId arc, bool is_retry) {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  Outcome outcome;
+  if (!is_first_owner(*view, arc)) co_return outcome;
   const auto is_local = [&](NodeId node) { return view->same_region(node, parts_.self); };
-  const bool has_local = std::ranges::any_of(with, is_local);
+  const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
+  const auto local_owners = std::ranges::count_if(replicas.reads, is_local);
+  const std::vector<NodeId> with = others(arc);
+  const auto local_others = std::ranges::count_if(with, is_local);
+  outcome.responsible =
+      local_owners > 1 || (replicas.reads.size() > 1 && replicas.reads.front() == parts_.self);
+  outcome.complete = !with.empty() && local_others + 1 == local_owners;
+  if (!outcome.responsible || (is_retry && !outcome.complete)) co_return outcome;
+  std::optional<Sums> mine;
   for (const NodeId other : with) {
     SumsOrder order;
     order.arc = arc;
-    const Differences found = co_await compare(std::move(order), other);
+    const Differences found = co_await compare(std::move(order), other, mine);
     report(arc, other, found);
+    outcome.differences += found.count;
     // Under load, clocks in different regions are seldom equal. That must not stall the round.
-    compared = compared && (found.complete || (has_local && !is_local(other)));
+    if (!found.complete && (local_others == 0 || is_local(other))) outcome.complete = false;
   }
-  if (closing()) co_return;
-  std::erase(postponed_, arc);
-  if (compared) {
+  if (outcome.complete) {
     ++report_.arcs;
     report_.last = parts_.loop.clock().wall();
   } else {
     ++report_.postponed;
-    postponed_.push_back(arc);
   }
+  co_return outcome;
 }
 
-// Every other time one that could not be compared: it may be busy for long, and all want a turn.
-std::optional<ArcId> ArcScrub::next_arc() {
-  again_ = !again_;
-  while (again_ && !postponed_.empty()) {
-    const ArcId arc = postponed_.front();
-    postponed_.pop_front();
-    if (is_first_owner(*parts_.metadata.view(), arc)) return arc;
-  }
-  return next_in_round();
-}
-
-// From the start again after the last.
-std::optional<ArcId> ArcScrub::next_in_round() {
-  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  std::optional<ArcId> first;
-  const std::uint32_t arc_count = view->ring().arc_count();
-  for (ring::Arc arc = 0; arc < arc_count; ++arc) {
-    for (const unsigned n : view->families()) {
-      const ArcId id{arc, n, arc_count};
-      if (!is_first_owner(*view, id)) continue;
-      if (last_ < id) return last_ = id;
-      if (!first) first = id;
-    }
-  }
-  if (first) {
-    last_ = *first;
-    ++report_.rounds;
-  }
-  return first;
+void ArcScrub::end_round() {
+  ++report_.rounds;
+  report_.replicas_differ = report_.differences > differences_before_round_;
 }
 
 /// On this loop, and within this node's region.
@@ -150,9 +128,12 @@ void ArcScrub::Differences::add(const std::string& key) {
   if (keys.size() < keys_named) keys.push_back(key);
 }
 
-Task<ArcScrub::Differences> ArcScrub::compare(SumsOrder order, NodeId other) {
+Task<ArcScrub::Differences> ArcScrub::compare(SumsOrder order, NodeId other,
+                                              std::optional<Sums>& mine) {
   Differences found;
-  const std::optional<Pair> whole = co_await look_at_both(order, other);
+  const Sums* const known = mine ? &*mine : nullptr;
+  const std::optional<Pair> whole = co_await look_at_both(order, other, known);
+  if (whole) mine = whole->mine;
   found.complete = whole.has_value();
   // Where one stretch cannot be compared the others cannot either: the node does not answer, which
   // takes long to find out, or the arc is written to.
@@ -184,7 +165,8 @@ Task<void> ArcScrub::compare_keys(SumsOrder order, NodeId other, Differences& fo
   } while (!order.keys->start.empty());
 }
 
-Task<std::optional<ArcScrub::Pair>> ArcScrub::look_at_both(SumsOrder order, NodeId other) {
+Task<std::optional<ArcScrub::Pair>> ArcScrub::look_at_both(SumsOrder order, NodeId other,
+                                                           const Sums* known) {
   // The sums of an empty range of keys have the clock, and cost no scan.
   SumsOrder clock_only;
   clock_only.arc = order.arc;
@@ -195,22 +177,27 @@ Task<std::optional<ArcScrub::Pair>> ArcScrub::look_at_both(SumsOrder order, Node
     if (!clocks) break;
     if (!*clocks) continue;
     ++reads;
-    Result<std::optional<Pair>> sums = co_await try_both(order, other);
+    Result<std::optional<Pair>> sums = co_await try_both(order, other, known);
     if (!sums) break;
     if (*sums) co_return std::move(*sums);
   }
   co_return std::nullopt;
 }
 
-Task<Result<std::optional<ArcScrub::Pair>>> ArcScrub::try_both(SumsOrder order, NodeId other) {
+Task<Result<std::optional<ArcScrub::Pair>>> ArcScrub::try_both(SumsOrder order, NodeId other,
+                                                               const Sums* known) {
   order.as_of = parts_.latest_time ? parts_.latest_time() : parts_.loop.clock().wall();
   const std::shared_ptr<const engine::Snapshot> snapshot = parts_.db.snapshot();
   Result<Sums> theirs = co_await ask(other, order);
   if (!theirs) co_return theirs.error();
+  std::optional<Pair> pair;
+  if (known != nullptr && known->comparable(*theirs) && known->leaves == theirs->leaves) {
+    pair = Pair{*known, std::move(*theirs)};
+    co_return pair;
+  }
   if (order.keys && !theirs->next.empty()) order.keys->end = theirs->next;
   Result<Sums> mine = co_await look(std::move(order), snapshot, &*theirs);
   if (!mine) co_return mine.error();
-  std::optional<Pair> pair;
   if (mine->comparable(*theirs)) pair = Pair{std::move(*mine), std::move(*theirs)};
   co_return pair;
 }
@@ -268,6 +255,7 @@ void ArcScrub::report(ArcId arc, NodeId other, const Differences& differences) {
   if (more > 0)
     tell(std::to_string(more) + " more keys of arc " + std::to_string(arc.arc) + " are" + where);
   report_.differences += differences.count;
+  if (differences.count > 0) report_.replicas_differ = true;
 }
 
 void ArcScrub::tell(std::string finding) {

@@ -2,7 +2,7 @@
 //
 // Owners with equal clocks and no rests must hold the same (rule R16). Where they do not there is a
 // bug or a disk that lies: nobody can know who is right, so it is reported by name and never merged
-// away. Each arc is compared by its first owner with the others, one arc after the other.
+// away. Each arc is compared by its first owner with the others, when ReplicaScrub asks for it.
 //
 // Once a day a canary is planted: a write on this node alone must come to all owners that are there
 // by anti-entropy; then the scrub looks at it as if its value had changed behind everybody's back,
@@ -22,7 +22,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -31,14 +30,15 @@
 
 namespace ouro::kv {
 
-struct ScrubSchedule {
-  Duration interval = std::chrono::minutes(1);  ///< Between arcs.
+struct CanarySchedule {
+  Duration interval = std::chrono::minutes(1);  ///< Between attempts, and between checks of one.
   Duration canary = std::chrono::hours(24);
   Duration first_canary = std::chrono::minutes(10);
   Duration canary_patience = std::chrono::minutes(2);  ///< For the planted write to spread.
 };
 
-/// For the arcs at home on one loop; for use on that loop only. Borrows its parts.
+/// For the arcs at home on one loop; for use on that loop only. Borrows its parts. Its steps as a
+/// worker plant the canaries.
 class ArcScrub final : public Worker {
  public:
   struct Parts {
@@ -50,7 +50,7 @@ class ArcScrub final : public Worker {
     Governor& governor;
     NodeId self{};
     std::function<void(const std::string&)> found;  ///< Told of each difference, a sentence.
-    ScrubSchedule schedule = {};
+    CanarySchedule schedule = {};
     /// TimeSpan::latest: owners may have dropped what expired before. Null: the loop's clock.
     std::function<WallTime()> latest_time = {};
   };
@@ -58,6 +58,16 @@ class ArcScrub final : public Worker {
 
   const ScrubReport& scrubbed() const { return report_; }
   const CanaryReport& canary() const { return canary_; }
+
+  struct Outcome {
+    bool responsible = false;  ///< This loop of this node compares the arc.
+    bool complete = false;
+    std::uint64_t differences = 0;
+  };
+  /// Compares the arc with its reachable owners. A retry reads nothing while an owner is down.
+  Task<Outcome> scrub(ArcId arc, bool is_retry);
+  void begin_round() { differences_before_round_ = report_.differences; }
+  void end_round();
 
   /// What this node holds of an arc.
   Task<Result<Sums>> sums(SumsOrder order);
@@ -86,27 +96,28 @@ class ArcScrub final : public Worker {
   using Verdict = std::optional<std::string>;
 
   Task<WorkerStep> step() override;
-  Task<void> scrub(ArcId arc);
-  std::optional<ArcId> next_arc();
-  std::optional<ArcId> next_in_round();
   bool is_first_owner(const cluster::View& view, ArcId arc) const;
   /// The reachable owners in this node's region. The first of all owners also gets one of each
   /// other region.
   std::vector<NodeId> others(ArcId arc) const;
   /// Of `order` the arc, and the key to be taken for spoilt.
-  Task<Differences> compare(SumsOrder order, NodeId other);
+  /// `mine` carries this node's sums from one owner to the next, so that it reads the arc once.
+  Task<Differences> compare(SumsOrder order, NodeId other, std::optional<Sums>& mine);
   Task<void> compare_keys(SumsOrder order, NodeId other, Differences& found);
   /// Of two states as near to each other as can be. Nothing: there was no moment of equal clocks.
-  Task<std::optional<Pair>> look_at_both(SumsOrder order, NodeId other);
-  /// One attempt. Nothing: the two states are not comparable.
-  Task<Result<std::optional<Pair>>> try_both(SumsOrder order, NodeId other);
+  Task<std::optional<Pair>> look_at_both(SumsOrder order, NodeId other,
+                                         const Sums* known = nullptr);
+  /// One attempt. Nothing: the two states are not comparable. If the other node has the sums
+  /// `known`, which this node has just had, nothing is read here.
+  Task<Result<std::optional<Pair>>> try_both(SumsOrder order, NodeId other,
+                                             const Sums* known = nullptr);
   /// Stops reading as soon as the result cannot be compared with `theirs`, if that is given.
   Task<Result<Sums>> look(SumsOrder order, std::shared_ptr<const engine::Snapshot> snapshot,
                           const Sums* theirs = nullptr);
   Task<Result<Sums>> ask(NodeId other, SumsOrder order);
   void report(ArcId arc, NodeId other, const Differences& differences);
   void tell(std::string finding);
-  Task<void> prove();
+  Task<Status> prove();
   std::optional<Planted> choose();
   Task<Verdict> prove_exchange(const Planted& planted);
   Task<std::optional<bool>> has_arrived(const Planted& planted, NodeId other);
@@ -114,10 +125,9 @@ class ArcScrub final : public Worker {
   Task<Result<Coordinated>> write(const Planted& planted, std::optional<std::string> value);
 
   Parts parts_;
-  ArcId last_;                   // in the round
-  std::deque<ArcId> postponed_;  // each once
-  bool again_ = false;           // the turn is theirs
-  unsigned last_name_ = 0;       // of a canary
+  std::uint64_t differences_before_round_ = 0;
+  std::uint64_t arcs_at_proof_ = 0;  // report_.arcs, at the last verdict on a canary
+  unsigned last_name_ = 0;           // of a canary
   Instant canary_due_{};
   ScrubReport report_;
   CanaryReport canary_;

@@ -21,6 +21,7 @@ constexpr unsigned names_max = 10'000;
 // each other most of all then.
 std::optional<ArcScrub::Planted> ArcScrub::choose() {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  if (view->nodes().size() < 2 || !view->stays(parts_.self)) return std::nullopt;
   const std::string bucket = view->internal_bucket(canary_bucket, view->region_of(parts_.self));
   for (unsigned i = 0; i < names_max; ++i) {
     last_name_ = (last_name_ + 1) % names_max;
@@ -35,24 +36,28 @@ std::optional<ArcScrub::Planted> ArcScrub::choose() {
   return std::nullopt;
 }
 
-Task<void> ArcScrub::prove() {
+Task<Status> ArcScrub::prove() {
   const std::optional<Planted> planted = choose();
-  if (!planted) co_return;  // no other owner is there: tried again after the next arc
+  if (!planted) co_return Status();  // no other owner is there: the next step tries again
   const Result<Coordinated> put = co_await write(*planted, "a canary");
-  if (!put) co_return;
+  if (!put) co_return put.error();
   canary_.planted = parts_.loop.clock().wall();
   Verdict verdict = co_await prove_exchange(*planted);
   if (verdict && verdict->empty()) verdict = co_await prove_scrub(*planted);
-  if (closing()) co_return;
+  if (closing()) co_return Status();
   if (verdict) {
+    arcs_at_proof_ = report_.arcs;
     canary_due_ = parts_.loop.clock().now() + parts_.schedule.canary;
     if (verdict->empty()) canary_.passed = parts_.loop.clock().wall();
     if (!verdict->empty() && parts_.found) parts_.found(*verdict);
     canary_.problem = std::move(*verdict);
   } else {
-    ++canary_.postponed;  // after the next arc another one is planted
+    ++canary_.postponed;  // the next step plants another one
   }
-  static_cast<void>(co_await write(*planted, std::nullopt));  // anti-entropy spreads this too
+  // Anti-entropy spreads the delete too.
+  const Result<Coordinated> removed = co_await write(*planted, std::nullopt);
+  if (!removed) co_return removed.error();
+  co_return Status();
 }
 
 Task<Result<Coordinated>> ArcScrub::write(const Planted& planted,
@@ -111,9 +116,17 @@ Task<ArcScrub::Verdict> ArcScrub::prove_scrub(const Planted& planted) {
   SumsOrder order;
   order.arc = planted.arc;
   order.spoilt = planted.data_key;
+  // Between rounds only the canary is compared, so that an idle node does not read its arc.
+  if (report_.arcs == arcs_at_proof_)
+    order.keys = engine::Range{planted.data_key, planted.data_key + '\0'};
   Verdict verdict = std::string();
   for (const NodeId other : planted.others) {
-    const Differences found = co_await compare(order, other);
+    Differences found;
+    std::optional<Sums> mine;
+    if (order.keys)
+      co_await compare_keys(order, other, found);
+    else
+      found = co_await compare(order, other, mine);
     const bool named = std::ranges::find(found.keys, planted.data_key) != found.keys.end();
     if (named || found.count > found.keys.size()) continue;
     if (found.complete)

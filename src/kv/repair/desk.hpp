@@ -50,10 +50,11 @@ struct ScrubReport {
   std::uint64_t arcs = 0;    ///< Compared since this node started.
   std::optional<WallTime> last;
   /// Looks at an arc that told nothing, for it was written to all the time or an owner did not
-  /// answer: it is looked at again soon.
+  /// answer: it is retried at the end of the round.
   std::uint64_t postponed = 0;
   std::uint64_t differences = 0;      ///< Keys found different under equal clocks, in this run.
   std::vector<std::string> findings;  ///< The newest, a sentence each.
+  bool replicas_differ = false;       ///< Until a whole round finds no difference.
 };
 
 /// The daily proof that anti-entropy and scrub work.

@@ -397,7 +397,7 @@ TEST_CASE("each region scrubs its replicas and plants its canary during a cut",
     t.at(id).kill();
     t.at(id).scrub_schedule = {2s, 24h, 5s, 20s};
     t.at(id).start();
-    t.at(id).scrub().start();
+    t.at(id).start_scrub();
   }
   t.start_repair();
   t.cut();

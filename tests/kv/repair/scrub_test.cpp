@@ -25,7 +25,7 @@ struct Scrubbed : Transfer {
       host(id).fence.epoch = 1;  // as the view has it: nothing moves
       host(id).start();
       host(id).repair().start();
-      host(id).scrub().start();
+      host(id).start_scrub();
     }
     scheduler.run_for(1s);
     for (unsigned key = 0; key < 20; ++key) {
@@ -227,6 +227,17 @@ TEST_CASE("an arc that is written to all the time counts as compared only once i
   t.scheduler.run_for(2min);
   CHECK(t.compared() >= arc1.arc_count());
   CHECK(t.findings().empty());
+}
+
+TEST_CASE("replicas differ until a whole round finds no difference", "[repair]") {
+  Scrubbed t;
+  const auto differ = [&t](NodeId id) { return t.host(id).scrub().scrubbed().replicas_differ; };
+  t.spoil(t.b(), 7);
+  t.scheduler.run_for(4min);
+  CHECK(std::ranges::any_of(Scrubbed::all, differ));
+  Scrubbed::store(t.b(), key_of(7), t.a().read(7).object);
+  t.scheduler.run_for(4min);
+  CHECK(std::ranges::none_of(Scrubbed::all, differ));
 }
 
 TEST_CASE("the scrub reads no arc whose clocks differ", "[repair]") {

@@ -5,6 +5,7 @@
 #include "api/monitoring/documents/documents_json.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
 #include "api/monitoring/documents/redaction_json.hpp"
+#include "api/monitoring/documents/scrub_json.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -28,9 +29,15 @@ HttpResponse refused(std::string code, std::string detail, const Asked& asked) {
 using CombineDocuments = std::string (*)(WallTime, std::vector<NodeDocument>,
                                          const DocumentRequest&);
 
-Task<HttpResponse> ask_nodes(Call call, CombineDocuments combine) {
+std::string list_documents(WallTime now, std::vector<NodeDocument> nodes, const DocumentRequest&) {
+  return cluster_document(now, nodes);
+}
+
+/// An empty `name` stands for the document that the path names.
+Task<HttpResponse> ask_nodes(Call call, CombineDocuments combine, std::string name = {}) {
+  if (name.empty()) name = document_name(call.request.head.target);
   const NodeDocuments* const documents = call.services.documents;
-  DocumentRequest request{document_name(call.request.head.target), std::move(call.query)};
+  DocumentRequest request{std::move(name), std::move(call.query)};
   if (documents == nullptr || !documents->has(request.name))
     co_return refused("no_such_route", "this node has no /v1/" + request.name, call.asked);
   const std::string only = request.parameter("node");
@@ -48,11 +55,16 @@ Task<HttpResponse> ask_nodes(Call call, CombineDocuments combine) {
 
 }  // namespace
 
-Task<HttpResponse> get_document(Call call) {
-  return ask_nodes(std::move(call),
-                   [](WallTime now, std::vector<NodeDocument> nodes, const DocumentRequest&) {
-                     return cluster_document(now, nodes);
-                   });
+Task<HttpResponse> get_document(Call call) { return ask_nodes(std::move(call), list_documents); }
+
+Task<HttpResponse> control_scrub(Call call) {
+  for (const auto& [key, value] : call.query)
+    if (key == "kind" && value != disk_scrub_kind && value != replica_scrub_kind)
+      co_return problem_response(
+          Problem(400, "bad_parameter", R"(kind must be "disk" or "replicas")"), call.asked);
+  call.query.emplace_back("action", document_name(call.request.head.target));
+  Task<HttpResponse> asking = ask_nodes(std::move(call), list_documents, scrub_control_document);
+  co_return co_await std::move(asking);
 }
 
 Task<HttpResponse> get_used_buckets(Call call) {

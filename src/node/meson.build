@@ -2,7 +2,7 @@ node_units = {
   'node_requests': files(
     'clock_monitor.cpp',
     'dispatcher.cpp',
-    'shard.cpp',
+    'loop_services.cpp',
   ),
   'node_control': files(
     'administration.cpp',

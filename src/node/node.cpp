@@ -16,6 +16,7 @@
 #include "node/control.hpp"
 #include "node/data_documents.hpp"
 #include "node/join.hpp"
+#include "node/loop_services.hpp"
 #include "node/memory_plan.hpp"
 #include "node/node_access.hpp"
 #include "node/readiness.hpp"
@@ -23,7 +24,6 @@
 #include "node/repaired_meta.hpp"
 #include "node/scrub/node_scrubs.hpp"
 #include "node/self_check.hpp"
-#include "node/shard.hpp"
 #include "node/standing_faults.hpp"
 #include "node/storage.hpp"
 #include "node/strong/strong_supervisor.hpp"
@@ -99,7 +99,7 @@ class Node::Impl {
   Task<void> retire() { return on_executor(world_.control().executor(), retire_here()); }
   bool is_retired() { return readiness_.was_told(world_.control().clock().now()); }
 
-  Task<void> interrupt_requests() { return on_shards(&Shard::interrupt_requests); }
+  Task<void> interrupt_requests() { return on_loops(&LoopServices::interrupt_requests); }
 
   Task<void> close() { return on_executor(world_.control().executor(), close_here()); }
 
@@ -108,7 +108,7 @@ class Node::Impl {
   cluster::Administration& administration() { return *administration_; }
   kv::RepairDesk& repair() { return *repair_; }
   StrongSupervisor& strong() { return *strong_; }
-  Shard& shard(std::size_t loop) { return *shards_.at(loop); }
+  LoopServices& services(std::size_t loop) { return *loops_.at(loop); }
   /// Probes and scrapers keep coming: only who uses data counts.
   void note_client(std::size_t loop, const HttpHead& head) {
     if (!readiness_.retires() || !head.target.starts_with("/v1/")) return;
@@ -116,10 +116,10 @@ class Node::Impl {
   }
 
  private:
-  /// Runs `step` of each shard on the shard's loop, one after another.
-  Task<void> on_shards(Task<void> (Shard::*step)()) {
-    for (const auto& shard : shards_) {
-      Task<void> done = on_executor(shard->loop.executor(), (*shard.*step)());
+  /// Runs `step` of each loop's services on that loop, one after another.
+  Task<void> on_loops(Task<void> (LoopServices::*step)()) {
+    for (const auto& services : loops_) {
+      Task<void> done = on_executor(services->loop.executor(), (*services.*step)());
       co_await std::move(done);
     }
   }
@@ -180,11 +180,12 @@ class Node::Impl {
     if (!stored) co_return stored.error();
     reader_.stored_from(*stored);
     const kv::HomeMap map{world_.loop_count(), *stored};
-    if (const Status built = build_shards(map); !built) co_return built.error();
+    if (const Status built = build_loops(map); !built) co_return built.error();
     build_scrubs();
     hint_reader_.changed(-1);
-    homes_ = std::make_unique<kv::Homes>(Shard::homes_of(shards_), map, kv::Homes::nowhere);
-    transfer_homes_ = std::make_unique<kv::TransferHomes>(*homes_, Shard::transfers_of(shards_));
+    homes_ = std::make_unique<kv::Homes>(LoopServices::homes_of(loops_), map, kv::Homes::nowhere);
+    transfer_homes_ =
+        std::make_unique<kv::TransferHomes>(*homes_, LoopServices::transfers_of(loops_));
     kv::RepairedNode node{*storage_.data,
                           world_.files(),
                           config_.directory + "/data",
@@ -193,14 +194,14 @@ class Node::Impl {
                           world_.control().clock(),
                           identity_->node,
                           closing_};
-    kv::IndexBuilder& indexes = *shards_.front()->indexes;
+    kv::IndexBuilder& indexes = *loops_.front()->indexes;
     const Status loaded =
         supervisor_.load(node, reader_.rebuilding(), indexes, identity_->instance);
     if (!loaded) co_return loaded;
-    co_await on_shards(&Shard::serve_repaired);
+    co_await on_loops(&LoopServices::serve_repaired);
     const Status whole = co_await kv::refill_after_repair(std::move(node), config_.refilling);
     if (!whole) co_return whole.error();
-    co_await on_shards(&Shard::start);
+    co_await on_loops(&LoopServices::start);
     control_->serve(*transfer_homes_, reader_.rebuilding(), indexes);
     Task<void> observing = on_executor(world_.loop(0).executor(), observe());
     co_await std::move(observing);
@@ -211,13 +212,13 @@ class Node::Impl {
   }
 
   void build_scrubs() {
-    const auto turn = [&first = *shards_.front()](std::size_t bytes) {
+    const auto turn = [&first = *loops_.front()](std::size_t bytes) {
       return on_executor(first.loop.executor(), first.governor.admit(bytes));
     };
     NodeScrubs::Parts parts{world_.control(), storage_, control_->metadata(), {}, turn};
-    for (const auto& shard : shards_) parts.homes.push_back({&shard->loop, &shard->scrub});
+    for (const auto& services : loops_) parts.homes.push_back({&services->loop, &services->scrub});
     scrub_.emplace(parts, config_);
-    scrub_->provide(shards_.front()->documents);
+    scrub_->provide(loops_.front()->documents);
   }
 
   unsigned ring_bits() const {
@@ -252,10 +253,10 @@ class Node::Impl {
     world_.region_links().set_bulk_rate(config.region_bytes_per_second);
     scrub_->change(config);
     co_await access_->change(config);
-    const Shard::Terms terms{config.http_names, pace_limits(config), config.slow_request,
-                             config.query_plus_literal};
-    for (const auto& shard : shards_) {
-      Task<void> changed = on_executor(shard->loop.executor(), shard->change(terms));
+    const LoopServices::Terms terms{config.http_names, pace_limits(config), config.slow_request,
+                                    config.query_plus_literal};
+    for (const auto& services : loops_) {
+      Task<void> changed = on_executor(services->loop.executor(), services->change(terms));
       co_await std::move(changed);
     }
     Task<void> told =
@@ -263,7 +264,7 @@ class Node::Impl {
     co_await std::move(told);
   }
 
-  Status build_shards(kv::HomeMap map) {
+  Status build_loops(kv::HomeMap map) {
     time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
     access_.emplace(NodeAccess::Parts{world_, time_->loop(0), *control_, *administration_, storage_,
                                       identity_->node, time_->clock(0)},
@@ -274,60 +275,61 @@ class Node::Impl {
                                               scrub_->add({"strong", db});
                                             }});
     control_->on_change([this] { strong_->wake(); });
-    const Shard::Parts parts{*storage_.data,
-                             reader_,
-                             hint_reader_,
-                             *storage_.transfer_lane,
-                             *storage_.list_lane,
-                             control_->metadata(),
-                             control_->liveness(),
-                             control_->fence(),
-                             *administration_,
-                             {identity_->node, identity_->boot},
-                             map,
-                             readiness_,
-                             pace_limits(config_),
-                             *storage_.horizon,
-                             *time_,
-                             hint_arrivals_,
-                             config_.hints,
-                             repair_limits(),
-                             config_.http_names,
-                             {},
-                             config_.spans,
-                             config_.slow_request,
-                             config_.query_plus_literal,
-                             &value_throttle_,
-                             memory_.responses_per_loop,
-                             &access_->control(),
-                             &strong_->loops()};
+    const LoopServices::Parts parts{*storage_.data,
+                                    reader_,
+                                    hint_reader_,
+                                    *storage_.transfer_lane,
+                                    *storage_.list_lane,
+                                    control_->metadata(),
+                                    control_->liveness(),
+                                    control_->fence(),
+                                    *administration_,
+                                    {identity_->node, identity_->boot},
+                                    map,
+                                    readiness_,
+                                    pace_limits(config_),
+                                    *storage_.horizon,
+                                    *time_,
+                                    hint_arrivals_,
+                                    config_.hints,
+                                    repair_limits(),
+                                    config_.http_names,
+                                    {},
+                                    config_.spans,
+                                    config_.slow_request,
+                                    config_.query_plus_literal,
+                                    &value_throttle_,
+                                    memory_.responses_per_loop,
+                                    &access_->control(),
+                                    &strong_->loops()};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
-      shards_.push_back(std::make_unique<Shard>(time_->loop(i), i, parts));
-    for (const auto& shard : shards_) {
-      const Status loaded = shard->home.load();
+      loops_.push_back(std::make_unique<LoopServices>(time_->loop(i), i, parts));
+    for (const auto& services : loops_) {
+      const Status loaded = services->home.load();
       if (loaded) continue;
-      shards_.clear();  // never connected nor started: there is nothing to close
+      loops_.clear();  // never connected nor started: there is nothing to close
       return loaded;
     }
     // A disk that was rolled back looks like a restart. A first run has acknowledged nothing.
     if (identity_->boot > 1)
-      for (const auto& shard : shards_) shard->repair.begin_catch_up();
+      for (const auto& services : loops_) services->repair.begin_catch_up();
     std::vector<kv::NodeRepair::Part> parts_of_repair;
-    for (const auto& shard : shards_)
-      parts_of_repair.push_back({&shard->loop, &shard->repair, &shard->scrub});
+    for (const auto& services : loops_)
+      parts_of_repair.push_back({&services->loop, &services->repair, &services->scrub});
     repair_ = std::make_unique<kv::NodeRepair>(std::move(parts_of_repair),
-                                               [this] { return shards_[0]->sweep->removed(); });
+                                               [this] { return loops_[0]->sweep->removed(); });
     api::Traffic traffic{config_.spans};
-    for (const auto& shard : shards_) traffic.answers.push_back(&shard->http_counts);
+    for (const auto& services : loops_) traffic.answers.push_back(&services->http_counts);
     observatory_ =
         std::make_unique<api::Observatory>(instruments(), std::move(traffic), world_.loop(0),
-                                           shards_.front()->documents, api::hex16(run_));
-    Shard::connect(shards_, *repair_, *observatory_);
+                                           loops_.front()->documents, api::hex16(run_));
+    LoopServices::connect(loops_, *repair_, *observatory_);
     std::vector<kv::ArcSurvey::Load> loads;
-    for (const auto& shard : shards_) loads.push_back({&shard->loop, &shard->store->load()});
+    for (const auto& services : loops_)
+      loads.push_back({&services->loop, &services->store->load()});
     arcs_.emplace(kv::ArcSurvey::Parts{std::move(loads), *storage_.data, *storage_.transfer_lane,
                                        world_.control(), control_->sizes(), control_->metadata()});
-    provide_documents(shards_.front()->documents);
+    provide_documents(loops_.front()->documents);
     return {};
   }
 
@@ -358,14 +360,14 @@ class Node::Impl {
         identity_->node,      config_.resources,
         config_.memory_bytes, control_->metadata(),
         *administration_,     {{"data", *storage_.data}, {"meta", *storage_.meta}}};
-    for (const auto& shard : shards_) {
-      all.statistics.push_back(&shard->statistics);
-      all.pulses.push_back(&shard->pulse);
+    for (const auto& services : loops_) {
+      all.statistics.push_back(&services->statistics);
+      all.pulses.push_back(&services->pulse);
     }
     all.access = &access_->control();
     all.clock_offsets = [this] { return time_->peer_offsets(); };
     all.region_lags = [this] { return repair_->region_lags(); };
-    all.region_backlog = [this] { return shards_.front()->sync_barrier->backlog(); };
+    all.region_backlog = [this] { return loops_.front()->sync_barrier->backlog(); };
     all.https = config_.https;
     all.shards = [this] { return strong_->report(); };
     all.faults = [this] { return readiness_.faults(); };
@@ -381,7 +383,7 @@ class Node::Impl {
   SelfSigns self_signs() {
     const raft::GroupStatus group = control_->metadata().group().status();
     SelfSigns signs{
-        standing_conditions(*control_, config_, *storage_.data, access_->control(), shards_)};
+        standing_conditions(*control_, config_, *storage_.data, access_->control(), loops_)};
     for (api::NodeFault& fault : worker_faults(worker_statuses(world_)))
       signs.conditions.push_back({std::move(fault)});
     if (group.stopped) signs.metadata_stopped = group.problem;
@@ -399,10 +401,10 @@ class Node::Impl {
     for (const cluster::MemberLiveness& member : liveness->members)
       if (member.id != identity_->node && reachable(member.id))
         signs.expects_requests = group.role != raft::Role::leader;
-    for (const auto& shard : shards_) {
-      signs.catching_up = signs.catching_up || shard->repair.startup_lag().any_behind(reachable);
-      signs.repair_paused = signs.repair_paused || shard->repair.is_paused();
-      signs.missed_epoch = std::max(signs.missed_epoch, shard->store->missed_epoch());
+    for (const auto& services : loops_) {
+      signs.catching_up = signs.catching_up || services->repair.startup_lag().any_behind(reachable);
+      signs.repair_paused = signs.repair_paused || services->repair.is_paused();
+      signs.missed_epoch = std::max(signs.missed_epoch, services->store->missed_epoch());
     }
     return signs;
   }
@@ -454,7 +456,7 @@ class Node::Impl {
     if (control_) co_await control_->close();
     if (access_) co_await access_->close();
     if (strong_) co_await strong_->close();
-    co_await on_shards(&Shard::close);
+    co_await on_loops(&LoopServices::close);
     co_await world_.close();
   }
 
@@ -477,7 +479,7 @@ class Node::Impl {
   std::optional<ClockMonitor> time_;
   std::optional<NodeAccess> access_;
   std::optional<StrongSupervisor> strong_;
-  std::vector<std::unique_ptr<Shard>> shards_;
+  std::vector<std::unique_ptr<LoopServices>> loops_;
   std::unique_ptr<api::Observatory> observatory_;
   std::unique_ptr<kv::Homes> homes_;  // as seen from the control loop
   std::unique_ptr<kv::TransferHomes> transfer_homes_;
@@ -518,21 +520,23 @@ const cluster::Identity& Node::identity() const { return impl_->identity(); }
 const cluster::Metadata& Node::metadata() const { return impl_->metadata(); }
 cluster::Administration& Node::administration() { return impl_->administration(); }
 kv::RepairDesk& Node::repair() { return impl_->repair(); }
-HttpHandler& Node::http(std::size_t loop) { return *impl_->shard(loop).guard; }
+HttpHandler& Node::http(std::size_t loop) { return *impl_->services(loop).guard; }
 void Node::answered(std::size_t loop, const HttpHead& head, const HttpResponse& response,
                     Duration taken) {
   impl_->note_client(loop, head);
-  impl_->shard(loop).http->answered(head, response, taken);
+  impl_->services(loop).http->answered(head, response, taken);
 }
-kv::Coordinator& Node::coordinator(std::size_t loop) { return *impl_->shard(loop).store; }
-const kv::Statistics& Node::statistics(std::size_t loop) { return impl_->shard(loop).statistics; }
-kv::Hints& Node::hints(std::size_t loop) { return *impl_->shard(loop).hints; }
-kv::Batcher& Node::batcher(std::size_t loop) { return impl_->shard(loop).many->batcher(); }
-kv::Lister& Node::lister(std::size_t loop) { return impl_->shard(loop).many->lister(); }
+kv::Coordinator& Node::coordinator(std::size_t loop) { return *impl_->services(loop).store; }
+const kv::Statistics& Node::statistics(std::size_t loop) {
+  return impl_->services(loop).statistics;
+}
+kv::Hints& Node::hints(std::size_t loop) { return *impl_->services(loop).hints; }
+kv::Batcher& Node::batcher(std::size_t loop) { return impl_->services(loop).many->batcher(); }
+kv::Lister& Node::lister(std::size_t loop) { return impl_->services(loop).many->lister(); }
 kv::BackupSource& Node::backup_source(std::size_t at) {
-  return impl_->shard(at).many->backup_source();
+  return impl_->services(at).many->backup_source();
 }
-kv::Watcher& Node::watcher(std::size_t loop) { return impl_->shard(loop).many->watcher(); }
+kv::Watcher& Node::watcher(std::size_t loop) { return impl_->services(loop).many->watcher(); }
 strong::Service& Node::strong(std::size_t loop) { return impl_->strong().loops().service(loop); }
 strong::Admin& Node::strong_admin(std::size_t loop) { return impl_->strong().loops().admin(loop); }
 strong::Report Node::shard_report() const { return impl_->strong().report(); }

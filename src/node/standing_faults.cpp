@@ -5,7 +5,7 @@
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "node/control.hpp"
-#include "node/shard.hpp"
+#include "node/loop_services.hpp"
 #include "security/access_control.hpp"
 #include "security/token.hpp"
 
@@ -143,10 +143,10 @@ std::optional<Condition> memory_condition(const engine::IndexMemory& indexes,
                    Condition::Report::if_lasting};
 }
 
-std::vector<Condition> standing_conditions(const Control& control, const NodeConfig& config,
-                                           const engine::Db& data,
-                                           const security::AccessControl& access,
-                                           const std::vector<std::unique_ptr<Shard>>& shards) {
+std::vector<Condition> standing_conditions(
+    const Control& control, const NodeConfig& config, const engine::Db& data,
+    const security::AccessControl& access,
+    const std::vector<std::unique_ptr<LoopServices>>& loops) {
   const std::shared_ptr<const cluster::State> state = control.metadata().state();
   const security::AccessSettings settings = *access.settings();
   Conditions found = setup_conditions(
@@ -165,8 +165,8 @@ std::vector<Condition> standing_conditions(const Control& control, const NodeCon
           .fix = "ouro cluster status"}});
   if (config.faults)
     for (api::NodeFault& fault : config.faults()) found.push_back({std::move(fault)});
-  for (const auto& shard : shards)
-    for (api::NodeFault& fault : shard->data_faults.current()) {
+  for (const auto& services : loops)
+    for (api::NodeFault& fault : services->data_faults.current()) {
       const auto is_same = [&fault](const Condition& known) { return known.fault == fault; };
       if (std::ranges::none_of(found, is_same)) found.push_back({std::move(fault)});
     }

@@ -21,7 +21,7 @@ class AccessControl;
 namespace ouro::node {
 
 class Control;
-class Shard;
+class LoopServices;
 
 struct SetupSigns {
   const cluster::State& state;
@@ -44,6 +44,6 @@ std::optional<Condition> memory_condition(const engine::IndexMemory& indexes,
 std::vector<Condition> standing_conditions(const Control& control, const NodeConfig& config,
                                            const engine::Db& data,
                                            const security::AccessControl& access,
-                                           const std::vector<std::unique_ptr<Shard>>& shards);
+                                           const std::vector<std::unique_ptr<LoopServices>>& loops);
 
 }  // namespace ouro::node

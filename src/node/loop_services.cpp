@@ -1,4 +1,4 @@
-#include "node/shard.hpp"
+#include "node/loop_services.hpp"
 
 #include "api/admin/liveness_json.hpp"
 #include "api/http/access_gate.hpp"
@@ -49,7 +49,7 @@ void tell_refused(const security::AccessControl* access, const kv::KeyName& name
 
 }  // namespace
 
-Shard::Shard(Loop& on, std::size_t at, Parts parts)
+LoopServices::LoopServices(Loop& on, std::size_t at, Parts parts)
     : loop(on),
       index(at),
       tracer(on.clock(), on.random(), parts.spans),
@@ -81,63 +81,66 @@ Shard::Shard(Loop& on, std::size_t at, Parts parts)
       watch(on.clock(), &parts.liveness),
       door(statistics.refusals[kv::Refusal::slow]),
       parts_(parts),
-      heartbeat_("heartbeat", on, std::bind_front(&Shard::beat, this), second),
-      arc_upkeep_("arc_upkeep", on, std::bind_front(&Shard::keep_arcs, this), second),
-      queue_monitor_("queue_monitor", on, std::bind_front(&Shard::watch_queue, this), queue_tick) {
+      heartbeat_("heartbeat", on, std::bind_front(&LoopServices::beat, this), second),
+      arc_upkeep_("arc_upkeep", on, std::bind_front(&LoopServices::keep_arcs, this), second),
+      queue_monitor_("queue_monitor", on, std::bind_front(&LoopServices::watch_queue, this),
+                     queue_tick) {
   parts.strong->set_sync_latency(index, statistics.latency[kv::Operation::put][kv::Stage::storage]);
   if (index == 0)
     sweep = std::make_unique<kv::BucketSweep>(kv::BucketSweep::Parts{
         parts.db, parts.transfer_lane, on, parts.metadata, parts.administration, governor});
 }
 
-std::vector<kv::Homes::Home> Shard::homes_of(const std::vector<std::unique_ptr<Shard>>& shards) {
+std::vector<kv::Homes::Home> LoopServices::homes_of(
+    const std::vector<std::unique_ptr<LoopServices>>& loops) {
   std::vector<kv::Homes::Home> all;
-  for (const auto& shard : shards)
-    all.push_back({&shard->loop, &shard->home, &shard->repair.lag(), &shard->repair.startup_lag(),
-                   shard->parts_.value_throttle, &shard->repair});
+  for (const auto& services : loops)
+    all.push_back({&services->loop, &services->home, &services->repair.lag(),
+                   &services->repair.startup_lag(), services->parts_.value_throttle,
+                   &services->repair});
   return all;
 }
 
-std::vector<kv::TransferHomes::Home> Shard::transfers_of(
-    const std::vector<std::unique_ptr<Shard>>& shards) {
+std::vector<kv::TransferHomes::Home> LoopServices::transfers_of(
+    const std::vector<std::unique_ptr<LoopServices>>& loops) {
   std::vector<kv::TransferHomes::Home> all;
-  for (const auto& shard : shards) all.push_back({&shard->source, &shard->receiver});
+  for (const auto& services : loops) all.push_back({&services->source, &services->receiver});
   return all;
 }
 
-void Shard::connect(const std::vector<std::unique_ptr<Shard>>& shards, kv::RepairDesk& node_repair,
-                    api::Observatory& observatory) {
+void LoopServices::connect(const std::vector<std::unique_ptr<LoopServices>>& loops,
+                           kv::RepairDesk& node_repair, api::Observatory& observatory) {
   std::vector<kv::RepairHomes::Home> repairs;
-  for (const auto& shard : shards) repairs.push_back({&shard->repair, &shard->scrub});
-  for (const auto& shard : shards) {
-    const Parts& parts = shard->parts_;
+  for (const auto& services : loops) repairs.push_back({&services->repair, &services->scrub});
+  for (const auto& services : loops) {
+    const Parts& parts = services->parts_;
     const NodeId self = parts.self.node;
-    shard->homes = std::make_unique<kv::Homes>(homes_of(shards), parts.map, shard->index);
-    shard->transfer_homes =
-        std::make_unique<kv::TransferHomes>(*shard->homes, transfers_of(shards));
-    shard->repair_homes = std::make_unique<kv::RepairHomes>(*shard->homes, repairs);
-    shard->hint_taker = std::make_unique<kv::HintTaker>(
-        kv::HintTaker::Parts{self, parts.metadata, shard->loop, *shard->homes, shard->governor,
-                             shard->nursery, parts.hint_arrivals});
-    shard->hint_sender = std::make_unique<kv::HintSender>(
-        kv::HintSender::Parts{shard->hint_shelf, parts.hint_reader, *shard->hint_taker, shard->loop,
-                              parts.metadata, shard->governor, self});
+    services->homes = std::make_unique<kv::Homes>(homes_of(loops), parts.map, services->index);
+    services->transfer_homes =
+        std::make_unique<kv::TransferHomes>(*services->homes, transfers_of(loops));
+    services->repair_homes = std::make_unique<kv::RepairHomes>(*services->homes, repairs);
+    services->hint_taker = std::make_unique<kv::HintTaker>(
+        kv::HintTaker::Parts{self, parts.metadata, services->loop, *services->homes,
+                             services->governor, services->nursery, parts.hint_arrivals});
+    services->hint_sender = std::make_unique<kv::HintSender>(
+        kv::HintSender::Parts{services->hint_shelf, parts.hint_reader, *services->hint_taker,
+                              services->loop, parts.metadata, services->governor, self});
   }
   std::vector<kv::Store*> stores;
-  for (const auto& shard : shards) {
-    shard->build_store(shards, node_repair, observatory);
-    stores.push_back(shard->store.get());
-    shard->list_workers();
+  for (const auto& services : loops) {
+    services->build_store(loops, node_repair, observatory);
+    stores.push_back(services->store.get());
+    services->list_workers();
   }
   for (kv::Store* const store : stores) store->connect(stores);
 }
 
-void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
-                        kv::RepairDesk& node_repair, api::Observatory& observatory) {
+void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>& loops,
+                               kv::RepairDesk& node_repair, api::Observatory& observatory) {
   std::vector<kv::HintDesk::Shelf> shelves;
-  for (const auto& shard : shards)
-    shelves.push_back({&shard->loop, &shard->hint_shelf, shard->hint_sender.get(),
-                       std::bind_front(&kv::AntiEntropy::wait_for_level, &shard->repair)});
+  for (const auto& services : loops)
+    shelves.push_back({&services->loop, &services->hint_shelf, services->hint_sender.get(),
+                       std::bind_front(&kv::AntiEntropy::wait_for_level, &services->repair)});
   hints = std::make_unique<kv::HintDesk>(
       kv::HintDesk::Parts{std::move(shelves), parts_.hint_reader, *hint_taker, parts_.metadata,
                           loop, nursery, parts_.self.node, shutdown_.get_token()});
@@ -160,7 +163,7 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   repair_door = std::make_unique<kv::RepairDoor>(with, node_repair);
   examiner = std::make_unique<kv::Examiner>(with);
   std::vector<const api::NodeDocuments*> all;
-  for (const auto& shard : shards) all.push_back(&shard->documents);
+  for (const auto& services : loops) all.push_back(&services->documents);
   documents.connect(std::move(all));
   documents.provide("slow", [this](api::DocumentRequest) { return tell_slow(); });
   documents.provide("hints", [this](api::DocumentRequest) { return tell_hints(); });
@@ -191,34 +194,34 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
     request_log.note(what, loop.clock().now());
   };
   const auto time_state = [this] { return parts_.time.state(index); };
-  http = std::make_unique<api::Handler>(api::Services{*store,
-                                                      many->batcher(),
-                                                      many->lister(),
-                                                      many->watcher(),
-                                                      parts_.metadata,
-                                                      parts_.administration,
-                                                      loop.peers(),
-                                                      loop.clock(),
-                                                      loop.random(),
-                                                      parts_.self.node,
-                                                      unready,
-                                                      hints.get(),
-                                                      repair_door.get(),
-                                                      examiner.get(),
-                                                      parts_.http_names,
-                                                      signs,
-                                                      &documents,
-                                                      &observatory,
-                                                      &loop,
-                                                      &tracer,
-                                                      &http_counts,
-                                                      trouble,
-                                                      store.get(),
-                                                      shutdown_.get_token(),
-                                                      &many->backup_source(),
-                                                      &parts_.strong->service(index),
-                                                      &parts_.strong->admin(index),
-                                                      time_state},
+  http = std::make_unique<api::Handler>(api::Services{.coordinator = *store,
+                                                      .batcher = many->batcher(),
+                                                      .lister = many->lister(),
+                                                      .watcher = many->watcher(),
+                                                      .metadata = parts_.metadata,
+                                                      .administration = parts_.administration,
+                                                      .peers = loop.peers(),
+                                                      .clock = loop.clock(),
+                                                      .random = loop.random(),
+                                                      .self = parts_.self.node,
+                                                      .unready = unready,
+                                                      .hints = hints.get(),
+                                                      .repair = repair_door.get(),
+                                                      .forensics = examiner.get(),
+                                                      .names = parts_.http_names,
+                                                      .signs = signs,
+                                                      .documents = &documents,
+                                                      .observatory = &observatory,
+                                                      .loop = &loop,
+                                                      .tracer = &tracer,
+                                                      .counts = &http_counts,
+                                                      .trouble = trouble,
+                                                      .together = store.get(),
+                                                      .shutdown = shutdown_.get_token(),
+                                                      .backup = &many->backup_source(),
+                                                      .strong = &parts_.strong->service(index),
+                                                      .strong_admin = &parts_.strong->admin(index),
+                                                      .time_state = time_state},
                                         parts_.unsent_bytes);
   gate = std::make_shared<api::AccessGate>(
       *parts_.access, loop.clock(),
@@ -233,12 +236,12 @@ void Shard::build_store(const std::vector<std::unique_ptr<Shard>>& shards,
   guard->close_failures_while([this] { return !has_quorum(); });
 }
 
-bool Shard::has_quorum() const {
+bool LoopServices::has_quorum() const {
   return cluster::connectivity(*parts_.metadata.view(), parts_.self.node, loop.peers())
       .has_quorum();
 }
 
-void Shard::build_background(const kv::HintCollaborators& with) {
+void LoopServices::build_background(const kv::HintCollaborators& with) {
   const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata,     loop, *dispatcher,
                                       parts_.self.node,      parts_.repair.closer};
   lost_dots = std::make_unique<kv::LostDotCloser>(leading, home, parts_.reader.rebuilding());
@@ -272,13 +275,13 @@ void Shard::build_background(const kv::HintCollaborators& with) {
       kv::KeyVerifier::Parts{with, parts_.db, parts_.transfer_lane});
 }
 
-void Shard::list_workers() {
+void LoopServices::list_workers() {
   workers_ = WorkerSet({sync_barrier.get(), verifier.get(), hint_sender.get(), lost_dots.get(),
                         closer.get(), name_closer.get(), sweep.get(), indexes.get(), &scrub,
                         &repair, &heartbeat_, &arc_upkeep_, &queue_monitor_});
 }
 
-Task<void> Shard::change(Terms terms) {
+Task<void> LoopServices::change(Terms terms) {
   http->set_names(std::move(terms.http_names));
   http->set_slow(terms.slow_request);
   http->set_query_plus(terms.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
@@ -286,12 +289,12 @@ Task<void> Shard::change(Terms terms) {
   co_return;
 }
 
-Task<void> Shard::serve_repaired() {
+Task<void> LoopServices::serve_repaired() {
   loop.peers().serve(*refill_door);
   co_return;
 }
 
-Task<void> Shard::start() {
+Task<void> LoopServices::start() {
   loop.peers().serve(*dispatcher);
   if (index == 0) parts_.time.start();
   pulse = queue_watched_ = loop.clock().now();
@@ -300,12 +303,14 @@ Task<void> Shard::start() {
   co_return;
 }
 
-Task<std::string> Shard::tell_hints() const {
+Task<std::string> LoopServices::tell_hints() const {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   co_return api::hints_json(hint_sender->report(), *view, loop.clock().wall());
 }
-Task<std::string> Shard::tell_slow() const { co_return api::slow_json(slow_requests.list()); }
-Task<std::string> Shard::tell_liveness() const {
+Task<std::string> LoopServices::tell_slow() const {
+  co_return api::slow_json(slow_requests.list());
+}
+Task<std::string> LoopServices::tell_liveness() const {
   api::ClusterLook look;
   look.state = parts_.administration.state();
   look.liveness = parts_.administration.liveness();
@@ -314,7 +319,7 @@ Task<std::string> Shard::tell_liveness() const {
   look.wall = loop.clock().wall();
   co_return api::liveness_json(look);
 }
-Task<std::string> Shard::tell_used_buckets(std::string cursor) const {
+Task<std::string> LoopServices::tell_used_buckets(std::string cursor) const {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   auto look = [&db = parts_.db, view, cursor] {
     return kv::buckets_here(db, *view, api::used_buckets_page_size + 1, cursor);
@@ -324,17 +329,17 @@ Task<std::string> Shard::tell_used_buckets(std::string cursor) const {
   if (!names) co_return std::string("{}");  // the disk fails, and says so elsewhere
   co_return api::used_buckets_json(*names);
 }
-Task<std::string> Shard::tell_index_builds(std::string bucket) const {
+Task<std::string> LoopServices::tell_index_builds(std::string bucket) const {
   const kv::IndexBuilder::Shares shares = co_await indexes->built_shares(std::move(bucket));
   co_return api::index_builds_json(shares);
 }
 
-Task<std::string> Shard::tell_hot_keys() const {
+Task<std::string> LoopServices::tell_hot_keys() const {
   co_return api::hot_keys_json(hot_keys.top(hot_keys_shown));
 }
 
 // Waits for nothing else, so that it shows whether the loop turns whatever work is under way.
-Task<WorkerStep> Shard::beat() {
+Task<WorkerStep> LoopServices::beat() {
   const Instant now = loop.clock().now();
   statistics.loop_lag.record(now - (pulse.load() + second));
   source.expire();
@@ -350,7 +355,7 @@ Task<WorkerStep> Shard::beat() {
 }
 
 // After an outage this may wait for the disk for long.
-Task<WorkerStep> Shard::keep_arcs() {
+Task<WorkerStep> LoopServices::keep_arcs() {
   co_await home.upkeep().settle(parts_.transfer_lane);
   const Status halved = co_await home.upkeep().finish_halving(parts_.transfer_lane);
   // An arc whose removal a crash cut off lets nothing in until it is gone, also where this node
@@ -359,7 +364,7 @@ Task<WorkerStep> Shard::keep_arcs() {
   co_return WorkerStep::of(halved ? dropped : halved, second);
 }
 
-Task<WorkerStep> Shard::watch_queue() {
+Task<WorkerStep> LoopServices::watch_queue() {
   const Instant now = loop.clock().now();
   door.turn(now, now - (queue_watched_ + queue_tick));
   gate->sweep();
@@ -367,12 +372,12 @@ Task<WorkerStep> Shard::watch_queue() {
   co_return WorkerStep::idle(queue_tick);
 }
 
-Task<void> Shard::interrupt_requests() {
+Task<void> LoopServices::interrupt_requests() {
   shutdown_.request_stop();
   co_return;
 }
 
-Task<void> Shard::close() {
+Task<void> LoopServices::close() {
   queue_monitor_.stop();
   heartbeat_.stop();
   arc_upkeep_.stop();

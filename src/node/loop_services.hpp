@@ -64,9 +64,9 @@ class StrongLoops;
 
 /// Built on the control loop before anything reaches it; after that each is touched on its own loop
 /// only. Borrows what it is given.
-class Shard {
+class LoopServices {
  public:
-  /// Shared by all shards of a node.
+  /// Shared by all loops of a node.
   struct Parts {
     engine::Db& db;
     kv::LocalReader& reader;
@@ -82,7 +82,7 @@ class Shard {
     Readiness& readiness;
     kv::Pace::Limits pace = {};
     kv::ExpiryHorizon& horizon;
-    ClockMonitor& time;  ///< Gives the shards their loops. The first one starts and closes it.
+    ClockMonitor& time;  ///< Provides the loops. The first one starts and closes it.
     kv::HintArrivals& hint_arrivals;
     kv::HintLimits hint_limits = {};
     kv::RepairLimits repair = {};
@@ -96,17 +96,18 @@ class Shard {
     security::AccessControl* access = nullptr;  ///< Not null.
     StrongLoops* strong = nullptr;              ///< Not null.
   };
-  Shard(Loop& loop, std::size_t index, Parts parts);
+  LoopServices(Loop& loop, std::size_t index, Parts parts);
 
-  /// Once all shards exist: a request may be at home on any of them.
-  static void connect(const std::vector<std::unique_ptr<Shard>>& shards,
+  /// Once all loops exist: a request may be at home on any of them.
+  static void connect(const std::vector<std::unique_ptr<LoopServices>>& loops,
                       kv::RepairDesk& node_repair, api::Observatory& observatory);
-  /// Of all shards, for Homes.
-  static std::vector<kv::Homes::Home> homes_of(const std::vector<std::unique_ptr<Shard>>& shards);
+  /// Of all loops, for Homes.
+  static std::vector<kv::Homes::Home> homes_of(
+      const std::vector<std::unique_ptr<LoopServices>>& loops);
   static std::vector<kv::TransferHomes::Home> transfers_of(
-      const std::vector<std::unique_ptr<Shard>>& shards);
+      const std::vector<std::unique_ptr<LoopServices>>& loops);
 
-  /// What may change while it runs, see NodeConfig. On the shard's loop.
+  /// What may change while it runs, see NodeConfig. On its loop.
   struct Terms {
     std::vector<std::string> http_names;
     kv::Pace::Limits pace = {};
@@ -115,13 +116,13 @@ class Shard {
   };
   Task<void> change(Terms terms);
 
-  /// Until start() peers get something only if they were repaired, too. On the shard's loop.
+  /// Until start() peers get something only if they were repaired, too. On its loop.
   Task<void> serve_repaired();
-  /// Answers peers and begins the background work. On the shard's loop.
+  /// Answers peers and begins the background work. On its loop.
   Task<void> start();
-  /// Ends the requests that may wait for long. On the shard's loop.
+  /// Ends the requests that may wait for long. On its loop.
   Task<void> interrupt_requests();
-  /// Ends the background work and waits for what is under way. On the shard's loop, after the last
+  /// Ends the background work and waits for what is under way. On its loop, after the last
   /// client and peer were answered.
   Task<void> close();
 
@@ -174,8 +175,8 @@ class Shard {
   std::unique_ptr<api::Guard> guard;
 
  private:
-  void build_store(const std::vector<std::unique_ptr<Shard>>& shards, kv::RepairDesk& node_repair,
-                   api::Observatory& observatory);
+  void build_store(const std::vector<std::unique_ptr<LoopServices>>& loops,
+                   kv::RepairDesk& node_repair, api::Observatory& observatory);
   void build_background(const kv::HintCollaborators& with);
   void list_workers();
   bool has_quorum() const;

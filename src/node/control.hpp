@@ -16,7 +16,7 @@
 #include "kv/storage/arc_sizes.hpp"
 #include "kv/transfer/mover.hpp"
 #include "node/bootstrap/identity_monitor.hpp"
-#include "node/node.hpp"
+#include "node/config.hpp"
 #include "node/peer_key_registry.hpp"
 #include "node/storage.hpp"
 #include "runtime/nursery.hpp"

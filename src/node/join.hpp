@@ -4,7 +4,7 @@
 #include "base/result.hpp"
 #include "cluster/cluster_wire.hpp"
 #include "cluster/state/identity.hpp"
-#include "node/node.hpp"
+#include "node/config.hpp"
 #include "node/storage.hpp"
 #include "runtime/task.hpp"
 #include "runtime/world.hpp"

@@ -9,7 +9,7 @@
 #include "base/random.hpp"
 #include "base/result.hpp"
 #include "engine/db.hpp"
-#include "node/node.hpp"
+#include "node/config.hpp"
 #include "raft/types.hpp"
 
 #include <string>

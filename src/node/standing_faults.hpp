@@ -4,7 +4,7 @@
 
 #include "cluster/state/state.hpp"
 #include "engine/partitioned_tables.hpp"
-#include "node/node.hpp"
+#include "node/config.hpp"
 #include "node/self_check.hpp"
 #include "security/settings.hpp"
 

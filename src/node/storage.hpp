@@ -6,7 +6,7 @@
 #include "base/result.hpp"
 #include "engine/db.hpp"
 #include "kv/storage/expiry.hpp"
-#include "node/node.hpp"
+#include "node/config.hpp"
 #include "runtime/world.hpp"
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "node/node.hpp"
+#include "node/config.hpp"
 #include "server/address_map.hpp"
 #include "server/identity_config.hpp"
 #include "server/serve.hpp"

@@ -5,7 +5,7 @@
 #include "base/result.hpp"
 #include "cluster/state/commands.hpp"
 #include "cluster/state/state.hpp"
-#include "node/node.hpp"
+#include "node/config.hpp"
 #include "runtime/message.hpp"
 #include "runtime/message_kinds.hpp"
 #include "runtime/peers.hpp"

@@ -8,7 +8,7 @@
 #include "base/file_system.hpp"
 #include "base/result.hpp"
 #include "engine/db.hpp"
-#include "node/node.hpp"
+#include "node/config.hpp"
 
 #include <functional>
 #include <memory>

@@ -193,5 +193,22 @@ class Outage(ClusterTest):
         wait_until(lambda: doctor()[1] == [], SECONDS, "doctor reports no shard")
 
 
+class Failures(ClusterTest):
+    size = 2
+
+    def test_failed_requests_are_neither_traffic_nor_latency(self):
+        node = self.cluster.nodes[0]
+        self.cluster.kill("n2")
+
+        def shows_failures():
+            self.assertGreaterEqual(node.get("k").status, 500)
+            return node.ask("GET", "/v1/overview").json()["nodes"][0].get("ops", {}).get("failed", 0) > 0
+
+        wait_until(shows_failures, SECONDS, "the overview has a rate of failures")
+        history = node.ask("GET", "/v1/history?node=n1&series=get").json()["nodes"][0]
+        self.assertEqual(set(history["series"]["get"]), {0})
+        self.assertEqual(timed(node), operations(node)["get timeout"])
+
+
 if __name__ == "__main__":
     cluster.main()

@@ -15,6 +15,12 @@ kv::Ended ended_with(const Problem& problem) {
   return problem.status >= 500 ? kv::Ended::failed : kv::Ended::refused;
 }
 
+/// A node that rejects operations would otherwise look fast. Timeouts count, or a node that hangs
+/// would look fast too.
+bool has_latency(kv::Ended ended) {
+  return ended == kv::Ended::ok || ended == kv::Ended::refused || ended == kv::Ended::timeout;
+}
+
 }  // namespace
 
 OperationStatus operation_status(const Problem& problem) {
@@ -27,7 +33,7 @@ void RequestRecorder::record(kv::Operation operation, const kv::KeyName& name,
   note_key(name);
   auto& latency = statistics_.latency[operation];
   if (journey.arrived != Instant()) latency[kv::Stage::queue].record(journey.queue);
-  latency[kv::Stage::coordinate].record(journey.coordinate);
+  if (has_latency(status.ended)) latency[kv::Stage::coordinate].record(journey.coordinate);
   if (slow_.wants(journey.coordinate))
     slow_.note({clock_.wall(), operation, name, journey.coordinate, status.ended});
 }

@@ -37,14 +37,15 @@ std::vector<std::string> row_of(const Json& node) {
                                state_word(node.value("degraded", false) ? state + ", slow" : state),
                                text_or_dash(node, "zone"), share, hints};
   if (node.value("stale", false)) {
-    row.insert(row.end(), 6, "?");
+    row.insert(row.end(), 7, "?");
     return row;
   }
   const double operations =
       number(node, "ops", "get") + number(node, "ops", "put") + number(node, "ops", "delete");
   for (std::string cell : {fmt::format("{:.0f}", operations), p99(node, "get"), p99(node, "put"),
                            bytes(node, "disk", "free"), bytes(node, "memory", "resident"),
-                           duration_text(node.value("uptime", 0.0))})
+                           duration_text(node.value("uptime", 0.0)),
+                           fmt::format("{:.0f}", number(node, "ops", "failed"))})
     row.push_back(std::move(cell));
   return row;
 }
@@ -54,7 +55,7 @@ std::vector<std::string> row_of(const Json& node) {
 std::string node_table(const Json& overview) {
   std::vector<std::vector<std::string>> rows{{"NODE", "STATE", "ZONE", "SHARE", "PENDING HINTS",
                                               "OPS/S", "GET P99", "PUT P99", "DISK FREE", "MEMORY",
-                                              "UPTIME"}};
+                                              "UPTIME", "FAILED/S"}};
   for (const Json& node : overview.at("nodes")) rows.push_back(row_of(node));
   add_region_column(rows, overview.at("nodes"), "ZONE");
   return aligned(rows);

@@ -19,8 +19,8 @@ double microseconds(std::uint64_t nanoseconds) { return static_cast<double>(nano
 void add(Readings& sum, const kv::Statistics& loop) {
   for (const Operation operation : operations) {
     sum.latency[operation] += loop.latency[operation][kv::Stage::coordinate].counts();
-    for (std::size_t i = 0; i < names_of(Ended()).size(); ++i)
-      sum.operations[operation] += loop.operations[operation][static_cast<Ended>(i)].value();
+    for (const Ended ended : {Ended::ok, Ended::refused})
+      sum.operations[operation] += loop.operations[operation][ended].value();
     for (const Ended ended : {Ended::unavailable, Ended::timeout, Ended::overloaded, Ended::failed})
       sum.failures += loop.operations[operation][ended].value();
     sum.indeterminate += loop.indeterminate[operation].value();

@@ -15,7 +15,7 @@ namespace ouro::api {
 /// What all loops of a node had counted at one moment.
 struct Readings {
   Instant at{};
-  kv::By<kv::Operation, std::uint64_t> operations{};  ///< Also those without a latency.
+  kv::By<kv::Operation, std::uint64_t> operations{};  ///< All but the failures.
   kv::By<kv::Operation, HistogramCounts> latency{};   ///< What clients waited for.
   HistogramCounts loop_lag{};
   std::uint64_t failures = 0;  ///< Operations that ended badly, and not by the client's fault.

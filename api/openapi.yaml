@@ -1220,8 +1220,10 @@ paths:
         "last_repair" is when a read repair, a hint or anti-entropy last changed this copy, or null if that has not happened since "repairs_known_since".
         "live" includes expired values that have not been dropped yet. With last-writer-wins, "lost" in "answer" lists the etags of losing values that are still stored.
         In a typed bucket the report has "type". For a document or a counter, each replica lists its "entries", and "live" has its rendered value.
+        In a strong bucket the report has "shard" and "leader", and lists the shard's voters with the role "primary" and its learners with "learner".
+        A voter that has the leader's log has the result of a read as "live". Other replicas are "stale" or have an "error", and have no "live".
       parameters:
-        - { name: member, in: query, schema: { type: string }, description: "Sets: the member to examine." }
+        - { name: member, in: query, schema: { type: string }, description: "Sets: the member to examine. The default is the first." }
       responses: *open
 
   /v1/overview:

@@ -64,6 +64,8 @@ api_units = {
     'data/watch_json.cpp',
     'data/watch_routes.cpp',
     'strong/conditions.cpp',
+    'strong/key_report.cpp',
+    'strong/key_report_json.cpp',
     'strong/key_routes.cpp',
     'strong/lock_routes.cpp',
     'strong/request_json.cpp',

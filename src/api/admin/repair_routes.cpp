@@ -4,6 +4,7 @@
 #include "api/http/routes.hpp"
 #include "api/http/text.hpp"
 #include "kv/model/types/member_key.hpp"
+#include "kv/sets.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <chrono>
@@ -32,6 +33,26 @@ std::optional<Problem> problem_with_member(const kv::KeyName& name,
                        " bytes together with the name of the set");
 }
 
+/// Nothing if the set is empty. Without a read quorum, one replica is enough.
+Task<kv::Outcome<std::optional<std::string>>> first_member_of_set(const Call& call) {
+  constexpr Duration attempt_time = 2s;
+  const Services& with = call.services;
+  kv::Sets sets(with.coordinator, with.together, with.lister, with.metadata);
+  kv::MemberList list{call.name, 1, {}, std::nullopt, with.clock.now() + attempt_time};
+  while (true) {
+    kv::Outcome<kv::Members> page = co_await sets.list(list);
+    if (!page && list.r) co_return page.error();
+    if (!page) {
+      list.r = 1;
+      list.deadline = with.clock.now() + attempt_time;
+      continue;
+    }
+    if (!page->members.empty()) co_return std::optional(std::move(page->members.front()));
+    if (!page->more) co_return std::optional<std::string>();
+    list.cursor = std::move(page->cursor);
+  }
+}
+
 Task<HttpResponse> pause(Call call, bool paused) {
   kv::RepairDesk* const repair = call.services.repair;
   if (repair == nullptr) co_return problem_response(unavailable(), call.asked);
@@ -56,15 +77,21 @@ Task<HttpResponse> get_key_report(Call call) {
       with.metadata.view()->bucket(call.name.bucket).type == cluster::BucketType::set;
   if (auto problem = problem_with_member(call.name, member, is_set))
     co_return problem_response(*problem, call.asked);
+  if (is_strong_bucket(with, call.name.bucket))
+    co_return co_await get_strong_key_report(std::move(call));
+  const bool samples_set = is_set && !member;
+  if (samples_set) {
+    kv::Outcome<std::optional<std::string>> first = co_await first_member_of_set(call);
+    if (!first) co_return problem_response(problem_of(first.error()), call.asked);
+    member = *std::move(first);
+  }
   kv::KeyName stored = call.name;
   if (is_set) stored.key = kv::member_key(call.name.key, member.value_or(std::string()));
   kv::Outcome<kv::KeyReport> report =
       co_await with.forensics->examine(std::move(stored), with.clock.now() + report_time);
   if (!report) co_return problem_response(problem_of(report.error()), call.asked);
-  if (is_set && !member)
-    report->why =
-        "these nodes store the set as one record per member: name a member to compare its copies "
-        "(member=, or --member)";
+  if (samples_set && member)
+    report->why += "; this is the set's first member: name another with member= or --member";
   co_return json_response(call.asked, key_report_json(*report, call.name, with.clock.wall(),
                                                       *with.metadata.view(), member));
 }

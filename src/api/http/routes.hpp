@@ -72,6 +72,9 @@ Task<HttpResponse> delete_strong_value(Call call);
 Task<HttpResponse> add_to_number(Call call);
 Task<HttpResponse> run_txn(Call call);
 
+// strong/key_report.cpp: succeeds also if the shard is unavailable, within five seconds.
+Task<HttpResponse> get_strong_key_report(Call call);
+
 // strong/lock_routes.cpp
 Task<HttpResponse> grant_lease(Call call);
 Task<HttpResponse> renew_lease(Call call);

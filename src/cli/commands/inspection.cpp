@@ -25,18 +25,29 @@ std::string joined(const Json& list) {
   return text.empty() ? "-" : text;
 }
 
+/// The voters of a strong bucket's shard are shown by their Raft roles.
+std::string replica_role(const Json& key, const Json& replica) {
+  std::string role = replica.value("role", "-");
+  if (!key.contains("shard") || role != "primary") return role;
+  return key.at("leader") == replica.at("node") ? "leader" : "follower";
+}
+
 std::string key_text(const Json& key) {
-  std::string text = fmt::format("token {}  arc {}  epoch {}  primaries {}\n\n",
-                                 text_of(key.at("token")), text_of(key.at("arc")),
+  const char* const partition = key.contains("shard") ? "shard" : "arc";
+  std::string text = fmt::format("token {}  {} {}  epoch {}  primaries {}\n",
+                                 text_of(key.at("token")), partition, text_of(key.at(partition)),
                                  text_of(key.at("epoch")), joined(key.at("preference_list")));
+  if (key.contains("member")) text += "member " + escaped(text_of(key.at("member"))) + "\n";
+  text += "\n";
   Rows rows{{"REPLICA", "ROLE", "VALUES", "STATE"}};
   for (const Json& replica : key.at("replicas")) {
     std::string values;
     for (const Json& value : replica.value("live", Json::array()))
       values +=
           (values.empty() ? "" : " ") + text_of(value.value("etag", value.value("dot", Json())));
+    if (values.empty()) values = replica.contains("live") ? "-" : "?";
     const std::string error = replica.value("error", "");
-    rows.push_back({replica.at("node"), replica.value("role", "-"), values.empty() ? "-" : values,
+    rows.push_back({replica.at("node"), replica_role(key, replica), values,
                     !error.empty()                  ? "? " + error
                     : replica.value("stale", false) ? state_word("stale")
                                                     : "ok"});
@@ -103,7 +114,7 @@ void add_inspection(CLI::App& app, Chosen& chosen) {
   key.add_option("KEY", name->key)->required();
   key.add_option_function<std::string>(
       "--member", [name](const std::string& member) { name->member = member; },
-      "In a set bucket, the member to show");
+      "In a set bucket, the member to show (default: the first)");
   add_reach(key, name->reach);
   on_chosen(key, chosen, [name] {
     std::string target = "/v1/debug/key/" + percent_encode(name->bucket, false) + "/" +

@@ -164,10 +164,11 @@ Result<std::string> locate_text(std::string_view json) try {
         {region.at("name"), joined(region.at("replicas")), joined(region.at("fallbacks"))});
   return fmt::format(
       "token      {}\narc        {}\nepoch      {}\nprimary    {}\nreplicas   {}\n"
-      "fallbacks  {}\n{}",
+      "fallbacks  {}\n{}{}",
       place.at("token").get<std::string>(), place.at("arc").get<unsigned>(),
       place.at("epoch").get<std::uint64_t>(), place.at("primary").get<std::string>(),
       joined(place.at("preference_list")), joined(place.at("fallbacks")),
+      place.contains("shard") ? "shard      " + place.at("shard").dump() + "\n" : "",
       regions.size() > 1 ? "\n" + aligned(regions) : "");
 } catch (const Json::exception&) {
   return not_understood();

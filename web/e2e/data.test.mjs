@@ -17,6 +17,8 @@ const json = async (method, path, body) => {
 const operate = async (op, name, fields) => (await json('POST', '/v1/batch', { ops: [{ op, ...name, ...fields }] })).results[0];
 const press = (name) => page.getByRole('button', { name, exact: true }).click();
 const editor = () => page.getByRole('textbox', { name: 'Value' });
+const property = (name) => page.getByLabel(name, { exact: true });
+const previewed = (text) => page.locator('.preview').getByText(text, { exact: true }).waitFor();
 
 async function show(query) {
   await page.goto('about:blank');
@@ -78,6 +80,92 @@ describe('the data browser', () => {
         assert.ok(ttl ? Math.abs(Date.parse(now.expires) - Date.parse(old.expires)) < 60_000 : !now.expires, now.expires);
       }
     });
+
+  // From 1 KiB on, the browser receives a compressed value with a weak ETag.
+  for (const [kind, properties] of Object.entries({ siblings: {}, lww: { conflict: 'lww' }, strong: { conflict: 'strong' }, document: { type: 'document' } }))
+    for (const size of [10, 2000, 200_000])
+      it(`edits and deletes a value of ${size} bytes (${kind})`, async () => {
+        const name = { bucket: `sized-${kind}`, key: `k${size}` };
+        const value = JSON.stringify({ a: 'x'.repeat(size - 8) });
+        await json('PUT', `/v1/buckets/${name.bucket}`, properties);
+        await operate('put', name, { value, content_type: 'application/json' });
+        await show(name);
+        await press('Edit');
+        const area = page.locator('textarea');
+        await area.fill((await area.inputValue()).replace('x', 'y'));
+        await save();
+        assert.equal((await operate('get', name)).value.trim(), value.replace('x', 'y'));
+        await page.getByRole('link', { name: name.key }).scrollIntoViewIfNeeded();
+        await previewed(/^\{"a":"yx{1,200}("\}|…)$/);
+        await press('Delete');
+        await press('Confirm delete');
+        await page.getByText('No matching keys.').waitFor();
+        assert.equal((await operate('get', name)).status, 404);
+      });
+
+  it('previews values as text, and reads only the visible ones', async () => {
+    const values = [{ value: '<img src=x>\n two' }, { value: '' }, { value_base64: '/wA=' }, { value: `a${'é'.repeat(200)}` }, ...Array(90).fill({ value: 'more' }), { value: 'last' }];
+    await json('POST', '/v1/batch', { ops: values.map((value, i) => ({ op: 'put', bucket: 'mixed', key: `k${100 + i}`, ...value })) });
+    await show({ bucket: 'mixed' });
+    await page.getByRole('link', { name: 'k103' }).scrollIntoViewIfNeeded();
+    for (const text of ['<img src=x> two', '(empty)', '(binary)', `a${'é'.repeat(99)}…`]) await previewed(text);
+    assert.equal(await page.locator('.preview').last().textContent(), '');
+    await page.getByRole('link', { name: 'k194' }).scrollIntoViewIfNeeded();
+    await previewed('last');
+  });
+
+  it('creates a strong bucket and a key, and replaces neither by creating it again', async () => {
+    const createBucket = async () => {
+      await press('New bucket');
+      await property('name').fill('ledger');
+      await property('conflict').selectOption('strong');
+      await property('shards').fill('2');
+      await press('Create bucket');
+    };
+    const createKey = async () => {
+      await press('New key');
+      await property('Key name').fill('a/b c');
+      await press('Continue');
+    };
+    await show({});
+    await createBucket();
+    await page.getByText('2 shards').waitFor();
+    await press('Edit properties');
+    await property('ttl').fill('7d');
+    await press('Save properties');
+    await page.getByRole('definition').filter({ hasText: '604800' }).waitFor();
+    await createKey();
+    await editor().fill('{"sum":1}');
+    await save();
+    assert.equal((await operate('get', { bucket: 'ledger', key: 'a/b c' })).value, '{"sum":1}');
+    await show({ bucket: 'ledger' });
+    await createKey();
+    await page.getByText('"sum": 1').waitFor();
+    await createBucket();
+    await page.getByText('bucket ledger already exists').waitFor();
+  });
+
+  it('edits properties after the warnings of the node, and keeps a concurrent change', async () => {
+    const path = '/v1/buckets/risky';
+    await operate('put', { bucket: 'risky', key: 'k' }, { value: 'v' });
+    await show({ bucket: 'risky' });
+    await press('Edit properties');
+    await property('ttl').fill('soon');
+    await press('Save properties');
+    await page.getByRole('alert').getByText('ttl').waitFor();
+    await property('ttl').fill('1h');
+    await property('durability').selectOption('memory');
+    await json('PUT', path, { siblings_max: 7 });
+    await press('Save properties');
+    const { warnings } = await json('PUT', `${path}?dry_run=warnings`, { durability: 'memory' });
+    await page.getByRole('alert').getByText(warnings[0]).waitFor();
+    await page.getByText('ouro bucket set risky durability=memory ttl=1h').waitFor();
+    assert.equal((await json('GET', path)).durability, 'disk');
+    await press('Save anyway');
+    await page.getByRole('button', { name: 'Edit properties' }).waitFor();
+    const { durability, ttl, siblings_max } = await json('GET', path);
+    assert.deepEqual([durability, ttl, siblings_max], ['memory', 3600, 7]);
+  });
 
   it('shows commands that a shell runs for exactly this key', async () => {
     const name = { bucket: '-b', key: "it's;echo${IFS}$(echo x) *" };
@@ -143,8 +231,9 @@ describe('typed buckets', () => {
     const path = '/v1/kv/profiles/ann';
     const area = page.getByRole('textbox', { name: 'Document' });
     await show({ bucket: 'profiles' });
-    await page.getByRole('combobox', { name: 'Bucket type' }).selectOption('document');
-    await press('Set type');
+    await press('Edit properties');
+    await property('type').selectOption('document');
+    await press('Save properties');
     await page.getByRole('row', { name: /^profiles .*document merged/ }).waitFor();
 
     await show({ bucket: 'profiles', key: 'ann' });
@@ -189,6 +278,7 @@ describe('typed buckets', () => {
     await text(path, { method: 'PATCH', body: JSON.stringify({ add: Array.from({ length: 101 }, (_, i) => `m${1000 + i}`) }) });
     await show({ bucket: 'tags' });
     await page.getByRole('group', { name: 'Keys of tags' }).getByRole('link').click();
+    await previewed(/^m1000, m1001, .*…$/);
     await page.getByRole('textbox', { name: 'Member' }).fill(member);
     await press('Add');
     await announced(`Added ${member}.`);

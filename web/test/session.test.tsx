@@ -34,7 +34,7 @@ it('a user is offered only the views and the keys of their grants', async () => 
   signedIn({ bucket: 'b', prefix: 't1/', verbs: ['read', 'list'] });
   place.value = { view: 'access', query: { bucket: 'b' } };
   render(<App />, root);
-  await vi.waitFor(() => expect(paths.toSorted()).toEqual(['/v1/buckets', '/v1/indexes/b', '/v1/kv/b?limit=100&prefix=t1%2F', '/v1/ring']));
+  await vi.waitFor(() => expect(paths.toSorted()).toEqual(['/v1/buckets', '/v1/buckets/b', '/v1/indexes/b', '/v1/kv/b?limit=100&prefix=t1%2F', '/v1/ring']));
   expect(texts('nav a')).toEqual(['Data']);
   await vi.waitFor(() => expect(texts('[aria-label="Query form"] option')).toEqual(['per-tenant', 'None: read every key']));
 });

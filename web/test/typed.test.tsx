@@ -140,7 +140,7 @@ it('a user without the delete permission can add members but not remove them', a
 it('the page shows the types of buckets, and sets that of an empty one without losing its properties', async () => {
   const bodies: Record<string, object> = {
     '/v1/buckets': { defaults: {}, buckets: [{ name: 'tags', type: 'set', conflict: 'siblings' }] },
-    '/v1/buckets/new': { name: 'new', ttl: 60, type: 'value' },
+    '/v1/buckets/new': { name: 'new', configured: true, ttl: 60, type: 'value' },
     '/v1/indexes/new': { indexes: [] },
     '/v1/kv/new?limit=100': { items: [], more: false },
     '/v1/kv/tags?limit=100': { items: [{ key: 'post' }], more: false },
@@ -149,10 +149,12 @@ it('the page shows the types of buckets, and sets that of an empty one without l
   place.value = { view: 'data', query: { bucket: 'new' } };
   render(<Data />, root);
   await vi.waitFor(() => expect(texts('[aria-label=Buckets] td').slice(-2)).toEqual(['set', 'merged']));
-  await fill('select', 'counter', 'change');
-  await press('Set type');
-  await vi.waitFor(() => expect(requests()).toEqual(['PUT /v1/buckets/new {"name":"new","ttl":60,"type":"counter"}']));
+  onWrite = () => Response.json({ warnings: [] });
+  await press('Edit properties');
+  await fill('#property-type', 'counter', 'change');
+  await press('Save properties');
+  await vi.waitFor(() => expect(requests()[1]).toBe('PUT /v1/buckets/new {"name":"new","configured":true,"ttl":60,"type":"counter"}'));
   place.value = { view: 'data', query: { bucket: 'tags' } };
-  await vi.waitFor(() => expect(texts('[aria-label="Keys of tags"] tr > *')).toEqual(['Key', 'post']));
+  await vi.waitFor(() => expect(texts('[aria-label="Keys of tags"] tr > *')).toEqual(['Key', 'Preview', 'post', '']));
   expect(root.querySelector('select')).toBeNull();
 });

@@ -1,5 +1,6 @@
 // Requests to the node that served the page.
 
+import { signal } from '@preact/signals';
 import { keyBytes } from '../model/bytes';
 import { session, token } from '../session';
 import type { KeyName } from './types';
@@ -69,6 +70,12 @@ async function json<T>(response: Response): Promise<T> {
 }
 
 export const get = async <T>(path: string): Promise<T> => json<T>(await send(path));
+
+/** Unreachable nodes that may hold the only copies of what a scan, query or set lacks. */
+export const missedNodes = (response: Response): string | undefined => response.headers.get('Ouro-Missed') ?? undefined;
+
+/** Counts the writes of keys from this page, so that lists can follow them. */
+export const keyWrites = signal(0);
 
 export async function post<T>(path: string, body: unknown = {}): Promise<T> {
   const headers = { 'Content-Type': 'application/json' };

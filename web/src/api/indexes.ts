@@ -1,7 +1,7 @@
 // The requests for indexes and queries.
 
 import { documentTexts, queryBody, type QueryForm } from '../model/query';
-import { bucketPath, problemOf, send } from './client';
+import { bucketPath, missedNodes, problemOf, send } from './client';
 import type { KeyName } from './types';
 
 export const matches_per_page = 50;
@@ -57,7 +57,7 @@ export async function runQuery(bucket: string, form: QueryForm, counting: boolea
     result.matches.push(...items.map((item, at) => ({ ...item, document: documents[at] })));
     result.count += count;
     result.examined += examined;
-    result.missed ??= response.headers.get('Ouro-Missed') ?? undefined;
+    result.missed ??= missedNodes(response);
     result.cursor = more ? next : undefined;
     if (!more) break;
   }

@@ -31,6 +31,7 @@ async function listen(pass: (message: Message) => void, signal: AbortSignal): Pr
       for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
         for (const { event, data, id } of parse(piece.value)) {
           last = id || last;
+          refused ||= event === 'error';
           if (events.includes(event)) pass({ event, data: JSON.parse(data || 'null') } as Message);
         }
       }

@@ -1,6 +1,6 @@
 // Reading and writing documents, counters and sets. Documents and counters stay text, so that their numbers stay exact.
 
-import { keyPath, Problem, problemOf, send } from './client';
+import { keyPath, keyWrites, missedNodes, Problem, problemOf, send } from './client';
 import type { BucketType, KeyName } from './types';
 
 export const members_per_page = 100;
@@ -16,6 +16,7 @@ export interface MemberPage {
   members: string[];
   more: boolean;
   cursor: string;
+  missed?: string;
 }
 
 export interface Write {
@@ -43,7 +44,11 @@ export async function readRendered(path: string): Promise<Rendered> {
   return { text: response && (await response.text()), expires: response?.headers.get('Ouro-Expires') ?? '' };
 }
 
-export const readMembers = async (path: string): Promise<MemberPage> => (await fetchIfFound(path))?.json() ?? { members: [], more: false, cursor: '' };
+export async function readMembers(path: string): Promise<MemberPage> {
+  const response = await send(path);
+  if (!response.ok && response.status !== 404) throw await problemOf(response);
+  return { ...(response.ok ? await response.json() : { members: [], more: false, cursor: '' }), missed: missedNodes(response) };
+}
 
 /** Null if `member` is not in the set. */
 export async function findMember(name: KeyName, member: string): Promise<{ expires: string } | null> {
@@ -68,6 +73,7 @@ export function writerFor(name: KeyName, type: BucketType): (write: Write) => Pr
       const response = await send(typedPath(name, query), { method, headers, body });
       if (!response.ok && !(method === 'DELETE' && response.status === 404)) throw await problemOf(response);
       failed = { request: '', key: '' };
+      ++keyWrites.value;
     } catch (error) {
       failed = { request, key };
       // A gateway's error says nothing about what the node did.

@@ -49,10 +49,12 @@ export interface Located {
   preference_list: string[];
   fallbacks: string[];
   phase?: Phase;
+  /** Only in a strong bucket. */
+  shard?: number;
 }
 
 export interface Dotted {
-  dot: string;
+  dot?: string;
   etag: string;
   modified: string;
   expires?: string | null;
@@ -63,7 +65,7 @@ export interface Dotted {
 
 export interface KeyReplica {
   node: string;
-  role: 'primary' | 'fallback';
+  role: 'primary' | 'fallback' | 'learner';
   error?: string;
   live?: Dotted[];
   seen?: boolean;
@@ -75,6 +77,8 @@ export interface KeyReplica {
 
 export interface KeyDebug {
   replicas: KeyReplica[];
+  /** Of a set: the member that the report describes. */
+  member?: string;
   answer?: { r: number; etags: string[]; lost?: string[]; why: string };
 }
 
@@ -235,7 +239,7 @@ export interface OverviewNode {
   uptime?: number;
   share: number;
   arcs: number;
-  ops?: { get: number; put: number; delete: number };
+  ops?: { get: number; put: number; delete: number; failed?: number };
   latency_us?: { get: Latency; put: Latency };
   disk?: { used: number; free: number; total: number };
   memory?: { resident: number; budget: number };
@@ -358,6 +362,9 @@ export interface Bucket {
   conflict?: string;
   durability?: string;
   ttl?: number;
+  configured?: boolean;
+  warnings?: string[];
+  change?: { n: number; r: number | string; w: number | string; aborting: boolean; arcs_done: number; arcs: number };
   [property: string]: unknown;
 }
 
@@ -377,6 +384,8 @@ export interface Listing {
   cursor?: string;
   scan?: 'partition' | 'cluster';
   partial?: boolean;
+  /** The header Ouro-Missed. */
+  missed?: string;
 }
 
 export interface Sibling {
@@ -401,6 +410,7 @@ export interface Shard {
   learners: string[] | null;
   bytes: number | null;
   prepared: number | null;
+  lagging?: string[];
 }
 
 export interface Locks {

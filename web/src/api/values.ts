@@ -33,10 +33,10 @@ export interface Attributes {
   lease?: string;
 }
 
-export const shown_max = 64 * 1024;
+export const shown_max = 1024 * 1024;
 
 /** At most `max` bytes; the rest is not fetched. */
-async function beginning(response: Response, max: number): Promise<Bytes> {
+export async function beginning(response: Response, max: number): Promise<Bytes> {
   const reader = response.body?.getReader();
   const parts: Uint8Array[] = [];
   for (let size = 0; reader && size < max; ) {
@@ -68,7 +68,8 @@ export async function read(name: KeyName, max = shown_max): Promise<Found> {
   // Content-Length is that of the compressed value if there is a Content-Encoding.
   const bytes = await beginning(response, max + 1);
   const size = bytes.length <= max ? bytes.length : field('Content-Encoding') ? Infinity : Number(field('Content-Length')) || Infinity;
-  const version = { etag: field('ETag').replaceAll('"', ''), type: field('Content-Type'), modified: field('Last-Modified'), expires: field('Ouro-Expires') };
+  // Compression makes the ETag weak, but it still names the stored version.
+  const version = { etag: field('ETag').replace(/^W\/|"/g, ''), type: field('Content-Type'), modified: field('Last-Modified'), expires: field('Ouro-Expires') };
   return { versions: [{ ...version, bytes: bytes.slice(0, max), size }], ...rest };
 }
 

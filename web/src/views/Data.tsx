@@ -1,8 +1,7 @@
 // Which keys are there?
 
-import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { bucketPath, get } from '../api/client';
+import { bucketPath, keyWrites, missedNodes, problemOf, send } from '../api/client';
 import type { Bucket, BucketSize, Item, KeyName, Listing, UsedBuckets } from '../api/types';
 import { keyText } from '../model/bytes';
 import { bytes, clock, count, plural, unknown } from '../model/format';
@@ -10,13 +9,17 @@ import { grantsFor } from '../model/permissions';
 import { replicasOf } from '../model/regions';
 import { useAsked, type Asked } from '../parts/asked';
 import { Panel, Refusal, Sign, Table, type Column } from '../parts/basic';
+import { Missed } from '../parts/Missed';
 import { go, href, place } from '../router';
 import { identity, may, mayKey } from '../session';
 import { mayWrite } from '../state';
+import { BucketForm } from './buckets/BucketForm';
+import { Properties } from './buckets/Properties';
 import { useBucketSizes } from './bucketSizes';
 import { Search } from './indexes/Search';
+import { NewKey } from './keys/NewKey';
+import { Preview } from './keys/Preview';
 import { StrongBucket } from './StrongBucket';
-import { TypeChooser } from './typed/TypeChooser';
 import { useRing } from './useRing';
 import { Value } from './Value';
 
@@ -56,7 +59,7 @@ function Buckets({ chosen, configured: { data, problem } }: { chosen: string; co
     if (bucket) go('data', { bucket, key: key.join('/') });
   };
   return (
-    <Panel title="Buckets">
+    <Panel title="Buckets" aside={mayWrite.value && may('bucket_admin') && <button type="button" onClick={() => go('data', { new: 'bucket' })}>New bucket</button>}>
       <form class="tools" onSubmit={open}>
         <input aria-label="Open a bucket or key" placeholder="bucket or bucket/key" value={name} onInput={(event) => setName(event.currentTarget.value)} />
         <button>Open</button>
@@ -86,20 +89,27 @@ function Buckets({ chosen, configured: { data, problem } }: { chosen: string; co
   );
 }
 
+async function scan(path: string): Promise<Listing> {
+  const response = await send(path);
+  if (!response.ok) throw await problemOf(response);
+  return { ...(await response.json()), missed: missedNodes(response) };
+}
+
 /** A node may end a page early, for it reads only so much at once: a page here is full, or the last. */
 async function fullPage(path: string): Promise<Listing> {
-  const first = await get<Listing>(path);
+  const first = await scan(path);
   let last = first;
-  let partial = first.partial;
+  let { partial, missed } = first;
   const items = [...first.items];
   for (let i = 0; last.more && last.cursor && items.length < page && i < 20; ++i) {
     const next = new URLSearchParams(path.split('?')[1]);
     next.set('cursor', last.cursor);
-    last = await get<Listing>(`${path.split('?')[0]}?${encoded(next)}`);
+    last = await scan(`${path.split('?')[0]}?${encoded(next)}`);
     items.push(...last.items);
     partial ||= last.partial;
+    missed ??= last.missed;
   }
-  return { ...last, items, partial };
+  return { ...last, items, partial, missed };
 }
 
 /** The prefixes to which the user's scans of a bucket are limited; none if they are not. */
@@ -111,15 +121,26 @@ function listablePrefixes(bucket: string): string[] {
 const valueColumns: Column<Item>[] = [
   { name: 'Size', number: true, by: (item) => item.size, cell: (item) => bytes(item.size) },
   { name: 'Written', by: (item) => item.last_modified, cell: (item) => <time title={item.last_modified}>{clock(item.last_modified)}</time> },
-  { name: 'Type', by: (item) => item.content_type, cell: (item) => (item.siblings ? <Sign mood="warning">{item.siblings} siblings</Sign> : item.content_type) },
+  { name: 'Type', by: (item) => item.content_type, cell: (item) => item.content_type },
 ];
 
-/** `ifEmpty` is shown if the bucket has no keys. */
-function Keys({ bucket, prefix, prefixes, chosen, ifEmpty }: { bucket: string; prefix: string; prefixes: string[]; chosen: KeyName | null; ifEmpty: ComponentChildren }) {
+function Keys({ bucket, prefix, prefixes, chosen }: { bucket: string; prefix: string; prefixes: string[]; chosen: KeyName | null }) {
   const [cursors, setCursors] = useState<string[]>([]);
   const [partial, setPartial] = useState(false);
   const query = new URLSearchParams({ limit: String(page), ...(partial && { partial: '1' }), ...(prefix && { prefix }), ...(cursors.length && { cursor: cursors[cursors.length - 1] }) });
-  const { data, problem } = useAsked<Listing>(`${bucketPath('/v1/kv', bucket)}?${encoded(query)}`, 0, fullPage);
+  const { data, problem, again } = useAsked<Listing>(`${bucketPath('/v1/kv', bucket)}?${encoded(query)}`, 0, fullPage);
+  const [adding, setAdding] = useState(false);
+  const earlierWrites = useRef(keyWrites.value);
+  useEffect(() => {
+    if (keyWrites.value !== earlierWrites.current) again();
+  }, [keyWrites.value]);
+  const isChosen = (item: Item) => item.key === chosen?.key && item.key_base64 === chosen?.key_base64;
+  const preview = (item: Item) => {
+    const name = { bucket, key: item.key, key_base64: item.key_base64 };
+    if (item.siblings) return <Sign mood="warning">{item.siblings} siblings</Sign>;
+    // A set has no ETag, so the open one is read again after each write.
+    return mayKey('read', name) ? <Preview name={name} size={item.size} version={item.etag || String(isChosen(item) && keyWrites.value)} /> : unknown;
+  };
   const link = ({ key, key_base64 }: Omit<KeyName, 'bucket'>) => {
     const text = keyText({ key, key_base64 });
     return mayKey('read', { bucket, key, key_base64 }) ? <a href={href('data', { bucket, prefix, key, key_base64 })}>{text}</a> : text;
@@ -131,9 +152,10 @@ function Keys({ bucket, prefix, prefixes, chosen, ifEmpty }: { bucket: string; p
   // A scan of sets returns only their names.
   const namesOnly = data?.items.every((item) => item.size === undefined && !item.siblings);
   return (
-    <Panel title={bucket}>
+    <Panel title={bucket} aside={mayWrite.value && may('write', bucket) && <button type="button" onClick={() => setAdding(true)}>New key</button>}>
+      {adding && <NewKey bucket={bucket} prefix={prefix} onEnd={() => setAdding(false)} />}
       <div class="tools">
-        <label class="field"><span>Prefix</span><input value={prefix} onChange={filter} placeholder="user42/" /></label>
+        <label class="field"><span>Prefix</span><input value={prefix} onChange={filter} placeholder="all keys" /></label>
         <div class="buttons">
           {cursors.length > 0 && <button type="button" onClick={() => setCursors(cursors.slice(0, -1))}>Back</button>}
           {data?.more && data.cursor && <button type="button" onClick={() => setCursors([...cursors, data.cursor!])}>Next {page}</button>}
@@ -141,29 +163,32 @@ function Keys({ bucket, prefix, prefixes, chosen, ifEmpty }: { bucket: string; p
       </div>
       {prefixes.length > 1 && <p>Your prefixes: {prefixes.map((own) => <a key={own} class="chip" href={href('data', { bucket, prefix: own })}>{own}</a>)}</p>}
       {data?.partial && <Sign mood="warning">Partial result: keys may be missing, and deleted keys may appear.</Sign>}
-      {!data && problem?.code === 'quorum_not_met' && <button type="button" onClick={() => setPartial(true)}>Show partial results</button>}
-      {!data ? <Refusal problem={problem} what="scans" /> : (
+      <Missed what="Keys" nodes={data?.missed} />
+      {problem?.code === 'quorum_not_met' && <button type="button" onClick={() => setPartial(true)}>Show partial results</button>}
+      {problem || !data ? <Refusal problem={problem} what="scans" /> : (
         <Table
           label={`Keys of ${bucket}`}
           rows={data.items}
           id={({ key, key_base64 }) => JSON.stringify([key, key_base64])}
-          chosen={(item) => item.key === chosen?.key && item.key_base64 === chosen?.key_base64}
+          chosen={isChosen}
           empty="No matching keys."
-          columns={[{ name: 'Key', by: keyText, cell: link }, ...(namesOnly ? [] : valueColumns)]}
+          columns={[{ name: 'Key', by: keyText, cell: link }, { name: 'Preview', cell: preview }, ...(namesOnly ? [] : valueColumns)]}
         />
       )}
-      {data?.items.length === 0 && !data.more && !prefix && !cursors.length && ifEmpty}
     </Panel>
   );
 }
 
 export function Data() {
-  const { bucket = '', prefix: typed, key, key_base64 } = place.value.query;
+  const { bucket = '', prefix: typed, key, key_base64, new: creating } = place.value.query;
   const configured = useAsked<BucketList>('/v1/buckets', 10_000);
   const properties = configured.data?.buckets.find(({ name }) => name === bucket);
   const strong = properties?.conflict === 'strong';
   const holdsJson = bucket && (configured.data || configured.problem) && ['value', 'document'].includes(typeOf(properties));
-  const chooser = configured.data && !strong && mayWrite.value && may('bucket_admin', bucket) && <TypeChooser bucket={bucket} type={typeOf(properties)} onChanged={configured.again} />;
+  const created = (other: string) => {
+    configured.again();
+    go('data', { bucket: other });
+  };
   const prefixes = listablePrefixes(bucket);
   const prefix = typed ?? prefixes[0] ?? '';
   const isBase64 = /^([A-Za-z\d+/]{4})*([A-Za-z\d+/]{2}[A-Za-z\d+/=]=|[A-Za-z\d+/]{4})$/.test(key_base64 ?? '');
@@ -174,19 +199,24 @@ export function Data() {
     if (back.current?.offsetParent) scrollTo(0, 0);
   }, [bucket, key, key_base64]);
   return (
-    <div class={name ? 'data open' : 'data'}>
+    <div class={name || creating === 'bucket' ? 'data open' : 'data'}>
       <h1 class="unseen">Data</h1>
       <div class="stack">
         <Buckets chosen={bucket} configured={configured} />
         {bucket && (may('list', bucket)
-          ? <Keys key={`${bucket} ${prefix}`} bucket={bucket} prefix={prefix} prefixes={prefixes} chosen={name} ifEmpty={chooser} />
+          ? <Keys key={`${bucket} ${prefix}`} bucket={bucket} prefix={prefix} prefixes={prefixes} chosen={name} />
           : <p class="quiet">Your roles do not allow listing the keys of {bucket}.</p>)}
       </div>
       {name && <a ref={back} class="back" href={href('data', { bucket, prefix })}>Back to {bucket}</a>}
-      {name ? <Value key={JSON.stringify([name, typeOf(properties)])} name={name} />
-        : (
+      {name ? <Value key={JSON.stringify([name, typeOf(properties)])} name={name} creating={creating === 'key'} />
+        : creating === 'bucket' ? (
+          <Panel title="New bucket">
+            {configured.data && <BucketForm bucket={{ ...configured.data.defaults, name: '', regions: configured.data.defaults.regions && '' }} onSaved={created} onCancel={() => go('data')} />}
+          </Panel>
+        ) : (
           <div class="stack" key={bucket}>
-            {strong ? <StrongBucket bucket={bucket} /> : may('read') && <p class="quiet">Select a key to see its value.</p>}
+            {bucket ? <Properties bucket={bucket} onChanged={configured.again} /> : <p class="quiet">Select a bucket to see its keys and properties.</p>}
+            {strong && <StrongBucket bucket={bucket} />}
             {holdsJson && <Search bucket={bucket} strong={strong} prefix={prefix} />}
           </div>
         )}

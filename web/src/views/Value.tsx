@@ -1,7 +1,7 @@
 // One key: its value, or its siblings side by side until somebody says which is right.
 
 import { useEffect, useState } from 'preact/hooks';
-import { addressOf, keyPath, type Problem } from '../api/client';
+import { addressOf, keyPath, keyWrites, type Problem } from '../api/client';
 import type { KeyName } from '../api/types';
 import { read, readExactly, remove, write, type Attributes, type Found, type Version } from '../api/values';
 import { keyText, utf8, type Bytes } from '../model/bytes';
@@ -113,12 +113,20 @@ function Commands({ name, context }: { name: KeyName; context: string }) {
   );
 }
 
-export function Value({ name }: { name: KeyName }) {
+const emptyDraft: Draft = { text: '', lineEnd: '\n', attributes: { type: utf8('application/json'), meta: [] } };
+
+/** `creating`: the editor opens at once if the key does not exist. */
+export function Value({ name, creating = false }: { name: KeyName; creating?: boolean }) {
   const [found, setFound] = useState<Found | null>(null);
   const [problem, setProblem] = useState<Problem | null>(null);
   const [draft, setDraft] = useState<Draft | null>(null);
-  const load = () => read(name).then((data) => { setFound(data); setProblem(null); setDraft(null); }, setProblem);
-  useEffect(() => void load(), []);
+  const open = (create: boolean) => read(name).then((data) => { setFound(data); setProblem(null); setDraft(create && !data.versions.length ? emptyDraft : null); }, setProblem);
+  const load = () => open(false);
+  const written = () => {
+    ++keyWrites.value;
+    return load();
+  };
+  useEffect(() => void open(creating), [creating]);
   if (!found) return <Refusal problem={problem} what="values" />;
 
   const locate = name.key !== undefined && may('monitor') && <a href={href('ring', { key: `${name.bucket}/${name.key}` })}>Locate</a>;
@@ -128,19 +136,20 @@ export function Value({ name }: { name: KeyName }) {
   const { versions } = found;
   const [first] = versions;
   const writable = mayKey('write', name);
-  const save = (body: Bytes, attributes: Attributes) => write(name, found, body, attributes).then(load);
+  const save = (body: Bytes, attributes: Attributes) => write(name, found, body, attributes).then(written);
   const keep = async ({ etag }: Version) => {
     const exact = await readExactly(name, etag);
     await save(exact.bytes, exact);
   };
   const edit = async (version?: Version) => {
-    const exact = version ? await readExactly(name, version.etag) : { bytes: utf8(''), type: utf8('application/json'), meta: [] };
+    if (!version) return setDraft(emptyDraft);
+    const exact = await readExactly(name, version.etag);
     setDraft({ ...editableText(exact.bytes)!, attributes: exact });
   };
   return (
     <Panel title={keyText(name)} aside={locate}>
       {problem && <Refusal problem={problem} what="values" />}
-      {versions.length === 0 && <p>{name.bucket} has no such key.</p>}
+      {versions.length === 0 && <p>{draft ? `A new key in ${name.bucket}.` : `${name.bucket} has no such key.`}</p>}
       {versions.length === 1 && <p class="quiet">{summaryOf(found)}</p>}
       {draft ? (
         <ValueEditor draft={draft} onSave={save} onEnd={() => setDraft(null)} />
@@ -151,7 +160,7 @@ export function Value({ name }: { name: KeyName }) {
           {first && <Shown key={first.etag} name={name} version={first} />}
           <div class="buttons">
             <Act allowed={writable && (!first || isEditable(first))} run={() => edit(first)}>{first ? 'Edit' : 'Create'}</Act>
-            <Act allowed={!!first && mayKey('delete', name)} kind="danger" sure="Confirm delete" run={() => remove(name, found).then(load)}>Delete</Act>
+            <Act allowed={!!first && mayKey('delete', name)} kind="danger" sure="Confirm delete" run={() => remove(name, found).then(written)}>Delete</Act>
             <button type="button" onClick={load}>Refresh</button>
           </div>
         </>

@@ -9,6 +9,7 @@ import { queryBody, type QueryForm } from '../../model/query';
 import { operands } from '../../model/shell';
 import { useAsked } from '../../parts/asked';
 import { Command, Panel, Refusal, Select, Sign, Table } from '../../parts/basic';
+import { Missed } from '../../parts/Missed';
 import { adjust, href, place } from '../../router';
 
 const preview_max = 300;
@@ -47,7 +48,7 @@ function Results({ bucket, run: { form, counting } }: { bucket: string; run: Run
   return (
     <div ref={list} class="matches" tabIndex={-1} role="group" aria-label="Query result">
       {data ? <p role="status">{summary(data, counting)}</p> : <Refusal problem={problem} what="queries" />}
-      {data?.missed && <p><Sign mood="warning">Keys may be missing, because their only copies may be on {data.missed}.</Sign></p>}
+      <Missed what="Keys" nodes={data?.missed} />
       {data && data.matches.length > 0 && (
         <Table
           label="Matches"

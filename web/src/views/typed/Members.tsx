@@ -6,6 +6,7 @@ import type { KeyName } from '../../api/types';
 import { keyText } from '../../model/bytes';
 import { useAsked } from '../../parts/asked';
 import { Refusal, Table, type Column } from '../../parts/basic';
+import { Missed } from '../../parts/Missed';
 import { expiryText, KeyButtons, mayChange, useActions } from './actions';
 
 const memberText = (member: string) => keyText({ key: member }) || '(empty string)';
@@ -55,6 +56,7 @@ export function Members({ name }: { name: KeyName }) {
         </div>
       </form>
       {actions.outcome}
+      <Missed what="Members" nodes={data?.missed} />
       <div ref={list} class="members" tabIndex={-1} role="group" aria-label={`Page ${cursors.length + 1} of the set`}>
         {(problem || !data) && <Refusal problem={problem} what="sets" />}
         {exists && <Table label={`Members of ${keyText(name)}`} rows={data.members} id={(member) => member} columns={columns} empty="No members on this page." />}

@@ -1,0 +1,76 @@
+// The properties of a bucket as form fields, and the request that applies edits to them.
+
+import { bucketTypes, type Bucket } from '../api/types';
+
+/** The text of each changed field, as `ouro bucket set` takes it. */
+export type Edits = Record<string, string>;
+
+export interface Property {
+  name: string;
+  help: string;
+  choices?: readonly string[];
+  /** Its value is a string even if it looks like a number. */
+  text?: boolean;
+  /** The buckets that have it; `values` are those of type value. By default, all. */
+  only?: ('strong' | 'eventual' | 'values' | 'regions')[];
+}
+
+const flag = ['false', 'true'];
+
+const properties: Property[] = [
+  { name: 'type', help: 'What a key holds. Needs an empty bucket', choices: bucketTypes },
+  { name: 'conflict', help: 'Concurrent writes: keep all, keep the last, or order by Raft', choices: ['siblings', 'lww', 'strong'], only: ['values'] },
+  { name: 'shards', help: 'Raft groups: a power of two up to 64', only: ['strong'] },
+  { name: 'n', help: 'Replicas of each key' },
+  { name: 'regions', help: 'Replicas by region, such as eu:3,us:3', text: true, only: ['regions'] },
+  { name: 'scope', help: 'Where quorums are counted', choices: ['local', 'global', 'each'], only: ['regions', 'eventual'] },
+  { name: 'home', help: 'The region of the leaders', text: true, only: ['regions', 'strong'] },
+  { name: 'r', help: 'Responses that a read needs: a number, or quorum', only: ['eventual'] },
+  { name: 'w', help: 'Acknowledgments that a write needs', only: ['eventual'] },
+  { name: 'pr', help: 'How many of r must be primaries', only: ['eventual'] },
+  { name: 'pw', help: 'How many of w must be primaries', only: ['eventual'] },
+  { name: 'durability', help: 'Where a write is when it is acknowledged', choices: ['disk', 'os', 'memory'], only: ['eventual'] },
+  { name: 'sloppy', help: 'Fallback nodes accept writes', choices: flag, only: ['eventual'] },
+  { name: 'require_context', help: 'Reject overwrites without a context', choices: flag, only: ['eventual', 'values'] },
+  { name: 'watch', help: 'Allow watches', choices: flag },
+  { name: 'ttl', help: 'Default TTL, such as 90s, 15m, 1h or 7d; 0 for none' },
+  { name: 'siblings_max', help: 'Most concurrent values of a key', only: ['eventual'] },
+  { name: 'value_max', help: 'Largest value, in bytes' },
+  { name: 'placement', help: 'Key delimiter for partitions. Needs an empty bucket', text: true },
+];
+
+export const fieldText = (bucket: Bucket, name: string): string => String(bucket[name] ?? { type: 'value', shards: 1 }[name] ?? '');
+
+/** The properties that the bucket has once the edits are applied. */
+export function propertiesOf(bucket: Bucket, edits: Edits = {}): Property[] {
+  const values = (edits.type ?? fieldText(bucket, 'type')) === 'value';
+  const strong = values && (edits.conflict ?? bucket.conflict) === 'strong';
+  const has = { values, strong, eventual: !strong, regions: bucket.regions !== undefined };
+  return properties.filter(({ only = [] }) => only.every((kind) => has[kind]));
+}
+
+/** Leaves out the edits that change nothing, and those of fields that a later choice has hidden. */
+export function effectiveEdits(bucket: Bucket, edits: Edits): Edits {
+  return Object.fromEntries(propertiesOf(bucket, edits).filter(({ name }) => name in edits && edits[name] !== fieldText(bucket, name)).map(({ name }) => [name, edits[name]]));
+}
+
+/** Text that does not parse is sent as it is, for the node to reject. */
+function valueOf({ name, text: isText }: Property, text: string): string | number | boolean {
+  if (isText) return text;
+  if (flag.includes(text)) return text === 'true';
+  const [, digits, unit] = (name === 'ttl' ? /^(\d+)([smhd]?)$/ : /^(\d+)$/).exec(text.trim()) ?? [];
+  return digits ? Number(digits) * ({ m: 60, h: 3600, d: 86_400 }[unit] ?? 1) : text;
+}
+
+/** The body of the PUT. That resets omitted properties to the defaults, so a configured bucket sends all that apply. */
+export function requestBody(present: Bucket, edits: Edits): Record<string, unknown> {
+  const body: Record<string, unknown> = present.configured ? { ...present } : {};
+  const applicable = propertiesOf(present, edits);
+  // The node derives n from the regions.
+  if ('regions' in edits) delete body.n;
+  for (const property of properties) {
+    if (!applicable.includes(property)) delete body[property.name];
+    else if (property.name in edits) body[property.name] = valueOf(property, edits[property.name]);
+  }
+  return body;
+}

@@ -1,0 +1,78 @@
+// The form that creates a bucket or edits its properties. Like `ouro bucket set`, it asks before a risky change.
+
+import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { bucketPath, get, put } from '../../api/client';
+import type { Bucket } from '../../api/types';
+import { effectiveEdits, fieldText, propertiesOf, requestBody, type Edits, type Property } from '../../model/properties';
+import { operands } from '../../model/shell';
+import { Act, Command, Sign } from '../../parts/basic';
+import { editing } from '../../state';
+
+function Field({ property: { name, help, choices }, value, onChange }: { property: Property; value: string; onChange: (value: string) => void }) {
+  const id = `property-${name}`;
+  const shared = { id, value, 'aria-describedby': `${id}-help` };
+  return (
+    <>
+      <label for={id}>{name}</label>
+      {choices
+        ? <select {...shared} onChange={(event) => onChange(event.currentTarget.value)}>{choices.map((choice) => <option key={choice} value={choice}>{choice}</option>)}</select>
+        : <input {...shared} autocomplete="off" spellcheck={false} onInput={(event) => onChange(event.currentTarget.value)} />}
+      <span id={`${id}-help`}>{help}</span>
+    </>
+  );
+}
+
+interface Props {
+  /** For a new bucket, the cluster's defaults with an empty name. */
+  bucket: Bucket;
+  onSaved: (name: string) => void;
+  onCancel: () => void;
+}
+
+export function BucketForm({ bucket, onSaved, onCancel }: Props): JSX.Element {
+  const creates = !bucket.name;
+  const [name, setName] = useState(bucket.name);
+  const [typed, setTyped] = useState<Edits>({});
+  const [warned, setWarned] = useState({ change: '', warnings: [] as string[] });
+  useEffect(() => {
+    editing.value = true;
+    return () => void (editing.value = false);
+  }, []);
+  const edits = effectiveEdits(bucket, typed);
+  const assignments = Object.entries(edits).map(([property, text]) => `${property}=${text}`);
+  // A confirmation holds only for the change that was warned about.
+  const change = JSON.stringify([name, edits]);
+  const shown = warned.change === change ? warned.warnings : [];
+  const save = async (confirmed: boolean) => {
+    const path = bucketPath('/v1/buckets', name);
+    const present = await get<Bucket>(path);
+    if (creates && present.configured) throw new Error(`bucket ${name} already exists: open it to edit its properties`);
+    const body = requestBody(present, edits);
+    const { warnings } = confirmed ? { warnings: [] } : await put<{ warnings: string[] }>(`${path}?dry_run=warnings`, body);
+    if (warnings.length) return setWarned({ change, warnings });
+    await put(path, body);
+    onSaved(name);
+  };
+  return (
+    <div class="bucket-form">
+      <div class="properties">
+        {creates && <Field property={{ name: 'name', help: 'Of the new bucket' }} value={name} onChange={(text) => setName(text.trim())} />}
+        {propertiesOf(bucket, typed).map((property) => (
+          <Field key={property.name} property={property} value={typed[property.name] ?? fieldText(bucket, property.name)} onChange={(text) => setTyped((last) => ({ ...last, [property.name]: text }))} />
+        ))}
+      </div>
+      <div class="buttons">
+        <Act allowed kind="main" disabled={creates ? !name : !assignments.length} run={() => save(false)}>{creates ? 'Create bucket' : 'Save properties'}</Act>
+        <button type="button" onClick={onCancel}>Cancel</button>
+      </div>
+      {shown.length > 0 && (
+        <div role="alert">
+          {shown.map((warning) => <p key={warning}><Sign mood="warning">{warning}</Sign></p>)}
+          <div class="buttons"><Act allowed kind="danger" run={() => save(true)}>Save anyway</Act></div>
+        </div>
+      )}
+      {name && assignments.length > 0 && <Command name="bucket command" words={['ouro', 'bucket', 'set', ...operands(name, ...assignments)]} />}
+    </div>
+  );
+}

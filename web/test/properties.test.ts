@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import { effectiveEdits, requestBody } from '../src/model/properties';
+
+const bucket = { name: 'b', configured: true, n: 3, w: 3, conflict: 'lww', ttl: 60, later_property: 1 };
+
+it('an edit keeps all other properties, also unknown ones', () => {
+  expect(requestBody(bucket, { ttl: '2h', watch: 'true', placement: '0', w: 'quorum' })).toEqual({ ...bucket, ttl: 7200, watch: true, placement: '0', w: 'quorum' });
+});
+
+it('a bucket without properties of its own sends only the edits', () => {
+  expect(requestBody({ ...bucket, configured: false }, { conflict: 'strong', shards: '4' })).toEqual({ conflict: 'strong', shards: 4 });
+});
+
+it('properties that an edit excludes are left out', () => {
+  expect(requestBody(bucket, { conflict: 'strong' })).not.toHaveProperty('w');
+  expect(requestBody(bucket, { type: 'set' })).not.toHaveProperty('conflict');
+  expect(requestBody({ ...bucket, regions: '' }, { regions: 'eu:3,us:2' })).not.toHaveProperty('n');
+});
+
+it.each(['', '-1', '1.5', '1w'])('the TTL "%s" does not become a number', (ttl) => {
+  expect(requestBody(bucket, { ttl }).ttl).toBe(ttl);
+});
+
+it('hidden and unchanged fields are no edits', () => {
+  expect(effectiveEdits(bucket, { shards: '4', conflict: 'lww', n: '5' })).toEqual({ n: '5' });
+});

@@ -49,3 +49,20 @@ for (const size of ['100x1024', '100x4096'])
       assert.deepEqual(problems, []);
       await page.close();
     });
+
+it('45 nodes are colored by zone, list a down node first, and can lose a zone', async () => {
+  const page = await browser.newPage();
+  await page.goto(`http://127.0.0.1:${server.address().port}/ui/?demo=45x1024&down=n40#/ring`);
+  await page.getByRole('heading', { name: /^All 1,024 arcs are available.*n40 is down/ }).waitFor();
+  assert.deepEqual(await page.locator('.legend li').allInnerTexts(), ['zone a', 'zone b', 'zone c', 'down']);
+  assert.equal(await page.getByRole('group', { name: 'Nodes to treat as down' }).locator('label').first().innerText(), 'n40 (down)');
+  await page.getByRole('checkbox', { name: 'zone a' }).check();
+  await page.getByText('All keys would stay available; 1,024 arcs would be under-replicated.').waitFor();
+  await page.getByRole('checkbox', { name: 'zone a' }).uncheck();
+  await page.getByRole('checkbox', { name: 'zone b' }).check();
+  await page.getByText(/^\d\d arcs of 1,024 would have no quorum/).waitFor();
+  assert.match(await page.locator('h1').innerText(), /^All 1,024/);
+  await page.getByRole('link', { name: 'Nodes' }).click();
+  assert.equal(await page.locator('tbody th').first().innerText(), 'n40');
+  await page.close();
+});

@@ -67,6 +67,19 @@ it('the overview shows the requests to a strong bucket', async () => {
   await send(0, 'DELETE', '/v1/buckets/ledger');
 });
 
+it('creates a bucket in both regions, and keeps its regions in an edit', async () => {
+  const press = (name) => page.getByRole('button', { name }).click();
+  const fill = (name, text) => page.getByLabel(name, { exact: true }).fill(text);
+  await open(0, 'data?new=bucket');
+  await fill('name', 'spread');
+  await fill('regions', 'eu:2,us:2');
+  await press('Create bucket');
+  await press('Edit properties');
+  await fill('ttl', '90s');
+  await press('Save properties');
+  await shows(page.getByRole('region', { name: 'Properties' }), /regions\s+eu:2,us:2[^]*ttl\s+90\s/);
+});
+
 it('every view shows a cut link for what it is, until it is restored', async () => {
   await page.goto(`${demo.nodes[2]}/ui/#/overview`);
   await linkShows('eu → us', /up\s+under 1 s\s+[\d.]+ ms\s+[\d.]+ \w+\/s/);
@@ -78,7 +91,7 @@ it('every view shows a cut link for what it is, until it is restored', async () 
   assert.deepEqual(await seriousBarriers(page), []);
 
   await open(2, 'ring');
-  await shows(page.locator('.stage'), /256\s*of 256 healthy\s*in us/);
+  await shows(page.locator('.stage'), /256\s*of 256 arcs\s*available\s*in us/);
 
   await open(2, 'nodes');
   const matrix = page.getByRole('table', { name: 'Connectivity' });

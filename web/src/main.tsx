@@ -8,9 +8,10 @@ import './style/ring.css';
 import './style/page.css';
 import './style/views.css';
 
-// ?demo=12x256 shows an invented cluster of 12 nodes and 256 arcs, without a server.
-const demo = new URLSearchParams(location.search).get('demo');
-if (demo !== null) answerWith(invent(demo));
+// ?demo=12x256 shows an invented cluster of 12 nodes and 256 arcs, without a server. &down=n3,n7 fails nodes.
+const parameters = new URLSearchParams(location.search);
+const demo = parameters.get('demo');
+if (demo !== null) answerWith(invent(demo, parameters.get('down')?.split(',')));
 
 render(<App />, document.getElementById('app')!);
 await start(demo === null);

@@ -21,3 +21,8 @@ it.each([['light', 1], ['dark', 2]])('nodes of a small cluster differ in hue (%s
   expect(closest(4)).toBeGreaterThan(60);
   expect(closest(8)).toBeGreaterThan(20);
 });
+
+it('no node has the hue of a warning or an error', () => {
+  const alarming = (colour) => ['dc9a00', 'b3321f'].some((alarm) => apart(colour, alarm) < 30);
+  expect(palette.flatMap((match) => match.slice(1)).filter(alarming)).toEqual([]);
+});

@@ -47,7 +47,7 @@ function inventedMembers(ring: RingDocument): Cluster {
     metadata: { leader: 'n2', role: 'follower', term: 3, voters: ring.nodes.slice(0, 5).map(({ name }) => name), learners: [], problem: '' },
     members: ring.nodes.map((node, i) => ({
       ...node, status: 'member', lost: false, boot: 1,
-      liveness: { state: 'alive', degraded: false, since: ring.as_of, round_trip_us: 180 + ((i * 37) % 90), epoch: ring.epoch },
+      liveness: { state: node.reachable ? 'alive' : 'dead', degraded: false, since: ring.as_of, round_trip_us: 180 + ((i * 37) % 90), epoch: ring.epoch },
     })),
   };
 }
@@ -56,12 +56,13 @@ function inventedOverview(ring: RingDocument, members: Cluster, random: () => nu
   const overview = overviewOf({ ...ring, as_of: new Date().toISOString() }, members);
   const wave = 1 + 0.2 * Math.sin(Date.now() / 9000);
   overview.nodes = overview.nodes.map((node) => {
+    if (!node.reachable) return node;
     const [busy, noise] = [node.share * ring.nodes.length * wave, 0.85 + random() * 0.3];
     return {
       ...node, version: '0.1.0', uptime: 86_400 * 3, loop_lag_us: 40,
-      ops: { get: 2100 * busy * noise, put: 610 * busy * noise, delete: 24 * busy },
+      ops: { get: 2100 * busy * noise, put: 610 * busy * noise, delete: 24 * busy, failed: 0 },
       latency_us: { get: { p50: 210 * noise, p99: 1400 * noise, p999: 5200 * noise }, put: { p50: 980 * noise, p99: 4100 * noise, p999: 11_000 * noise } },
-      disk: { used: 4.1e10 * node.share * ring.nodes.length, free: 3e11, total: 5e11 }, memory: { resident: 6.1e8, budget: 1e9 },
+      disk: { used: 4.1e10 * node.share * ring.nodes.length, free: 5e11 - 4.1e10 * node.share * ring.nodes.length, total: 5e11 }, memory: { resident: 6.1e8, budget: 1e9 },
       hints: { count: 0, bytes: 0 },
     };
   });
@@ -85,9 +86,10 @@ function inventedArcs(ring: RingDocument): ArcFigures {
 }
 
 /** `size` is "nodes" or "nodes x arcs". */
-export function invent(size: string): Transport {
+export function invent(size: string, down: string[] = []): Transport {
   const [nodes, arcs] = size.split('x').map(Number);
   const ring = inventedRing(Math.min(nodes || 5, 200), arcs || 256);
+  for (const node of ring.nodes) node.reachable = !down.includes(node.name);
   const members = inventedMembers(ring);
   const random = numbers(11);
   const answers: Record<string, () => unknown> = {
@@ -98,7 +100,7 @@ export function invent(size: string): Transport {
       as_of: ring.as_of,
       nodes: ring.nodes.map(({ name, zone }) => ({
         node: name, stale: false,
-        members: ring.nodes.filter((other) => other.name !== name).map((other) => ({ node: other.name, state: 'alive', degraded: false, since: ring.as_of, round_trip_us: (other.zone === zone ? 150 : 600) + 200 * random() })),
+        members: down.includes(name) ? undefined : ring.nodes.filter((other) => other.name !== name).map((other) => ({ node: other.name, state: other.reachable ? 'alive' : 'dead', degraded: false, since: ring.as_of, round_trip_us: (other.zone === zone ? 150 : 600) + 200 * random() })),
       })),
     }),
     '/v1/overview': () => inventedOverview(ring, members, random),

@@ -56,7 +56,7 @@ export function fresh({ overview, moments }: Live): Overview | null {
     const part = (kind: string) => ({ p50: time(`${kind}_p50_us`), p99: time(`${kind}_p99_us`), p999: time(`${kind}_p999_us`) });
     return {
       ...node,
-      ops: { get: numbers.get, put: numbers.put!, delete: numbers.delete! },
+      ops: { get: numbers.get, put: numbers.put!, delete: numbers.delete!, failed: numbers.failures ?? undefined },
       latency_us: { get: part('get'), put: part('put') },
     };
   });
@@ -70,7 +70,7 @@ const row = (columns: string[], values: (number | null)[]): Numbers =>
 export function momentOf(overview: Overview): Moment {
   const nodes: Moment['nodes'] = {};
   for (const { name, ops, latency_us } of overview.nodes) {
-    nodes[name] = { ...ops };
+    nodes[name] = { ...ops, ...(ops?.failed !== undefined && { failures: ops.failed }) };
     for (const kind of ['get', 'put'] as const)
       for (const [part, value] of Object.entries(latency_us?.[kind] ?? {})) nodes[name][`${kind}_${part}_us`] = value;
   }

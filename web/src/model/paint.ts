@@ -23,6 +23,9 @@ export const classesOf = ({ legend, entry }: Paint): Classes => (arc, node) => l
 export const colours = 12;
 const steps = 5;
 
+/** Nodes have colors of their own as long as none would repeat. */
+export const defaultMode = (nodes: number): 'node' | 'zone' => (nodes > colours ? 'zone' : 'node');
+
 /** Nodes that are alike are one entry, in the order in which they first appear. */
 function grouped(keys: string[], paint: (key: string, at: number) => string, label: (key: string) => string): Paint {
   const found = [...new Set(keys)];
@@ -30,7 +33,7 @@ function grouped(keys: string[], paint: (key: string, at: number) => string, lab
   return { legend: found.map((key, at) => ({ paint: paint(key, at), label: label(key) })), entry: (_, node) => entries[node] };
 }
 
-function states(ring: Ring, nodes: OverviewNode[], down: Set<string>): Paint {
+function states(ring: Pick<Ring, 'nodes'>, nodes: OverviewNode[], down: Set<string>): Paint {
   const known = new Map(nodes.map((node) => [node.name, node]));
   const words = ring.nodes.map((name) => {
     const node = known.get(name);
@@ -60,7 +63,7 @@ export function scaled(kind: FigureKind, figure: Figure, lists: number[][]): Pai
 }
 
 /** What is the same for all arcs of a node. */
-export function paintNodes(mode: Exclude<PaintMode, FigureKind>, ring: Ring, nodes: OverviewNode[] = [], down = new Set<string>()): Paint {
+export function paintNodes(mode: Exclude<PaintMode, FigureKind>, ring: Pick<Ring, 'nodes' | 'zones'>, nodes: OverviewNode[] = [], down = new Set<string>()): Paint {
   if (mode === 'state') return states(ring, nodes, down);
   if (mode === 'zone') return grouped(ring.zones, (_, at) => `p-${at % colours}`, (zone) => (zone ? `zone ${zone}` : 'no zone'));
   return grouped(ring.nodes, (_, at) => `p-${at % colours}`, (name) => name);

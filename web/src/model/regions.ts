@@ -2,7 +2,7 @@
 
 import type { Bucket, Overview, RingDocument, RingNode } from '../api/types';
 import { unknown, version } from './format';
-import { colours } from './paint';
+import { classesOf, defaultMode, paintNodes } from './paint';
 
 /** The regions that have a ring, the first one first. Empty in a cluster without regions. */
 export function regionsWithOwners(document: RingDocument): string[] {
@@ -39,10 +39,9 @@ export function writerOf(etag: string, nodes: RingNode[]): string {
 
 /** The CSS class of each node, by name. Every region's ring begins with the first color. */
 export function nodeColours(nodes: RingNode[]): Map<string, string> {
-  const counts = new Map<string | undefined, number>();
-  return new Map(nodes.map(({ name, region }) => {
-    const index = counts.get(region) ?? 0;
-    counts.set(region, index + 1);
-    return [name, `p-${index % colours}`];
+  return new Map([...new Set(nodes.map(({ region }) => region))].flatMap((region) => {
+    const members = nodes.filter((node) => node.region === region);
+    const classes = classesOf(paintNodes(defaultMode(members.length), { nodes: members.map(({ name }) => name), zones: members.map(({ zone }) => zone) }));
+    return members.map(({ name }, node) => [name, classes(0, node)] as const);
   }));
 }

@@ -2,7 +2,7 @@
 
 import { signal } from '@preact/signals';
 import { timeTicks } from '../model/axis';
-import { bytes, clock, unknown } from '../model/format';
+import { bytes, clock, micros, unknown } from '../model/format';
 
 export interface Line {
   label: string;
@@ -47,7 +47,7 @@ export function Chart({ title, times, lines, format, marks = [], height = 120 }:
   const span = Math.max(last - first, 1);
   const highest = Math.max(0, ...lines.flatMap((line) => line.values.map((value) => value ?? 0)));
   const unit = format === bytes ? 1024 ** Math.floor(Math.log2(Math.max(highest, 1)) / 10) : 1;
-  const top = nice(highest / unit) * unit;
+  const top = format === micros && !highest ? 1000 : nice(highest / unit) * unit;
   const ticks = times.length ? timeTicks(first, last) : [];
   const x = (time: number) => ((time - first) / span) * width;
   const y = (value: number) => height - (value / top) * (height - 4);

@@ -83,7 +83,7 @@ function Lens({ arc, arcs, n, paints, zoom }: { arc: number; arcs: number; n: nu
   return (
     <g class="looked-at">
       {bands(n).map(({ inner, outer }, replica) => (
-        <path key={replica} class={paints[replica]} d={sector(middle - half, middle + half, inner - 0.5, outer + 0.5)} />
+        <path key={replica} class={paints[replica] ?? 'p-dim'} d={sector(middle - half, middle + half, inner - 0.5, outer + 0.5)} />
       ))}
     </g>
   );
@@ -144,7 +144,7 @@ export function Ring(props: RingProps) {
     'aria-valuemin': 0,
     'aria-valuemax': arcs - 1,
     'aria-valuenow': arc ?? 0,
-    'aria-valuetext': arc === null ? 'no arc selected' : props.describe?.(arc),
+    'aria-valuetext': arc === null ? 'nothing selected' : props.describe?.(arc),
     onKeyDown: key,
     onPointerMove: (event: PointerEvent) => props.onHover?.(arcAt(event)),
     onPointerLeave: () => props.onHover?.(null),

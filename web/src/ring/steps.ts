@@ -7,7 +7,7 @@ export function useSteps(arc: number | null, arcs: number, onPick?: (arc: number
   const now = useRef(arc);
   now.current = arc;
   return (event) => {
-    const by = { ArrowRight: 1, ArrowUp: 1, ArrowLeft: -1, ArrowDown: -1, PageUp: arcs / 16, PageDown: -arcs / 16 }[event.key];
+    const by = { ArrowRight: 1, ArrowUp: 1, ArrowLeft: -1, ArrowDown: -1, PageUp: Math.ceil(arcs / 16), PageDown: -Math.ceil(arcs / 16) }[event.key];
     const to = { Home: 0, End: arcs - 1 }[event.key];
     if (!by && to === undefined) return;
     event.preventDefault();

@@ -25,6 +25,9 @@ const boards: { title: string; format: (value: number | null | undefined) => str
 const legends: Record<string, string> = { refusals: 'rejections' };
 const legendOf = (column: string) => legends[column] ?? column.replace(/_us$/, '').replace(/_/g, ' ');
 
+const alarms: Record<string, string> = { failures: 'l-bad', indeterminate: 'l-1', refusals: 'l-warning' };
+const lineOf = (column: string, i: number, values: Line['values']): Line => ({ label: legendOf(column), paint: (values.some(Boolean) && alarms[column]) || `l-${i + 1}`, values });
+
 const spans = [
   { value: 'live', label: '10 min' },
   { value: 'hours', label: '6 h' },
@@ -60,7 +63,7 @@ export function Boards({ moments, node, nodes }: { moments: Moment[]; node: stri
   return (
     <div class="traffic">
       {boards.filter(({ columns }) => columns.some(has)).map(({ title, format, columns, combine }) => (
-        <Chart key={title} title={title} times={times} format={format} marks={marks} lines={columns.map((column, i) => ({ label: legendOf(column), paint: `l-${i + 1}`, values: series(moments, column, node, combine) }))} />
+        <Chart key={title} title={title} times={times} format={format} marks={marks} lines={columns.map((column, i) => lineOf(column, i, series(moments, column, node, combine)))} />
       ))}
       {has('disk_free') && <Chart title="Free disk space" times={times} format={bytes} marks={marks} lines={[diskLine(moments, node)]} />}
       {has('region_lag_us') && lags.length > 0 && <Chart title="Lag behind other regions" times={times} format={lagText} marks={marks} lines={lags} />}

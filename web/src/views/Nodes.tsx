@@ -1,6 +1,7 @@
 // How is each node, and who hears whom?
 
 import type { Configuration } from '../api/types';
+import { isDown } from '../model/availability';
 import { duration, plural } from '../model/format';
 import { useAsked } from '../parts/asked';
 import { NoReport, Panel, Refusal, Sign, Table } from '../parts/basic';
@@ -38,10 +39,11 @@ function Settings({ node }: { node: string }) {
 export function Nodes() {
   const nodes = overview.value?.nodes ?? [];
   const chosen = nodes.find(({ name }) => name === place.value.query.node);
+  const down = nodes.filter(isDown).length;
   const zones = new Set(nodes.map(({ zone }) => zone)).size;
   return (
     <div class="stack">
-      <h1>{plural(nodes.length, 'node')}{zones > 1 && ` in ${zones} zones`}</h1>
+      <h1>{plural(nodes.length, 'node')}{zones > 1 && ` in ${zones} zones`}{down > 0 && `, ${down} down`}</h1>
       <NodeTable nodes={chosen && nodes.length > 12 ? [chosen] : nodes} whole chosen={chosen?.name} />
       {chosen && (
         <>

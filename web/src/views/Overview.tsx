@@ -2,6 +2,7 @@
 
 import { useMemo } from 'preact/hooks';
 import type { Advice, ArcCounts, Overview as Document, OverviewNode, Region } from '../api/types';
+import { downFirst, downText, isDown, stateRank } from '../model/availability';
 import { bytes, count, duration, listed, micros, percent, plural, rate, unknown } from '../model/format';
 import { latest } from '../model/live';
 import { classesOf, paintNodes } from '../model/paint';
@@ -19,10 +20,6 @@ const moods: Record<string, Mood> = { healthy: 'good', degraded: 'warning', crit
 
 const strip_from = 20; // nodes
 
-export function isDown(node: OverviewNode): boolean {
-  return node.state === 'dead' || !node.reachable;
-}
-
 const wordOf = (node: OverviewNode) => (isDown(node) ? 'down' : node.degraded ? 'slow' : node.state);
 const moodOf = (node: OverviewNode) => (isDown(node) ? 'bad' : node.degraded ? 'warning' : stateMood[node.state]);
 
@@ -37,6 +34,7 @@ function Counts({ arcs, title }: { arcs: ArcCounts; title?: string }) {
       {title && <b>{title}</b>}
       <Bar parts={parts} label={parts.map(({ name, value }) => `${value} ${name}`).join(', ')} />
       <dl>
+        <div><dt>available</dt><dd>{count(arcs.full + arcs.quorum)}</dd></div>
         {parts.map(({ name, value, paint }) => (
           <div key={name} class={value ? '' : 'zero'}>
             <dt><i class={paint} />{name}</dt>
@@ -80,12 +78,14 @@ function SmallRing({ nodes, region }: { nodes: OverviewNode[]; region?: string }
     return { pieces: ringPieces(drawn.all, classesOf(paintNodes('state', drawn.model, nodes, gone)), drawn.model.n), states };
   }, [drawn, down]);
   if (!drawn || !picture) return <div class="ring" />;
+  const members = drawn.model.nodes;
+  const up = members.filter((name) => !nodes.some((node) => node.name === name && isDown(node))).length;
   return (
     <a class="to-ring" href={href('ring', { region })}>
       <span class="unseen">Open the ring{region && ` of ${region}`}</span>
       <Ring pieces={picture.pieces} states={picture.states} arcs={drawn.model.arcs} n={drawn.model.n} label="The ring, colored by node state">
-        <text class="middle" y="-3">{drawn.model.nodes.length}</text>
-        <text class="middle-small" y="13">{drawn.model.nodes.length === 1 ? 'node' : 'nodes'}</text>
+        <text class="middle" y="-3">{up}</text>
+        <text class="middle-small" y="13">of {plural(members.length, 'node')} up</text>
       </Ring>
     </a>
   );
@@ -116,24 +116,36 @@ const more: Column<OverviewNode>[] = [
   { name: 'Uptime', number: true, by: (node) => node.uptime, cell: (node) => duration(node.uptime) },
 ];
 
+const diskShare = ({ disk }: OverviewNode) => (disk?.total ? disk.used / disk.total : undefined);
+
+/** Of the file system that holds the data directory. */
+function diskUse(node: OverviewNode) {
+  if (!node.disk?.total) return unknown;
+  const { used, total } = node.disk;
+  const label = `${percent(diskShare(node))} of ${bytes(total)}`;
+  return <div class="disk" title={label}>{bytes(used)}<Bar parts={[{ value: used, paint: 'p-full' }, { value: total - used, paint: 'p-s0' }]} label={label} /></div>;
+}
+
 export function NodeTable({ nodes, whole, chosen }: { nodes: OverviewNode[]; whole?: boolean; chosen?: string }) {
   const colour = nodeColours(ring.value?.nodes ?? []);
   return (
     <Table
       label="Nodes"
-      rows={nodes}
+      rows={downFirst(nodes)}
       id={(node) => node.name}
       chosen={(node) => node.name === chosen}
       columns={[
         { name: 'Node', by: (node) => node.name, cell: (node) => <a href={href('nodes', { node: node.name })}><i class={`swatch ${colour.get(node.name)}`} />{node.name}</a> },
-        { name: 'State', by: (node) => node.state, cell: (node) => <Sign mood={moodOf(node)}>{wordOf(node)}</Sign> },
+        { name: 'State', by: stateRank, cell: (node) => <Sign mood={moodOf(node)}>{wordOf(node)}</Sign> },
         ...(nodes.some((node) => node.region) ? [regionColumn] : []),
         { name: 'Zone', by: (node) => node.zone, cell: (node) => node.zone || unknown },
         { name: 'Share', number: true, by: (node) => node.share, cell: (node) => percent(node.share) },
         { name: 'get/s', number: true, by: (node) => node.ops?.get, cell: (node) => rate(node.ops?.get) },
         { name: 'put/s', number: true, by: (node) => node.ops?.put, cell: (node) => rate(node.ops?.put) },
+        { name: 'failed/s', number: true, by: (node) => node.ops?.failed, cell: ({ ops }) => (ops?.failed ? <Sign mood="bad">{rate(ops.failed)}</Sign> : rate(ops?.failed)) },
         { name: 'GET p99', number: true, by: (node) => node.latency_us?.get.p99, cell: (node) => micros(node.latency_us?.get.p99) },
         { name: 'PUT p99', number: true, by: (node) => node.latency_us?.put.p99, cell: (node) => micros(node.latency_us?.put.p99) },
+        { name: 'Disk used', number: true, by: diskShare, cell: diskUse },
         { name: 'Disk free', number: true, by: (node) => node.disk?.free, cell: (node) => bytes(node.disk?.free) },
         { name: 'Memory', number: true, by: (node) => node.memory?.resident, cell: (node) => bytes(node.memory?.resident) },
         ...(whole ? more : []),
@@ -185,24 +197,36 @@ export function Advisor({ advice }: { advice: Advice[] }) {
 function Strip({ nodes }: { nodes: OverviewNode[] }) {
   return (
     <ul class="strip">
-      {nodes.map((node) => (
+      {downFirst(nodes).map((node) => (
         <li key={node.name}><a href={href('nodes', { node: node.name })} title={wordOf(node)}><Sign mood={moodOf(node)}>{node.name}</Sign></a></li>
       ))}
     </ul>
   );
 }
 
+/** What is available and which nodes are down. Empty if the node's own sentence must lead: no node is down, the state is
+ * critical, or availability differs by region. */
+function outageHeadline({ health, arcs, nodes, regions = [] }: Document): string {
+  if (health.status !== 'degraded' || arcs.unavailable || regions.length > 1) return '';
+  const down = downText(nodes.map(({ name }) => name), nodes.map(({ zone }) => zone), nodes.filter(isDown).map(({ name }) => name));
+  return down && `All ${count(arcs.total)} arcs are available. ${down}`;
+}
+
 export function Overview() {
   const document = overview.value;
   if (!document) return <p class="quiet">Loading…</p>;
   const { health, advice = [], nodes, regions = [] } = document;
+  const failed = nodes.reduce((sum, { ops }) => sum + (ops?.failed ?? 0), 0);
+  const outage = outageHeadline(document);
   const worst = nodes.find(isDown);
   return (
     <div class={regions.length > 1 ? 'overview with-regions' : 'overview'}>
       <div class="lead">
         <h1 class={`sentence ${health.status}`} aria-live="polite">
-          {health.sentence} {health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
+          {outage || health.sentence} {health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
         </h1>
+        {outage && <p class="say"><Sign mood="warning">{health.sentence}</Sign></p>}
+        {failed > 0 && <p class="say"><Sign mood="bad">{rate(failed)} requests per second are failing.</Sign></p>}
         <Arcs document={document} />
         <Advisor advice={advice} />
         <Owed hints={document.hints} transfers={document.transfers} last_backup={document.last_backup} />

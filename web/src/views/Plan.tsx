@@ -4,7 +4,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { post, type Problem } from '../api/client';
 import type { Cluster, Plan as Document, RingDocument, Transfers } from '../api/types';
 import { bytes, count, duration, listed, plural, unknown } from '../model/format';
-import { classesOf, paintNodes } from '../model/paint';
+import { classesOf, defaultMode, paintNodes } from '../model/paint';
 import { ringPieces } from '../model/pieces';
 import { inRegion } from '../model/regions';
 import { lists, ringOf } from '../model/ring';
@@ -68,7 +68,7 @@ function Pictures({ whole, plan, region }: { whole: RingDocument; plan: Document
       const model = ringOf(document, owners);
       const n = Math.min(document.n, model.distinct);
       const all = lists(model, n);
-      return { n, marked: after ? marked : undefined, states: all.map(() => 'full' as const), pieces: ringPieces(all, classesOf(paintNodes('node', model)), n) };
+      return { n, marked: after ? marked : undefined, states: all.map(() => 'full' as const), pieces: ringPieces(all, classesOf(paintNodes(defaultMode(model.nodes.length), model)), n) };
     });
   }, [document.epoch, plan.hash]);
   return (

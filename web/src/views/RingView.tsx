@@ -1,10 +1,12 @@
 // Where do keys live? Three pictures of the same lists, with one choice.
 
+import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { ArcFigures, Located, RingDocument } from '../api/types';
+import type { ArcFigures, Bucket, Located, RingDocument } from '../api/types';
+import { isDown } from '../model/availability';
 import { count } from '../model/format';
 import { figureOf, figures, isFigure } from '../model/figures';
-import { classesOf, modes, paintNodes, scaled, type Paint, type PaintMode } from '../model/paint';
+import { classesOf, defaultMode, modes, paintNodes, scaled, type PaintMode } from '../model/paint';
 import { matrixPieces, ringPieces } from '../model/pieces';
 import { inRegion, ownRegion, regionsWithOwners } from '../model/regions';
 import { arcState, choose, lists, ringOf, tally, tokens, turn, walk, type Ring as Model } from '../model/ring';
@@ -18,8 +20,10 @@ import { overview, ring } from '../state';
 import { ArcDetail } from './ArcDetail';
 import { ArcTable } from './ArcTable';
 import { FailureLens } from './FailureLens';
-import { isDown } from './Overview';
 import { useLocated, LocatedKey } from './Locate';
+import { Center, Headline } from './ring/Availability';
+import { Legend } from './ring/Legend';
+import { ShardRing } from './ring/ShardRing';
 
 type Encoding = 'ring' | 'matrix' | 'table';
 const encodings = [
@@ -32,42 +36,23 @@ export function describe(model: Model, all: number[][], arc: number): string {
   return `arc ${arc} from token ${tokens(arc, model.arcs)[0].slice(0, 4)}: ${all[arc].map((node) => model.nodes[node]).join(', ')}`;
 }
 
-interface LegendProps {
-  paint: Paint;
-  /** The entry that is shown alone; -1: all are shown. */
-  only: number;
-  onOnly: (entry: number) => void;
-}
-
-/** What the colours mean. Pressed, an entry shows its own alone. */
-function Legend({ paint, only, onOnly }: LegendProps) {
-  const many = paint.legend.length > 14;
-  return (
-    <ul class={paint.scale ? 'legend scale' : 'legend'} aria-label={paint.scale ? 'Legend, upper bounds' : 'Legend'}>
-      {(many ? paint.legend.slice(0, 12) : paint.legend).map((entry, at) => (
-        <li key={at}>
-          <button type="button" aria-pressed={only === at} onClick={() => onOnly(only === at ? -1 : at)}><i class={`swatch ${entry.paint}`} />{entry.label}</button>
-        </li>
-      ))}
-      {many && <li>and {paint.legend.length - 12} more; colors repeat</li>}
-    </ul>
-  );
-}
-
-function Whole({ document, region, regions, located }: { document: RingDocument; region?: string; regions: string[]; located: Asked<Located> }) {
+function Whole({ document, region, regions, located, tools }: { document: RingDocument; region?: string; regions: string[]; located: Asked<Located>; tools: ComponentChildren }) {
   const { query } = place.value;
   const nodes = (overview.value?.nodes ?? []).filter((node) => !region || node.region === region);
   const encoding = (query.as as Encoding) || 'ring';
-  const mode = (query.by as PaintMode) || 'node';
+  const mode = (query.by as PaintMode) || defaultMode(document.nodes.length);
   const [hovered, setHovered] = useState<number | null>(null);
   const [pretended, setPretended] = useState<string[]>([]);
   const [zoom, setZoom] = useState(1);
   const [only, setOnly] = useState(-1);
 
   const model = useMemo(() => ringOf(document), [document.epoch, document.nodes.length]);
-  const n = Math.min(Number(query.n) || document.n, model.distinct);
+  // The bucket of a located key may have its own number of replicas.
+  const ownReplicas = located.data?.preference_list.filter((name) => model.nodes.includes(name)).length;
+  const n = Math.min(Number(query.n) || ownReplicas || document.n, model.distinct);
   const all = useMemo(() => lists(model, n), [model, n]);
-  const gone = [...nodes.filter(isDown).map((node) => node.name), ...pretended].sort().join();
+  const failed = nodes.filter(isDown).map((node) => node.name);
+  const gone = [...failed, ...pretended].sort().join();
   const down = useMemo(() => new Set(gone ? gone.split(',') : []), [gone]);
   const up = (node: number) => !down.has(model.nodes[node]);
   const states = useMemo(() => all.map((list) => arcState(list, up)), [all, down]);
@@ -97,11 +82,13 @@ function Whole({ document, region, regions, located }: { document: RingDocument;
 
   return (
     <div class="ring-view">
+      <Headline model={model} down={failed} counts={tally(all, (node) => !failed.includes(model.nodes[node]))} unit="arc" />
       <div class="tools">
+        {tools}
         {region && <Switch label="Region" value={region} choices={regions.map((value) => ({ value, label: value }))} onChange={(next) => adjust({ region: next })} />}
         <Switch label="View" value={encoding} choices={[...encodings]} onChange={(as) => adjust({ as })} />
         <Select label="Color" value={mode} onChange={(by) => { adjust({ by }); setOnly(-1); }} choices={Object.entries(modes).map(([value, label]) => ({ value: value as PaintMode, label }))} />
-        <Select label="Replicas" value={String(n)} onChange={(value) => adjust({ n: value })} choices={Array.from({ length: Math.min(5, model.distinct) }, (_, i) => ({ value: `${i + 1}`, label: `${i + 1}` }))} />
+        <Select label="Replicas" value={String(n)} onChange={(value) => adjust({ n: value })} choices={Array.from({ length: Math.min(7, model.distinct) }, (_, i) => ({ value: `${i + 1}`, label: `${i + 1}` }))} />
         {encoding === 'ring' && (
           <div class="buttons" role="group" aria-label="Zoom">
             <button type="button" onClick={() => setZoom(Math.max(1, zoom / 1.6))} aria-label="Zoom out" disabled={zoom === 1}>−</button>
@@ -115,37 +102,27 @@ function Whole({ document, region, regions, located }: { document: RingDocument;
           </div>
         )}
       </div>
-      <div class={`stage ${encoding}${kind ? ' measured' : ''}`} onWheel={(event) => {
+      <div class={`stage as-${encoding}${kind ? ' measured' : ''}`} onWheel={(event) => {
         if (encoding !== 'ring' || !(event.ctrlKey || event.metaKey || zoom > 1)) return;
         event.preventDefault();
         setZoom(Math.min(24, Math.max(1, zoom * Math.exp(-event.deltaY / 400))));
       }}>
         {encoding === 'ring' && (
           <Ring pieces={pieces} arcs={model.arcs} n={n} states={states} label="Ring of arcs" arc={arc} met={met} paints={arc === null ? [] : all[arc].map((node) => classes(arc, node))} hand={token ? turn(token) : null} marked={moving} onHover={setHovered} onPick={pick} describe={say} zoom={zoom} chosen={chosen}>
-            {zoom < 1.5 && <Middle model={model} arc={arc} full={counts.full} region={region} />}
+            {zoom < 1.5 && <Center counts={counts} unit="arc" selected={arc} simulated={pretended.length > 0} region={region} />}
           </Ring>
         )}
         {encoding === 'matrix' && <Matrix pieces={pieces} names={model.nodes} states={states} arc={arc} list={arc === null ? [] : all[arc]} onHover={setHovered} onPick={pick} describe={say} />}
         {encoding === 'table' && <ArcTable model={model} all={all} states={states} chosen={chosen} down={down} paint={classes} figure={figure} write={kind && figures[kind]} onPick={pick} />}
-        {(encoding !== 'table' || kind) && <Legend paint={paint} only={only} onOnly={setOnly} />}
+        {(encoding !== 'table' || kind) && <Legend paint={paint} only={only} onOnly={setOnly} down={[...down]} />}
       </div>
       <div class="side">
         {query.key && <LocatedKey name={query.key} located={located} />}
         {arc !== null && <ArcDetail model={model} arc={arc} list={all[arc]} paint={classes} figure={figure} write={kind && figures[kind]} state={states[arc]} nodes={nodes} down={down} phase={document.phases?.[arc]} next={document.target?.[arc]} />}
         {arc === null && <Reading n={n} arcs={model.arcs} />}
-        <FailureLens names={model.nodes} really={nodes.filter(isDown).map((node) => node.name)} pretended={pretended} onChange={setPretended} counts={counts} region={region} />
+        <FailureLens names={model.nodes} zones={model.zones} unit="arc" really={failed} pretended={pretended} onChange={setPretended} counts={counts} region={region} />
       </div>
     </div>
-  );
-}
-
-function Middle({ model, arc, full, region }: { model: Model; arc: number | null; full: number; region?: string }) {
-  return (
-    <>
-      <text class="middle" y="-2">{count(arc ?? full)}</text>
-      <text class="middle-small" y="13">of {count(model.arcs)}{arc === null && ' healthy'}</text>
-      {region && <text class="middle-small" y="24">in {region}</text>}
-    </>
   );
 }
 
@@ -162,12 +139,18 @@ function Reading({ n, arcs }: { n: number; arcs: number }) {
 
 export function RingView() {
   const located = useLocated(place.value.query.key);
+  const buckets = useAsked<{ buckets: Bucket[] }>('/v1/buckets', 30_000).data?.buckets ?? [];
   if (!ring.value) return <p class="quiet">Loading…</p>;
+  const sharded = located.data?.shard !== undefined ? located.data.bucket : place.value.query.bucket ?? '';
+  const names = new Set(['', ...buckets.filter(({ conflict }) => conflict === 'strong').map(({ name }) => name), sharded]);
+  const choices = [...names].map((value) => ({ value, label: value ? `shards of ${value}` : 'arcs' }));
+  const tools = names.size > 1 && <Select label="Show" value={sharded} choices={choices} onChange={(bucket) => adjust({ bucket, key: undefined, arc: undefined, shard: undefined })} />;
+  if (sharded) return <ShardRing key={sharded} document={ring.value} bucket={sharded} located={located} tools={tools} />;
   const regions = regionsWithOwners(ring.value);
   // A located key is shown in a region that stores it.
   const replicas = ring.value.nodes.filter(({ name }) => located.data?.preference_list.includes(name));
   const candidates = replicas.length ? regions.filter((name) => replicas.some((node) => node.region === name)) : regions;
   const usual = candidates.find((name) => name === ownRegion(overview.value)) ?? candidates[0] ?? regions[0];
   const region = regions.length > 1 ? regions.find((name) => name === place.value.query.region) ?? usual : undefined;
-  return <Whole key={region} document={inRegion(ring.value, region)} region={region} regions={regions} located={located} />;
+  return <Whole key={region} document={inRegion(ring.value, region)} region={region} regions={regions} located={located} tools={tools} />;
 }

@@ -6,16 +6,20 @@ import type { Locks as LockList, Shard } from '../api/types';
 import { bytes, plural, unknown } from '../model/format';
 import { useAsked } from '../parts/asked';
 import { Panel, Refusal, Sign, Table, type Mood } from '../parts/basic';
+import { href } from '../router';
 import { may } from '../session';
 
 const refresh_ms = 2000;
 const locks_shown = 100;
-const moods: Record<Shard['state'], Mood> = { ok: 'good', moving: 'warning', unavailable: 'bad' };
+const moods: Record<Shard['state'], Mood> = { ok: 'good', moving: 'info', unavailable: 'bad' };
+
+const stateOf = ({ state, lagging }: Shard) =>
+  state === 'ok' && lagging?.length ? <Sign mood="warning">ok without {lagging.join(', ')}</Sign> : <Sign mood={moods[state] ?? 'info'}>{state}</Sign>;
 
 function Shards({ bucket }: { bucket: string }) {
   const { data, problem } = useAsked<{ shards: Shard[] }>(bucketPath('/v1/shards', bucket), refresh_ms);
   return (
-    <Panel title="Shards" aside={data && plural(data.shards.length, 'shard')}>
+    <Panel title="Shards" aside={data && <>{plural(data.shards.length, 'shard')} {may('monitor') && <a href={href('ring', { bucket })}>on the ring</a>}</>}>
       {(problem || !data) && <Refusal problem={problem} what="strong buckets" />}
       {data && (
         <Table
@@ -24,7 +28,7 @@ function Shards({ bucket }: { bucket: string }) {
           id={(row) => row.shard}
           columns={[
             { name: 'Shard', by: (row) => row.shard, cell: (row) => row.shard },
-            { name: 'State', by: (row) => row.state, cell: (row) => <Sign mood={moods[row.state] ?? 'info'}>{row.state}</Sign> },
+            { name: 'State', by: (row) => row.state, cell: stateOf },
             { name: 'Leader', by: (row) => row.leader, cell: (row) => <b>{row.leader ?? unknown}</b> },
             { name: 'Replicas', cell: (row) => [...(row.voters ?? []), ...(row.learners ?? []).map((name) => `${name} (learner)`)].join(', ') },
             { name: 'Term', number: true, cell: (row) => row.term ?? unknown },

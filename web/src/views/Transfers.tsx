@@ -12,7 +12,7 @@ import { cluster, soon } from '../state';
 const phases = [
   { phase: 'after', name: 'done', paint: 'p-full' },
   { phase: 'read_new', name: 'serving reads', paint: 'p-s3' },
-  { phase: 'write_both', name: 'being copied', paint: 'p-quorum' },
+  { phase: 'write_both', name: 'being copied', paint: 'p-1' },
   { phase: 'before', name: 'waiting', paint: 'p-s0' },
 ] as const;
 

@@ -12,6 +12,7 @@ import { Log } from './Log';
 import { NodeTable } from './Overview';
 import { Timeline } from './Timeline';
 import { Traffic } from './Traffic';
+import { Workers } from './Workers';
 
 function Settings({ node }: { node: string }) {
   const { data, problem } = useAsked<Configuration>('/v1/config');
@@ -52,11 +53,13 @@ export function Nodes() {
           </Panel>
           <Timeline node={chosen.name} />
           <Traffic moments={live.value.moments} facts={live.value.facts.filter((fact) => fact.node === chosen.name)} node={chosen.name} />
+          <Workers node={chosen.name} />
           <Log node={chosen.name} />
           <Settings node={chosen.name} />
         </>
       )}
       <Hearing />
+      {!chosen && <Workers />}
     </div>
   );
 }

@@ -69,7 +69,7 @@ describe('the data browser', () => {
       const value = '{"id":12345678901234567890,\r\n"price":1.10}';
       for (const ttl of [0, 86_400]) {
         const name = { bucket: conflict, key: `ttl-${ttl}` };
-        await operate('put', name, { value, ttl, content_type: 'application/json', meta: { by: 'José' } });
+        await operate('put', name, { value, ttl, content_type: 'application/json', meta: { by: 'José', région: '東京' } });
         const old = await operate('get', name);
         await show(name);
         await page.getByText('"id": 12345678901234567890').waitFor();

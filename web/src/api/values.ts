@@ -116,7 +116,7 @@ async function sendIfUnchanged(name: KeyName, { versions }: Found, init: Request
 }
 
 function headersOf(attributes: Attributes): Headers {
-  const fields: [string, string][] = attributes.meta.map(([item, value]) => [`Ouro-Meta-${item}`, byteString(value)]);
+  const fields: [string, string][] = attributes.meta.map(([item, value]) => [`Ouro-Meta-${item.replace(/\P{ASCII}/gu, encodeURIComponent)}`, byteString(value)]);
   const ttl = ttlOf(attributes);
   fields.push(['Content-Type', byteString(attributes.type)]);
   if (ttl !== undefined) fields.push(['Ouro-TTL', String(ttl)]);

@@ -1624,7 +1624,7 @@ components:
     timeout: { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Milliseconds, up to 60000; default 5000." }
     context: { name: Ouro-Context, in: header, schema: { type: string }, description: The context of the response whose values this write replaces. }
     if_fence: { name: If-Fence, in: header, schema: { type: string }, example: "lock=job;token=0000100000000002", description: "Strong buckets: 412 fenced unless the token holds the lock now. The short form NAME:TOKEN is split at its last colon." }
-    if_match: { name: If-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed unless the key has one of these ETags; * is any." }
+    if_match: { name: If-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed unless the key has one of these ETags, which may be weak or unquoted; * is any." }
     if_none_match: { name: If-None-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed if the key has one of these ETags; * is any." }
     expected_type: { name: Ouro-Type, in: header, schema: { enum: [document, counter, set] }, description: "The bucket rejects the request with 409 wrong_type if it has another type. Send it with the PATCH of a set, which is also a valid patch of a document." }
     idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: "A write that is retried with the same key is applied only once. A key of the form o1.SESSION.BIRTH gets 409 attempt_too_old if it may have been forgotten." }

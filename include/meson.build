@@ -6,8 +6,8 @@ public = include_directories('.')
 shared_part = {'include_directories': here, 'build_by_default': false}
 # Meson 1.0 expects one object too many in link_whole if unity_size divides the number of sources.
 one_unit = ['unity_size=40']
-runtime_url = static_library('runtime_url', '../runtime/url.cpp', dependencies: boost, kwargs: shared_part,
-  override_options: ['unity=off'])
+runtime_url = static_library('runtime_url', '../runtime/url.cpp', '../runtime/header_text.cpp',
+  dependencies: boost, kwargs: shared_part, override_options: ['unity=off'])
 net_client = static_library('net_client',
   files('../net/http/http_client.cpp', '../net/os/secret_file.cpp', '../net/os/system_random.cpp'),
   dependencies: [boost, curl], kwargs: shared_part, override_options: no_unity.get('net_client', one_unit))

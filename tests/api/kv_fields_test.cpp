@@ -90,7 +90,8 @@ TEST_CASE("an entity tag is found in a list") {
   CHECK(names_etag("\"0123456789abcdef\"", "0123456789abcdef"));
   CHECK(names_etag("\"x\" , W/\"0123456789abcdef\"", "0123456789abcdef"));
   CHECK(names_etag("*", "0123456789abcdef"));
-  CHECK(!names_etag("0123456789abcdef", "0123456789abcdef"));
+  CHECK(!names_etag(",", ""));
+  CHECK(names_etag("0123456789abcdef", "0123456789abcdef"));
   CHECK(!names_etag("\"0123456789abcde\"", "0123456789abcdef"));
   CHECK(!names_etag("", "0123456789abcdef"));
 }

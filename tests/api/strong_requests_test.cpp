@@ -169,12 +169,12 @@ TEST_CASE("the result of a range has a count, and that of a get also an ETag and
         "\n");
 }
 
-TEST_CASE("a weak ETag counts for If-None-Match only") {
-  const char* const list = R"("0000100000000001", W/"0000100000000002", "other")";
-  CHECK(parse_etags(list, false).etags.size() == 1);
-  CHECK(parse_etags(list, true).etags.size() == 2);
-  CHECK_FALSE(parse_etags(list, true).any);
-  CHECK(parse_etags("*", false).any);
+TEST_CASE("an ETag counts whether it is bare, quoted or weak") {
+  const char* const list = R"("0000100000000001", W/"0000100000000002", 0000100000000003, "x")";
+  CHECK(parse_etags(list).etags.size() == 3);
+  CHECK_FALSE(parse_etags(list).any);
+  CHECK(parse_etags("*").any);
+  CHECK(revision_or_zero(R"("W/"0000000000000002"")") == 2);
 }
 
 TEST_CASE("each operation of a transaction has the status of its own request") {

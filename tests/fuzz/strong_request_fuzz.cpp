@@ -31,6 +31,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto acquire = api::parse_acquire(text))
     check(acquire->wait <= std::chrono::seconds(strong::lock_wait_seconds_max));
   if (const auto fence = api::parse_fence(text)) check(fence->lock.size() < text.size());
-  for (const strong::Revision etag : api::parse_etags(text, true).etags) check(etag != 0);
+  for (const strong::Revision etag : api::parse_etags(text).etags) check(etag != 0);
   return 0;
 }

@@ -3,6 +3,7 @@
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
 #include "kv/model/object.hpp"
+#include "runtime/header_text.hpp"
 
 #include <algorithm>
 #include <array>
@@ -126,14 +127,10 @@ Checked<KvFields> read_fields(const HttpHead& head) {
   return fields;
 }
 
-bool names_etag(std::string_view etags, std::string_view etag, EtagComparison comparison) {
+bool names_etag(std::string_view etags, std::string_view etag) {
   while (!etags.empty()) {
-    std::string_view item = next_item(etags);
-    if (item == "*") return true;
-    if (comparison == EtagComparison::weak && item.starts_with("W/")) item.remove_prefix(2);
-    if (item.size() == etag.size() + 2 && item.front() == '"' && item.back() == '"' &&
-        item.substr(1, etag.size()) == etag)
-      return true;
+    const std::string_view item = next_item(etags);
+    if (item == "*" || (!etag.empty() && bare_etag(item) == etag)) return true;
   }
   return false;
 }

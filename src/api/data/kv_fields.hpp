@@ -47,12 +47,9 @@ constexpr std::string_view meta_items_field = ":meta-items";
 /// Problems: bad_content_type, bad_context, bad_idempotency_key, bad_meta, repeated_field (400).
 Checked<KvFields> read_fields(const HttpHead& head);
 
-/// RFC 9110, 8.8.3.2: under strong comparison a weak tag (W/"...") matches nothing.
-enum class EtagComparison : bool { weak, strong };
-
-/// True when the list `etags` of If-Match or If-None-Match has `etag` (without quotes) or is "*".
-bool names_etag(std::string_view etags, std::string_view etag,
-                EtagComparison comparison = EtagComparison::weak);
+/// True when the list `etags` of If-Match or If-None-Match is "*", or has `etag` in any form that
+/// bare_etag() takes.
+bool names_etag(std::string_view etags, std::string_view etag);
 
 /// True when a client that sent `accept` (null or empty: anything) can be given `type`, such as
 /// "application/json".

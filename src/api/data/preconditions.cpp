@@ -1,6 +1,7 @@
 #include "api/data/preconditions.hpp"
 
 #include "api/http/text.hpp"
+#include "runtime/header_text.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -30,7 +31,7 @@ std::optional<std::size_t> position(std::string_view digits) {
 
 Precondition judge(const KvFields& fields, std::string_view etag, WallTime modified, WallTime now) {
   if (fields.if_match.data() != nullptr) {
-    if (!names_etag(fields.if_match, etag, EtagComparison::strong)) return Precondition::failed;
+    if (!names_etag(fields.if_match, etag)) return Precondition::failed;
   } else if (fields.if_unmodified_since.data() != nullptr) {
     if (modified_since(fields.if_unmodified_since, modified) == true) return Precondition::failed;
   }
@@ -48,9 +49,11 @@ std::optional<ByteRange> wanted_range(const KvFields& fields, std::string_view e
                                       std::size_t size) {
   constexpr std::string_view unit = "bytes=";
   if (!fields.range.starts_with(unit)) return std::nullopt;
-  // A date in If-Range is too coarse to tell two versions of one second apart.
-  const bool same = fields.if_range.data() == nullptr ||
-                    (fields.if_range.starts_with('"') && names_etag(fields.if_range, etag));
+  // A date in If-Range is too coarse to tell two versions of one second apart. A weak ETag may
+  // be that of a compressed response, whose offsets are not those of the value.
+  const bool same =
+      fields.if_range.data() == nullptr ||
+      (!etag.empty() && !fields.if_range.starts_with("W/") && bare_etag(fields.if_range) == etag);
   const std::string_view range = trimmed(fields.range.substr(unit.size()));
   const std::size_t dash = range.find('-');
   if (!same || dash == range.npos || range.find(',') != range.npos) return std::nullopt;

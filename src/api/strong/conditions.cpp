@@ -1,23 +1,21 @@
 #include "api/strong/conditions.hpp"
 
 #include "api/http/text.hpp"
+#include "runtime/header_text.hpp"
 
 #include <optional>
 
 namespace ouro::api {
 
 strong::Revision revision_or_zero(std::string_view text) {
-  if (text.size() >= 2 && text.front() == '"' && text.back() == '"')
-    text = text.substr(1, text.size() - 2);
-  return strong::parse_revision(text).value_or(0);
+  return strong::parse_revision(bare_etag(text)).value_or(0);
 }
 
-strong::EtagList parse_etags(std::string_view list, bool weak) {
+strong::EtagList parse_etags(std::string_view list) {
   strong::EtagList parsed;
   while (!list.empty()) {
-    std::string_view item = next_item(list);
+    const std::string_view item = next_item(list);
     parsed.any = parsed.any || item == "*";
-    if (weak && item.starts_with("W/")) item.remove_prefix(2);
     if (const strong::Revision etag = revision_or_zero(item); etag != 0)
       parsed.etags.push_back(etag);
   }

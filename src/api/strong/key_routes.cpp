@@ -32,9 +32,8 @@ struct KeyRequest {
 std::optional<Problem> read_conditions(const Call& call, const KvFields& fields, strong::Txn& txn) {
   txn.idempotency_key = fields.idempotency_key;
   txn.caller = strong_caller(call);
-  if (fields.if_match.data() != nullptr) txn.if_match = parse_etags(fields.if_match, false);
-  if (fields.if_none_match.data() != nullptr)
-    txn.if_none_match = parse_etags(fields.if_none_match, true);
+  if (fields.if_match.data() != nullptr) txn.if_match = parse_etags(fields.if_match);
+  if (fields.if_none_match.data() != nullptr) txn.if_none_match = parse_etags(fields.if_none_match);
   if (fields.if_fence.data() == nullptr) return std::nullopt;
   Checked<strong::Fence> fence = parse_fence(fields.if_fence);
   if (!fence) return fence.error();

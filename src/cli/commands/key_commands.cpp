@@ -13,6 +13,7 @@
 #include "cli/response_parser.hpp"
 #include "kv/request.hpp"
 #include "net/os/this_process.hpp"
+#include "runtime/header_text.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -105,7 +106,7 @@ std::string answer_json(const client::Answer& answer, bool reads) {
   const auto tell = [&document](const char* name, const std::string& value) {
     if (!value.empty()) document[name] = value;
   };
-  tell("etag", answer.etag.size() > 2 ? answer.etag.substr(1, answer.etag.size() - 2) : "");
+  tell("etag", std::string(bare_etag(answer.etag)));
   tell("bucket_type", std::string(answer.field("Ouro-Type")));
   tell("context", answer.context);
   tell("replicas", answer.replicas);
@@ -238,10 +239,7 @@ client::Options key_options(const KeyCommand& command) {
   options.timeout = std::chrono::milliseconds(command.reach.timeout_ms);
   options.context = command.context;
   options.content_type = command.content_type;
-  if (const auto& etag = command.if_match) {
-    const bool bare = *etag != "*" && !etag->starts_with('"');
-    options.fields.emplace_back("If-Match", bare ? '"' + *etag + '"' : *etag);
-  }
+  if (command.if_match) options.fields.emplace_back("If-Match", if_match_value(*command.if_match));
   if (command.if_absent) options.fields.emplace_back("If-None-Match", "*");
   if (const auto& fence = command.fence) {
     const std::size_t colon = fence->rfind(':');  // the name may have colons too

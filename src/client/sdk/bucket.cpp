@@ -9,6 +9,7 @@
 #include "client/sdk/sets.hpp"
 #include "client/sdk/target.hpp"
 #include "client/sdk/transport.hpp"
+#include "runtime/header_text.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>
@@ -20,9 +21,7 @@ namespace {
 constexpr std::string_view meta_header = "ouro-meta-";
 
 std::string etag_of(const Response& response) {
-  std::string_view etag = response.field("ETag");
-  if (etag.starts_with("W/")) etag.remove_prefix(2);  // a proxy has compressed the value
-  return std::string(etag.size() >= 2 ? etag.substr(1, etag.size() - 2) : etag);
+  return std::string(bare_etag(response.field("ETag")));
 }
 
 Metadata metadata_of(const Response& response) {
@@ -86,8 +85,7 @@ Outcome<Request> write_request(std::string method, std::string target, const Wri
   set("Ouro-Context", options.context);
   set("Ouro-Lease", options.lease);
   set("If-Fence", fence);
-  if (!options.if_match.empty())
-    set("If-Match", options.if_match == "*" ? "*" : '"' + options.if_match + '"');
+  if (!options.if_match.empty()) set("If-Match", if_match_value(options.if_match));
   if (options.if_absent) set("If-None-Match", "*");
   if (options.ttl) set("Ouro-TTL", std::to_string(options.ttl->count()));
   if (options.keep_ttl) set("Ouro-TTL", "keep");

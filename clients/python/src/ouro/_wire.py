@@ -38,6 +38,11 @@ def to_text(raw: bytes) -> str:
     return raw.decode(errors="surrogateescape")
 
 
+def bare_etag(etag: str) -> str:
+    """Removes the quotes, and the W/ that compression adds."""
+    return etag.removeprefix("W/").strip('"')
+
+
 def time_of(text: str | None) -> datetime | None:
     """Parses RFC 3339. Python 3.10 does not accept the Z."""
     return datetime.fromisoformat(text.replace("Z", "+00:00")) if text else None

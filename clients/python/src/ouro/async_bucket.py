@@ -10,7 +10,7 @@ from ._batch import run_batch
 from ._lease import Fence
 from ._transport import Request, Response, Transport
 from ._types import as_json, encode_json, field_path, member_bodies, patch_body, require_set, require_untyped
-from ._wire import Json, bucket_path, time_of, ttl_of, value_of
+from ._wire import Json, bare_etag, bucket_path, time_of, ttl_of, value_of
 from .errors import Error, NotApplied, OutcomeUnknown
 from .indexes import Index, create_index, drop_index, list_indexes, read_index
 from .members import AsyncMembers
@@ -21,7 +21,7 @@ from .values import Change, Data, Entry, Patch, Value, WriteOptions, Written, to
 
 
 def _etag_of(response: Response) -> str:
-    return response.headers.get("etag", "").removeprefix("W/").strip('"')
+    return bare_etag(response.headers.get("etag", ""))
 
 
 class AsyncBucket:
@@ -211,7 +211,7 @@ class AsyncBucket:
             "Ouro-Context": options.context,
             "Ouro-Lease": options.lease,
             "Ouro-TTL": "" if ttl is None else str(ttl),
-            "If-Match": options.if_match if options.if_match in ("", "*") else f'"{options.if_match}"',
+            "If-Match": options.if_match if options.if_match in ("", "*") else f'"{bare_etag(options.if_match)}"',
             "If-None-Match": "*" if options.if_absent else "",
             "If-Fence": f"lock={self._fence.lock};token={self._fence.token}" if self._fence else "",
             **{f"Ouro-Meta-{name}": value for name, value in options.meta.items()}}, timeout=timeout)

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstring>
 #include <exception>
 
@@ -25,6 +26,11 @@ constexpr std::size_t batch_max = 256 << 10;
 /// connection closed on unread bytes would be reset, and the answer lost.
 constexpr std::size_t linger_bytes_max = 16 << 20;
 constexpr unsigned empty_lines_max = 8;
+
+/// Less than the real timeout, so that a request sent at the last moment still arrives in time.
+std::uint64_t announced_seconds(Duration idle_timeout) {
+  return static_cast<std::uint64_t>((idle_timeout - idle_timeout / 12) / std::chrono::seconds(1));
+}
 
 }  // namespace
 
@@ -304,10 +310,12 @@ void HttpConnection::respond(const HttpResponse& response) {
   const bool parts = (shared_->parting || shared_->finishing) && begin_ == end_;
   last_ =
       last_ || response.close || !traits_.keep_alive || parts || (source && traits_.version_1_0);
-  const ResponseContext context = {.head_request = request_.head.method == HttpMethod::head,
-                                   .version_1_0 = traits_.version_1_0,
-                                   .close = last_,
-                                   .date = shared_->date};
+  const ResponseContext context = {
+      .head_request = request_.head.method == HttpMethod::head,
+      .version_1_0 = traits_.version_1_0,
+      .close = last_,
+      .date = shared_->date,
+      .keep_alive_seconds = announced_seconds(shared_->options.idle_timeout)};
   if (shared_->options.answered)
     shared_->options.answered(request_.head, response, now_ - request_.received);
   batch_.add(response, context);
@@ -428,6 +436,8 @@ bool HttpConnection::flush() {
     batch_.written(count);
     taken_.bytes += count;
   }
+  // The client counts idle time from the end of a response, however long it took to read it.
+  if (taken_.since != Instant() && is_idle()) deadline_ = now_ + shared_->options.idle_timeout;
   taken_ = Flow();
   return true;
 }

@@ -128,8 +128,8 @@ bool may_have_body(unsigned status) { return status != 204 && status != 304 && s
 }  // namespace
 
 void ResponseBatch::add_head(const HttpResponse& response, const ResponseContext& context) {
-  // For the status line without its reason, and Date, Connection and Content-Length.
-  constexpr std::size_t framing_max = 128;
+  // For the status line without its reason, and Date, Connection, Keep-Alive and Content-Length.
+  constexpr std::size_t framing_max = 160;
   const std::string_view why = reason(response.status);
   const std::size_t size = framing_max + why.size() + response.fields.text().size() +
                            response.fixed_fields.size() + context.date.size();
@@ -143,8 +143,10 @@ void ResponseBatch::add_head(const HttpResponse& response, const ResponseContext
   if (!dated) head.text("Date: ").text(context.date).text("\r\n");
   if (context.close)
     head.text("Connection: close\r\n");
-  else if (context.version_1_0)
-    head.text("Connection: keep-alive\r\n");
+  else
+    head.text("Connection: keep-alive\r\nKeep-Alive: timeout=")
+        .number(context.keep_alive_seconds)
+        .text("\r\n");
   if (response.stream) {
     if (!context.version_1_0) head.text("Transfer-Encoding: chunked\r\n");
   } else if (may_have_body(response.status)) {

@@ -6,6 +6,7 @@
 #include <boost/asio/buffer.hpp>
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,7 @@ struct ResponseContext {
   bool version_1_0 = false;
   bool close = false;  ///< The last response of the connection.
   std::string_view date;
+  std::uint64_t keep_alive_seconds = 0;  ///< The idle timeout to announce, unless `close`.
 };
 
 /// Responses in the order of their requests, waiting to be written. Heads share one buffer that is

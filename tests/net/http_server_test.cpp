@@ -20,7 +20,8 @@ TEST_CASE("a request is answered with length, date and the handler's body") {
   CHECK(response->body == "/hello");
   CHECK(response->field("content-length") == "6");
   CHECK(response->field("date").size() == 29);
-  CHECK(response->field("connection").empty());
+  CHECK(response->field("connection") == "keep-alive");
+  CHECK(response->field("keep-alive") == "timeout=55");
 }
 
 TEST_CASE("one connection serves many requests") {

@@ -129,7 +129,7 @@ paths:
         - { $ref: "#/components/parameters/if_none_match" }
         - { name: Ouro-Lease, in: header, schema: { type: string }, description: "Strong buckets: attaches the key to this lease. A PUT without it detaches the key." }
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" }, description: "Seconds until the value expires; 0 means never. With keep, a key that exists keeps its expiry, and a new one gets the bucket's TTL." }
-        - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
+        - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value. Values are UTF-8; non-ASCII bytes of names are percent-encoded." }
         - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the write is rejected if the body does not match." }
         - { name: Content-Encoding, in: header, schema: { enum: [identity, gzip, zstd] }, description: The body is decompressed before it is stored. }
         - { name: Prefer, in: header, schema: { type: string }, description: "return=representation returns the stored value." }
@@ -301,7 +301,7 @@ paths:
         - { $ref: "#/components/parameters/idempotency" }
         - { $ref: "#/components/parameters/retry" }
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" } }
-        - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value." }
+        - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value. Values are UTF-8; non-ASCII bytes of names are percent-encoded." }
         - { name: X-Forwarded-Prefix, in: header, schema: { type: string }, description: The path prefix of a proxy; it is prepended to Location. }
       requestBody: { required: true, content: *bytes }
       responses:

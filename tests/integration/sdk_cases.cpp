@@ -73,10 +73,13 @@ TEST_CASE("any bytes are a key and a value, in both kinds of bucket") {
     CAPTURE(bucket_name);
     const Bucket bucket = direct(bucket_name);
     const Written written =
-        bucket.put(key, data, {.content_type = "a/b", .meta = {{"by", "zoë"}}, .ttl = 1h}).value();
+        bucket
+            .put(key, data,
+                 {.content_type = "a/b", .meta = {{"by", "zoë"}, {"é", "東"}}, .ttl = 1h})
+            .value();
     const Value value = bucket.get(key).value().values.at(0);
     CHECK((value.data == data && value.content_type == "a/b" && value.etag == written.etag));
-    CHECK(value.meta == Metadata{{"by", "zoë"}});
+    CHECK(value.meta == Metadata{{"by", "zoë"}, {"é", "東"}});
     CHECK(bucket.scan({.prefix = "../"}).next().value().value().key == key);
     bucket.remove(key).value();
     bucket.remove(key).value();

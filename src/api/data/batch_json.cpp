@@ -3,6 +3,7 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/json_text.hpp"
 #include "api/http/text.hpp"
+#include "api/http/value_meta.hpp"
 #include "base/check.hpp"
 
 #include <cctype>
@@ -55,7 +56,7 @@ void put_result(std::string& out, const HttpResponse& response) {
     meta += meta.empty() ? '{' : ',';
     put_json_text(meta, std::string_view(name).substr(meta_field.size()));
     meta += ':';
-    put_json_text(meta, value);
+    put_json_text(meta, meta_text(value));
   }
   if (!meta.empty()) {
     put_json_name(out, "meta");

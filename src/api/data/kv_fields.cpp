@@ -118,7 +118,7 @@ Checked<KvFields> read_fields(const HttpHead& head) {
     if (name == raw_meta_field) fields.meta += value;
     if (!*kept && writes && name.size() >= meta_prefix.size() &&
         same_ignoring_case(name.substr(0, meta_prefix.size()), meta_prefix))
-      problem = keep_meta(fields, name.substr(meta_prefix.size()), value);
+      problem = keep_meta(fields, decode_meta_name(name.substr(meta_prefix.size())), value);
     if (writes && name == meta_items_field) problem = keep_meta_items(fields, value);
     if (problem) return *std::move(problem);
   }

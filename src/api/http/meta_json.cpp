@@ -15,7 +15,7 @@ Json meta_json(std::string_view meta) {
     if (!item.is_users()) continue;
     const auto [known, is_new] = index.try_emplace(item.name, std::ssize(members));
     if (is_new) members.emplace_back(item.name, nullptr);
-    (members.begin() + known->second)->second = item.value;
+    (members.begin() + known->second)->second = meta_text(item.value);
   }
   Json object = Json::object();
   object.swap(members);

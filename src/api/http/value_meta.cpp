@@ -32,6 +32,21 @@ std::string meta_name_in_header(std::string_view name) {
   return text;
 }
 
+std::string meta_text(std::string_view value) {
+  if (is_utf8(value)) return std::string(value);
+  std::string text;
+  for (const char c : value) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < 0x80) {
+      text += c;
+    } else {
+      text += static_cast<char>(0xc0 | (byte >> 6));
+      text += static_cast<char>(0x80 | (byte & 0x3f));
+    }
+  }
+  return text;
+}
+
 void add_meta(std::string& meta, std::string_view name, std::string_view value) {
   put_sized(meta, name);
   put_sized(meta, value);

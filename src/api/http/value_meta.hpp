@@ -27,6 +27,10 @@ bool is_meta_name(std::string_view name);
 /// such names.
 std::string meta_name_in_header(std::string_view name);
 
+/// An item's value as UTF-8, for JSON. A value that is not UTF-8 is read as ISO 8859-1, in which
+/// fetch() and Python send headers.
+std::string meta_text(std::string_view value);
+
 /// Appends an item.
 void add_meta(std::string& meta, std::string_view name, std::string_view value);
 

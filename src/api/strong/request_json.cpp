@@ -5,6 +5,7 @@
 #include "api/strong/conditions.hpp"
 #include "base/base64.hpp"
 #include "kv/model/object.hpp"
+#include "runtime/header_text.hpp"
 #include "strong/model/json_edit.hpp"
 
 #include <algorithm>
@@ -83,7 +84,7 @@ std::string read_txn_meta(JsonReader& reader) {
     for (char& c : name)
       if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
     const auto* const text = item.value().get_ptr<const std::string*>();
-    if (is_meta_name(name) && text != nullptr && fits_in_header(*text))
+    if (is_meta_name(encode_meta_name(name)) && text != nullptr && fits_in_header(*text))
       add_meta(meta, name, *text);
     else
       reader.fail("\"meta\" must map valid header names to strings without control characters");

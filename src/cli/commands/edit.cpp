@@ -14,6 +14,7 @@
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "net/os/this_process.hpp"
+#include "runtime/header_text.hpp"
 
 #include <fmt/format.h>
 #include <stdlib.h>
@@ -151,7 +152,7 @@ class KeyRevision {
     if (const std::optional<std::uint64_t> ttl = ttl_to_write(value, unix_time_ms()))
       fields.emplace_back("Ouro-TTL", std::to_string(*ttl));
     for (const api::MetaItem& item : api::read_meta(value.meta))
-      fields.emplace_back("Ouro-Meta-" + std::string(item.name), item.value);
+      fields.emplace_back("Ouro-Meta-" + encode_meta_name(item.name), item.value);
     for (const auto& [name, text] : fields) {
       const auto is_control = [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; };
       if (api::is_meta_name(name) && api::trimmed(text) == text &&

@@ -29,7 +29,8 @@ Metadata metadata_of(const Response& response) {
   for (const auto& [header, value] : response.fields) {
     std::string lowered = header;
     for (char& c : lowered) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    if (lowered.starts_with(meta_header)) meta.emplace(lowered.substr(meta_header.size()), value);
+    if (lowered.starts_with(meta_header))
+      meta.emplace(decode_meta_name(lowered.substr(meta_header.size())), value);
   }
   return meta;
 }
@@ -90,7 +91,7 @@ Outcome<Request> write_request(std::string method, std::string target, const Wri
   if (options.ttl) set("Ouro-TTL", std::to_string(options.ttl->count()));
   if (options.keep_ttl) set("Ouro-TTL", "keep");
   for (const auto& [meta_name, value] : options.meta)
-    request.headers.emplace_back(std::string(meta_header) + meta_name, value);
+    request.headers.emplace_back(std::string(meta_header) + encode_meta_name(meta_name), value);
   return request;
 }
 

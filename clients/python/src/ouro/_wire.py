@@ -1,9 +1,10 @@
 """Paths and JSON shapes of the REST API."""
 import base64
 import io
+import re
 from datetime import datetime
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, unquote
 
 from .values import Data, Value, WriteOptions, to_bytes
 
@@ -41,6 +42,19 @@ def to_text(raw: bytes) -> str:
 def bare_etag(etag: str) -> str:
     """Removes the quotes, and the W/ that compression adds."""
     return etag.removeprefix("W/").strip('"')
+
+
+def encode_meta_name(name: str) -> str:
+    """A metadata name for use in a header: its non-ASCII characters are percent-encoded."""
+    return re.sub(r"[^\x00-\x7f]+", lambda run: quote(run[0]), name)
+
+
+def decode_meta_name(encoded: str) -> str:
+    """The inverse of encode_meta_name(). A name that does not decode to UTF-8 is ordinary text."""
+    try:
+        return re.sub(r"(?i)(%[89a-f][0-9a-f])+", lambda run: unquote(run[0], errors="strict"), encoded)
+    except UnicodeDecodeError:
+        return encoded
 
 
 def time_of(text: str | None) -> datetime | None:

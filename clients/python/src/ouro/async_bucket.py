@@ -10,7 +10,7 @@ from ._batch import run_batch
 from ._lease import Fence
 from ._transport import Request, Response, Transport
 from ._types import as_json, encode_json, field_path, member_bodies, patch_body, require_set, require_untyped
-from ._wire import Json, bare_etag, bucket_path, time_of, ttl_of, value_of
+from ._wire import Json, bare_etag, bucket_path, decode_meta_name, encode_meta_name, time_of, ttl_of, value_of
 from .errors import Error, NotApplied, OutcomeUnknown
 from .indexes import Index, create_index, drop_index, list_indexes, read_index
 from .members import AsyncMembers
@@ -52,7 +52,8 @@ class AsyncBucket:
         if response.status == 300:
             with request.decoding():
                 return Entry(tuple(map(value_of, response.json()["values"])), context)
-        meta = {name.removeprefix("ouro-meta-"): headers[name] for name in headers if name.startswith("ouro-meta-")}
+        meta = {decode_meta_name(name.removeprefix("ouro-meta-")): headers[name]
+                for name in headers if name.startswith("ouro-meta-")}
         with request.decoding():
             expires = time_of(headers.get("ouro-expires"))
         value = Value(response.body, headers.get("content-type", ""), _etag_of(response), meta, expires)
@@ -214,7 +215,7 @@ class AsyncBucket:
             "If-Match": options.if_match if options.if_match in ("", "*") else f'"{bare_etag(options.if_match)}"',
             "If-None-Match": "*" if options.if_absent else "",
             "If-Fence": f"lock={self._fence.lock};token={self._fence.token}" if self._fence else "",
-            **{f"Ouro-Meta-{name}": value for name, value in options.meta.items()}}, timeout=timeout)
+            **{f"Ouro-Meta-{encode_meta_name(name)}": value for name, value in options.meta.items()}}, timeout=timeout)
         request.make_idempotent(options.idempotency_key)
         return request
 

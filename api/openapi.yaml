@@ -448,6 +448,8 @@ paths:
         Events of a typed bucket have no context, and a set has one event per member.
         If the node cannot learn of changes for 8 seconds, a long poll gets 503 quorum_not_met, and a stream ends with a cursor and an error event
         whose data is that problem; resume on another node. Past the node's limit on watches and long polls, the response is 503 overloaded.
+        An idle stream sends a cursor event every 15 seconds. An EventSource (Accept: text/event-stream with Cache-Control: no-cache) gets
+        200 and an error event instead of 429 or 5xx, and a resync event instead of 410.
       parameters:
         - { name: prefix, in: query, schema: { type: string } }
         - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor." }
@@ -1233,7 +1235,7 @@ paths:
       operationId: get_events
       tags: [node]
       summary: Stream changes to the overview
-      description: The events are snapshot, patch (RFC 7396), sample, fact, resync and bye.
+      description: The events are snapshot, patch (RFC 7396), sample, fact, resync and bye. An EventSource gets an error event instead of 429 or 5xx, as from a watch.
       parameters:
         - { name: topics, in: query, schema: { type: string }, description: "overview, metrics, events" }
         - { name: Last-Event-ID, in: header, schema: { type: string } }

@@ -302,7 +302,10 @@ bool HttpConnection::step_answer() {
   return true;
 }
 
-void HttpConnection::respond(const HttpResponse& response) {
+void HttpConnection::respond(HttpResponse& response) {
+  if (shared_->options.answered)
+    shared_->options.answered(request_.head, response, now_ - request_.received);
+  if (shared_->options.response_filter) shared_->options.response_filter(request_.head, response);
   over_limit_.reset();
   const std::shared_ptr<HttpBodySource> source =
       request_.head.method == HttpMethod::head ? nullptr : response.stream;
@@ -316,8 +319,6 @@ void HttpConnection::respond(const HttpResponse& response) {
       .close = last_,
       .date = shared_->date,
       .keep_alive_seconds = announced_seconds(shared_->options.idle_timeout)};
-  if (shared_->options.answered)
-    shared_->options.answered(request_.head, response, now_ - request_.received);
   batch_.add(response, context);
   if (source) return begin_stream(source);
   end_response();
@@ -405,7 +406,8 @@ bool HttpConnection::refuse(const HttpProblem& problem) {
     request_.received = now_;
   }
   last_ = true;
-  respond(shared_->handler.refuse(problem.status, problem.code, problem.detail));
+  HttpResponse refusal = shared_->handler.refuse(problem.status, problem.code, problem.detail);
+  respond(refusal);
   return true;
 }
 

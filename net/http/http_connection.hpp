@@ -133,7 +133,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void fail();
   void park(Parked parked);
 
-  void respond(const HttpResponse& response);
+  void respond(HttpResponse& response);
   void begin_stream(std::shared_ptr<HttpBodySource> source);
   void end_response();
   void watch_client();

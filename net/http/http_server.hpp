@@ -44,6 +44,9 @@ struct HttpServerOptions {
   /// Hears of every answer that leaves, whoever made it, and how long it took since the request's
   /// head was read. The head is empty if it could not be read. Must not wait.
   std::function<void(const HttpHead&, const HttpResponse&, Duration)> answered{};
+  /// May change any response, the server's own refusals included, after `answered` has seen it.
+  /// Must not wait.
+  std::function<void(const HttpHead&, HttpResponse&)> response_filter{};
   /// A budget for large bodies that several servers share. It replaces body_bytes_max.
   std::optional<Semaphore> body_budget{};
   /// Selects requests that are served even on a connection over a limit, one per connection.

@@ -1,5 +1,6 @@
 #include "server/serve.hpp"
 
+#include "api/http/event_source.hpp"
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
 #include "base/log_value.hpp"
@@ -237,6 +238,7 @@ class Run {
                                      Duration taken) {
       node_.answered(index, head, response, taken);
     };
+    options.response_filter = api::report_failure_as_event;
     options.host = *config_.bind;
     options.port = config_.node().http_port;
     options.share_port = share_port;

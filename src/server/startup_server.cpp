@@ -1,5 +1,6 @@
 #include "server/startup_server.hpp"
 
+#include "api/http/event_source.hpp"
 #include "net/os/signals.hpp"
 #include "node/upkeep/run_marker.hpp"
 #include "runtime/coroutine.hpp"
@@ -56,6 +57,7 @@ StartupServer::StartupServer(Loop& loop, const Config& config, net::TlsEndpoint*
   options_.host = config.bind.value_or(options_.host);
   options_.port = config.node().http_port;
   options_.tls = tls;
+  options_.response_filter = api::report_failure_as_event;
   options_.connections_max = probe_connections_max;
 }
 

@@ -117,7 +117,7 @@ TEST_CASE("a strong stream has ids where the feed has cursors, and cursors as he
   CHECK(strong.next(response) ==
         "event: put\ndata: {\"key\":\"a\",\"etag\":\"0000000000000001\"}\n\n"
         "id: next\nevent: delete\ndata: {\"key\":\"b\"}\n\n");
-  CHECK(strong.next(response) == cursor_here);
+  CHECK(strong.next(response) == cursor_here + ": still here\n\n");
 }
 
 TEST_CASE("a final failure ends a strong stream, and only a dropped bucket is no error to a poll") {

@@ -38,7 +38,8 @@ TEST_CASE("changes come as events, with a cursor at first and then now and then"
       "event: delete\ndata: {\"key_base64\":\"/w==\",\"context\":\"ctx\"}\n\n");
   bench.scheduler.run_for(2s);
   CHECK(next(bench, response).starts_with("id: after3\nevent: cursor\n"));
-  CHECK(next(bench, response) == ": still here\n\n");
+  CHECK(next(bench, response) ==
+        "id: after4\nevent: cursor\ndata: {\"cursor\":\"after4\"}\n\n: still here\n\n");
   CHECK(bench.watcher.told->deadlines.back() == bench.clock.now() + 15s);
 }
 

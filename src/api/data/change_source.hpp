@@ -16,8 +16,7 @@ class ChangeSource {
  public:
   /// Where the streams of the two kinds of bucket differ.
   struct StreamStyle {
-    bool cursor_as_heartbeat = false;  ///< An idle stream sends a cursor instead of a comment.
-    bool cursor_after_end = false;     ///< The event `end` is followed by a cursor.
+    bool cursor_after_end = false;  ///< The event `end` is followed by a cursor.
   };
 
   virtual ~ChangeSource() = default;

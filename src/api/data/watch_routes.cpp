@@ -3,6 +3,7 @@
 #include "api/data/watch_json.hpp"
 #include "api/data/watch_request.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/event_source.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -42,17 +43,20 @@ Task<bool> await_unsent_room(const Unsent& unsent, Clock& clock) {
 /// The events, made as fast as the client takes them.
 class EventStream final : public HttpBodySource {
  public:
-  EventStream(std::unique_ptr<ChangeSource> source, const Call& call)
+  /// With `resync`, the stream begins with that event.
+  EventStream(std::unique_ptr<ChangeSource> source, const Call& call, bool resync)
       : source_(std::move(source)),
         clock_(call.services.clock),
         unsent_(call.unsent),
-        asked_(call.asked) {}
+        asked_(call.asked),
+        resync_(resync) {}
 
   Task<Result<SharedBytes>> next() override {
     if (said_all_) co_return SharedBytes();
     // At first without waiting, so that the client has a cursor from the beginning.
     const Duration wait = cursor_told_ && !ended_ ? heartbeat : Duration{};
-    const ChangeBatch changes = co_await source_->next(wait);
+    ChangeBatch changes = co_await source_->next(wait);
+    if (std::exchange(resync_, false)) changes.resync = true;
     ended_ = ended_ || !changes.ended.empty() || changes.problem;
     moved_ = moved_ || !changes.events.empty() || changes.resync;
     const bool is_last = ended_;  // a stop() from here on still gets its final cursor
@@ -70,7 +74,8 @@ class EventStream final : public HttpBodySource {
     std::string text = changes_events(changes) + cursor_text;
     if (changes.problem && changes.ended.empty()) text += error_event(*changes.problem, asked_);
     said_all_ = is_last;
-    if (text.empty()) text = ": still here\n\n";
+    const bool idle = wait == heartbeat && changes.events.empty() && !is_last;
+    if (idle || text.empty()) text += ": still here\n\n";
     SharedBytes piece(std::move(text));
     co_return large ? unsent_.count(std::move(piece)) : piece;
   }
@@ -82,10 +87,10 @@ class EventStream final : public HttpBodySource {
 
  private:
   bool cursor_is_due(const ChangeBatch& changes) const {
-    const ChangeSource::StreamStyle style = source_->style();
-    if (!changes.ended.empty()) return style.cursor_after_end;
-    if (ended_ || !cursor_told_ || (style.cursor_as_heartbeat && changes.events.empty()))
-      return true;
+    if (!changes.ended.empty()) return source_->style().cursor_after_end;
+    // An idle stream's cursor is a heartbeat that pages can see, and replaces one that would
+    // expire.
+    if (ended_ || !cursor_told_ || changes.events.empty()) return true;
     return moved_ && clock_.now() - *cursor_told_ >= cursor_interval;
   }
 
@@ -93,6 +98,7 @@ class EventStream final : public HttpBodySource {
   Clock& clock_;
   const Unsent unsent_;
   const Asked asked_;
+  bool resync_;
   std::optional<Instant> cursor_told_;
   bool moved_ = false;  // since the cursor was told
   bool ended_ = false;  // only last words are left
@@ -134,14 +140,21 @@ Task<HttpResponse> watch_bucket(Call call) {
     if (auto denied = check_range(call, Verb::read, terms->watch.bucket, terms->watch.prefix))
       co_return problem_response(*denied, call.asked);
   const auto open = kind.is_strong ? shard_changes : replica_changes;
-  OpenedChanges source = co_await open(call.services, std::move(terms->watch));
+  OpenedChanges source = co_await open(call.services, terms->watch);
+  // An EventSource can neither see a 410 nor drop its cursor.
+  const bool resync = !source && source.error().code == "cursor_too_old" && !terms->long_poll &&
+                      is_event_source(call.request.head);
+  if (resync) {
+    terms->watch.since = "now";
+    source = co_await open(call.services, std::move(terms->watch));
+  }
   if (!source) co_return problem_response(source.error(), call.asked);
   if (terms->long_poll) co_return co_await long_poll(call, **source, terms->timeout);
   HttpResponse response = new_response(200, call.asked);
   response.set("Content-Type", "text/event-stream");
   response.set("X-Accel-Buffering", "no");  // or nginx would hold events back
   if (call.asked.method != HttpMethod::head)
-    response.stream = std::make_shared<EventStream>(std::move(*source), call);
+    response.stream = std::make_shared<EventStream>(std::move(*source), call, resync);
   co_return response;
 }
 

@@ -212,7 +212,8 @@ Task<Checked<SharedBytes>> unpack(Coding coding, SharedBytes packed, std::size_t
 
 bool packing_pays(const HttpResponse& response) {
   const bool size_fits = response.body.size() >= packed_min && response.body.size() <= packed_max;
-  return (size_fits || response.stream) && response.status != 206 &&
+  // Problems stay plain, because report_failure_as_event() reads them.
+  return (size_fits || response.stream) && response.status < 400 && response.status != 206 &&
          is_text(response.fields.find("Content-Type")) &&
          response.fields.find("Content-Encoding").data() == nullptr;
 }

@@ -26,8 +26,7 @@ class ShardChanges final : public ChangeSource {
   ShardChanges(std::unique_ptr<strong::Feed> feed, const Clock& clock)
       : feed_(std::move(feed)), clock_(clock) {}
 
-  // The cursor of an idle client would expire otherwise.
-  StreamStyle style() const override { return {.cursor_as_heartbeat = true}; }
+  StreamStyle style() const override { return {}; }
 
   Task<ChangeBatch> next(Duration wait) override {
     ChangeBatch batch;

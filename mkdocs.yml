@@ -46,6 +46,7 @@ nav:
       - operating/identity.md
       - operating/encryption.md
       - operating/proxies.md
+      - operating/cors.md
       - operating/restarts.md
       - operating/upgrading.md
       - operating/recovery.md

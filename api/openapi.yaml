@@ -23,6 +23,9 @@ info:
 
     A node that requires authentication responds with 401 to a request without a valid token or client certificate, with 403 if
     the user lacks a grant, and with 429 beyond the user's rate limit. Only the probes and the dashboard's page are open.
+
+    Web pages of other origins get 403 foreign_origin unless the setting cors_origins lists them. For those it lists, every path
+    answers a CORS preflight (OPTIONS) with 204 and without authentication, and every response exposes its headers.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://localhost:7070

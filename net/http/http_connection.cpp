@@ -195,6 +195,8 @@ bool HttpConnection::on_head(std::string_view bytes) {
     if (!shared_->options.is_monitoring(head)) return refuse_over_limit();
     traits_.keep_alive = false;
   }
+  if (const auto& filter = shared_->options.request_filter)
+    if (std::optional<HttpResponse> response = filter(head)) return respond_early(*response);
   return admit();
 }
 
@@ -208,12 +210,15 @@ bool HttpConnection::admit() {
     start_answer();
     return true;
   }
-  if (admission.refusal.status != 0) {
-    if (head.chunked || head.content_length > 0) admission.refusal.close = true;
-    respond(admission.refusal);
-    return true;
-  }
+  if (admission.refusal.status != 0) return respond_early(admission.refusal);
   return begin_waiting() ? begin_body(admission) : refuse_waiting();
+}
+
+/// Responds without reading the body. If there is one, the connection cannot be used again.
+bool HttpConnection::respond_early(HttpResponse& response) {
+  if (request_.head.chunked || request_.head.content_length > 0) response.close = true;
+  respond(response);
+  return true;
 }
 
 void HttpConnection::start_answer() {

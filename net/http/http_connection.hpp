@@ -133,6 +133,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void fail();
   void park(Parked parked);
 
+  bool respond_early(HttpResponse& response);
   void respond(HttpResponse& response);
   void begin_stream(std::shared_ptr<HttpBodySource> source);
   void end_response();

@@ -44,6 +44,8 @@ struct HttpServerOptions {
   /// Hears of every answer that leaves, whoever made it, and how long it took since the request's
   /// head was read. The head is empty if it could not be read. Must not wait.
   std::function<void(const HttpHead&, const HttpResponse&, Duration)> answered{};
+  /// Sees each request before the handler, and may respond in its place. Must not wait.
+  std::function<std::optional<HttpResponse>(const HttpHead&)> request_filter{};
   /// May change any response, the server's own refusals included, after `answered` has seen it.
   /// Must not wait.
   std::function<void(const HttpHead&, HttpResponse&)> response_filter{};

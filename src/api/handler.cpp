@@ -177,7 +177,7 @@ HttpHandler::Admission Handler::admit(const HttpHead& head) {
   Admission admission;
   const Checked<Match> match = find_route(head.method, head.target);
   std::optional<Problem> problem =
-      problem_with_origin(head, *services_.metadata.view(), services_.names);
+      problem_with_origin(head, *services_.metadata.view(), services_.names, cors_);
   if (match) admission.route = match->route;
   if (!problem && gate_ != nullptr && gate_->enabled())
     if (std::optional<HttpResponse> refusal = refuse_access(head, match)) {

@@ -17,6 +17,7 @@
 namespace ouro::api {
 
 class AccessGate;
+class CorsPolicy;
 struct Match;
 struct Route;
 
@@ -42,8 +43,12 @@ class Handler final : public HttpHandler {
   /// From which time on an answer about data is trouble; 0: however late it comes.
   void set_slow(Duration slow) { slow_ = slow; }
   void set_query_plus(QueryPlus plus) { query_plus_ = plus; }
-  /// Without a gate every request is allowed. It outlives the handler.
-  void set_gate(AccessGate* gate) { gate_ = gate; }
+  /// Without a gate every user is allowed, and without `cors` no page of another origin is. Both
+  /// outlive the handler.
+  void set_gate(AccessGate* gate, const CorsPolicy* cors = nullptr) {
+    gate_ = gate;
+    cors_ = cors;
+  }
   void set_reader(kv::EagerReader& reader) { services_.reader = &reader; }
   void set_querier(kv::Querier& querier) { services_.querier = &querier; }
   void set_recorder(RequestRecorder& recorder) { services_.recorder = &recorder; }
@@ -58,6 +63,7 @@ class Handler final : public HttpHandler {
 
   Services services_;
   AccessGate* gate_ = nullptr;
+  const CorsPolicy* cors_ = nullptr;
   Duration slow_{};
   QueryPlus query_plus_ = QueryPlus::space;
   LoopSemaphore unpacking_{std::size_t{128} << 20};  // bytes of decompressed request bodies

@@ -13,6 +13,7 @@ api_units = {
     'http/caller.cpp',
     'http/content_coding.cpp',
     'http/content_coding_stream.cpp',
+    'http/cors_policy.cpp',
     'http/event_source.cpp',
     'http/guard.cpp',
     'http/header_policy.cpp',

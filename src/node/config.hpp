@@ -32,6 +32,10 @@ namespace ouro {
 class Keyring;
 }  // namespace ouro
 
+namespace ouro::api {
+class CorsPolicy;
+}  // namespace ouro::api
+
 namespace ouro::node {
 
 /// Returns the master keys for encryption at rest. May block, and is called on any thread.
@@ -81,6 +85,8 @@ struct NodeConfig {
   bool https = false;  ///< The HTTP port serves TLS.
   /// By which clients may call it besides `host` and any address; "*": any.
   std::vector<std::string> http_names;
+  /// Outlives the node. Null: pages of other origins may not call it.
+  const api::CorsPolicy* cors = nullptr;
   bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.
 
   /// Differs for each boot of the machine, within which the monotonic clock runs on. 0: unknown.

@@ -226,7 +226,7 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   gate = std::make_shared<api::AccessGate>(
       *parts_.access, loop.clock(),
       [&clock = parts_.time.clock(index)] { return clock.span().latest; });
-  http->set_gate(gate.get());
+  http->set_gate(gate.get(), parts_.cors);
   http->set_reader(*store);
   http->set_recorder(recorder);
   http->set_querier(many->querier());

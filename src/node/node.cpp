@@ -298,6 +298,7 @@ class Node::Impl {
                                     config_.spans,
                                     config_.slow_request,
                                     config_.query_plus_literal,
+                                    config_.cors,
                                     &value_throttle_,
                                     memory_.responses_per_loop,
                                     &access_->control(),

@@ -64,6 +64,8 @@ struct Config {
   std::optional<std::string> bind;  ///< An address of this machine; default: the node's host.
   /// By which clients call it, besides its address and its host; "*": any.
   std::vector<std::string> http_names;
+  /// The origins of web pages that may call it.
+  std::vector<std::string> cors_origins;
   bool insecure = false;     ///< Other addresses than loopback are accepted.
   std::string auth = "off";  ///< "off", "permissive" or "required".
   std::string admin_token_file;

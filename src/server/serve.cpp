@@ -1,6 +1,6 @@
 #include "server/serve.hpp"
 
-#include "api/http/event_source.hpp"
+#include "api/http/cors_policy.hpp"
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
 #include "base/log_value.hpp"
@@ -17,6 +17,7 @@
 #include "runtime/reply.hpp"
 #include "server/access_config.hpp"
 #include "server/address_map.hpp"
+#include "server/browser_filters.hpp"
 #include "server/cluster_log.hpp"
 #include "server/data_directory.hpp"
 #include "server/heap.hpp"
@@ -30,7 +31,6 @@
 #include "server/settings.hpp"
 #include "server/span_export.hpp"
 #include "server/startup_server.hpp"
-#include "server/tls/security_directory.hpp"
 #include "server/tls/tls_service.hpp"
 #include "server/tls/tls_settings.hpp"
 #include "server/watchdog.hpp"
@@ -119,7 +119,7 @@ class Run {
  public:
   Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
       SpanExport& spans, ProcessBudget& budget, TlsService& tls, ServiceManager& manager,
-      StartupServer& startup, ProcessFaults& faults)
+      StartupServer& startup, ProcessFaults& faults, api::CorsPolicy& cors)
       : command_(command),
         config_(std::move(config)),
         world_(world),
@@ -130,6 +130,7 @@ class Run {
         manager_(manager),
         startup_(startup),
         faults_(faults),
+        cors_(cors),
         nursery_(world.loop(0).executor(), world.loop(0).clock()) {}
 
   void begin() { nursery_.spawn(come_up()); }
@@ -195,6 +196,7 @@ class Run {
   Task<void> apply() {
     change_log(config_.log_level, config_.log_format);
     read_only_ = config_.read_only;
+    cors_.set_origins(config_.cors_origins);
     Collector collector = *parse_collector(config_.trace_endpoint);
     collector.ca_file = config_.trace_ca_file;
     spans_.send_to(std::move(collector), config_.trace_one_in);
@@ -238,7 +240,7 @@ class Run {
                                      Duration taken) {
       node_.answered(index, head, response, taken);
     };
-    options.response_filter = api::report_failure_as_event;
+    set_browser_filters(options, cors_);
     options.host = *config_.bind;
     options.port = config_.node().http_port;
     options.share_port = share_port;
@@ -369,6 +371,7 @@ class Run {
   ServiceManager& manager_;
   StartupServer& startup_;
   ProcessFaults& faults_;
+  api::CorsPolicy& cors_;
   Status outcome_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
@@ -404,13 +407,22 @@ net::IoWorldOptions world_options(const Config& config, const ProcessBudget& bud
   return options;
 }
 
+void set_master_key_source(const Config& config, node::NodeConfig& told) {
+  if (const MasterKeySource keys{config.encryption_key_file, config.encryption_key_command};
+      keys.is_set()) {
+    disable_core_dumps();
+    told.load_master_keys = [keys] { return load_master_keys(keys); };
+  }
+}
+
 Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
   ProcessBudget budget(config, net::read_cgroup_limits());
   const Result<std::unique_ptr<TlsService>> tls = TlsService::open(config);
   if (!tls) return tls.error();
+  api::CorsPolicy cors(config.cors_origins);
   net::IoWorld world(world_options(config, budget, **tls));
   SpanExport spans;
-  StartupServer startup(world.loop(0), config, (*tls)->http(), manager);
+  StartupServer startup(world.loop(0), config, (*tls)->http(), manager, cors);
   ProcessFaults faults(config, budget, **tls, spans);
   Run* running = nullptr;
   const auto must_end = [&running, &world](Error why) {
@@ -425,17 +437,14 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
     post_to(world.loop(0).executor(), [&startup, remaining] { startup.report_refill(remaining); });
   };
   told.spans = &spans;
+  told.cors = &cors;
   told.faults = [&faults] { return faults.current(); };
   told.trust = [&tls] { return (*tls)->trust_document(); };
   told.machine_boot = net::monotonic_clock_id();
   told.resolve = [&world](std::string host, Instant deadline) {
     return net::host_addresses(world.control(), std::move(host), deadline);
   };
-  if (const MasterKeySource keys{config.encryption_key_file, config.encryption_key_command};
-      keys.is_set()) {
-    disable_core_dumps();
-    told.load_master_keys = [keys] { return load_master_keys(keys); };
-  }
+  set_master_key_source(config, told);
   told.resources = [&budget, &tls] {
     Resources found = budget.resources();
     found.tls = (*tls)->report();
@@ -449,7 +458,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   bool abandoned = false;
   Status outcome;
   {
-    Run run(command, config, world, **node, spans, budget, **tls, manager, startup, faults);
+    Run run(command, config, world, **node, spans, budget, **tls, manager, startup, faults, cors);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
     manager.storage_opened();
@@ -466,22 +475,6 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
 }
 
 }  // namespace
-
-Result<Config> read_config(const ServeCommand& command) {
-  const auto from_environment = [](const std::string& name) {
-    return net::environment(name.c_str());
-  };
-  std::optional<std::string> text;
-  if (command.config) {
-    Result<std::string> read = net::read_user_file(*command.config);
-    if (!read) return read.error();
-    text = *std::move(read);
-  }
-  Result<Config> config = settle_config(command, text, from_environment, path_is_taken);
-  if (config) fit_default_memory(*config, net::read_cgroup_limits());
-  if (const Status read = config ? load_admin_token(*config) : Status(); !read) return read.error();
-  return config;
-}
 
 int run_node(const ServeCommand& command, const Config& config) {
   use_huge_pages_for_heap();

@@ -1,10 +1,19 @@
+#include "api/http/cors_policy.hpp"
+#include "net/os/machine_limits.hpp"
+#include "net/os/this_process.hpp"
 #include "node/config.hpp"
+#include "server/access_config.hpp"
 #include "server/address_map.hpp"
 #include "server/identity_config.hpp"
+#include "server/process_budget.hpp"
 #include "server/serve.hpp"
 #include "server/settings.hpp"
+#include "server/tls/security_directory.hpp"
 #include "server/tls/tls_settings.hpp"
 
+#include <fmt/format.h>
+
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -61,6 +70,17 @@ void found_alone(Config& config) {
   config.cluster.nodes.push_back(std::move(node));
 }
 
+Status check_cors_origins(const Config& config) {
+  for (const std::string& origin : config.cors_origins)
+    if (!api::is_serialized_origin(origin))
+      return Error{ErrorCode::invalid_argument,
+                   fmt::format("cors_origins: {:?} is not an origin: write it as in "
+                               "https://app.example or http://localhost:5173, in lower case and "
+                               "without a wildcard, a default port or a final slash",
+                               origin)};
+  return {};
+}
+
 }  // namespace
 
 Result<Config> settle_config(const ServeCommand& command, const std::optional<std::string>& file,
@@ -78,6 +98,7 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
   if (const Status allowed = check_exposure(*config); !allowed) return allowed.error();
   if (!settled) return settled.error();
   if (const auto map = address_map(*config); !map) return map.error();
+  if (const Status origins = check_cors_origins(*config); !origins) return origins.error();
   if (const Status ports = check_ports(*config); !ports) return ports.error();
   if (!config->encryption_key_file.empty() && !config->encryption_key_command.empty())
     return Error{ErrorCode::invalid_argument,
@@ -87,6 +108,22 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
                  "--bootstrap-expect needs --join with the addresses of the initial members, or "
                  "with a DNS name that resolves to them"};
   if (!config->founds() && config->join.empty()) found_alone(*config);
+  return config;
+}
+
+Result<Config> read_config(const ServeCommand& command) {
+  const auto from_environment = [](const std::string& name) {
+    return net::environment(name.c_str());
+  };
+  std::optional<std::string> text;
+  if (command.config) {
+    Result<std::string> read = net::read_user_file(*command.config);
+    if (!read) return read.error();
+    text = *std::move(read);
+  }
+  Result<Config> config = settle_config(command, text, from_environment, path_is_taken);
+  if (config) fit_default_memory(*config, net::read_cgroup_limits());
+  if (const Status read = config ? load_admin_token(*config) : Status(); !read) return read.error();
   return config;
 }
 

@@ -1,10 +1,10 @@
 #include "server/startup_server.hpp"
 
-#include "api/http/event_source.hpp"
 #include "net/os/signals.hpp"
 #include "node/upkeep/run_marker.hpp"
 #include "runtime/coroutine.hpp"
 #include "server/access_config.hpp"
+#include "server/browser_filters.hpp"
 
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
@@ -49,7 +49,7 @@ void run_until_signal(net::IoWorld& world) {
 }
 
 StartupServer::StartupServer(Loop& loop, const Config& config, net::TlsEndpoint* tls,
-                             ServiceManager& manager)
+                             ServiceManager& manager, const api::CorsPolicy& cors)
     : loop_(loop),
       manager_(manager),
       restarted_(may_have_run_marker(config.data_dir)),
@@ -57,7 +57,7 @@ StartupServer::StartupServer(Loop& loop, const Config& config, net::TlsEndpoint*
   options_.host = config.bind.value_or(options_.host);
   options_.port = config.node().http_port;
   options_.tls = tls;
-  options_.response_filter = api::report_failure_as_event;
+  set_browser_filters(options_, cors);
   options_.connections_max = probe_connections_max;
 }
 

@@ -1,6 +1,7 @@
 // The client port of a node whose start takes long or has failed because of its disk.
 #pragma once
 
+#include "api/http/cors_policy.hpp"
 #include "api/monitoring/vitals/startup_handler.hpp"
 #include "base/result.hpp"
 #include "net/http/http_server.hpp"
@@ -23,7 +24,8 @@ void run_until_signal(net::IoWorld& world);
 /// opened. Borrows its parts.
 class StartupServer {
  public:
-  StartupServer(Loop& loop, const Config& config, net::TlsEndpoint* tls, ServiceManager& manager);
+  StartupServer(Loop& loop, const Config& config, net::TlsEndpoint* tls, ServiceManager& manager,
+                const api::CorsPolicy& cors);
 
   /// `remaining`: see NodeConfig::refilling.
   void report_refill(double remaining);

@@ -1,5 +1,6 @@
 #include "api/http/origin.hpp"
 
+#include "api/http/cors_policy.hpp"
 #include "api/http/text.hpp"
 
 #include <algorithm>
@@ -78,7 +79,8 @@ bool is_visit(const HttpHead& head) {
 }  // namespace
 
 std::optional<Problem> problem_with_origin(const HttpHead& head, const cluster::View& view,
-                                           std::span<const std::string> names) {
+                                           std::span<const std::string> names,
+                                           const CorsPolicy* cors) {
   std::string_view host, origin, site;
   for (const auto& [name, value] : head.fields) {
     if (same_ignoring_case(name, "Host")) host = value;
@@ -93,9 +95,10 @@ std::optional<Problem> problem_with_origin(const HttpHead& head, const cluster::
   const bool from_elsewhere =
       !own_page && (!origin.empty() || site == "cross-site" || site == "same-site");
   if (!from_elsewhere || is_visit(head)) return std::nullopt;
+  if (cors != nullptr && cors->allows(origin)) return std::nullopt;
   return Problem(403, "foreign_origin",
-                 "cross-origin requests are not allowed: send the request from a program or from a "
-                 "page served by this node; if the dashboard is behind a proxy, start the node "
+                 "cross-origin requests are not allowed from this page: add its origin to the "
+                 "setting cors_origins; if the dashboard is behind a proxy, start the node "
                  "with --http-name and the host name that the browser shows");
 }
 

@@ -15,9 +15,13 @@
 
 namespace ouro::api {
 
+class CorsPolicy;
+
 /// Problems: foreign_host (421) when Host is neither an address, nor localhost, nor the name of a
-/// member's host, nor one of `names`, which may be "*" for any; foreign_origin (403).
+/// member's host, nor one of `names`, which may be "*" for any; foreign_origin (403) for a page of
+/// another origin, unless `cors` allows it.
 std::optional<Problem> problem_with_origin(const HttpHead& head, const cluster::View& view,
-                                           std::span<const std::string> names);
+                                           std::span<const std::string> names,
+                                           const CorsPolicy* cors = nullptr);
 
 }  // namespace ouro::api

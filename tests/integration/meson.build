@@ -22,6 +22,12 @@ test('jwt_providers_test', find_program('python3'), args: ['-B', files('jwt_prov
 test('audit_test', find_program('python3'), args: ['-B', files('audit_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
+# Clients that are not Ouro's own: fetch, requests and browsers.
+foreach name : ['browser_requests', 'ordinary_clients']
+  test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
+    env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+endforeach
+
 # Awkward names in output, logs and printed commands.
 test('text_test', find_program('python3'), args: ['-B', files('text_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)

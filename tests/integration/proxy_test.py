@@ -2,28 +2,14 @@
 """A node behind an nginx that has nothing but proxy_pass, and as standard clients use it."""
 import http.client
 import json
-import os
 import pathlib
 import shutil
-import subprocess
 import tempfile
 import unittest
 import urllib.parse
 
 import cluster
-
-NGINX = shutil.which("nginx", path=os.environ.get("PATH", "") + ":/usr/sbin")
-CONFIGURATION = """
-daemon off; master_process off; pid {directory}/nginx.pid; events {{}}
-http {{
-  access_log off; {temporary}
-  server {{
-    listen 127.0.0.1:{port};
-    location / {{ proxy_pass http://127.0.0.1:{upstream}; }}
-    location /db/ {{ proxy_pass http://127.0.0.1:{upstream}/; }}
-  }}
-}}
-"""
+import nginx
 
 
 class OneNode(unittest.TestCase):
@@ -42,22 +28,16 @@ class OneNode(unittest.TestCase):
         return [item["key"] for item in self.node.ask("GET", f"/v1/kv/{bucket}?{query}").json()["items"]]
 
 
-@unittest.skipUnless(NGINX, "nginx is not installed")
+@nginx.required
 class BehindNginx(OneNode):
     flags = ("--http-name", "db.example")
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.proxy = cluster.Node("nginx", "127.0.0.1", cluster.free_ports(1))
-        temporary = " ".join(f"{kind}_temp_path {cls.directory}/t;"
-                             for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-        (cls.directory / "nginx.conf").write_text(CONFIGURATION.format(
-            directory=cls.directory, temporary=temporary, port=cls.proxy.port, upstream=cls.node.port))
-        nginx = subprocess.Popen([NGINX, "-e", cls.directory / "nginx.log", "-c", cls.directory / "nginx.conf"])
-        cls.addClassCleanup(nginx.wait)
-        cls.addClassCleanup(nginx.kill)
-        cluster.wait_until(lambda: (cls.directory / "nginx.pid").exists(), 30, "nginx listens")
+        cls.proxy = nginx.start(cls.addClassCleanup, f"""
+            location / {{ proxy_pass http://127.0.0.1:{cls.node.port}; }}
+            location /db/ {{ proxy_pass http://127.0.0.1:{cls.node.port}/; }}""")
 
     def ask(self, method, path, body=None, headers=None):
         """Not through Node.ask: the contract knows no paths with a prefix."""

@@ -19,6 +19,7 @@ nav:
       - using/tutorial.md
       - using/rest-api.md
       - using/clients.md
+      - using/typescript.md
       - using/bucket-types.md
       - using/consistency.md
       - using/types.md

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""The ways to get a client without installing Ouro: a Meson subproject, a wheel, a git URL, generated code."""
+"""The ways to get a client without installing Ouro: a Meson subproject, a wheel, an npm archive, a git URL."""
 import json
+import re
 import shutil
 
 from cluster import main
@@ -10,15 +11,29 @@ PYTHON = "/usr/bin/python3"  # it has the distribution's pip and setuptools, so 
 OFFLINE = ["--no-index", "--no-deps", "--no-build-isolation"]
 
 
+def copy_checkout(destination, *paths):
+    """Copies the files that git tracks or would track: all, or those under `paths`."""
+    for name in run("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", *paths,
+                    cwd=ROOT).split("\0"):
+        if (ROOT / name).is_file():
+            (destination / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, destination / name)
+    return destination
+
+
+def git_url(folder):
+    """Makes the folder a repository."""
+    for command in (["init"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.com",
+                                             "commit", "-m", "test"]):
+        run("git", *command, cwd=folder)
+    return f"git+{folder.as_uri()}"
+
+
 class Subproject(ExamplePrograms, ExampleNode):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        for name in run("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", cwd=ROOT).split("\0"):
-            if (ROOT / name).is_file():
-                copy = cls.project / "subprojects" / "ouro" / name
-                copy.parent.mkdir(parents=True, exist_ok=True)
-                shutil.copy(ROOT / name, copy)
+        copy_checkout(cls.project / "subprojects" / "ouro")
         run("meson", "setup", "build", "--force-fallback-for=ouro", "-Dunity=on", "-Dunity_size=8", "-Ddebug=false",
             cwd=cls.project)
         run("ninja", "-C", "build", "-j2", cwd=cls.project)
@@ -40,8 +55,7 @@ class Subproject(ExamplePrograms, ExampleNode):
 
 class Python(ExampleNode):
     def checkout(self, name):
-        shutil.copytree(ROOT / "clients", self.folder / name / "clients")
-        return self.folder / name
+        return copy_checkout(self.folder / name, "clients/python")
 
     def install_and_use(self, name, requirement):
         target = self.folder / name
@@ -59,20 +73,38 @@ class Python(ExampleNode):
         self.install_and_use("from_wheel", wheel)
 
     def test_from_a_git_url(self):
-        repository = self.checkout("repository")
-        for command in (["init"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.com",
-                                                 "commit", "-m", "test"]):
-            run("git", *command, cwd=repository)
-        self.install_and_use("from_git", f"git+{repository.as_uri()}#subdirectory=clients/python")
+        self.install_and_use("from_git", git_url(self.checkout("repository")) + "#subdirectory=clients/python")
 
 
 class TypeScript(ExampleNode):
-    def test_a_client_generated_from_what_a_node_serves_compiles_and_runs(self):
-        folder = self.project / "typescript"
-        run("npm", "ci", cwd=folder)
-        run("npm", "run", "generate", f"http://{self.address}/openapi.json", cwd=folder)
-        self.assertEqual(run("npm", "start", "--silent", f"http://{self.address}", cwd=folder),
-                         "transferred: true\nts/ann 70\nts/bob 30\n")
+    PROGRAM = re.compile(r"^```([jt]s)\n(.*?)^```\n(?:```output\n(.*?)^```)?", re.M | re.S)
+
+    def install_and_use(self, name, requirement):
+        """Runs every program of the manual's page in a new project."""
+        project = self.folder / name
+        project.mkdir()
+        versions = json.loads((ROOT / "clients/typescript/package.json").read_text())["devDependencies"]
+        others = {each: versions[each] for each in ("typescript", "@types/node", "keyv", "express", "express-session")}
+        (project / "package.json").write_text(json.dumps({"type": "module", "dependencies": others}))
+        run("npm", "install", "--no-audit", "--prefer-offline", requirement, cwd=project)
+        programs = self.PROGRAM.findall((ROOT / "docs/using/typescript.md").read_text())
+        self.assertEqual({language for language, _, _ in programs}, {"js", "ts"})
+        for number, (language, source, _) in enumerate(programs):
+            (project / f"{number}.{language}").write_text(source)
+        run(project / "node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022",
+            *project.glob("*.ts"), cwd=project)
+        for number, (_, _, output) in enumerate(programs):
+            self.assertEqual(run("node", f"{number}.js", self.address, cwd=project, FORCE_COLOR="0"), output)
+
+    def test_from_npm_pack(self):
+        source = copy_checkout(self.folder / "source", "clients/typescript") / "clients/typescript"
+        run("npm", "ci", "--prefer-offline", "--ignore-scripts", cwd=source)
+        run("npm", "pack", cwd=source)
+        archive, = source.glob("ouro-client-*.tgz")
+        self.install_and_use("from_archive", archive)
+
+    def test_from_a_git_url(self):
+        self.install_and_use("from_git", git_url(copy_checkout(self.folder / "repository")))
 
 
 if __name__ == "__main__":

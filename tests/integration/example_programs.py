@@ -38,8 +38,7 @@ class ExampleNode(ClusterTest):
             answer = cls.node.ask("PUT", f"/v1/buckets/{bucket}", json.dumps({"conflict": "strong", "watch": True}))
             assert answer.status == 201, answer
             wait_until(lambda: cls.node.get("ready", bucket).status == 404, 60, f"{bucket} has a leader")
-        cls.project = shutil.copytree(ROOT / "examples", cls.folder / "project",
-                                      ignore=shutil.ignore_patterns("node_modules"))
+        cls.project = shutil.copytree(ROOT / "examples", cls.folder / "project")
 
 
 class ExamplePrograms:

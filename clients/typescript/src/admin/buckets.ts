@@ -1,0 +1,49 @@
+// Creates a bucket unless it is configured, also while other clients do the same.
+
+import { NotAppliedError } from '../errors.js';
+import { decodeJson, required } from '../transport/reply.js';
+import { bucketPath, type CallOptions } from '../transport/request.js';
+import type { Transport } from '../transport/transport.js';
+import { isPlainObject } from '../util/json.js';
+import { changeMetadata } from './change.js';
+
+/** The properties have the names and units of the REST API. */
+export interface BucketProperties {
+  type?: 'value' | 'document' | 'counter' | 'set';
+  conflict?: 'siblings' | 'lww' | 'strong';
+  watch?: boolean;
+  n?: number;
+  shards?: number;
+  /** In seconds. */
+  ttl?: number;
+  [property: string]: string | number | boolean | Record<string, number> | undefined;
+}
+
+/** Makes objects, such as `regions`, comparable whatever the order of their fields. */
+function canonical(value: unknown): string {
+  return JSON.stringify(isPlainObject(value) ? Object.entries(value).sort() : value);
+}
+
+export async function createBucket(
+  transport: Transport,
+  name: string,
+  properties: BucketProperties,
+  options: CallOptions,
+): Promise<void> {
+  const path = bucketPath('buckets', name);
+  const isConfigured = async () => {
+    const reply = await transport.send({ method: 'GET', path, options, omitTimeout: true });
+    const present = decodeJson(reply, (json: BucketProperties) => (required(json.configured) ? json : undefined));
+    if (!present) return false;
+    const others = Object.keys(properties).filter(
+      (each) => properties[each] !== undefined && canonical(properties[each]) !== canonical(present[each]),
+    );
+    if (others.length === 0) return true;
+    const detail = `bucket ${name} exists with another value of ${others.join(', ')}`;
+    throw new NotAppliedError({ code: 'bucket_exists', detail });
+  };
+  // A PUT replaces all properties, so none is sent for a bucket that an operator may have tuned.
+  if (await isConfigured()) return;
+  const holdMs = transport.attemptTimeoutMs(options); // the node waits for the shards' leaders
+  await changeMetadata(transport, { method: 'PUT', path, json: properties, options, holdMs }, isConfigured);
+}

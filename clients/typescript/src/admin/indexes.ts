@@ -1,0 +1,78 @@
+// Creating, reading and dropping the indexes of a bucket.
+
+import { CALL_OPTIONS, type CallOptions } from '../data/options.js';
+import type { Target } from '../data/target.js';
+import { OuroError, OutcomeUnknownError } from '../errors.js';
+import { decodeJson, required } from '../transport/reply.js';
+import { bucketPath, indexPath } from '../transport/request.js';
+import { checkOptions, checkRange } from '../util/checks.js';
+import { sleep } from '../util/signals.js';
+import { changeMetadata } from './change.js';
+
+const POLL_MS_MIN = 50;
+const POLL_MS_MAX = 2000;
+
+export interface Index {
+  readonly name: string;
+  /** A leading "-" means descending. */
+  readonly fields: readonly string[];
+  readonly delimiter?: string;
+  readonly state: 'building' | 'ready';
+  readonly percent: number;
+  /** The nodes that are still building it. */
+  readonly waitingFor: readonly string[];
+}
+
+export interface IndexOptions extends CallOptions {
+  /** Index each key prefix up to this text separately. */
+  delimiter?: string;
+  /** How long to wait until the index is ready. Default: no limit. */
+  waitMs?: number;
+}
+
+type IndexJson = Omit<Index, 'waitingFor'> & { waiting_for?: string[] };
+
+function indexOf({ name, fields, delimiter, state, percent, waiting_for: waitingFor = [] }: IndexJson): Index {
+  return { name, fields, delimiter: delimiter || undefined, state: required(state), percent, waitingFor };
+}
+
+export async function getIndex({ transport, bucket }: Target, name: string, options: CallOptions): Promise<Index> {
+  const path = indexPath('indexes', bucket, name);
+  return decodeJson(await transport.send({ method: 'GET', path, options, omitTimeout: true }), indexOf);
+}
+
+export async function listIndexes({ transport, bucket }: Target, options: CallOptions): Promise<Index[]> {
+  const path = bucketPath('indexes', bucket);
+  const reply = await transport.send({ method: 'GET', path, options, omitTimeout: true });
+  return decodeJson(reply, (json: { indexes: IndexJson[] }) => json.indexes.map(indexOf));
+}
+
+export async function createIndex(
+  target: Target,
+  name: string,
+  fields: readonly string[],
+  options: IndexOptions,
+): Promise<Index> {
+  checkOptions(options, [...CALL_OPTIONS, 'delimiter', 'waitMs']);
+  const waitMs = checkRange('waitMs', options.waitMs ?? Infinity, 0);
+  const path = indexPath('indexes', target.bucket, name);
+  const json = { fields, delimiter: options.delimiter || undefined };
+  await changeMetadata(target.transport, { method: 'PUT', path, json, options });
+  const end = performance.now() + waitMs;
+  try {
+    for (let pause = POLL_MS_MIN; ; pause = Math.min(pause * 1.5, POLL_MS_MAX)) {
+      const index = await getIndex(target, name, options);
+      if (index.state === 'ready' || performance.now() >= end) return index;
+      await sleep(Math.min(pause, end - performance.now()), options.signal);
+    }
+  } catch (cause) {
+    if (!(cause instanceof OuroError)) throw cause;
+    const detail = `the index was created, but its state is unknown: ${cause.detail}`;
+    throw new OutcomeUnknownError({ code: cause.code, status: cause.status, detail, cause });
+  }
+}
+
+export async function dropIndex({ transport, bucket }: Target, name: string, options: CallOptions): Promise<void> {
+  const path = indexPath('indexes', bucket, name);
+  await changeMetadata(transport, { method: 'DELETE', path, options, acceptedCode: 'unknown_index' });
+}

@@ -1,0 +1,27 @@
+import { hasCode } from '../errors.js';
+import type { Reply } from '../transport/reply.js';
+import type { Request } from '../transport/request.js';
+import type { Transport } from '../transport/transport.js';
+
+/** The bucket that an operation addresses, and the lock that guards its writes, if any. */
+export interface Target {
+  readonly transport: Transport;
+  readonly bucket: string;
+  readonly fence?: Fence;
+}
+
+export interface Fence {
+  readonly lock: string;
+  readonly token: string;
+  onRejected(): void;
+}
+
+/** Sends a request that carries the target's fence, and tells the lock if the fence is rejected. */
+export async function sendFenced({ transport, fence }: Target, request: Request): Promise<Reply> {
+  try {
+    return await transport.send(request);
+  } catch (error) {
+    if (hasCode(error, 'fenced')) fence?.onRejected();
+    throw error;
+  }
+}

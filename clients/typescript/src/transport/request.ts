@@ -1,0 +1,84 @@
+// A request that is safe to repeat, and its encoding.
+
+import { percentEncode, toBytes, toByteString, type Data } from '../util/bytes.js';
+import { checkNotEmpty } from '../util/checks.js';
+import { encodeBody, JSON_TYPE } from '../util/json.js';
+
+export interface CallOptions {
+  /** The call starts no attempt after this time. It replaces the client's timeout. */
+  timeoutMs?: number;
+  /** Ends the call with the code `aborted`. A write that was already sent then has an unknown outcome. */
+  signal?: AbortSignal;
+}
+
+export interface Request {
+  method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
+  path: string;
+  options: CallOptions;
+  /** Undefined parameters and headers are not sent. */
+  query?: Record<string, Data | number | bigint | undefined>;
+  headers?: Record<string, string | undefined>;
+  body?: Uint8Array;
+  json?: object;
+  writes?: boolean;
+  /** The write has the caller's `key`, or else a session's. If later requests share it, the session is not reused. */
+  idempotency?: { key?: string; shared?: boolean };
+  /** An attempt outside this call may have been applied. */
+  sentBefore?: boolean;
+  /** Without `idempotency`: the first attempt already has Ouro-Retry. */
+  isRetry?: boolean;
+  /** An error code that is a regular response, such as not_found. */
+  acceptedCode?: string;
+  /** How long the node may hold the request in addition to its timeout. */
+  holdMs?: number;
+  /** It waits for an event, so it does not count against the client's connections. */
+  longPoll?: boolean;
+  /** The first attempt uses a new connection. */
+  reconnect?: boolean;
+  /** The route does not take the attempt's timeout as a parameter. */
+  omitTimeout?: boolean;
+  /** It never waits for discovery, or behind requests that are not urgent. */
+  urgent?: boolean;
+}
+
+/** The parts of a request that all its attempts share. */
+export interface Message {
+  readonly request: Request;
+  readonly target: string;
+  readonly headers: Headers;
+  readonly body?: Uint8Array;
+  readonly attemptTimeoutMs: number;
+}
+
+/** The node's deadline passes first, so that its response says what is known. */
+const NODE_TIMEOUT_SHARE = 0.8;
+
+/** Throws a TypeError if the request cannot be sent. */
+export function encodeRequest(request: Request, attemptTimeoutMs: number): Message {
+  const timeout = request.omitTimeout ? undefined : Math.ceil(attemptTimeoutMs * NODE_TIMEOUT_SHARE);
+  const parameters: Request['query'] = { timeout, ...request.query };
+  const query = Object.entries(parameters)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => `${name}=${percentEncode(typeof value === 'object' ? value : String(value))}`)
+    .join('&');
+  const headers = new Headers(request.json && { 'Content-Type': JSON_TYPE });
+  for (const [name, value] of Object.entries({ ...request.headers, 'Idempotency-Key': request.idempotency?.key })) {
+    if (value === undefined) continue;
+    const bytes = toByteString(value);
+    if (/[^\t -~\x80-\xff]/.test(bytes)) throw new TypeError(`${name} cannot contain control characters`);
+    headers.set(name, bytes);
+  }
+  const body = request.json ? toBytes(encodeBody(request.json)) : request.body;
+  return { request, target: query ? `${request.path}?${query}` : request.path, headers, body, attemptTimeoutMs };
+}
+
+/** Keys go into the query instead, where nothing resolves their dots or merges their slashes. */
+export function bucketPath(route: string, bucket: string): string {
+  return `/v1/${route}/${/^\.\.?$/.test(bucket) ? '~' : ''}${percentEncode(bucket)}`;
+}
+
+/** An empty name or a dot segment would address another route. */
+export function indexPath(route: string, bucket: string, index: string): string {
+  if (/^\.\.?$/.test(checkNotEmpty('the index', index))) throw new TypeError(`"${index}" is not the name of an index`);
+  return `${bucketPath(route, bucket)}/${percentEncode(index)}`;
+}

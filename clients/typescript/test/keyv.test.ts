@@ -1,0 +1,33 @@
+import keyvTestSuite, { delay, keyvIteratorTests } from '@keyv/test-suite';
+import Keyv from 'keyv';
+import Keyv6 from 'keyv6';
+import * as vitest from 'vitest';
+import { KeyvOuro } from '../src/stores/keyv.js';
+import { client, documentOf, SIZES } from './support/helpers.js';
+
+const { describe, expect, test } = vitest;
+const bucket = client.bucket('lww');
+const store = () => new KeyvOuro(bucket);
+
+// The suite expects a write and a read within a TTL of one second, which a busy machine can miss.
+describe("Keyv's own suite", { retry: 2 }, () => {
+  describe('values', () => keyvTestSuite(vitest, Keyv, store));
+  describe('iteration', () => keyvIteratorTests(vitest, Keyv, store));
+});
+
+test.each([
+  [5, (namespace: string) => new Keyv(store(), { namespace })],
+  [6, (namespace: string) => new Keyv6({ store: store(), namespace })],
+])('Keyv %i stores values of any size with a TTL, and clears only its namespace', async (version, create) => {
+  const [keyv, neighbor] = [create(`v${version}`), create(`v${version}:more`)];
+  await neighbor.set('k', 1);
+  for (const size of SIZES) await keyv.set(`sized${size}`, documentOf(size), 600_000);
+  for (const size of SIZES) expect(await (keyv as Keyv).get(`sized${size}`)).toEqual(documentOf(size));
+  const stored = (await bucket.scan({ prefix: 'keyv/' }).toArray()).filter(({ key }) => key.includes('sized'));
+  expect(stored.map(({ value }) => Math.round((Number(value.expires) - Date.now()) / 600_000))).toEqual([1, 1, 1]);
+  await keyv.set('brief', 1, 20);
+  await delay(30);
+  expect(await keyv.has('brief')).toBe(false);
+  await keyv.clear();
+  expect([await keyv.has('sized10'), await neighbor.has('k')]).toEqual([false, true]);
+});

@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest';
+import { Client, fieldPath, Op, type Pages } from '../src/node/index.js';
+import { client, forward, nodes, notApplied, refuse, respond, scripted, times } from './support/helpers.js';
+
+const keysOf = async (pages: Pages<{ key: string }>) => (await pages.toArray()).map(({ key }) => key);
+
+test('a query pages through an index, and its cursor continues after the limit', async () => {
+  const orders = await client.createBucket('orders', { type: 'document' });
+  const user = fieldPath('-user.name');
+  expect(await orders.createIndex('recent', [user, '-at'])).toMatchObject({ state: 'ready' });
+  await orders.batch(times(7, (at) => Op.putJson(`o${at}`, { '-user.name': at < 6 ? 'ann' : 'bob', at })));
+  const where = { [user]: 'ann', at: { gt: 0 } };
+  const first = orders.query('recent', where, { limit: 3, pageSize: 2, fields: ['at'] });
+  expect((await first.toArray()).map(({ document }) => document)).toEqual([{ at: 5 }, { at: 4 }, { at: 3 }]);
+  const rest = orders.query('recent', where, { cursor: first.cursor });
+  expect([await keysOf(rest), rest.more, rest.cursor]).toEqual([['o2', 'o1'], false, undefined]);
+  expect(await orders.count('recent', where)).toBe(5);
+  expect(await orders.listIndexes()).toMatchObject([{ name: 'recent' }]);
+  await orders.dropIndex('recent');
+  await orders.dropIndex('recent');
+  await expect(orders.getIndex('recent')).rejects.toMatchObject(notApplied('unknown_index'));
+});
+
+test('a scan continues after an error', async () => {
+  await client.bucket('scanned').batch(times(6, (i) => Op.put(`k${i}`, '')));
+  const proxy = await scripted([forward, refuse(403, 'forbidden')]);
+  const scan = proxy.client.bucket('scanned').scan({ start: 'k1', end: 'k5', reverse: true, pageSize: 2 });
+  const seen: string[] = [];
+  await expect(async () => {
+    for await (const { key } of scan) seen.push(key);
+  }).rejects.toMatchObject(notApplied('forbidden'));
+  expect([...seen, ...(await keysOf(scan))]).toEqual(['k4', 'k3', 'k2', 'k1']);
+});
+
+test('a scan goes on after an empty page, and reports missed nodes', async () => {
+  const proxy = await scripted([
+    respond(200, { items: [], more: true, cursor: 'c' }, { 'Ouro-Missed': 'n3' }),
+    respond(200, { items: [{ key: 'k' }], more: false }),
+  ]);
+  const scan = proxy.client.bucket('any').scan();
+  expect([await keysOf(scan), scan.missed]).toEqual([['k'], 'n3']);
+});
+
+test('a watch continues from a snapshot, and another from its cursor', async () => {
+  const bucket = client.bucket('strong');
+  await bucket.put('w/old', '');
+  const snapshot = bucket.scan({ prefix: 'w/', snapshot: true });
+  expect(await keysOf(snapshot)).toEqual(['w/old']);
+  await bucket.put('w/new', '');
+  using watch = await bucket.watch({ prefix: 'w/', since: snapshot.since });
+  expect(await watch.next()).toMatchObject({ kind: 'put', key: 'w/new' });
+  expect(await watch.next(0)).toBeUndefined();
+  await bucket.delete('w/old');
+  using resumed = await bucket.watch({ prefix: 'w/', since: watch.cursor });
+  expect(await resumed.next()).toMatchObject({ kind: 'delete', key: 'w/old' });
+});
+
+test('a waiting watch blocks no request, and ends with its client', async () => {
+  const own = new Client(nodes, { maxConnections: 1 });
+  const watch = await own.bucket('set').watch({ prefix: 'watched' });
+  const event = watch.next();
+  await own.bucket('set').addMembers('watched', ['m'], { timeoutMs: 8000 });
+  expect(await event).toMatchObject({ member: 'm' });
+  const end = (await own.bucket('set').watch({ prefix: 'quiet' }))[Symbol.asyncIterator]().next();
+  own.close();
+  expect(await end).toMatchObject({ done: true });
+  await expect(watch.next()).rejects.toMatchObject(notApplied('watch_closed'));
+});
+
+test('a watch reports a resync', async () => {
+  const proxy = await scripted([respond(200, { events: [], resync: true, cursor: 'c' })]);
+  expect(await (await proxy.client.bucket('any').watch()).next()).toMatchObject({ kind: 'resync' });
+});
+
+test('a watch ends when its bucket is dropped', async () => {
+  const watch = await (await client.createBucket('dropped', { watch: true })).watch();
+  await fetch(`${client.nodes[0]}/v1/buckets/dropped`, { method: 'DELETE' });
+  await expect(watch.next()).rejects.toMatchObject(notApplied('watch_ended'));
+});

@@ -7,11 +7,13 @@ import datetime
 import json
 import unittest
 
+import golden_indexes
 import servers
 from golden_additions import access_of
 from golden_cluster import NAMES, copy_golden
+from golden_documents import assert_documents
 from golden_types import assert_every_type
-from releases import V0_2_0, V0_3_0
+from releases import V0_2_0, V0_3_0, V0_4_0
 from servers import CURRENT, output_of
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
@@ -51,6 +53,10 @@ class Backups:
             self.assertCountEqual([escape(bytes_of(item, "key")) for item in items], keys, bucket)
         if self.release.has_types:
             assert_every_type(self, node, ("table", "log"))
+        if self.release.has_indexes:
+            assert_documents(self, node, ("table", "log"))
+            for bucket in golden_indexes.BUCKETS:
+                golden_indexes.assert_indexes(self, node, bucket, ("table", "log"))
 
     def test_every_backup_is_listed_as_complete_and_passes_verification(self):
         for destination, encrypted in ((self.plain, [False, False]), (self.encrypted, [True])):
@@ -102,6 +108,10 @@ class Backups020(Backups, unittest.TestCase):
 
 class Backups030(Backups, unittest.TestCase):
     release = V0_3_0
+
+
+class Backups040(Backups, unittest.TestCase):
+    release = V0_4_0
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ import random
 import threading
 import time
 
+import indexed_load
 import servers
 import strong_load
 import typed_load
@@ -139,7 +140,7 @@ class Client:
 
 
 class CheckedLoad:
-    """Runs the clients in threads. Those of strong_load.py and typed_load.py run if `release` has their buckets."""
+    """Runs the clients in threads. Those of the other *_load.py files run if `release` has their features."""
 
     def __init__(self, nodes, release):
         self.nodes = list(nodes)  # clients are sent to these; replaced as a whole
@@ -147,7 +148,8 @@ class CheckedLoad:
         self.clients = [Client(index, self) for index in range(2)]
         self.strong_clients = strong_load.strong_clients(self) if release.has_strong_buckets else []
         self.typed_clients = [typed_load.TypedClient(20, self)] if release.has_types else []
-        self.retrying_clients = self.strong_clients + self.typed_clients
+        self.indexed_clients = [indexed_load.IndexedClient(30, self)] if release.has_indexes else []
+        self.retrying_clients = self.strong_clients + self.typed_clients + self.indexed_clients
         self.all_clients = self.clients + self.retrying_clients
 
     def start(self):
@@ -155,6 +157,8 @@ class CheckedLoad:
         if self.typed_clients:
             for bucket, properties in typed_load.BUCKETS.items():
                 self.nodes[0].call("PUT", f"/v1/buckets/{bucket}", properties)
+        if self.indexed_clients:
+            indexed_load.create_bucket(self.nodes)
         if self.strong_clients:
             self.nodes[0].call("PUT", f"/v1/buckets/{strong_load.BANK}", strong_load.PROPERTIES)
             servers.wait_until_available(self.nodes, strong_load.BANK)

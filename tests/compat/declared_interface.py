@@ -114,7 +114,8 @@ def command_facts(fish_completion):
 
 def setting_facts(binary, values, directory):
     """Settings, and the variables that set those in `values`, whose paths are relative to `directory`."""
-    variables = {f"OURO_{name.upper()}": value for name, value in values.items()}
+    variables = {f"OURO_{name.upper()}": value for name, value in values.items()
+                 if "." not in name}  # a setting in a table has no variable
     shown = servers.run(binary, "config", "show", "--json", cwd=directory, **variables)
     assert shown.returncode == 0, shown
     facts = set()

@@ -8,7 +8,7 @@ import servers
 from golden_cluster import golden_servers
 from golden_types import update
 from servers import CURRENT, output_of
-from stored_values import bytes_of, read_values, scan_values
+from stored_values import bytes_of, query_keys, read_values, scan_values
 
 REGIONS = {"n1": "eu", "n2": "eu", "n3": "us", "n4": "us"}
 NAMES = list(REGIONS)
@@ -19,6 +19,7 @@ BUCKETS = {
     "only-us": {"regions": "us:2"},
     "strong": {"regions": "eu:2,us:1", "conflict": "strong", "shards": 1, "home": "eu"},
 }
+DEFAULT_REGIONS = "eu:2,us:1"
 BACKUPS = 4  # the last lacks the region us
 
 
@@ -36,16 +37,31 @@ def write_chain_values(node, backup, scope="each"):
     assert all(result["status"] < 300 for result in results), results
 
 
-def write_during_the_cut(node):
+def set_default_regions(nodes: list[servers.Server], regions: str) -> None:
+    output_of(nodes[0].command("bucket", "defaults", f"regions={regions}"))
+    servers.wait_until_settled(nodes)
+    servers.wait_until_connected(nodes)
+
+
+def write_default_regions(nodes: list[servers.Server]) -> None:
+    """The indexed bucket `follower` has a key before the defaults move it."""
+    assert nodes[0].put("old", '{"from":"before"}', bucket="follower").status == 201
+    servers.create_index(nodes, "follower", "origin", {"fields": ["-from"]})
+    set_default_regions(nodes, DEFAULT_REGIONS)
+
+
+def write_during_the_cut(release, node):
     region = REGIONS[node.name]
     servers.wait_until(lambda: node.put(f"from-{region}", b"new", bucket="both", Idempotency_Key=region).status < 300,
                        f"{region} accepts writes")
     assert node.put("concurrent", region, bucket="both").status == 201
     assert node.delete(f"deleted-in-{region}", "both").status == 204
     update(node, "hits", "k", 21)
+    if release.has_default_regions:
+        assert node.put(region, json.dumps({"from": region}), bucket="follower").status == 201
 
 
-def write_cluster(binary, nodes, output, clock):
+def write_cluster(release, binary, nodes, output, clock):
     """Runs the cluster, and returns what the checks must find."""
     eu, us = nodes[:2], nodes[2:]
     servers.write_founder_configs(nodes, arcs=8, n=2, regions=REGIONS)
@@ -58,6 +74,8 @@ def write_cluster(binary, nodes, output, clock):
         assert eu[0].put("k", b"old", bucket=bucket).status == 201
     for key in ("deleted-in-eu", "deleted-in-us"):
         assert us[0].put(key, b"old", bucket="both", query="?scope=each").status == 201
+    if release.has_default_regions:
+        write_default_regions(nodes)
     for backup in range(BACKUPS - 1):
         write_chain_values(eu[0], backup)
         output_of(eu[0].command("backup", "create", output / "backups", **clock))
@@ -67,13 +85,13 @@ def write_cluster(binary, nodes, output, clock):
     for node in us:
         node.stop()
         servers.wait_until_unreachable(node, eu[0])
-    write_during_the_cut(eu[0])
+    write_during_the_cut(release, eu[0])
     write_chain_values(eu[0], BACKUPS - 1, "local")
     output_of(eu[0].command("backup", "create", output / "backups", "--scope", "local", **clock))
     for node in eu:
         node.kill()
     servers.start(us, binary, **clock)
-    write_during_the_cut(us[0])
+    write_during_the_cut(release, us[0])
     return expected
 
 
@@ -153,3 +171,20 @@ class Regions:
             assert_is_restored(number, f"backup{number}")
         self.assertEqual(backup_command("prune", destination, "--keep", 1)["kept"], ids[-1:])
         assert_is_restored(BACKUPS, "pruned")
+
+
+class DefaultRegions(Regions):
+    """Adds the checks for a release that has default regions."""
+
+    def assert_buckets_follow(self, regions: str) -> None:
+        for node in self.nodes:
+            self.assertEqual(node.call("GET", "/v1/buckets")["defaults"]["regions"], regions)
+            for bucket in ("follower", "unwritten"):
+                places = node.call("GET", f"/v1/ring/locate/{bucket}/old")["regions"]
+                self.assertEqual(",".join(f"{each['name']}:{len(each['replicas'])}" for each in places), regions)
+            self.assertEqual(query_keys(node, "follower/origin?r=1", {}), ["us", "eu", "old"])
+
+    def test_an_indexed_bucket_follows_the_stored_default_regions_and_then_new_ones(self) -> None:
+        self.assert_buckets_follow(DEFAULT_REGIONS)
+        set_default_regions(self.nodes, "eu:2,us:2")
+        self.assert_buckets_follow("eu:2,us:2")

@@ -9,10 +9,13 @@ import unittest
 import servers
 from golden_additions import AccessChecks, StrongChecks
 from golden_cluster import NAMES, copy_golden, follow_watch, golden_servers
-from golden_regions import Regions
+from golden_documents import DocumentChecks
+from golden_indexes import IndexChecks
+from golden_regions import DefaultRegions, Regions
+from golden_sessions import SessionChecks
 from golden_transfer import Transfer
 from golden_types import TypeChecks
-from releases import V0_1_0, V0_2_0, V0_3_0
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0
 from servers import CURRENT
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
@@ -272,6 +275,57 @@ class Transfer030(Transfer, unittest.TestCase):
 
 
 class Transfer030AtTheHighestLevel(Transfer030):
+    raises_level = True
+
+
+class Files040(Files, unittest.TestCase):
+    release = V0_4_0
+
+    def test_partitioned_tables_pass_verification(self) -> None:
+        # Only files that are not encrypted show their version.
+        database = copy_golden(self.release, self.addCleanup, "transfer") / "n1" / "data"
+        self.assertEqual({path.read_bytes()[-128:-116] for path in database.glob("*.sst")}, {b"OUROEND\n\4\0\0\0"})
+        servers.output_of(servers.run(CURRENT, "engine", "verify", database))
+
+
+class Cluster040(IndexChecks, DocumentChecks, SessionChecks, Cluster030):
+    release = V0_4_0
+
+    def test_the_keys_of_an_unfinished_restore_stay_locked_until_it_is_abandoned(self) -> None:
+        for node in self.nodes:
+            self.assertEqual(node.get("replaced", "restored").body, b"only in the older backup")
+            locked = node.get("locked", "restored")
+            self.assertEqual((locked.status, locked.json()["code"]), (503, "restoring"))
+        node.call("DELETE", f"/v1/backup/restores/{self.expected['unfinished_restore']}")
+        servers.wait_until(lambda: node.get("locked", "restored").body == b"half restored", "the key is served")
+
+
+class Cluster040AtTheHighestLevel(AtTheHighestLevel, Cluster040):
+    pass
+
+
+class RebuiltCluster040(unittest.TestCase):
+    def test_a_new_cluster_with_the_same_id_rejects_the_contexts_and_cursors_of_the_golden_one(self) -> None:
+        node = servers.start_cluster(self.addCleanup, NAMES, CURRENT)[0]
+        written = node.put("cart", b"new", bucket="contexts", Ouro_Context=V0_4_0.expected["context"])
+        self.assertEqual((written.status, written.json()["code"]), (400, "bad_context"))
+        for order, page in V0_4_0.expected["list_pages"].items():
+            self.assertEqual(node.ask("GET", f"/v1/kv/paged?order={order}&cursor={page['cursor']}").status, 410)
+
+
+class Regions040(DefaultRegions, unittest.TestCase):
+    release = V0_4_0
+
+
+class Regions040AtTheHighestLevel(Regions040):
+    raises_level = True
+
+
+class Transfer040(Transfer, unittest.TestCase):
+    release = V0_4_0
+
+
+class Transfer040AtTheHighestLevel(Transfer040):
     raises_level = True
 
 

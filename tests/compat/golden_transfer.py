@@ -4,13 +4,20 @@ n2 is replacing n1, the only other node, so in the end it serves exactly what it
 """
 import servers
 from golden_cluster import golden_servers
+from releases import Release
 from servers import CURRENT, output_of
-from stored_values import scan_values
+from stored_values import query_keys, scan_values
 
 NAMES = ["n1", "n2"]
 BUCKET = "moved"
 # The keys share a placement prefix, and hence an arc.
-VALUES = {f"a/{number:04}": str(number) for number in range(3000)}
+KEYS = [f"a/{number:04}" for number in range(3000)]
+
+
+def values_of(release: Release) -> dict[str, str]:
+    """If the release has indexes, every tenth value is an indexed JSON object."""
+    return {key: f'{{"n":{number}}}' if release.has_indexes and number % 10 == 0 else str(number)
+            for number, key in enumerate(KEYS)}
 
 
 def send(node, operations):
@@ -25,12 +32,14 @@ def stored_keys(binary, node, table):
     return output_of(dump).decode().splitlines()
 
 
-def write_cluster(binary, nodes, output, clock):
+def write_cluster(release, binary, nodes, output, clock):
     source, receiver = nodes
     servers.write_founder_configs([source], arcs=8, n=1)
     servers.start([source], binary, **clock)
     source.call("PUT", f"/v1/buckets/{BUCKET}", {"placement": "/"})
-    send(source, [{"op": "put", "key": key, "value": value} for key, value in VALUES.items()])
+    send(source, [{"op": "put", "key": key, "value": value} for key, value in values_of(release).items()])
+    if release.has_indexes:
+        servers.create_index([source], BUCKET, "descending", {"fields": ["-n"]})
     output_of(source.command("node", "compact", source.name))
     servers.write_joiner_config(receiver, source)
     servers.start([receiver], binary, OURO_TRANSFER_MIB_PER_SECOND="1", **clock)
@@ -39,13 +48,13 @@ def write_cluster(binary, nodes, output, clock):
     source.call("POST", "/v1/cluster/commit", {"plan": source.call("POST", "/v1/cluster/plan")["hash"]})
 
     def has_keys():
-        """The release reports no progress within an arc."""
-        return any(BUCKET.encode() in log.read_bytes() for log in (receiver.root / receiver.name).glob("data/*.wal"))
+        """Release 0.3.0 reports no progress within an arc."""
+        return any(KEYS[0].encode() in log.read_bytes() for log in (receiver.root / receiver.name).glob("data/*.wal"))
 
-    servers.wait_until(has_keys, "the receiver has its first keys")
+    servers.wait_until(has_keys, "the receiver has its first keys", interval=0.005)
     receiver.kill()
     received = len(stored_keys(binary, receiver, "data"))
-    assert 0 < received < len(VALUES), f"the receiver has {received} keys: record again"
+    assert 0 < received < len(KEYS), f"the receiver has {received} keys: record again"
     return {"received": received}
 
 
@@ -62,8 +71,8 @@ class Transfer:
                            OURO_TRANSFER_MIB_PER_SECOND="1")
         if self.raises_level:
             servers.raise_feature_level(nodes[::-1], servers.highest_level())
-        expected = dict(VALUES)
-        for deleted, replaced in zip(list(VALUES)[::500], list(VALUES)[1::500]):
+        expected = values_of(self.release)
+        for deleted, replaced in zip(KEYS[::500], KEYS[1::500]):
             servers.wait_until(lambda: receiver.delete(deleted, BUCKET).status in (204, 404), "a delete succeeds")
             servers.wait_until(lambda: receiver.put(replaced, b"new", bucket=BUCKET).status < 300, "a put succeeds")
             del expected[deleted]
@@ -71,3 +80,6 @@ class Transfer:
         servers.wait_until_settled([receiver])
         self.assertEqual(set(receiver.call("GET", "/v1/ring")["owners"]), {receiver.name})
         self.assertEqual(scan_values(receiver, BUCKET), expected)
+        if self.release.has_indexes:
+            self.assertEqual(query_keys(receiver, f"{BUCKET}/descending", {}),
+                             [key for key in reversed(KEYS[::10]) if key in expected])

@@ -13,6 +13,7 @@ import servers
 from declared_interface import command_facts, setting_facts, source_error_facts
 from golden_cluster import copy_golden
 from observed_interface import UNPROVOKED_ERRORS, Observer
+from observed_query_interface import QueryObserver
 from observed_regional_interface import RegionalObserver
 from observed_secure_interface import SecureObserver
 from releases import RELEASES
@@ -39,8 +40,8 @@ def collect(binary, sources, is_complete, settling_seconds=0):
 
     # The scenarios spend most of their time waiting.
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        plain, secure, regional = pool.map(observe, (Observer, SecureObserver, RegionalObserver))
-    return {"declared": declared, **plain, **secure, **regional}
+        plain, secure, regional, query = pool.map(observe, (Observer, SecureObserver, RegionalObserver, QueryObserver))
+    return {"declared": declared, **plain, **secure, **regional, **query}
 
 
 def parse(text):

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""A cluster of release 0.2.0 rejects the features of strong buckets and documents until its level is raised."""
+"""A golden cluster uses neither the features nor the formats of a higher level until its level is raised."""
 import json
+import re
 import unittest
 
 import servers
 from golden_cluster import golden_servers
-from releases import V0_2_0
+from releases import V0_2_0, V0_4_0
 
 
 def strong_requests(lease):
@@ -59,6 +60,28 @@ class Level2(unittest.TestCase):
         for request in requests:
             response = node.ask(*request)
             self.assertLess(response.status, 300, (request, response))
+
+
+class Level4(unittest.TestCase):
+    @staticmethod
+    def identity_format(node: servers.Server) -> int:
+        """The format of a stopped node's identity row. Release 0.4.0 opens formats up to 5."""
+        dump = servers.run(servers.CURRENT, "engine", "dump", f"{node.name}/meta", "--table", "system",
+                           "--from", "identity", "--limit", 1, "--encryption-key-file", "security/master.key",
+                           cwd=node.root)
+        return int(re.search(rb"identity\s+\\x(..)", servers.output_of(dump))[1], 16)
+
+    def test_the_identity_row_keeps_its_format_until_the_level_is_raised(self) -> None:
+        nodes = golden_servers(V0_4_0, self.addCleanup)
+        for level, identity_format in ((4, 5), (5, 6)):
+            servers.start(nodes, servers.CURRENT)
+            servers.wait_until_connected(nodes)
+            self.assertEqual({node.feature_level() for node in nodes}, {4})
+            if level > 4:
+                servers.raise_feature_level(nodes, level)
+            for node in nodes:
+                node.stop()
+                self.assertEqual(self.identity_format(node), identity_format, node.name)
 
 
 if __name__ == "__main__":

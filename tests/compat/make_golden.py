@@ -5,6 +5,7 @@ usage: tests/compat/make_golden.py BINARY DIRECTORY
 
 BINARY is a release that releases.py lists. The cluster uses the features that this release has.
 From 0.3.0 on, the folders regions/ and transfer/ hold two more clusters.
+The cluster stores the path of its backups, so record in a temporary DIRECTORY and move it afterwards.
 
 A node may flush its log by itself. golden_test.py then fails for want of an unflushed log: record again.
 
@@ -21,14 +22,17 @@ import sys
 import tempfile
 import time
 
+import golden_documents
+import golden_indexes
 import golden_regions
+import golden_sessions
 import golden_transfer
 import golden_types
 import make_golden_additions as additions
 import servers
 from golden_cluster import LONGEST_TTL, NAMES, WRITTEN_AT
-from releases import RELEASES
-from servers import output_of
+from releases import RELEASES, Release
+from servers import Server, output_of
 from stored_values import bytes_of, escape, read_values
 
 # A restarted node dials its former addresses. These ports are above those that other tests choose
@@ -228,6 +232,39 @@ def write_hints(writer, down):
     return keys
 
 
+def write_typed_tables(release: Release, nodes: list[Server]) -> dict:
+    """The typed and indexed keys that are to be in SSTables. Returns what their clients hold."""
+    if release.has_types:
+        golden_types.create_buckets(nodes)
+        golden_types.write_every_type(nodes, "table")
+    if not release.has_indexes:
+        return {}
+    golden_documents.create_buckets(nodes)
+    golden_sessions.create_buckets(nodes)
+    golden_indexes.write_tables(nodes)
+    return golden_documents.write_documents(nodes[0], "table") | golden_sessions.write_sessions(nodes[0], "table")
+
+
+def write_typed_log(release: Release, nodes: list[Server]) -> dict:
+    """As write_typed_tables(), for the keys that are to be in the log."""
+    if release.has_types:
+        golden_types.write_every_type(nodes, "log")
+    if not release.has_indexes:
+        return {}
+    golden_indexes.write_orders(nodes[0], "log")
+    return golden_documents.write_documents(nodes[0], "log") | golden_sessions.write_sessions(nodes[0], "log")
+
+
+def write_typed_hints(release: Release, nodes: list[Server], output: pathlib.Path, clock: dict[str, str]) -> dict:
+    """As write_typed_tables(), while a node is down. Also writes the export files."""
+    expected = golden_types.write_hints(nodes, output, clock) if release.has_types else {}
+    if release.has_indexes:
+        expected |= golden_documents.write_hints(nodes[0], output, clock)
+        expected |= golden_sessions.write_sessions(nodes[0], "hint")
+        expected |= golden_indexes.write_hints(nodes[0], output, clock)
+    return expected
+
+
 def clock_in_the_past(directory):
     """Builds a library that shifts the wall clock, and returns the variable that loads it."""
     source, library = directory / "clock.c", directory / "clock.so"
@@ -253,12 +290,11 @@ def write_cluster(release, binary, nodes, output, clock):
         expected.update(additions.write_strong_tables(nodes, LONGEST_TTL, expected["tokens"]["worker"]))
     if release.has_revocations:
         additions.write_revocation(first, CERTIFICATE_DAYS, clock)
-    if release.has_types:
-        golden_types.create_buckets(nodes)
-        golden_types.write_every_type(nodes, "table")
+    if release.has_restore_locks:
+        additions.write_finished_restore(first, output, clock)
+    expected.update(write_typed_tables(release, nodes))
     expected.update(write_with_all_nodes_up(release, writer, nodes))
-    if release.has_types:
-        golden_types.write_every_type(nodes, "log")
+    expected.update(write_typed_log(release, nodes))
     if release.has_strong_buckets:
         expected.update(additions.write_strong_log(first, LONGEST_TTL))
     buckets = first.call("GET", "/v1/buckets")
@@ -280,8 +316,9 @@ def write_cluster(release, binary, nodes, output, clock):
     expected["keys"] = list(keys.values())
     if release.has_strong_buckets:
         expected.update(additions.write_without_a_replica(nodes[:2]))
-    if release.has_types:
-        expected.update(golden_types.write_hints(nodes[:2], output, clock))
+    expected.update(write_typed_hints(release, nodes[:2], output, clock))
+    if release.has_restore_locks:
+        expected.update(additions.write_unfinished_restore(first))
     (output / "export.ndjson").write_bytes(output_of(first.command("export", "plain", **clock)))
     servers.wait_until(lambda: first.metric("ouro_hints") + second.metric("ouro_hints")
                        >= 2 + len(expected["only_in_hints"]), "the hints are stored")
@@ -302,7 +339,7 @@ def write_configs(release, binary, output):
         settings = json.loads(output_of(shown))["settings"]
         expected[f"{name}_settings"] = {setting["name"]: setting["value"]
                                         for setting in settings if setting["origin"] == "file"}
-    unset = {setting["name"] for setting in settings}.difference(*expected.values())
+    unset = {setting["name"] for setting in settings if "." not in setting["name"]}.difference(*expected.values())
     assert not unset, f"no configuration file sets {unset}"
     return expected
 
@@ -342,7 +379,8 @@ def main(binary, output):
     expected = record(functools.partial(write_cluster, release), binary, NAMES, output)
     if release.has_regions:
         for folder, module in (("regions", golden_regions), ("transfer", golden_transfer)):
-            expected[folder] = record(module.write_cluster, binary, module.NAMES, output / folder)
+            write = functools.partial(module.write_cluster, release)
+            expected[folder] = record(write, binary, module.NAMES, output / folder)
     expected.update(write_configs(release, binary, output))
     (output / "expected.json").write_text(format_expected(expected))
 

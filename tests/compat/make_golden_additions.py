@@ -1,9 +1,11 @@
 """The parts of a golden cluster that 0.1.0 lacks: access control, strong buckets and backups."""
+import base64
 import json
+import pathlib
 import shutil
 
 import servers
-from releases import V0_2_0, V0_3_0
+from releases import V0_2_0, V0_3_0, V0_4_0
 from servers import output_of
 from stored_values import bytes_of, escape, read_values
 
@@ -72,6 +74,28 @@ jwt_user_claim = "email"
 jwt_users = ["*@example.com=sso-*"]
 jwt_role_claim = "/realm_access/roles"
 jwt_roles = ["team-*=tenant-*"]
+""",
+    ("issuers", V0_4_0): """\
+read_threads = 12
+compaction_threads = 3
+security_dir = "security/nodes/n1"
+jwt_issuer = "https://127.0.0.1:61779"
+jwt_audience = "ouro"
+jwt_audience_claim = "client_id"
+jwt_jwks = "https://127.0.0.1:61779/keys"
+jwt_users = ["*=sso-*"]
+jwt_escape_users = true
+jwt_role_claim = "scope"
+jwt_split_role_claim = true
+jwt_roles = ["admin:db=admin"]
+jwt_max_kib = 16
+
+[issuers.pods]
+jwt_issuer = "https://127.0.0.1:61779/pods"
+jwt_audience = "ouro"
+jwt_jwks = "https://127.0.0.1:61779/pods/keys"
+jwt_jwks_ca_file = "security/ca.crt"
+jwt_users = ["system:serviceaccount:*:*=pod.*.*"]
 """,
 }
 
@@ -203,6 +227,20 @@ def write_older_backup(server, output, clock):
     """A backup with a chunk that no later one uses, for a prune to delete."""
     assert server.put("replaced", b"only in the older backup", bucket="plain").status == 201
     output_of(server.command("backup", "create", output / "backups", "--allow-unencrypted", **clock))
+
+
+def write_finished_restore(server: servers.Server, output: pathlib.Path, clock: dict[str, str]) -> None:
+    """Restores the older backup as the bucket `restored`. With a new key, it gets a chunk of its own."""
+    output_of(server.command("backup", "restore", output / "backups", "--bucket", "plain", "--as", "restored", **clock))
+    assert server.put("locked", b"half restored", bucket="restored").status == 201
+
+
+def write_unfinished_restore(server: servers.Server) -> dict[str, str]:
+    """Leaves the prefix `locked` of the bucket `restored` locked, as an interrupted restore does."""
+    restore = "5f3a9c01d27be461"
+    server.call("PUT", f"/v1/backup/restores/{restore}", {
+        "buckets": [{"name": "restored"}], "prefix_base64": base64.b64encode(b"locked").decode()})
+    return {"unfinished_restore": restore}
 
 
 def write_backups(server, output, clock):

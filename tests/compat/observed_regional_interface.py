@@ -17,7 +17,8 @@ DOCUMENTS = (
 JSON_COMMANDS = (
     "add counter k 1", "bucket set b regions=eu:2,us:1 --dry-run", "bucket show both", "get both k", "get document k",
     "hints sync --region eu", "members add set k c", "members has set k a", "members list set k",
-    "members remove set k c", "patch document k '{\"a\":2}'", "ring locate both k")
+    "members remove set k c", "patch document k '{\"a\":2}'", "ring locate both k", "bucket defaults",
+    "bucket defaults regions=eu:2,us:1 --dry-run")
 
 # name: method, target, body, headers
 BAD_REQUESTS = {
@@ -46,7 +47,7 @@ class RegionalObserver(Observer):
         servers.write_founder_configs(self.nodes, arcs=8, n=2, regions=REGIONS)
         servers.start(self.nodes, self.binary)
         servers.wait_until_connected(self.nodes)
-        return self.run_stages(self.regions, self.region_down)
+        return self.run_stages(self.regions, self.region_down, self.region_lost)
 
     def generate_load(self):
         """No field of this scenario depends on load."""
@@ -90,3 +91,8 @@ class RegionalObserver(Observer):
         self.error("read without a region", "GET", "/v1/kv/both/k?scope=each")
         for line in ("create regional --scope local", "list regional", "prune regional --keep-within 1h --dry-run"):
             self.json_command(f"backup {line} --json")
+
+    def region_lost(self) -> None:
+        self.request("POST", "/v1/ring/what-if", {"lost_region": "us"})
+        self.error("takeover without consent", "POST", "/v1/cluster/takeover", '{"nodes":["n3"]}')
+        self.command("cluster lost --region us --accept-data-loss --recover")

@@ -44,6 +44,19 @@ class Release:
         """Toward the TTLs of strong buckets."""
         return self.level >= 3
 
+    @property
+    def has_indexes(self) -> bool:
+        """Also session keys, field expiry and strong documents."""
+        return self.level >= 4
+
+    @property
+    def has_default_regions(self) -> bool:
+        return self.level >= 4
+
+    @property
+    def has_restore_locks(self) -> bool:
+        return self.level >= 4
+
     @functools.cached_property
     def binary(self):
         """The path of its program, which is built on first use."""
@@ -69,4 +82,5 @@ class Release:
 V0_1_0 = Release("0.1.0", level=1)
 V0_2_0 = Release("0.2.0", level=2)
 V0_3_0 = Release("0.3.0", level=3)
-RELEASES = (V0_1_0, V0_2_0, V0_3_0)
+V0_4_0 = Release("0.4.0", level=4)
+RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0)

@@ -32,13 +32,13 @@ TRANSPORT_ERRORS = (OSError, http.client.HTTPException)
 free_ports, main = cluster.free_ports, cluster.main
 
 
-def wait_until(holds, what, seconds=WAIT_SECONDS):
+def wait_until(holds, what, seconds=WAIT_SECONDS, interval=0.1):
     """Polls `holds` and returns its first true result. `what` may be a function."""
     end = time.monotonic() + seconds
     while not (result := holds()):
         if time.monotonic() > end:
             raise AssertionError(f"not within {seconds} s: {what() if callable(what) else what}")
-        time.sleep(0.1)
+        time.sleep(interval)
     return result
 
 
@@ -264,6 +264,21 @@ def set_bucket(servers, bucket, properties):
     servers[0].call("PUT", f"/v1/buckets/{bucket}", properties)
     wait_until_settled(servers)
     wait_until_connected(servers)
+
+
+def wait_until_indexed(server: Server, bucket: str) -> list[dict]:
+    """Waits until a bucket has indexes and all are ready, and returns them."""
+    def ready() -> list[dict]:
+        indexes = server.call("GET", f"/v1/indexes/{bucket}")["indexes"]
+        return indexes if all(index["state"] == "ready" for index in indexes) else []
+
+    return wait_until(ready, lambda: f"the indexes of {bucket} are ready\n{server.log_tail()}")
+
+
+def create_index(servers: list[Server], bucket: str, name: str, definition: dict) -> None:
+    servers[0].call("PUT", f"/v1/indexes/{bucket}/{name}", definition)
+    wait_until_connected(servers)
+    wait_until_indexed(servers[0], bucket)
 
 
 def wait_until_unreachable(server, seen_from):

@@ -8,7 +8,7 @@ import json
 import unittest
 
 import servers
-from releases import V0_1_0, V0_2_0, V0_3_0
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0
 from servers import CURRENT, output_of
 
 BUCKET = "stored"
@@ -117,6 +117,10 @@ class Stored020(Stored, unittest.TestCase):
 
 class Stored030(Stored020):
     release = V0_3_0
+
+
+class Stored040(Stored020):
+    release = V0_4_0
 
 
 if __name__ == "__main__":

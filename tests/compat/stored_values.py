@@ -3,6 +3,8 @@ import base64
 import datetime
 import urllib.parse
 
+from servers import Server
+
 HEADERS = {"etag": "etag", "content-type": "content_type", "last-modified": "last_modified",
            "ouro-expires": "expires", "ouro-lease": "lease"}
 SIBLING_FIELDS = (*HEADERS.values(), "meta", "value", "value_base64")
@@ -47,6 +49,17 @@ def read_values(server, bucket, escaped_key, query=""):
     value = {field: headers[header] for header, field in HEADERS.items() if header in headers}
     meta = {name[len(META):]: text for name, text in headers.items() if name.startswith(META)}
     return [{**value, **({"meta": meta} if meta else {}), **value_field(response.body)}]
+
+
+def query_keys(server: Server, target: str, query: dict) -> list[str]:
+    """The keys of all pages of a query. `target` is the part of the URL after /v1/query/."""
+    keys = []
+    while True:
+        page = server.call("POST", f"/v1/query/{target}", query)
+        keys += [item["key"] for item in page["items"]]
+        if not page["more"]:
+            return keys
+        query = {**query, "cursor": page["cursor"]}
 
 
 def scan_values(server, bucket):

@@ -17,6 +17,18 @@ def numbers_in(transaction):
     return [int(result.get("value", 0)) for result in transaction["results"]]
 
 
+def send_once(client: servers.cluster.Node, method: str, target: str, body: str | None,
+              headers: dict[str, str]) -> servers.cluster.Answer:
+    """Unlike Node.ask(), does not repeat the request if a kept connection has broken."""
+    client.connection = client.connection or client.connect()
+    try:
+        client.connection.request(method, target, body, client.headers(headers))
+        return servers.cluster.Answer(client.connection.getresponse())
+    except servers.TRANSPORT_ERRORS:
+        client.disconnect()
+        raise
+
+
 class RetryingClient:
     """Repeats each request until its outcome is known, so it knows exactly what was applied."""
 
@@ -28,20 +40,21 @@ class RetryingClient:
     def is_retryable(self, response):
         return response.status in (503, 504)
 
+    def idempotency_headers(self, retried: bool) -> dict[str, str]:
+        return {"Idempotency-Key": f"{self.index}-{self.requests}"}
+
     def send(self, node, method, target, document=None):
         """Returns the first final response, the node that gave it, and whether it took a retry."""
         self.requests += 1
         takes_key = method != "GET" and target.startswith(("/v1/txn/", "/v1/kv/"))
-        headers = {"Idempotency-Key": f"{self.index}-{self.requests}"} if takes_key else {}
         end, retried = time.monotonic() + servers.WAIT_SECONDS, False
         while True:
             connection = self.connections.setdefault(node.name, node.clone())
-            kept = connection.connection
+            headers = self.idempotency_headers(retried) if takes_key else {}
             try:
-                response = connection.ask(method, target, document and json.dumps(document), headers)
+                response = send_once(connection, method, target, document and json.dumps(document), headers)
                 if not self.is_retryable(response):
-                    # ask() repeats a request by itself if a kept connection has broken.
-                    return response, node, retried or kept not in (None, connection.connection)
+                    return response, node, retried
             except servers.TRANSPORT_ERRORS as error:
                 response = error
             assert time.monotonic() < end, f"{method} {target} keeps failing: {response!r}"

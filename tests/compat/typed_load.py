@@ -1,9 +1,14 @@
 """A client that updates a document, a counter and a set, and checks every result."""
+import servers
 from strong_load import RetryingClient
 
 BUCKETS = {name: {"type": name, "sloppy": False} for name in ("document", "counter", "set")}
 KEYS = [f"key{number}" for number in range(16)]
 NAMES_MAX = 4  # of a document's fields and a set's members, before the oldest is removed
+
+
+def is_stale_epoch(response: servers.cluster.Answer) -> bool:
+    return response.status == 409 and response.json()["code"] == "stale_epoch"
 
 
 class TypedClient(RetryingClient):
@@ -17,7 +22,7 @@ class TypedClient(RetryingClient):
         self.retried = set()  # names that are never removed: a delayed attempt may add them again
 
     def is_retryable(self, response):
-        return super().is_retryable(response) or (response.status == 409 and response.json()["code"] == "stale_epoch")
+        return super().is_retryable(response) or is_stale_epoch(response)
 
     def step(self, node):
         key, amount, name = self.random.choice(KEYS), self.random.randrange(1, 1000), f"{self.requests:08}"

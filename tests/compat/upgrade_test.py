@@ -2,20 +2,24 @@
 """Clusters move between each release and the current build under checked load.
 
 The current build is OURO_BINARY. The releases come from build_release.sh, which builds them on first use.
-The option `-k 030` selects the cases of release 0.3.0, and builds no other.
+The option `-k 040` selects the cases of release 0.4.0, and builds no other.
 """
 import pathlib
+import time
 import unittest
 
 import servers
+import jwt_issuer
 import key_update_test
 from checked_load import STRICT, value_of
-from golden_regions import Regions
+from golden_regions import DefaultRegions, Regions
 from golden_transfer import Transfer
 from golden_types import update
-from releases import V0_1_0, V0_2_0, V0_3_0
+from indexed_load import COUNTER, INDEX, RANKED, STRONG_DOCUMENT
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0
 from rolling_cluster import FAILED, RollingCluster
 from servers import CURRENT
+from stored_values import query_keys
 from strong_load import ACCOUNTS, BANK, LOCK
 
 
@@ -253,6 +257,79 @@ class Transfer030WithTheSourceUpgraded(Transfer, unittest.TestCase):
 
 class Transfer030WithTheReceiverUpgraded(Transfer, unittest.TestCase):
     release, old_nodes = V0_3_0, ("n1",)
+
+
+class Upgrade040(Upgrade030):
+    release = V0_4_0
+
+    def test_indexes_query_cursors_and_session_keys_pass_between_the_versions(self) -> None:
+        self.restart(self.nodes[0], CURRENT)
+        self.assert_nothing_is_lost()  # also stops the load, so that the ranking stays the same
+        new, old, _ = self.nodes
+        ascending = query_keys(old, f"{RANKED}/{INDEX}", {"reverse": True})
+        for first, second in ((new, old), (old, new)):
+            servers.create_index([first, *self.others(first)], RANKED, first.name, {"fields": ["rank"]})
+            for target, keys in ((f"{RANKED}/{first.name}?r=3", ascending), (RANKED, sorted(ascending))):
+                page = first.call("POST", f"/v1/query/{target}", {"limit": 3})
+                rest = query_keys(second, target, {"cursor": page["cursor"]})
+                self.assertEqual([item["key"] for item in page["items"]] + rest, keys)
+
+            session_key = f"o1.{1:016x}.{time.time_ns() // 1000}"
+            update(first, "counter", first.name, 5, Idempotency_Key=session_key)
+            update(second, "counter", first.name, 5, Idempotency_Key=session_key, Ouro_Retry=1)
+            self.assertEqual(second.call("GET", f"/v1/kv/counter/{first.name}?r=3"), 5)
+
+    def test_the_load_notices_a_missing_match_and_repeated_adds(self) -> None:
+        self.load.stop()
+        [client], node = self.load.indexed_clients, self.nodes[0]
+        node.call("DELETE", f"/v1/kv/{RANKED}/{min(client.ranks)}")
+        node.call("POST", f"{COUNTER}?add=1")
+        node.call("POST", f"{STRONG_DOCUMENT}?add=1&field=steps")
+        with self.assertRaisesRegex(AssertionError, "(?s)ranking .*step counter .*strong document "):
+            self.load.verify()
+
+
+class StoredJwtKeys040(unittest.TestCase):
+    """A stored key set is valid for a day, so no golden cluster can have one."""
+
+    def test_a_node_that_changes_its_version_while_the_issuer_is_down_accepts_jwts(self) -> None:
+        for first, second in ((V0_4_0.binary, CURRENT), (CURRENT, V0_4_0.binary)):
+            [node] = servers.start_cluster(self.addCleanup, ["n1"], V0_4_0.binary, is_secure=True)
+            node.stop()
+            servers.secure(servers.new_servers(node.root, ["issuer"], "127.0.0.1"), CURRENT)
+            files, key = node.root / "security" / "nodes" / "issuer", jwt_issuer.Key(node.root, "key")
+            issuer = jwt_issuer.KeyServer(files / "node.crt", files / "node.key", node.token)
+            self.addCleanup(issuer.close)
+            issuer.body = jwt_issuer.key_set(key)
+            servers.write_single_config(node, (
+                f'[issuers.staff]\njwt_issuer = "staff"\njwt_audience = "ouro"\njwt_jwks = "{issuer.url}"\n'
+                'jwt_jwks_ca_file = "security/ca.crt"\njwt_jwks_token_file = "security/admin.token"\n'
+                'jwt_users = ["kim=admin"]\n'))
+            servers.start([node], first)
+            servers.wait_until((node.root / node.name / "jwks" / "issuer-staff").exists, "the keys are stored")
+            node.stop()
+            issuer.status = 503
+            servers.start([node], second)
+            claims = {"iss": "staff", "aud": "ouro", "sub": "kim", "exp": int(time.time()) + 3600}
+            client = node.with_token(key.sign(claims))
+            self.addCleanup(client.disconnect)
+            self.assertEqual(client.ask("GET", "/v1/auth/users").status, 200)
+
+
+class Regions040WithTheFirstUpgraded(DefaultRegions, unittest.TestCase):
+    release, old_nodes = V0_4_0, ("n3", "n4")
+
+
+class Regions040WithTheSecondUpgraded(DefaultRegions, unittest.TestCase):
+    release, old_nodes = V0_4_0, ("n1", "n2")
+
+
+class Transfer040WithTheSourceUpgraded(Transfer, unittest.TestCase):
+    release, old_nodes = V0_4_0, ("n2",)
+
+
+class Transfer040WithTheReceiverUpgraded(Transfer, unittest.TestCase):
+    release, old_nodes = V0_4_0, ("n1",)
 
 
 if __name__ == "__main__":

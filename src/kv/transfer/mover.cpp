@@ -282,7 +282,6 @@ Task<void> Mover::tell(ring::Arc arc, Epoch change, Epoch session) {
 // What no list gives to this node any more.
 Task<void> Mover::drop_left() {
   dropping_ = true;
-  if (not_taken_.empty()) released_ = Status();
   const Instant now = parts_.control.clock().now();
   std::erase_if(not_taken_, [now](const auto& arc) { return arc.second <= now; });
   const std::vector<ArcId> held = co_await parts_.homes.homes().arcs();
@@ -295,7 +294,7 @@ Task<void> Mover::drop_left() {
   }
   if (!closing()) {
     const Status dropped = co_await drop_due(held);
-    if (!dropped) released_ = dropped;
+    if (!dropped || not_taken_.empty()) released_ = dropped;
   }
   dropping_ = false;
 }

@@ -308,6 +308,7 @@ TEST_CASE("ranges that are being rebuilt count in no quorum, across a restart", 
   t.start(n1);
   t.pass(5s);
   CHECK(t.first.metric("rebuilding_ratio") == 1);
+  CHECK_FALSE(t.first.says("/metrics", R"(worker="corruption_repair",state="idle")"));
   CHECK(t.wrong(n1, 1) == 0);  // n2 answers
   CHECK(t.wrong(n1, 2) == 5);
   CHECK(t.first.ask("/v1/kv/b?r=2").status == 503);

@@ -40,6 +40,7 @@ Task<WorkerStep> SpaceReclaimer::step() {
     progress = manual_;
   } else {
     const std::optional<ReclaimPass> pass = co_await plan();
+    if (!pass && !manual_.running) co_return WorkerStep::unchanged(reclaim_tick);
     if (pass) co_await run_pass(*pass, progress);
   }
   const Duration pause = manual_.running ? Duration() : reclaim_tick;

@@ -93,7 +93,7 @@ export class Client implements Disposable {
     return bucket;
   }
 
-  /** Closes the watches and the idle connections. The client remains usable. */
+  /** Ends the watches, lock waits and lease renewals, and closes the idle connections. The client remains usable. */
   close(): void {
     this.#transport.close();
   }

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { Compare, Op } from '../src/index.js';
+import { Client, Compare, Op } from '../src/node/index.js';
 import { client, documentOf, forward, hang, nodes, notApplied, scripted, SIZES, times } from './support/helpers.js';
 
 const bucket = client.bucket('strong');
@@ -92,4 +92,19 @@ test('a lease signals its loss when renewals get no response', async () => {
   const lease = await proxy.client.bucket('strong').lease({ ttlSeconds: 2 });
   if (!lease.signal.aborted) await once(lease.signal, 'abort');
   expect(lease.signal.reason.message).toContain('no renewal has succeeded');
+});
+
+test('closing a client ends its lock waits, and leaves its locks to expire', async () => {
+  const own = new Client(nodes);
+  const acquire = (name: string) => own.bucket('strong').lock(name, { ttlSeconds: 600 });
+  const state = async () => (await fetch(`${nodes[0]}/v1/locks/strong/closed`)).json();
+  const lock = await acquire('closed');
+  const waiter = acquire('closed');
+  await expect.poll(state).toMatchObject({ waiters: 1 });
+  own.close();
+  await expect(waiter).rejects.toMatchObject({ code: 'aborted' });
+  expect(lock.signal.reason.message).toContain('the client was closed');
+  await expect.poll(state).toMatchObject({ token: lock.token, waiters: 0 });
+  await using later = await acquire('reopened');
+  expect(later.held).toBe(true);
 });

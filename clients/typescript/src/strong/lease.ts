@@ -5,7 +5,7 @@ import { decodeJson } from '../transport/reply.js';
 import { bucketPath, type Request } from '../transport/request.js';
 import { percentEncode } from '../util/bytes.js';
 import { checkOptions } from '../util/checks.js';
-import { sleep } from '../util/signals.js';
+import { sleep, withLinkedAbort } from '../util/signals.js';
 
 const RENEWAL_RETRY_MS = 50;
 
@@ -44,12 +44,13 @@ export class Lease implements AsyncDisposable {
     checkOptions(options, [...CALL_OPTIONS, 'ttlSeconds', 'keepAlive']);
     const { ttlSeconds = 10, keepAlive = true } = options;
     const path = bucketPath('leases', target.bucket);
+    const { closing } = target.transport;
     // Not marked as a write: a lease whose response was lost holds nothing, and expires.
     const reply = await target.transport.send({ method: 'POST', path, json: { ttl: ttlSeconds }, options });
     const id = decodeJson(reply, (json: { lease: string }) => percentEncode(json.lease));
     const lease = new Lease(id, target, ttlSeconds * 1000, options);
     lease.#validUntil = reply.sentAt + lease.#ttlMs;
-    void lease.#watchExpiry();
+    void lease.#watchExpiry(closing);
     if (keepAlive) void lease.#keepRenewing();
     return lease;
   }
@@ -119,8 +120,12 @@ export class Lease implements AsyncDisposable {
     this.signal.throwIfAborted();
   }
 
-  async #watchExpiry(): Promise<void> {
-    while (this.held) await sleep(this.#validUntil - performance.now(), this.signal);
+  /** Closing the client does not revoke the lease, because work that relies on it may still be running. */
+  #watchExpiry(closing: AbortSignal): Promise<void> {
+    return withLinkedAbort([this.signal, closing], async ({ signal }) => {
+      while (this.held && !closing.aborted) await sleep(this.#validUntil - performance.now(), signal);
+      if (closing.aborted) this.abandon('the client was closed');
+    });
   }
 
   async #keepRenewing(): Promise<void> {

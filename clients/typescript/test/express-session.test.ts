@@ -41,6 +41,12 @@ async function startApp(maxAge?: number) {
     }),
   );
   app.get('/logout', (request, response) => request.session.destroy(() => response.send('ok')));
+  app.get('/save-early', async (request, response) => {
+    await promisify(request.session.save.bind(request.session))();
+    await promisify(store.destroy.bind(store))(request.sessionID);
+    request.session.note = 'late';
+    response.send('ok');
+  });
   const url = await serve(app);
 
   let cookie = '';
@@ -78,6 +84,17 @@ test.each(['/read', '/write/2'])('a slow %s does not undo a logout', async (path
   await visit('/write/1');
   await visit(path, () => visit('/logout'));
   expect([await visit('/read'), await hoursLeft()]).toEqual(['none', []]);
+});
+
+test('the request that created a session does not undo its destruction', async () => {
+  const { visit } = await startApp();
+  expect([await visit('/save-early'), await visit('/read')]).toEqual(['ok', 'none']);
+});
+
+test('a cookie can outlast the longest TTL', async () => {
+  const { visit } = await startApp(1000 * 365 * 86_400_000);
+  await visit('/write/1');
+  expect([await visit('/read'), await visit('/read')]).toEqual(['x', 'x']);
 });
 
 test('the store lists, counts and clears only its own sessions', async () => {

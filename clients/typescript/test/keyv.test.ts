@@ -31,3 +31,23 @@ test.each([
   await keyv.clear();
   expect([await keyv.has('sized10'), await neighbor.has('k')]).toEqual([false, true]);
 });
+
+test('Keyv 5 can set its namespace late, but sharing a store causes a warning', () => {
+  const warning = vitest.vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const shared = store();
+  new Keyv(shared).namespace = 'first';
+  new Keyv(shared, { namespace: 'second' });
+  expect(warning.mock.calls).toEqual([[expect.stringContaining('"second" replaces "first"')]]);
+});
+
+test('namespaces of Keyv 6 can share a store', async () => {
+  const shared = store();
+  const [a, b] = [new Keyv6({ store: shared, namespace: 'a' }), new Keyv6({ store: shared, namespace: 'b' })];
+  await Promise.all([a.set('k', 1), b.set('k', 2)]);
+  await a.clear();
+  expect([await a.get('k'), await b.get('k')]).toEqual([undefined, 2]);
+});
+
+test.each([36_500 * 86_400_000, Number.MAX_SAFE_INTEGER, Infinity])('a TTL of %d ms is accepted', async (ttlMs) => {
+  expect(await new Keyv(store(), { namespace: 'forever' }).set('k', 1, ttlMs)).toBe(true);
+});

@@ -4,6 +4,7 @@ import { Op } from '../data/op.js';
 import { Compare } from '../strong/compare.js';
 import { checkInteger, checkOptions, checkRange } from '../util/checks.js';
 import { deletePrefix } from './bulk.js';
+import { ttlSecondsOf } from './ttl.js';
 
 export interface OuroStoreOptions {
   /** Precedes the session's id in its key. Default: "session/". */
@@ -33,8 +34,8 @@ export class OuroStore extends session.Store {
   readonly #bucket: Bucket<StoredSession>;
   readonly #prefix: string;
   readonly #ttlSeconds: number;
-  /** The sessions that were loaded from the store, and their ids. */
-  readonly #loaded = new WeakMap<SessionData, string>();
+  /** The sessions of requests that were loaded from the store or saved to it, and their ids. */
+  readonly #stored = new WeakMap<SessionData, string>();
 
   constructor(bucket: Bucket, options: OuroStoreOptions = {}) {
     super();
@@ -46,7 +47,7 @@ export class OuroStore extends session.Store {
 
   override createSession(...parameters: Parameters<CreateSession>): ReturnType<CreateSession> {
     const loaded = super.createSession(...parameters);
-    this.#loaded.set(loaded, loaded.id);
+    this.#stored.set(loaded, loaded.id);
     return loaded;
   }
 
@@ -58,9 +59,10 @@ export class OuroStore extends session.Store {
   }
 
   override set(id: string, state: SessionData, callback?: Callback): void {
-    this.#run(callback, () => {
+    this.#run(callback, async () => {
       const { cookie, ...data } = state;
-      return this.#write(id, cookie, JSON.stringify(data), this.#loaded.get(state) === id);
+      await this.#write(id, cookie, JSON.stringify(data), this.#stored.get(state) === id);
+      if ('req' in state) this.#stored.set(state, id);
     });
   }
 
@@ -92,13 +94,12 @@ export class OuroStore extends session.Store {
   /** Stores the cookie, and the data if there is any, until the cookie expires. */
   async #write(id: string, cookie: session.Cookie, data: string | undefined, mustExist: boolean): Promise<void> {
     const key = this.#prefix + id;
-    const ttlSeconds = cookie.expires
-      ? Math.ceil((new Date(cookie.expires).getTime() - Date.now()) / 1000)
-      : this.#ttlSeconds;
+    const lifetimeMs = cookie.expires ? new Date(cookie.expires).getTime() - Date.now() : this.#ttlSeconds * 1000;
+    const ttlSeconds = ttlSecondsOf(lifetimeMs);
     const patch: Partial<StoredSession> = { cookie: JSON.stringify(cookie), data };
     await this.#bucket.transact({
       compare: mustExist ? [Compare.exists(key)] : [],
-      then: [ttlSeconds <= 0 ? Op.delete(key) : Op.patch(key, patch, { ttlSeconds, renew: true })],
+      then: [lifetimeMs <= 0 ? Op.delete(key) : Op.patch(key, patch, { ttlSeconds, renew: true })],
     });
   }
 

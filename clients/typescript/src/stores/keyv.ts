@@ -2,6 +2,10 @@ import { EventEmitter } from 'node:events';
 import type { Bucket } from '../bucket.js';
 import { Op } from '../data/op.js';
 import { deletePrefix, runAll } from './bulk.js';
+import { ttlSecondsOf } from './ttl.js';
+
+/** Keyv 5 assigns it first if the application sets its own only later. */
+const DEFAULT_NAMESPACE = 'keyv';
 
 /**
  * A store for one instance of Keyv 5 or 6. Its keys are "keyv/NAMESPACE/KEY". Of siblings, it returns the newest.
@@ -11,13 +15,27 @@ import { deletePrefix, runAll } from './bulk.js';
 export class KeyvOuro extends EventEmitter {
   /** Keyv 5 offers iterator() only for a fixed list of dialects, and uses the name for nothing else. */
   readonly opts = { dialect: 'etcd' };
-  /** Set by Keyv. */
-  namespace: string | undefined;
+  #namespace: string | undefined;
   readonly #bucket: Bucket;
 
   constructor(bucket: Bucket) {
     super();
     this.#bucket = bucket;
+  }
+
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  /**
+   * Set by Keyv 5. Once a second Keyv has changed it, clear() cannot tell the two apart. That is only a warning,
+   * because Keyv's test suite requires a store to allow it.
+   */
+  set namespace(name: string | undefined) {
+    if (this.#namespace && this.#namespace !== DEFAULT_NAMESPACE && this.#namespace !== name) {
+      process.emitWarning(`the namespace "${name}" replaces "${this.#namespace}": give each Keyv its own KeyvOuro`);
+    }
+    this.#namespace = name;
   }
 
   get #prefix(): string {
@@ -36,7 +54,7 @@ export class KeyvOuro extends EventEmitter {
 
   /** Without `ttlMs`, the bucket's TTL applies. */
   async set(key: string, value: string, ttlMs?: number): Promise<boolean> {
-    const ttlSeconds = !ttlMs ? undefined : ttlMs === Infinity ? 0 : Math.max(Math.ceil(ttlMs / 1000), 1);
+    const ttlSeconds = ttlMs ? ttlSecondsOf(ttlMs) : undefined;
     await this.#bucket.put(this.#prefix + key, value, { contentType: 'text/plain', ttlSeconds });
     return true;
   }

@@ -17,7 +17,7 @@ import { Lease, type LeaseOptions } from './strong/lease.js';
 import { Lock, type LockOptions } from './strong/lock.js';
 import { transact, type Transaction, type TransactionOptions, type TransactionResult } from './strong/transaction.js';
 import type { Data } from './util/bytes.js';
-import { encodeJson, JSON_TYPE } from './util/json.js';
+import { encodeJson, JSON_TYPE, roundedIntegers, type JsonOptions } from './util/json.js';
 
 /** The operations on one bucket, from Client.bucket(). `T` is the type of its JSON values. */
 export class Bucket<T = unknown> {
@@ -36,8 +36,8 @@ export class Bucket<T = unknown> {
   }
 
   /** The parsed value, or undefined if the key does not exist. Fails with `siblings` if it has several. */
-  async getJson(key: Data, options: ReadOptions = {}): Promise<T | undefined> {
-    return (await this.get(key, options)).json();
+  async getJson(key: Data, { bigint, ...options }: ReadOptions & JsonOptions = {}): Promise<T | undefined> {
+    return (await this.get(key, options)).json({ bigint });
   }
 
   /** Stores text or bytes as they are. */
@@ -65,11 +65,12 @@ export class Bucket<T = unknown> {
     return updateKey(this.#target, key, updater, options);
   }
 
-  /** Like update(), but encodes the new value as JSON. */
+  /** Like update(), but encodes the new value as JSON. It refuses to write back an integer that parsing rounded. */
   updateJson(key: Data, updater: Updater<T, T>, options: UpdateOptions = {}): Promise<Entry<T>> {
     const encoding: Updater<T, Data> = async (entry) => {
       const change = await updater(entry);
-      return typeof change === 'symbol' ? change : encodeJson(change);
+      if (typeof change === 'symbol') return change;
+      return encodeJson(change, new Set(entry.values.flatMap((value) => roundedIntegers(value.text()))));
     };
     return this.update(key, encoding, { ...options, contentType: options.contentType ?? JSON_TYPE });
   }

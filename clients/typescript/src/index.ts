@@ -23,4 +23,4 @@ export type { Lock, LockOptions } from './strong/lock.js';
 export type { Transaction, TransactionOptions, TransactionResult } from './strong/transaction.js';
 export type { Logger } from './transport/platform.js';
 export type { Data } from './util/bytes.js';
-export { fieldPath, type Scalar } from './util/json.js';
+export { fieldPath, type JsonOptions, type Scalar } from './util/json.js';

@@ -79,7 +79,7 @@ test.each([siblings, strong])(
     const entry = await bucket.update('kept', () => KEEP);
     expect(entry.text()).toBe('a,b');
     expect(entry.value).toMatchObject({ ...kept, expires: expect.any(Date) });
-    await bucket.update('kept', () => DELETE);
+    await bucket.update('kept', () => DELETE, { ttlSeconds: 'keep' });
     expect((await bucket.get('kept')).values).toEqual([]);
   },
 );
@@ -119,6 +119,20 @@ test.each(['counter', 'strong'])('a sum in a %s bucket is never rounded', async 
   await bucket.batch([Op.add('sum', 2n ** 60n + 1n)]);
   expect(await bucket.add('sum', 2n)).toBe(2n ** 60n + 1n);
   await expect(bucket.add('sum', 1)).rejects.toThrow('add a bigint');
+});
+
+test.each([siblings, strong])('large integers in $name stay exact, also through an update', async ({ name }) => {
+  const bucket = client.bucket<object>(name);
+  const id = 2n ** 60n + 1n;
+  const document = { id, text: `"${id}\\`, list: [-id, Number.MAX_SAFE_INTEGER, 0.1 + 0.2, 1e300] };
+  await bucket.putJson('big', document);
+  await expect(bucket.updateJson('big', (entry) => ({ ...entry.json(), n: 1 }))).rejects.toThrow('would be rounded');
+  await bucket.updateJson('big', (entry) => ({ ...entry.json({ bigint: true }), n: 2 }));
+  expect((await bucket.get('big')).text()).toContain(`{"id":${id},`);
+  expect(await bucket.getJson('big', { bigint: true })).toEqual({ ...document, n: 2 });
+  expect(await bucket.query(null, { id }, { prefix: 'big', bigint: true }).toArray()).toMatchObject([{ document }]);
+  await bucket.updateJson('big', () => ({ double: 2 ** 62 }));
+  await bucket.updateJson('big', (entry) => entry.json()!);
 });
 
 test('a set takes more members than one request does', async () => {

@@ -7,7 +7,7 @@ import type { Transport } from '../transport/transport.js';
 import { WriteAttempts } from '../transport/write-attempts.js';
 import { toBytes } from '../util/bytes.js';
 import { checkOptions } from '../util/checks.js';
-import { encodeBody } from '../util/json.js';
+import { encodeJson } from '../util/json.js';
 import type { Op } from './op.js';
 import { CALL_OPTIONS, type CallOptions } from './options.js';
 import { Result, type ResultJson } from './result.js';
@@ -41,7 +41,7 @@ function splitIntoChunks(operations: Pending[]): Pending[][] {
   const chunks: Map<string | undefined, Pending>[] = [];
   let total = 0;
   for (const each of operations) {
-    const size = toBytes(encodeBody(each.op)).length;
+    const size = toBytes(encodeJson(each.op)).length;
     const key = each.op.key_base64;
     let chunk = chunks.at(-1);
     if (!chunk || chunk.has(key) || chunk.size === CHUNK_OPERATIONS_MAX || total + size > CHUNK_BYTES_MAX) {

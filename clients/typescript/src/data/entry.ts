@@ -1,4 +1,5 @@
 import { NotAppliedError } from '../errors.js';
+import type { JsonOptions } from '../util/json.js';
 import type { Value } from './value.js';
 
 /** The state of a key. `value`, `etag`, `text()` and `json()` throw the error `siblings` if it has several. */
@@ -25,7 +26,7 @@ export class Entry<T = unknown> {
     return this.value?.text();
   }
 
-  json(): T | undefined {
-    return this.value?.json();
+  json(options?: JsonOptions): T | undefined {
+    return this.value?.json(options);
   }
 }

@@ -3,7 +3,7 @@
 import { decodeJson, required, type Reply } from '../transport/reply.js';
 import { bucketPath, indexPath } from '../transport/request.js';
 import { checkOptions } from '../util/checks.js';
-import { isPlainObject, type Scalar } from '../util/json.js';
+import { isPlainObject, type JsonOptions, type Scalar } from '../util/json.js';
 import { READ_OPTIONS, type ReadOptions } from './options.js';
 import { PAGE_OPTIONS, pageOf, Pages, type PageJson, type PageOptions } from './pages.js';
 import type { Target } from './target.js';
@@ -21,7 +21,7 @@ export interface CountOptions extends ReadOptions {
   prefix?: string;
 }
 
-export interface QueryOptions extends CountOptions, PageOptions {
+export interface QueryOptions extends CountOptions, PageOptions, JsonOptions {
   reverse?: boolean;
   /** The paths to keep in each document. */
   fields?: readonly string[];
@@ -70,14 +70,13 @@ function sender(
 }
 
 export function query<T>(target: Target, index: string | null, where: Where, options: QueryOptions): Pages<Match<T>> {
-  checkOptions(options, [...PAGE_OPTIONS, 'prefix', 'reverse', 'fields']);
+  checkOptions(options, [...PAGE_OPTIONS, 'prefix', 'reverse', 'fields', 'bigint']);
   const send = sender(target, index, where, options);
   const { reverse, fields } = options;
   return new Pages(options, PAGE_SIZE, async (cursor, limit) => {
     const reply = await send({ reverse, fields, cursor, limit });
-    return decodeJson(reply, (json: PageJson & { items: MatchJson<T>[] }) =>
-      pageOf(reply, json, json.items.map(matchOf)),
-    );
+    const convert = (json: PageJson & { items: MatchJson<T>[] }) => pageOf(reply, json, json.items.map(matchOf));
+    return decodeJson(reply, convert, options);
   });
 }
 

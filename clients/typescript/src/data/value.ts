@@ -1,4 +1,5 @@
 import { fieldBytes, toText } from '../util/bytes.js';
+import { parseJson, type JsonOptions } from '../util/json.js';
 
 /** A value in a JSON response. */
 export interface ValueJson {
@@ -34,8 +35,8 @@ export class Value<T = unknown> {
   }
 
   /** Parses the value, whatever its content type. Throws a SyntaxError if it is not JSON. */
-  json(): T {
-    return JSON.parse(this.text());
+  json(options?: JsonOptions): T {
+    return parseJson(this.text(), options);
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { errorOf } from '../errors.js';
 import { toText } from '../util/bytes.js';
+import { parseJson, type JsonOptions } from '../util/json.js';
 
 export interface HttpResponse {
   readonly status: number;
@@ -29,8 +30,8 @@ export function decodeText<T>(reply: Reply, convert: (text: string) => T): T {
   }
 }
 
-export function decodeJson<Json, T>(reply: Reply, convert: (json: Json) => T): T {
-  return decodeText(reply, (text) => convert(JSON.parse(text)));
+export function decodeJson<Json, T>(reply: Reply, convert: (json: Json) => T, options?: JsonOptions): T {
+  return decodeText(reply, (text) => convert(parseJson(text, options)));
 }
 
 /** For a field whose absence would otherwise go unnoticed. */

@@ -2,7 +2,7 @@
 
 import { percentEncode, toBytes, toByteString, type Data } from '../util/bytes.js';
 import { checkNotEmpty } from '../util/checks.js';
-import { encodeBody, JSON_TYPE } from '../util/json.js';
+import { encodeJson, JSON_TYPE } from '../util/json.js';
 
 export interface CallOptions {
   /** The call starts no attempt after this time. It replaces the client's timeout. */
@@ -68,7 +68,7 @@ export function encodeRequest(request: Request, attemptTimeoutMs: number): Messa
     if (/[^\t -~\x80-\xff]/.test(bytes)) throw new TypeError(`${name} cannot contain control characters`);
     headers.set(name, bytes);
   }
-  const body = request.json ? toBytes(encodeBody(request.json)) : request.body;
+  const body = request.json ? toBytes(encodeJson(request.json)) : request.body;
   return { request, target: query ? `${request.path}?${query}` : request.path, headers, body, attemptTimeoutMs };
 }
 

@@ -1,12 +1,55 @@
-// JSON encoding of users' values and of request bodies.
+// JSON encoding and decoding of users' values and of request bodies.
 
 export type Scalar = string | number | bigint | boolean | null;
 
 export const JSON_TYPE = 'application/json';
 
-/** Like JSON.stringify, but rejects the values that it would silently turn into `null` or `{}`. */
-export function encodeJson(value: unknown): string {
-  const text = JSON.stringify(value, (_, each: unknown) => {
+export interface JsonOptions {
+  /** Return integers beyond 2^53 as bigints, instead of rounding them. */
+  bigint?: boolean;
+}
+
+/** A bigint passes through JSON.parse and JSON.stringify as a string with this prefix, which no input can predict. */
+const BIGINT_TAG = `bigint${crypto.getRandomValues(new Uint32Array(4)).join('_')}:`;
+const TAGGED_BIGINT = new RegExp(`"${BIGINT_TAG}(-?\\d+)"`, 'g');
+
+/** Replaces each integer beyond 2^53 in JSON text. */
+function replaceLargeIntegers(text: string, replace: (literal: string) => string): string {
+  if (!/\d{16}/.test(text)) return text;
+  let inString = false;
+  return text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
+    if (token === '"') inString = !inString;
+    return !inString && /^-?[1-9]\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? replace(token) : token;
+  });
+}
+
+export function parseJson<T>(text: string, { bigint }: JsonOptions = {}): T {
+  const rounded: T = JSON.parse(text); // also keeps the tag out of syntax errors
+  const tagged = bigint ? replaceLargeIntegers(text, (literal) => `"${BIGINT_TAG}${literal}"`) : text;
+  if (tagged === text) return rounded;
+  return JSON.parse(tagged, (_, each: unknown) =>
+    typeof each === 'string' && each.startsWith(BIGINT_TAG) ? BigInt(each.slice(BIGINT_TAG.length)) : each,
+  );
+}
+
+/** The numbers that parsing the text yields in place of integers that they do not reproduce. */
+export function roundedIntegers(text: string): number[] {
+  const rounded: number[] = [];
+  replaceLargeIntegers(text, (literal) => {
+    if (String(Number(literal)) !== literal) rounded.push(Number(literal));
+    return literal;
+  });
+  return rounded;
+}
+
+/**
+ * Like JSON.stringify, but a bigint becomes an exact number. Rejects the values that would silently become `null` or
+ * `{}`, and the numbers in `rounded`.
+ */
+export function encodeJson(value: unknown, rounded?: ReadonlySet<unknown>): string {
+  const text = JSON.stringify(value, function (this: Record<string, unknown>, name, each: unknown) {
+    if (typeof this[name] === 'bigint') return `${BIGINT_TAG}${this[name]}`; // even if BigInt was given a toJSON
+    if (rounded?.has(each)) throw new RangeError('a stored integer would be rounded: use json({ bigint: true })');
     const notFinite = typeof each === 'number' && !Number.isFinite(each);
     if (notFinite || each instanceof Map || each instanceof Set || each instanceof Promise) {
       throw new TypeError(`${String(each)} cannot be encoded as JSON`);
@@ -14,20 +57,11 @@ export function encodeJson(value: unknown): string {
     return each;
   });
   if (text === undefined) throw new TypeError(`${typeof value} cannot be encoded as JSON`);
-  return text;
+  return text.replace(TAGGED_BIGINT, '$1');
 }
 
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
   return Object.prototype.toString.call(value) === '[object Object]';
-}
-
-/** Encodes a request body. A bigint becomes an exact number, and undefined fields are left out. */
-export function encodeBody(value: unknown): string {
-  if (typeof value === 'bigint') return String(value);
-  if (Array.isArray(value)) return `[${value.map(encodeBody).join()}]`;
-  if (!isPlainObject(value)) return encodeJson(value);
-  const fields = Object.entries(value).filter(([, each]) => each !== undefined);
-  return `{${fields.map(([name, each]) => `${JSON.stringify(name)}:${encodeBody(each)}`).join()}}`;
 }
 
 /** JSON text is not parsed, so its numbers stay exact. */

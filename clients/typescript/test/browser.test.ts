@@ -5,14 +5,13 @@ import express from 'express';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type * as Library from '../src/index.js';
-import { Cluster, ouro } from './support/cluster.js';
+import { Cluster } from './support/cluster.js';
 import { forward, serve, SIZES } from './support/helpers.js';
 import { createBuckets } from './support/setup.js';
 
 declare const library: typeof Library;
 
 const PAGE = `<script type="module">import * as library from '/dist/index.js'; window.library = library;</script>`;
-const hasCors = !(await ouro('--version')).includes('0.4.0');
 let browser: Browser;
 
 beforeAll(async () => {
@@ -41,8 +40,10 @@ async function exercise(client: Library.Client, size: number) {
   const watch = await strong.watch({ prefix: key, values: true });
   await strong.putJson(key, { text, n: 1 }, { meta: { größe: '日本 à' } });
   const { etag } = await strong.get(key);
-  await strong.withLock('browser', ({ fenced }) =>
-    fenced.updateJson(key, (entry) => ({ text, n: entry.json()!.n + 1 })),
+  await strong.withLock(
+    'browser',
+    ({ fenced }) => fenced.updateJson(key, (entry) => ({ text, n: entry.json()!.n + 1 })),
+    { ttlSeconds: 600 },
   );
 
   const eventual = client.bucket('siblings');
@@ -65,7 +66,7 @@ test('a page uses the cluster through its own origin', async () => {
   for (const size of SIZES) expect(await client.evaluate(exercise, size)).toEqual(EXERCISED);
 });
 
-test.runIf(hasCors)('a page of an allowed origin discovers the nodes, and outlives one', async () => {
+test('a page of an allowed origin discovers the nodes, and outlives one', async () => {
   const { page, origin } = await openPage();
   const cluster = await Cluster.start([], { OURO_CORS_ORIGINS: origin });
   onTestFinished(() => cluster.stop());

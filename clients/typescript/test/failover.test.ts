@@ -30,8 +30,8 @@ test('writes, a watch, a lock and an impatient caller all leave a paused node', 
   const { cluster, seed, connect } = await startCluster();
   const [writer, watcher, holder, impatient] = await Promise.all([connect(), connect(), connect(), connect()]);
   using watch = await watcher.bucket('strong').watch({ prefix: 'sum' });
-  await using lock = await holder.bucket('strong').lock('leader', { ttlSeconds: 12 });
-  const firstTtl = sleep(12_000);
+  await using lock = await holder.bucket('strong').lock('leader', { ttlSeconds: 20 });
+  const firstTtl = sleep(20_000);
   using paused = cluster.pause(seed);
 
   const event = watch.next();

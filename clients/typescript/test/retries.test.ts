@@ -99,7 +99,7 @@ test.each([
 });
 
 test('a body that stalls times out', async () => {
-  const proxy = await scripted([(_, response) => response.write('half')]);
+  const proxy = await scripted(times(2, () => (_, response) => response.write('half')));
   await expect(proxy.client.bucket('lww').get('k', { timeoutMs: 1000 })).rejects.toMatchObject(notApplied('timeout'));
 });
 

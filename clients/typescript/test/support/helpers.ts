@@ -6,7 +6,8 @@ import { Client, type ClientOptions } from '../../src/node/index.js';
 
 export const SIZES = [10, 2000, 200_000];
 export const nodes = inject('nodes');
-export const client = new Client(nodes);
+/** A retry after a slow response would change what a test sees, such as the kind of an error. */
+export const client = new Client(nodes, { attemptTimeoutMs: 30_000, timeoutMs: 90_000 });
 
 /** An object whose JSON has `size` bytes. */
 export const documentOf = (size: number, letter = 'x') => ({ a: letter.repeat(size - 8) });

@@ -1,4 +1,8 @@
 """What the dashboard reads from real nodes: bucket sizes, and the history of failed nodes."""
+import os
+import pathlib
+import time
+
 import cluster
 from access_test import Users, send
 from cluster import ClusterTest, wait_until
@@ -38,6 +42,33 @@ class Sizes(ClusterTest):
         wait_for_size(node, "truncated", 5)
         self.assertEqual(node.ask("DELETE", "/v1/buckets/truncated?keep=properties").status, 204)
         wait_for_size(node, "truncated", 0)
+
+
+class StrongSize(ClusterTest):
+    size = 1
+
+    def test_a_leader_does_not_read_its_shard_again_after_a_write(self):
+        node, value_bytes, large = self.cluster.nodes[0], 200_000, 30
+        self.assertEqual(send(node, "PUT", "/v1/buckets/strong", {**STRONG, "shards": 1}).status, 201)
+
+        def put(key, value):
+            wait_until(lambda: node.put(key, value, bucket="strong").status < 300, 60, "a write")
+
+        def bytes_read():
+            return int(pathlib.Path(f"/proc/{self.cluster.pid(node.name)}/io").read_text().split()[1])
+
+        for number in range(large):
+            put(f"k{number:02}", os.urandom(value_bytes - 3))
+        compacted = cluster.run_ouro("node", "compact", node.name, "--node", f"127.0.0.1:{node.port}")
+        self.assertEqual(compacted.returncode, 0, compacted.stderr)
+        reads = []
+        for _ in range(3):  # other background work may read during one of them
+            before = bytes_read()
+            put("a", b"small")
+            time.sleep(4)
+            reads.append(bytes_read() - before)
+        self.assertLess(min(reads), large * value_bytes / 4)
+        wait_until(lambda: size(node, "strong")["bytes"] == large * value_bytes + 6, 60, "the size is exact")
 
 
 class SizePermissions(Users, ClusterTest):

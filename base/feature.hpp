@@ -16,17 +16,18 @@ namespace ouro {
 inline constexpr std::uint32_t feature_level_min = 1;
 inline constexpr std::uint32_t feature_level_max = 5;
 
+/// The values of a level begin at 100 times its number.
 /// Only levels are stored and sent, never these values. A released level gains no features.
-enum class Feature : std::uint8_t {
+enum class Feature : std::uint16_t {
   // Level 1: release 0.1.0.
 
   /// Everything that release 0.1.0 sends and stores.
-  initial,
+  initial = 100,
 
   // Level 2: release 0.2.0.
 
   /// Users, roles and tokens in the metadata.
-  access_control,
+  access_control = 200,
   /// One message fetches several keys from a replica.
   bundled_fetches,
   /// Version 2 of watch cursors.
@@ -45,7 +46,7 @@ enum class Feature : std::uint8_t {
   // Level 3: release 0.3.0.
 
   /// Backup manifests name the cluster's founding id and may hold patches.
-  backup_manifest_v2,
+  backup_manifest_v2 = 300,
   /// The metadata records the last backup.
   backup_status,
   /// An engine batch writes one row of the dot log for all its writes.
@@ -84,7 +85,7 @@ enum class Feature : std::uint8_t {
   // Level 4: release 0.4.0.
 
   /// One range read of a backup covers several buckets.
-  backup_scans,
+  backup_scans = 400,
   /// One metadata change replaces a bucket with a new one.
   bucket_replacement,
   /// The bucket defaults have regions.
@@ -115,7 +116,7 @@ enum class Feature : std::uint8_t {
   // Level 5: release 0.5.0.
 
   /// The identity row has a format that release 0.4.0 rejects.
-  identity_v6,
+  identity_v6 = 500,
   /// Nodes report which watched buckets were written, and one read serves all idle watches.
   idle_watches,
   /// The metadata and the responses to probes list the recent declarations of lost nodes.
@@ -138,65 +139,7 @@ enum class Feature : std::uint8_t {
 
 /// The lowest level at which `feature` may be used.
 constexpr std::uint32_t level_of(Feature feature) {
-  switch (feature) {
-    case Feature::initial:
-      return 1;
-    case Feature::access_control:
-    case Feature::bundled_fetches:
-    case Feature::compact_cursors:
-    case Feature::node_keys:
-    case Feature::restored_expiry:
-    case Feature::stamp_lead:
-    case Feature::strong_buckets:
-    case Feature::timed_boots:
-      return 2;
-    case Feature::backup_manifest_v2:
-    case Feature::backup_status:
-    case Feature::batched_dot_log:
-    case Feature::bucket_types:
-    case Feature::full_disk_reports:
-    case Feature::history_copies:
-    case Feature::identity_v4:
-    case Feature::keep_ttl:
-    case Feature::key_revocation:
-    case Feature::loop_positions:
-    case Feature::lost_dot_closing:
-    case Feature::prefix_restore:
-    case Feature::record_writes:
-    case Feature::regions:
-    case Feature::relay:
-    case Feature::strong_v2:
-    case Feature::vote_contexts:
-    case Feature::watch_values:
-      return 3;
-    case Feature::backup_scans:
-    case Feature::bucket_replacement:
-    case Feature::default_regions:
-    case Feature::field_expiry:
-    case Feature::founded_tokens:
-    case Feature::identity_v5:
-    case Feature::indexes:
-    case Feature::partitioned_tables:
-    case Feature::range_existence:
-    case Feature::range_streams:
-    case Feature::region_autonomy:
-    case Feature::stored_jwt_keys:
-    case Feature::strong_documents:
-    case Feature::write_sessions:
-      return 4;
-    case Feature::identity_v6:
-    case Feature::idle_watches:
-    case Feature::loss_records:
-    case Feature::atomic_takeover:
-    case Feature::change_outcomes:
-    case Feature::odd_shard_voters:
-    case Feature::deferred_shard_moves:
-    case Feature::pending_records:
-    case Feature::batch_sessions:
-    case Feature::stored_scrubs:
-      return 5;
-  }
-  __builtin_unreachable();
+  return static_cast<std::uint32_t>(feature) / 100;
 }
 
 /// Whether a cluster at `level` may use `feature`.

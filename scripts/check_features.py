@@ -9,7 +9,7 @@ import cpp_source
 
 TABLE = "base/feature.hpp"
 PAGE = "docs/operating/upgrading.md"
-CASES = re.compile(r"((?:case Feature::\w+:\s*)+)return (\d+);")
+ENUMERATOR = re.compile(r"^  (\w+)(?: = (\d+))?,$", re.M)
 ROW = re.compile(r"^\| (\d+) \| ((?:`\w+`(?:, )?)+) \| [^|\s][^|]* \|$", re.M)
 # Tests may assert which level a cluster has.
 FOLDERS = [folder for folder in cpp_source.FOLDERS if folder != "tests"]
@@ -38,8 +38,10 @@ def bare_comparisons(path: pathlib.Path, text: str) -> Iterator[str]:
 
 
 def main(root: pathlib.Path) -> int:
-    levels = {name: level for cases, level in CASES.findall(cpp_source.code((root / TABLE).read_text()))
-              for name in re.findall(r"::(\w+)", cases)}
+    levels, value = {}, 0
+    for name, given in ENUMERATOR.findall((root / TABLE).read_text()):
+        value = int(given or value + 1)
+        levels[name] = str(value // 100)
     problems = list(documentation_problems(levels, (root / PAGE).read_text()))
     for path in cpp_source.files(root, *FOLDERS):
         problems += bare_comparisons(path.relative_to(root), path.read_text())

@@ -72,7 +72,7 @@ class Features(Lint):
     ROWS = "| 2 | `locks`, `users` | Neither exists |\n| 3 | `relay` | No call is forwarded |\n"
 
     def project(self, rows=ROWS, source=""):
-        table = "case Feature::locks:\ncase Feature::users:\n  return 2;\ncase Feature::relay:\n  return 3;\n"
+        table = "  locks = 200,\n  users,\n  relay = 300,\n"
         return {check_features.TABLE: table, check_features.PAGE: rows, "src/a.cpp": source}
 
     def test_named_features_and_other_levels_are_accepted(self):

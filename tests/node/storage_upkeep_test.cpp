@@ -353,6 +353,22 @@ TEST_CASE("the only replica keeps a corrupt file, serves the rest and names the 
   for (int i = 0; i < 500; ++i) REQUIRE(t.put("more" + std::to_string(i)));
 }
 
+TEST_CASE("corruption that a read found is reported again after a restart", "[upkeep]") {
+  Nodes t(1);
+  t.fill(30);
+  t.stop_flushed();
+  t.corrupt_value("7");
+  t.start(n1);
+  REQUIRE(t.get(n1, "7", 1).find("copy is corrupt") != std::string::npos);
+  t.pass(70s);
+  CHECK_FALSE(t.first.says("/v1/scrub", R"("findings":1)"));
+  t.cluster.kill(n1);
+  t.start(n1);
+  t.pass(70s);
+  CHECK(t.first.says("/v1/overview", "storage_corrupt"));
+  CHECK(t.first.says("/v1/scrub", R"("last_finished":")"));
+}
+
 TEST_CASE("a corrupt log is repaired at start, but only if there are other replicas", "[upkeep]") {
   for (const unsigned count : {1U, 3U}) {
     Nodes t(count);

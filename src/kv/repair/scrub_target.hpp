@@ -34,6 +34,8 @@ class ScrubTarget {
 
   /// False if a setting has turned it off.
   virtual bool enabled() const { return true; }
+  /// True while it knows of corruption, whatever found it, that a restart would forget.
+  virtual bool is_damaged() const { return false; }
   /// Checks one piece. `manual`: an operator has started the round, and waits for it.
   virtual Task<ScrubPiece> advance(ScrubPosition position, bool manual) = 0;
   /// The round is interrupted, perhaps for long, so the target releases what it holds.

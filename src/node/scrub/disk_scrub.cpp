@@ -1,10 +1,12 @@
 #include "node/scrub/disk_scrub.hpp"
 
+#include "engine/maintenance.hpp"
 #include "engine/scrub_cursor.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <cstdint>
 
 namespace ouro::node {
@@ -30,6 +32,12 @@ kv::ScrubPiece scrub_piece(const DiskScrub::Source& source, kv::ScrubPosition po
 }
 
 }  // namespace
+
+bool DiskScrub::is_damaged() const {
+  return std::ranges::any_of(parts_.sources, [](const Source& source) {
+    return !engine::maintenance(source.db).health().damaged.empty();
+  });
+}
 
 Task<kv::ScrubPiece> DiskScrub::advance(kv::ScrubPosition position, bool /*manual*/) {
   if (position.part >= parts_.sources.size()) co_return kv::ScrubPiece{.round_complete = true};

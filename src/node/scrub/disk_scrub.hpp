@@ -38,6 +38,7 @@ class DiskScrub final : public kv::ScrubTarget {
   void set_rate(std::size_t bytes_per_second) { parts_.bytes_per_second = bytes_per_second; }
 
   bool enabled() const override { return parts_.bytes_per_second > 0; }
+  bool is_damaged() const override;
   Task<kv::ScrubPiece> advance(kv::ScrubPosition position, bool manual) override;
   void suspend() override;
 

@@ -14,12 +14,19 @@ namespace {
 
 /// How often the schedule is checked and the position is stored.
 constexpr Duration scrub_tick = std::chrono::minutes(1);
+/// As ScrubRecord::unchecked_since, makes a round due at once.
+constexpr WallTime long_ago = 1;
 
 }  // namespace
 
 Scrub::Scrub(Parts parts)
     : Worker(parts.name, parts.loop, parts.times.after_startup), parts_(std::move(parts)) {
   load();
+}
+
+Task<void> Scrub::close() {
+  if (running()) store();
+  return Worker::close();
 }
 
 void Scrub::load() {
@@ -42,12 +49,15 @@ void Scrub::load() {
 void Scrub::store() {
   store_due_ = parts_.loop.clock().now() + scrub_tick;
   store_status_ = Status();
-  if (record_ == stored_ || !parts_.may_store()) return;
+  ScrubRecord row = record_;
+  // Only the next run has to find the damage again, so the schedule in memory stays as it is.
+  if (parts_.target.is_damaged()) row.unchecked_since = long_ago;
+  if (row == stored_ || !parts_.may_store()) return;
   engine::Batch batch;
-  batch.put(parts_.table, parts_.name, encode_scrub_record(record_));
+  batch.put(parts_.table, parts_.name, encode_scrub_record(row));
   store_status_ = parts_.db.commit(std::move(batch), engine::Durability::disk,
                                    [](const Result<engine::Sequence>&) {});
-  if (store_status_) stored_ = record_;
+  if (store_status_) stored_ = row;
 }
 
 void Scrub::begin_round(bool manual) {
@@ -85,8 +95,8 @@ api::ScrubStatus Scrub::status() const {
     result.state = "paused";
   else if (record_.running)
     result.state = "running";
-  else
-    result.next_start = record_.next_start(parts_.times).value_or(0);
+  else if (const std::optional<WallTime> due = record_.next_start(parts_.times))
+    result.next_start = std::max(*due, parts_.loop.clock().wall());
   return result;
 }
 

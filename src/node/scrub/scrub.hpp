@@ -29,6 +29,9 @@ class Scrub final : public Worker {
   /// Reads the row.
   explicit Scrub(Parts parts);
 
+  /// Also stores the record.
+  Task<void> close() override;
+
   /// Starts a round from the beginning, and ends a pause. Does nothing if the target is disabled.
   void start_round();
   void set_paused(bool paused);

@@ -198,6 +198,13 @@ TEST_CASE("the replica scrub waits for its round, and retries arcs whose owner w
   cluster.start(n3);
   REQUIRE(cluster.wait(1min, [&] { return !is_running(); }));
   CHECK(probe.says("/v1/scrub?node=n1", R"("findings":0,"skipped":0}])"));
+
+  // All arcs wait together for an owner that stays down.
+  cluster.kill(n3);
+  cluster.scheduler().run_for(10s);
+  probe.start_scrub();
+  cluster.scheduler().run_for(50s);
+  CHECK_FALSE(is_running());
 }
 
 TEST_CASE("a scrub finds what rots while the database is open", "[scrub]") {

@@ -71,34 +71,76 @@ Task<ArcScrub::Outcome> ArcScrub::scrub(ArcId arc, bool is_retry) {
   const auto is_local = [&](NodeId node) { return view->same_region(node, parts_.self); };
   const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
   const auto local_owners = std::ranges::count_if(replicas.reads, is_local);
-  const std::vector<NodeId> with = others(arc);
-  const auto local_others = std::ranges::count_if(with, is_local);
   outcome.responsible =
       local_owners > 1 || (replicas.reads.size() > 1 && replicas.reads.front() == parts_.self);
-  outcome.complete = !with.empty() && local_others + 1 == local_owners;
-  if (!outcome.responsible || (is_retry && !outcome.complete)) co_return outcome;
+  if (!outcome.responsible) co_return outcome;
+  follow_topology(*view);
+  const auto is_done = [&](NodeId node) {
+    return node == parts_.self || comparisons_[Copy(arc, node)].complete;
+  };
+  const std::vector<NodeId> with = others(arc);
   std::optional<Sums> mine;
   for (const NodeId other : with) {
+    if (is_done(other)) continue;
     SumsOrder order;
     order.arc = arc;
-    const Differences found = co_await compare(std::move(order), other, mine);
-    report(arc, other, found);
-    outcome.differences += found.count;
-    // Under load, clocks in different regions are seldom equal. That must not stall the round.
-    if (!found.complete && (local_others == 0 || is_local(other))) outcome.complete = false;
+    Differences found = co_await compare(std::move(order), other, mine);
+    outcome.attempted = true;
+    if (!found.error.empty()) outcome.error = "arc " + std::to_string(arc.arc) + ": " + found.error;
+    outcome.differences += record(Copy(arc, other), std::move(found));
   }
+  // Under load, clocks in different regions are seldom equal. That must not stall the round.
+  const auto is_missing = [&](NodeId node) { return is_local(node) && !is_done(node); };
+  outcome.complete = local_owners > 1 ? std::ranges::none_of(replicas.reads, is_missing)
+                                      : !with.empty() && std::ranges::all_of(with, is_done);
   if (outcome.complete) {
     ++report_.arcs;
     report_.last = parts_.loop.clock().wall();
-  } else {
+  } else if (outcome.attempted || !is_retry) {
     ++report_.postponed;
   }
   co_return outcome;
 }
 
+std::uint64_t ArcScrub::record(const Copy& copy, Differences found) {
+  if (found.count > 0)
+    differing_.insert(copy);
+  else if (found.complete)
+    differing_.erase(copy);
+  Comparison& comparison = comparisons_[copy];
+  found.drop_first(comparison.reported);  // each attempt finds them in the same order
+  comparison.reported += found.count;
+  comparison.complete = found.complete;
+  report(copy.first, copy.second, found);
+  return found.count;
+}
+
+/// Passes the differences of split arcs to their halves, and forgets those that this loop will not
+/// compare again.
+void ArcScrub::follow_topology(const cluster::View& view) {
+  const std::vector<unsigned> families = view.families();
+  std::vector<Copy> copies(differing_.begin(), differing_.end());
+  differing_.clear();
+  while (!copies.empty()) {
+    const auto [arc, node] = copies.back();
+    copies.pop_back();
+    if (arc.arc_count() < view.ring().arc_count()) {
+      copies.emplace_back(arc.half(0), node);
+      copies.emplace_back(arc.half(1), node);
+    } else if (std::ranges::count(families, arc.n) > 0 && is_first_owner(view, arc)) {
+      const cluster::Replicas replicas = view.replicas(arc.arc, arc.n);
+      if (replicas.contains(node) &&
+          (view.same_region(node, parts_.self) || replicas.reads.front() == parts_.self))
+        differing_.emplace(arc, node);
+    }
+  }
+}
+
 void ArcScrub::end_round() {
   ++report_.rounds;
-  report_.replicas_differ = report_.differences > differences_before_round_;
+  comparisons_.clear();
+  follow_topology(*parts_.metadata.view());
+  report_.replicas_differ = !differing_.empty();
 }
 
 /// On this loop, and within this node's region.
@@ -116,7 +158,7 @@ std::vector<NodeId> ArcScrub::others(ArcId arc) const {
   for (const NodeId node : replicas.reads) {
     if (node == parts_.self || !parts_.loop.peers().reachable(node)) continue;
     const bool represented = !nodes.empty() && view->same_region(nodes.back(), node);
-    if (view->same_region(node, parts_.self) ||
+    if (view->same_region(node, parts_.self) || differing_.contains(Copy(arc, node)) ||
         (replicas.reads.front() == parts_.self && !represented))
       nodes.push_back(node);
   }
@@ -128,17 +170,33 @@ void ArcScrub::Differences::add(const std::string& key) {
   if (keys.size() < keys_named) keys.push_back(key);
 }
 
+void ArcScrub::Differences::drop_first(std::uint64_t number) {
+  count -= std::min(count, number);
+  const auto named = static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(keys.size(), number));
+  keys.erase(keys.begin(), keys.begin() + named);
+}
+
+// An owner that is busy or does not respond only postpones the comparison.
+void ArcScrub::Differences::note(const Error& failure) {
+  if (failure.code == ErrorCode::io || failure.code == ErrorCode::corruption ||
+      failure.code == ErrorCode::unsupported)
+    error = failure.message;
+}
+
 Task<ArcScrub::Differences> ArcScrub::compare(SumsOrder order, NodeId other,
                                               std::optional<Sums>& mine) {
   Differences found;
   const Sums* const known = mine ? &*mine : nullptr;
-  const std::optional<Pair> whole = co_await look_at_both(order, other, known);
-  if (whole) mine = whole->mine;
-  found.complete = whole.has_value();
+  const Result<std::optional<Pair>> looked = co_await look_at_both(order, other, known);
+  if (!looked) found.note(looked.error());
+  found.complete = looked && looked->has_value();
+  if (!found.complete) co_return found;
+  const Pair& whole = **looked;
+  mine = whole.mine;
   // Where one stretch cannot be compared the others cannot either: the node does not answer, which
   // takes long to find out, or the arc is written to.
   for (std::size_t leaf = 0; found.complete && leaf < Sums::leaves_max; ++leaf) {
-    if (whole->mine.leaves[leaf] == whole->theirs.leaves[leaf]) continue;
+    if (whole.mine.leaves[leaf] == whole.theirs.leaves[leaf]) continue;
     order.keys = leaf_range(order.arc, leaf);
     co_await compare_keys(order, other, found);
   }
@@ -148,10 +206,13 @@ Task<ArcScrub::Differences> ArcScrub::compare(SumsOrder order, NodeId other,
 // As many at a time as an answer takes: a partition of a bucket may have any number on one token.
 Task<void> ArcScrub::compare_keys(SumsOrder order, NodeId other, Differences& found) {
   do {
-    std::optional<Pair> keys = co_await look_at_both(order, other);
-    if (!keys) found.complete = false;
-    if (!keys) break;
-    auto& [mine, theirs] = *keys;
+    Result<std::optional<Pair>> keys = co_await look_at_both(order, other);
+    if (!keys) found.note(keys.error());
+    if (!keys || !*keys) {
+      found.complete = false;
+      break;
+    }
+    auto& [mine, theirs] = **keys;
     // Where this node has more keys its answer was full earlier.
     order.keys->start = mine.next.empty() ? theirs.next : mine.next;
     if (!mine.next.empty())
@@ -165,8 +226,8 @@ Task<void> ArcScrub::compare_keys(SumsOrder order, NodeId other, Differences& fo
   } while (!order.keys->start.empty());
 }
 
-Task<std::optional<ArcScrub::Pair>> ArcScrub::look_at_both(SumsOrder order, NodeId other,
-                                                           const Sums* known) {
+Task<Result<std::optional<ArcScrub::Pair>>> ArcScrub::look_at_both(SumsOrder order, NodeId other,
+                                                                   const Sums* known) {
   // The sums of an empty range of keys have the clock, and cost no scan.
   SumsOrder clock_only;
   clock_only.arc = order.arc;
@@ -174,14 +235,13 @@ Task<std::optional<ArcScrub::Pair>> ArcScrub::look_at_both(SumsOrder order, Node
   unsigned reads = 0;
   for (unsigned attempt = 0; attempt < tries_max && reads < reads_max && !closing(); ++attempt) {
     const Result<std::optional<Pair>> clocks = co_await try_both(clock_only, other);
-    if (!clocks) break;
+    if (!clocks) co_return clocks.error();
     if (!*clocks) continue;
     ++reads;
     Result<std::optional<Pair>> sums = co_await try_both(order, other, known);
-    if (!sums) break;
-    if (*sums) co_return std::move(*sums);
+    if (!sums || *sums) co_return sums;
   }
-  co_return std::nullopt;
+  co_return std::optional<Pair>();
 }
 
 Task<Result<std::optional<ArcScrub::Pair>>> ArcScrub::try_both(SumsOrder order, NodeId other,

@@ -23,9 +23,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::kv {
@@ -62,11 +65,14 @@ class ArcScrub final : public Worker {
   struct Outcome {
     bool responsible = false;  ///< This loop of this node compares the arc.
     bool complete = false;
-    std::uint64_t differences = 0;
+    bool attempted = false;         ///< At least one owner was asked.
+    std::uint64_t differences = 0;  ///< Without those of earlier attempts in this round.
+    std::string error;              ///< Why a copy could not be read.
   };
-  /// Compares the arc with its reachable owners. A retry reads nothing while an owner is down.
+  /// Compares the arc with those reachable owners that it was not compared with in this round.
   Task<Outcome> scrub(ArcId arc, bool is_retry);
-  void begin_round() { differences_before_round_ = report_.differences; }
+  void begin_round() { comparisons_.clear(); }
+  /// Clears ScrubReport::replicas_differ if all copies that differed have since been found equal.
   void end_round();
 
   /// What this node holds of an arc.
@@ -80,8 +86,17 @@ class ArcScrub final : public Worker {
     /// False: not all could be compared. Writes come in all the time, a key has a rest, or the
     /// other does not answer.
     bool complete = true;
+    std::string error;  ///< Why a copy could not be read.
 
     void add(const std::string& key);
+    void drop_first(std::uint64_t number);
+    void note(const Error& failure);
+  };
+  /// An arc on another node.
+  using Copy = std::pair<ArcId, NodeId>;
+  struct Comparison {
+    bool complete = false;
+    std::uint64_t reported = 0;  ///< Differences.
   };
   struct Pair {
     Sums mine, theirs;
@@ -96,17 +111,20 @@ class ArcScrub final : public Worker {
   using Verdict = std::optional<std::string>;
 
   Task<WorkerStep> step() override;
+  /// Reports what is new in `found`, and returns the number of those differences.
+  std::uint64_t record(const Copy& copy, Differences found);
+  void follow_topology(const cluster::View& view);
   bool is_first_owner(const cluster::View& view, ArcId arc) const;
   /// The reachable owners in this node's region. The first of all owners also gets one of each
-  /// other region.
+  /// other region, and those whose copies are known to differ.
   std::vector<NodeId> others(ArcId arc) const;
   /// Of `order` the arc, and the key to be taken for spoilt.
   /// `mine` carries this node's sums from one owner to the next, so that it reads the arc once.
   Task<Differences> compare(SumsOrder order, NodeId other, std::optional<Sums>& mine);
   Task<void> compare_keys(SumsOrder order, NodeId other, Differences& found);
   /// Of two states as near to each other as can be. Nothing: there was no moment of equal clocks.
-  Task<std::optional<Pair>> look_at_both(SumsOrder order, NodeId other,
-                                         const Sums* known = nullptr);
+  Task<Result<std::optional<Pair>>> look_at_both(SumsOrder order, NodeId other,
+                                                 const Sums* known = nullptr);
   /// One attempt. Nothing: the two states are not comparable. If the other node has the sums
   /// `known`, which this node has just had, nothing is read here.
   Task<Result<std::optional<Pair>>> try_both(SumsOrder order, NodeId other,
@@ -125,9 +143,10 @@ class ArcScrub final : public Worker {
   Task<Result<Coordinated>> write(const Planted& planted, std::optional<std::string> value);
 
   Parts parts_;
-  std::uint64_t differences_before_round_ = 0;
-  std::uint64_t arcs_at_proof_ = 0;  // report_.arcs, at the last verdict on a canary
-  unsigned last_name_ = 0;           // of a canary
+  std::map<Copy, Comparison> comparisons_;  // of this round
+  std::set<Copy> differing_;                // until a complete comparison finds them equal
+  std::uint64_t arcs_at_proof_ = 0;         // report_.arcs, at the last verdict on a canary
+  unsigned last_name_ = 0;                  // of a canary
   Instant canary_due_{};
   ScrubReport report_;
   CanaryReport canary_;

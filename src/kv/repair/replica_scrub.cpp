@@ -43,6 +43,7 @@ Task<ScrubPiece> ReplicaScrub::visit(ScrubPosition position, bool manual) {
     const ArcScrub::Outcome outcome = co_await compare(id, false);
     if (!outcome.responsible) continue;
     piece.findings += outcome.differences;
+    if (!outcome.error.empty()) piece.error = outcome.error;
     if (!manual) piece.pause = pause_;
     if (outcome.complete) continue;
     ++piece.skipped;
@@ -55,11 +56,15 @@ Task<ScrubPiece> ReplicaScrub::retry(ScrubPosition position) {
   Postponed next = postponed_.front();
   postponed_.pop_front();
   const ArcScrub::Outcome outcome = co_await compare(next.arc, true);
-  if (outcome.responsible && !outcome.complete && ++next.retries < retries_max)
+  ++next.retries;
+  if (outcome.responsible && !outcome.complete && next.retries < retries_max)
     postponed_.push_back(next);
   ScrubPiece piece{.next = position, .findings = outcome.differences};
   if (outcome.complete) piece.made_up = 1;
-  if (!postponed_.empty()) piece.pause = pause_;
+  piece.error = outcome.error;
+  // Arcs that only wait for an owner share one pause, after the last of them.
+  if (!postponed_.empty() && (outcome.attempted || postponed_.front().retries == next.retries))
+    piece.pause = pause_;
   co_return piece;
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/task.hpp"
 
 #include <cstdint>
+#include <string>
 
 namespace ouro::kv {
 
@@ -25,6 +26,7 @@ struct ScrubPiece {
   std::uint64_t skipped = 0;  ///< Parts that could not be checked now.
   std::uint64_t made_up = 0;  ///< Parts that were skipped earlier, and are checked now.
   Duration pause{};           ///< Before the next piece.
+  std::string error{};        ///< Why data could not be read. The round continues.
 };
 
 /// For one caller at a time.

@@ -130,6 +130,7 @@ Task<WorkerStep> Scrub::advance() {
   if (piece.round_complete)
     spdlog::info(R"(msg="scrub finished" worker={} findings={} skipped={})", parts_.name,
                  record_.findings, record_.skipped);
+  if (!piece.error.empty()) co_return WorkerStep::failed(piece.error, piece.pause);
   co_return WorkerStep::progress(piece.pause);
 }
 

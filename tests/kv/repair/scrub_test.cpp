@@ -240,6 +240,50 @@ TEST_CASE("replicas differ until a whole round finds no difference", "[repair]")
   CHECK(std::ranges::none_of(Scrubbed::all, differ));
 }
 
+TEST_CASE("replicas still differ after rounds that skip their arc", "[repair]") {
+  Scrubbed t;
+  const auto differ = [&t](NodeId id) { return t.host(id).scrub().scrubbed().replicas_differ; };
+  t.spoil(t.b(), 7);
+  t.scheduler.run_for(2min);
+  const auto* const finder = std::ranges::find_if(Scrubbed::all, differ);
+  REQUIRE(finder != std::end(Scrubbed::all));
+  for (const NodeId id : Scrubbed::all)
+    if (id != *finder) t.host(id).kill();
+  const ScrubReport& report = t.host(*finder).scrub().scrubbed();
+  const std::uint64_t rounds = report.rounds;
+  t.scheduler.run_for(20min);
+  CHECK(report.rounds >= rounds + 2);
+  CHECK(report.replicas_differ);
+}
+
+TEST_CASE("a retry repeats no comparison that has succeeded", "[repair]") {
+  Scrubbed t;
+  t.spoil(t.b(), 7);
+  std::uint64_t found = 0;
+  for (const NodeId id : Scrubbed::all) {
+    TransferHost& host = t.host(id);
+    found += host.run(host.scrub().scrub(arc1, false)).differences;
+    const ArcScrub::Outcome retried = host.run(host.scrub().scrub(arc1, true));
+    CHECK_FALSE(retried.attempted);
+    CHECK(retried.differences == 0);
+  }
+  CHECK(found > 0);
+}
+
+TEST_CASE("the scrub reports a copy that it cannot read", "[repair]") {
+  Scrubbed t;
+  for (const NodeId id : Scrubbed::all) {
+    engine::Batch batch;
+    batch.put(clocks_table, clock_key(arc1), "?");
+    const auto committed = t.host(id).db().commit_sync(std::move(batch), engine::Durability::disk);
+    REQUIRE(committed);
+  }
+  std::string errors;
+  for (const NodeId id : Scrubbed::all)
+    errors += t.host(id).run(t.host(id).scrub().scrub(arc1, false)).error;
+  CHECK(errors.starts_with("arc "));
+}
+
 TEST_CASE("the scrub reads no arc whose clocks differ", "[repair]") {
   Scrubbed t;
   for (const NodeId id : Scrubbed::all) t.host(id).repair().pause(true);

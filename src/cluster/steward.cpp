@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,20 @@ constexpr std::size_t arcs_per_node_with_regions = 32;
 constexpr Duration hold_time = 10s;
 /// A learner that lacks fewer entries may vote.
 constexpr raft::Index lag_max = 100;
+/// A change that has not advanced for this long is reported as waiting.
+constexpr Duration change_stall_time = 30s;
+
+/// Both states have a change.
+bool change_has_advanced(const State& before, const State& after) {
+  if (&before == &after) return false;
+  const auto same = [](const ArcMove& a, const ArcMove& b) {
+    return a.phase == b.phase && a.covered == b.covered;
+  };
+  return before.change->id != after.change->id ||
+         !std::ranges::equal(before.change->arcs, after.change->arcs, same) ||
+         !std::equal(before.strong.begin(), before.strong.end(), after.strong.begin(),
+                     after.strong.end());
+}
 
 // Who was removed ends at once, and who was lost is gone: both votes together may be the majority
 // of the voters, and nobody could lead any more.
@@ -67,9 +82,23 @@ Task<WorkerStep> Steward::step() {
     co_await keep_members();
     co_await carry_on_change();
     co_await release_buckets();
-    if (outcome_ && parts_.metadata.state()->change) co_return WorkerStep::progress(next_look);
+    if (outcome_ && parts_.metadata.state()->change) co_return change_status();
   }
+  if (outcome_) observed_.reset();
   co_return WorkerStep::of(outcome_, next_look);
+}
+
+WorkerStep Steward::change_status() {
+  const std::shared_ptr<const State> state = parts_.metadata.state();
+  const Instant now = parts_.loop.clock().now();
+  if (!observed_ || change_has_advanced(*observed_, *state)) advanced_at_ = now;
+  observed_ = state;
+  if (now - advanced_at_ < change_stall_time) return WorkerStep::progress(next_look);
+  std::string reason = "the change waits for transfers or confirmations";
+  for (const auto& [id, member] : state->members)
+    if (!member.lost && health_of(id, now) == VoterHealth::gone)
+      reason += "; " + member.name + " is unreachable";
+  return WorkerStep::waiting(std::move(reason), next_look);
 }
 
 // The voters, and everybody else as learner. A node that was removed stays one for a moment, so

@@ -13,6 +13,7 @@
 #include "runtime/world.hpp"
 
 #include <map>
+#include <memory>
 #include <set>
 
 namespace ouro::cluster {
@@ -33,6 +34,7 @@ class Steward final : public Worker {
 
  private:
   Task<WorkerStep> step() override;
+  WorkerStep change_status();
   Task<void> keep_members();
   VoterHealth health_of(NodeId node, Instant now) const;
   Task<void> carry_on_change();
@@ -42,11 +44,13 @@ class Steward final : public Worker {
   Task<void> propose(CommandBody body);
 
   Parts parts_;
-  std::map<NodeId, Epoch> applied_;       // as each node said
-  std::set<NodeId> asked_;                // whose answer is under way
-  std::map<NodeId, Instant> gone_since_;  // members of the group that are none of the cluster
-  std::map<Epoch, Instant> held_since_;   // buckets, by the epochs of their holds
-  Status outcome_;                        // of the proposals of the current step
+  std::map<NodeId, Epoch> applied_;        // as each node said
+  std::set<NodeId> asked_;                 // whose answer is under way
+  std::map<NodeId, Instant> gone_since_;   // members of the group that are none of the cluster
+  std::map<Epoch, Instant> held_since_;    // buckets, by the epochs of their holds
+  Status outcome_;                         // of the proposals of the current step
+  std::shared_ptr<const State> observed_;  // by the last step, during a change
+  Instant advanced_at_{};                  // of the change
   Departures departures_;
 };
 

@@ -43,6 +43,24 @@ TEST_CASE("a sweep that keeps failing is reported until it succeeds", "[workers]
   CHECK(worker_of(probe, "bucket_sweep").at("last_error_at").is_string());
 }
 
+TEST_CASE("the coordinator of a stalled change is waiting", "[workers]") {
+  SimCluster cluster(3, {.nodes = 3});
+  REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == 3; }));
+  const NodeId joiner = cluster.add();
+  REQUIRE(cluster.wait(30s, [&] { return cluster.ready(joiner); }));
+  const auto plan = cluster.plan(n1, 10s);
+  REQUIRE(plan.has_value());
+  REQUIRE(cluster.commit(n1, plan->hash, 10s).has_value());
+  cluster.kill(joiner);
+  cluster.scheduler().run_for(70s);
+  const DiskProbe probe{cluster, n1};
+  CHECK(probe.says("/v1/workers", "the change waits"));
+  cluster.start(joiner);
+  REQUIRE(cluster.wait(2min, [&] { return !cluster.state(n1)->change; }));
+  cluster.scheduler().run_for(5s);
+  CHECK_FALSE(probe.says("/v1/workers", "the change waits"));
+}
+
 TEST_CASE("a worker names the member that it waits for", "[workers]") {
   SimClusterOptions options;
   close_boots_early(options);

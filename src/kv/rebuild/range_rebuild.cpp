@@ -23,6 +23,8 @@ constexpr TokenRange whole_ring{0, std::numeric_limits<ring::Token>::max()};
 constexpr std::size_t completed_at_once = 16;
 /// Then the caller looks for new corruption.
 constexpr Duration completion_time = std::chrono::seconds(5);
+/// Then the caller reports the progress of a rebuild.
+constexpr Duration rebuild_slice = std::chrono::minutes(10);
 
 /// Any row of the table `clocks` may describe any arc; a data key begins with its token.
 TokenRange affected_tokens(const engine::Damage& damage, const cluster::View& view) {
@@ -180,6 +182,7 @@ Task<Status> RangeRebuild::rebuild_pending() {
     }
   }
   const std::uint32_t count = parts_.node.metadata.view()->ring().arc_count();
+  const Instant end = parts_.node.clock.now() + rebuild_slice;
   for (ring::Arc arc = 0; arc < count && !parts_.node.closing; ++arc) {
     const TokenRange tokens = tokens_of({arc, 0, count});
     if (!marker_.ranges.overlaps(tokens)) continue;
@@ -187,6 +190,7 @@ Task<Status> RangeRebuild::rebuild_pending() {
     if (!rebuilt) continue;
     marker_.ranges.remove(tokens);
     parts_.gate.set(marker_.ranges, false);
+    if (!marker_.ranges.empty() && parts_.node.clock.now() >= end) co_return Status();
   }
   // If the marker stays, the next run only compares these arcs once more.
   if (marker_.ranges.empty()) co_return co_await save(marker_);

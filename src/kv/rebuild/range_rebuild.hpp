@@ -49,7 +49,8 @@ class RangeRebuild {
   /// them are up. After any error it can be called again.
   Task<Status> quarantine(engine::Damage damage);
 
-  /// Step 4: tries each remaining arc once. Then continues step 5 for a few seconds.
+  /// Step 4: tries each remaining arc once, but succeeds early, with arcs still pending, if it
+  /// completes one after ten minutes. Then continues step 5 for a few seconds.
   Task<Status> advance();
 
   /// What remains to be rebuilt.

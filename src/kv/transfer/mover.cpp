@@ -7,6 +7,7 @@
 #include "engine/range_purge.hpp"
 #include "engine/reserve.hpp"
 #include "kv/storage/tables.hpp"
+#include "kv/transfer/arc_pull.hpp"
 #include "kv/transfer/drop_batch.hpp"
 #include "kv/transfer/regional_mark.hpp"
 #include "kv/transfer/regional_source.hpp"
@@ -38,6 +39,9 @@ constexpr Duration quick_fetch = 3s;
 constexpr Duration witness_time = 3s;
 /// A source that is there and does not answer is done without only after this, as a dead one is.
 constexpr Duration silence_max = 60s;
+/// An error is reported until the next attempt ends or has received this much. It is more than a
+/// chunk, because a chunk is counted before it is stored.
+constexpr std::uint64_t recovery_bytes = std::uint64_t{32} << 20;
 
 /// The epoch of the metadata that `node` was last heard to have.
 Epoch epoch_of(const cluster::Liveness& liveness, NodeId node) {
@@ -69,6 +73,12 @@ std::vector<Transfer> Mover::transfers() const {
   return transfers;
 }
 
+std::uint64_t Mover::Fetch::received() const {
+  std::uint64_t total = 0;
+  for (const auto& [family, progress] : families) total += progress->bytes;
+  return total;
+}
+
 Task<WorkerStep> Mover::step() {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const std::pair now(view->ring().arc_count(), view->youngest());
@@ -76,13 +86,20 @@ Task<WorkerStep> Mover::step() {
     co_await parts_.homes.homes().follow(static_cast<unsigned>(std::countr_zero(now.first)));
   begin_fetches();
   if (!dropping_) spawn(drop_left());
-  if (!released_) co_return WorkerStep::of(released_, look_again);
-  for (const auto& [arc, transfer] : under_way_)
-    if (!transfer.problem.empty())
-      co_return WorkerStep::waiting("arc " + std::to_string(arc) + ": " + transfer.problem,
-                                    look_again);
-  if (under_way_.empty()) co_return WorkerStep::idle(look_again);
-  co_return WorkerStep::progress(look_again);
+  WorkerStep worst = WorkerStep::of(released_, look_again);
+  for (const auto& [arc, transfer] : under_way_) {
+    WorkerStep candidate = WorkerStep::progress(look_again);
+    if (!transfer.problem.empty() &&
+        transfer.received() < transfer.received_by_then + recovery_bytes) {
+      if (transfer.attempt || is_transient(transfer.attempt.error().code))
+        candidate = WorkerStep::waiting(transfer.problem, look_again);
+      else
+        candidate = WorkerStep::of(transfer.attempt, look_again);
+      candidate.reason.insert(0, "arc " + std::to_string(arc) + ": ");
+    }
+    if (candidate.state > worst.state) worst = std::move(candidate);
+  }
+  co_return worst;
 }
 
 void Mover::begin_fetches() {
@@ -155,6 +172,8 @@ Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
     const Instant began = parts_.control.clock().now();
     Duration rest = try_again;
     const Status fetched = co_await fetch_all(arc, session, told);
+    under_way_[arc].attempt = fetched;
+    under_way_[arc].received_by_then = under_way_[arc].received();
     if (fetched) {
       // I6: queries must be able to use the new replica.
       const TokenRange tokens = tokens_of({arc, 0, parts_.metadata.state()->arc_count()});

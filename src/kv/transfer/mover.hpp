@@ -70,6 +70,10 @@ class Mover final : public Worker {
   /// The replication groups of an arc are fetched one after the other.
   struct Fetch : Transfer {
     std::map<unsigned, std::shared_ptr<PullProgress>> families;
+    Status attempt;  ///< The result of the last one that has ended.
+    std::uint64_t received_by_then = 0;
+
+    std::uint64_t received() const;  ///< In bytes.
   };
 
   Task<WorkerStep> step() override;

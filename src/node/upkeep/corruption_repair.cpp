@@ -57,8 +57,7 @@ Task<WorkerStep> CorruptionRepair::step() {
   if (parts_.node.closing) co_return WorkerStep::finished();
   const Status repaired = co_await repair_files();
   const Status rebuilt = co_await rebuild_.advance();
-  if (repaired && rebuilt && !rebuild_.pending().empty())
-    co_return WorkerStep::waiting("too few replicas have delivered the lost arcs", repair_tick);
+  if (repaired && rebuilt && !rebuild_.pending().empty()) co_return WorkerStep::progress();
   co_return WorkerStep::of(repaired ? rebuilt : repaired, repair_tick);
 }
 

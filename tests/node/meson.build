@@ -55,6 +55,7 @@ suites += {'node': [
     'clock_sim_test.cpp',
     'resource_faults_test.cpp',
     'storage_upkeep_test.cpp',
+    'reclaim_policy_test.cpp',
     'disk_failure_test.cpp',
     'directory_sim_test.cpp',
     'founding_test.cpp',

@@ -4,7 +4,6 @@
 #include "kv/rebuild/rebuild_marker.hpp"
 #include "kv/storage/rebuild_gate.hpp"
 #include "kv/storage/tables.hpp"
-#include "node/upkeep/reclaim_policy.hpp"
 #include "tests/node/disk_probe.hpp"
 
 #include <algorithm>
@@ -485,26 +484,6 @@ TEST_CASE("token ranges are added and removed exactly", "[upkeep]") {
   CHECK(ranges.overlaps(kv::tokens_of({0, 3, 2})));
   for (const ring::Arc arc : {0U, 1U}) ranges.remove(kv::tokens_of({arc, 3, 2}));
   CHECK(ranges.empty());
-}
-
-TEST_CASE("garbage is reclaimed sparingly under load and thoroughly afterwards", "[upkeep]") {
-  ReclaimSignals signals;
-  ReclaimPolicy policy(64 << 20, signals.now);
-  const auto after = [&](Duration time, std::uint64_t logged) {
-    signals.now += time;
-    signals.log_bytes += logged;
-    signals.last_sequence += logged / 100;
-    const std::optional<ReclaimPass> pass = policy.next(signals);
-    if (pass) policy.finished(signals.now, 0, false);
-    return pass ? pass->garbage_permille : 0;
-  };
-  CHECK(after(1s, 1 << 20) == 0);
-  CHECK(after(10s, 1 << 20) == 500);
-  CHECK(after(10s, 0) == 200);
-  CHECK(after(30s, 0) == 0);
-  CHECK(after(30s, 0) == 200);
-  signals.bucket_swept = true;
-  CHECK(after(1s, 1 << 20) == 200);
 }
 
 }  // namespace ouro::node::storage_upkeep_test

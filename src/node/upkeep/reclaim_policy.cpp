@@ -19,8 +19,17 @@ constexpr std::uint64_t rate_when_full = std::uint64_t{64} << 20;
 constexpr std::uint64_t rate_after_writes = std::uint64_t{8} << 20;
 constexpr std::uint64_t rate_when_idle = std::uint64_t{2} << 20;
 
+// An idle node rests for a share of its idle time, so an expired value outstays its TTL by at most
+// that share. A few changes may be the node's own, or deletes of large values.
+constexpr int idle_time_divisor = 4;
+constexpr Duration rest_max_after_changes = std::chrono::hours(1);
+constexpr Duration rest_max_unchanged = std::chrono::hours(24);
+constexpr Duration write_window = std::chrono::minutes(1);
+/// A node that logs less than this in a window counts as idle.
+constexpr std::uint64_t active_log_bytes = std::uint64_t{16} << 10;
+
 constexpr Duration quiet_after = std::chrono::seconds(5);
-/// Fewer changes than this, such as the node's own probes, wait for the idle pass.
+/// Fewer changes than this in a window, such as the node's own probes, wait for the idle pass.
 constexpr std::uint64_t changes_worth_a_pass = 64;
 
 // As fractions of the memtable's capacity.
@@ -36,12 +45,17 @@ std::optional<ReclaimPass> ReclaimPolicy::next(const ReclaimSignals& signals) {
   if (logged > memtable_capacity_ / busy_bytes_divisor) last_busy_ = now;
   slow_scans_ = slow_scans_ || signals.slow_scans;
   const std::uint64_t changes = signals.last_sequence - sequence_;
-  const bool wanted = follow_up_ || slow_scans_ || changes >= changes_worth_a_pass;
+  follow_up_ = follow_up_ || signals.last_sequence - window_.last_sequence >= changes_worth_a_pass;
+  const bool wanted = follow_up_ || slow_scans_;
+  if (wanted || signals.bucket_swept || signals.disk_full ||
+      signals.log_bytes - window_.log_bytes >= active_log_bytes)
+    last_active_ = now;
   const bool due =
       signals.bucket_swept ||
       (signals.disk_full && changes > 0 && has_rested(now, rest_when_full, rate_when_full)) ||
       (wanted && has_rested(now, rest_after_writes, rate_after_writes)) ||
-      has_rested(now, rest_when_idle, rate_when_idle);  // values expire without any write
+      has_rested(now, idle_rest(changes > 0), rate_when_idle);  // values expire without any write
+  if (due || now - window_.now >= write_window) window_ = signals;
   if (!due) return std::nullopt;
 
   const bool thorough =
@@ -63,6 +77,11 @@ void ReclaimPolicy::finished(Instant now, std::uint64_t sampling_cost, bool free
   last_pass_ = now;
   cost_ = sampling_cost;
   follow_up_ = follow_up_ || freed_space;
+}
+
+Duration ReclaimPolicy::idle_rest(bool changed) const {
+  return std::clamp<Duration>((last_pass_ - last_active_) / idle_time_divisor, rest_when_idle,
+                              changed ? rest_max_after_changes : rest_max_unchanged);
 }
 
 bool ReclaimPolicy::has_rested(Instant now, Duration least, std::uint64_t bytes_per_second) const {

@@ -28,23 +28,33 @@ struct ReclaimPass {
 
 /// Pure. Under write load regular compaction removes most garbage, so only files that are half
 /// garbage are rewritten. On a quiet node the limit is a fifth, which leaves about 1.25 times the
-/// live data. The pause between passes grows with the cost of sampling.
+/// live data. The pause between passes grows with the cost of sampling, and with the time for which
+/// the node has been idle.
 class ReclaimPolicy {
  public:
   ReclaimPolicy(std::uint64_t memtable_capacity, Instant now)
-      : memtable_capacity_(memtable_capacity), last_busy_(now), last_pass_(now) {}
+      : memtable_capacity_(memtable_capacity),
+        last_busy_(now),
+        last_pass_(now),
+        last_active_(now),
+        window_{now} {}
 
   /// Call about once a second while no pass is running.
   std::optional<ReclaimPass> next(const ReclaimSignals& signals);
   /// `sampling_cost` is the sum of engine::Reclaimed::sampling_cost.
   void finished(Instant now, std::uint64_t sampling_cost, bool freed_space);
+  /// After finished(), if the pass had an error: the next one follows soon.
+  void failed() { last_active_ = last_pass_; }
 
  private:
+  Duration idle_rest(bool changed) const;
   bool has_rested(Instant now, Duration least, std::uint64_t bytes_per_second) const;
 
   std::uint64_t memtable_capacity_;
   Instant last_busy_;
   Instant last_pass_;
+  Instant last_active_;    // the last sign that there may be new garbage
+  ReclaimSignals window_;  // writes are counted from here: the last pass, or at most a minute ago
   std::uint64_t log_bytes_ = 0;
   std::uint64_t sequence_ = 0;  // when the last pass began
   std::uint64_t cost_ = 0;      // of the last pass

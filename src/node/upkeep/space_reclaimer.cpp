@@ -104,6 +104,7 @@ Task<void> SpaceReclaimer::run_pass(ReclaimPass pass, api::CompactionStatus& pro
   if (const engine::Health health = maintenance.health(); !health.damaged.empty())
     progress.error = health.damaged.front().path + " is corrupt and was skipped; see `ouro doctor`";
   policy_.finished(parts_.loop.clock().now(), cost, progress.freed_bytes > 0);
+  if (!progress.error.empty()) policy_.failed();
   if (progress.freed_bytes > 0)
     spdlog::debug("msg=\"disk space reclaimed\" bytes={}", progress.freed_bytes);
 }

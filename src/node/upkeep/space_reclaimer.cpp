@@ -39,13 +39,15 @@ Task<WorkerStep> SpaceReclaimer::step() {
     manual_.running = false;
     progress = manual_;
   } else {
+    const bool was_readable = swept_status_.has_value();
     const std::optional<ReclaimPass> pass = co_await plan();
-    if (!pass && !manual_.running) co_return WorkerStep::unchanged(reclaim_tick);
+    if (!pass && !manual_.running && was_readable && swept_status_)
+      co_return WorkerStep::unchanged(reclaim_tick);
     if (pass) co_await run_pass(*pass, progress);
   }
   const Duration pause = manual_.running ? Duration() : reclaim_tick;
   if (!progress.error.empty()) co_return WorkerStep::failed(progress.error, pause);
-  co_return WorkerStep::idle(pause);
+  co_return WorkerStep::of(swept_status_, pause);
 }
 
 Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {
@@ -54,6 +56,7 @@ Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {
   };
   auto reading = on_lane<std::uint64_t>(parts_.lane, read);
   const Result<std::uint64_t> swept = co_await std::move(reading);
+  swept_status_ = swept ? Status() : Status(swept.error());
   engine::Maintenance& maintenance = engine::maintenance(parts_.db);
   const engine::WriteState writes = maintenance.health().writes;
   if (writes == engine::WriteState::failed) co_return std::nullopt;

@@ -40,6 +40,7 @@ class SpaceReclaimer final : public Worker {
   Parts parts_;
   ReclaimPolicy policy_;
   api::CompactionStatus manual_;
+  Status swept_status_;                 // of the last attempt to read swept_
   std::optional<std::uint64_t> swept_;  // the generation up to which dropped buckets are deleted
 };
 

@@ -356,12 +356,16 @@ Task<WorkerStep> LoopServices::beat() {
 
 // After an outage this may wait for the disk for long.
 Task<WorkerStep> LoopServices::keep_arcs() {
-  co_await home.upkeep().settle(parts_.transfer_lane);
+  const Status settled = co_await home.upkeep().settle(parts_.transfer_lane);
   const Status halved = co_await home.upkeep().finish_halving(parts_.transfer_lane);
   // An arc whose removal a crash cut off lets nothing in until it is gone, also where this node
   // is to have it again by now. (Busy: the mover is at it.)
   const Status dropped = co_await receiver.drop(home.state().drops());
-  co_return WorkerStep::of(halved ? dropped : halved, second);
+  WorkerStep worst = WorkerStep::of(settled, second);
+  for (const Status* const status : {&halved, &dropped})
+    if (WorkerStep next = WorkerStep::of(*status, second); next.state > worst.state)
+      worst = std::move(next);
+  co_return worst;
 }
 
 Task<WorkerStep> LoopServices::watch_queue() {

@@ -271,8 +271,9 @@ void TransferHost::cut_log() {
 }
 
 void TransferHost::settle() {
-  check(sim::run(scheduler_, world().life(), home().upkeep().settle(lane()),
-                 std::chrono::minutes(1)));
+  check(
+      sim::run(scheduler_, world().life(), home().upkeep().settle(lane()), std::chrono::minutes(1))
+          .has_value());
 }
 
 Transfer::Transfer(std::uint64_t seed, std::size_t keys_in_chunk)

@@ -57,20 +57,27 @@ void mark_descendants_unsettled(HomeState& state, ArcId whole) {
   }
 }
 
+/// Keeps the first error, unless that only asks for another attempt.
+void keep_error(Status& all, const Status& next) {
+  if (!next && (all || all.error().code == ErrorCode::busy)) all = next;
+}
+
 }  // namespace
 
-Task<void> ArcUpkeep::settle(Lane& lane) {
+Task<Status> ArcUpkeep::settle(Lane& lane) {
   // With regions, writes in flight keep creating residual contexts, and the first arcs would take
   // every turn.
   const bool has_regions = parts_.metadata != nullptr && parts_.metadata->view()->has_regions();
   const std::size_t arcs_at_once = has_regions ? std::numeric_limits<std::size_t>::max() : 16;
-  co_await settle_heirs();
-  co_await give_all_marks(lane);
+  Status all = co_await settle_heirs();
+  const Status marked = co_await give_all_marks(lane);
+  keep_error(all, marked);
   // After an error, the next call begins that log again.
   const Instant enough = parts_.clock.now() + std::chrono::seconds(2);  // a shutdown waits for this
   for (auto at = state_.inherited.begin();
        at != state_.inherited.end() && parts_.clock.now() < enough;) {
     const Status copied = co_await copy_inherited_log(at->first, lane);
+    keep_error(all, copied);
     at = copied ? state_.inherited.erase(at) : std::next(at);
   }
   std::vector<ArcId> due;
@@ -82,7 +89,8 @@ Task<void> ArcUpkeep::settle(Lane& lane) {
     due.push_back(id);
   }
   for (const ArcId id : due) {
-    co_await streams_.settle_streams(id);
+    const Status streamed = co_await streams_.settle_streams(id);
+    keep_error(all, streamed);
     ArcState& arc = state_.arcs[id];
     const bool quiet = arc.pending == 0;
     arc.new_rest = false;
@@ -91,6 +99,7 @@ Task<void> ArcUpkeep::settle(Lane& lane) {
     const Result<DataKeys> keys = co_await std::move(looking);
     if (!keys) {
       arc.grown = true;  // try again once the disk can be read
+      keep_error(all, keys.error());
       continue;
     }
     // What was queued then or since may be another one; its own growth does not tell of the last
@@ -99,20 +108,25 @@ Task<void> ArcUpkeep::settle(Lane& lane) {
     if (keys->empty() && nothing_new) arc.unsettled = false;
     if (keys->empty() && !nothing_new) arc.grown = true;
     if (keys->empty()) continue;
-    static_cast<void>(co_await give_marks(id, *keys));
-    co_await settle_keys(id, *keys);
+    const Status given = co_await give_marks(id, *keys);
+    keep_error(all, given);
+    const Status settled = co_await settle_keys(id, *keys);
+    keep_error(all, settled);
     auto looking_again = on_lane<DataKeys>(lane, work);
     const Result<DataKeys> left = co_await std::move(looking_again);
     if (left && *left != *keys) arc.grown = true;  // some are gone, and more may follow
+    if (!left) keep_error(all, left.error());
   }
+  co_return all;
 }
 
 /// Those whose marks lie with the arc and that are counted there.
-Task<void> ArcUpkeep::settle_keys(ArcId arc, const DataKeys& keys) {
+Task<Status> ArcUpkeep::settle_keys(ArcId arc, const DataKeys& keys) {
   if (state_.under_way + keys.size() > HomeState::under_way_max) {
     state_.arcs[arc].grown = true;  // the next look may find room
-    co_return;
+    co_return Status();
   }
+  Status all;
   const UnderWay counted(state_, keys.size());
   for (auto next = keys.begin(); next != keys.end();) {
     std::deque<Hold> holds;
@@ -120,6 +134,7 @@ Task<void> ArcUpkeep::settle_keys(ArcId arc, const DataKeys& keys) {
       holds.emplace_back(state_, *next);
       const HeldKey key = holds.back().key();
       const Status loaded = co_await gate_.load_key(arc, key);
+      keep_error(all, loaded);
       if (loaded) bytes += effort(key->second.object, state_.arcs[arc].seen);
       if (!loaded && loaded.error().code == ErrorCode::corruption) state_.arcs[arc].grown = true;
     }
@@ -128,7 +143,9 @@ Task<void> ArcUpkeep::settle_keys(ArcId arc, const DataKeys& keys) {
     const Status settled = co_await committer_.commit(std::move(changes));
     // Without another write to the arc, nothing else would retry after a full disk.
     if (!settled) state_.arcs[arc].grown = true;
+    keep_error(all, settled);
   }
+  co_return all;
 }
 
 /// Until the changes are committed nothing may be awaited.
@@ -179,15 +196,18 @@ Task<Status> ArcUpkeep::copy_inherited_log(ArcId arc, Lane& lane) {
 
 /// The marks of unsettled keys follow their bucket some at a time, for the disk has them and a key
 /// may have one for each write that this node missed.
-Task<void> ArcUpkeep::give_all_marks(Lane& lane) {
+Task<Status> ArcUpkeep::give_all_marks(Lane& lane) {
   std::vector<ArcId> owing;
   for (const auto& [id, arc] : state_.arcs)
     if (state_.owes_marks(id) && !arc.halved) owing.push_back(id);
+  Status all;
   for (const ArcId id : owing) {
     if (!state_.cut_is_done(id)) continue;  // more marks are to come
     // Seen to again by the next settle(), if the arc changed meanwhile or the disk failed.
-    static_cast<void>(co_await give_marks_of(id, lane));
+    const Status given = co_await give_marks_of(id, lane);
+    keep_error(all, given);
   }
+  co_return all;
 }
 
 Task<Status> ArcUpkeep::give_marks_of(ArcId id, Lane& lane) {
@@ -229,18 +249,23 @@ Task<Status> ArcUpkeep::give_marks(ArcId from, const DataKeys& keys) {
 }
 
 /// Once all that was queued when they parted is durable, it is in no way of their writes.
-Task<void> ArcUpkeep::settle_heirs() {
+Task<Status> ArcUpkeep::settle_heirs() {
   std::vector<ArcId> heirs;
   for (const auto& [id, arc] : state_.arcs)
     if (arc.heir && !arc.halved) heirs.push_back(id);
+  Status all;
   for (const ArcId id : heirs) {
     const std::uint64_t life = state_.arcs[id].lives;
     const Result<DotSet> durable = co_await streams_.durable_clock(id);
-    if (!durable) continue;  // seen to again by the next settle()
+    if (!durable) {
+      keep_error(all, durable.error());
+      continue;  // seen to again by the next settle()
+    }
     ArcState& arc = state_.arcs[id];
     if (arc.lives == life) arc.durable.add(*durable);
     if (std::exchange(arc.heir, false)) --arc.parts;
   }
+  co_return all;
 }
 
 Task<Status> ArcUpkeep::finish_halving(Lane& lane) {

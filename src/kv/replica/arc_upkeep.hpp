@@ -25,8 +25,8 @@ class ArcUpkeep {
 
   /// Drops what only waited for dots that have been seen since: see unsettled keys in
   /// docs/internals/replication.md. Bounded work per call; called about once a second. The disk is
-  /// read on `lane`.
-  Task<void> settle(Lane& lane);
+  /// read on `lane`. Continues after an error, and returns one.
+  Task<Status> settle(Lane& lane);
   /// Gives dot logs and marks to the halves of the arcs that were cut. Called about once a second,
   /// and goes on where an error of the engine stopped it.
   Task<Status> finish_halving(Lane& lane);
@@ -43,13 +43,13 @@ class ArcUpkeep {
   using Hold = HomeState::Hold;
   using UnderWay = HomeState::UnderWay;
 
-  Task<void> settle_keys(ArcId arc, const std::vector<std::string>& keys);
+  Task<Status> settle_keys(ArcId arc, const std::vector<std::string>& keys);
   Changes settle_held(ArcId arc, const std::deque<Hold>& holds);
-  Task<void> give_all_marks(Lane& lane);
+  Task<Status> give_all_marks(Lane& lane);
   Task<Status> copy_inherited_log(ArcId arc, Lane& lane);
   Task<Status> give_marks_of(ArcId from, Lane& lane);
   Task<Status> give_marks(ArcId from, const std::vector<std::string>& keys);
-  Task<void> settle_heirs();
+  Task<Status> settle_heirs();
   Task<Status> sync_splits();
   Task<Status> move_next_logs(Lane& lane);
 

@@ -398,14 +398,16 @@ const Passed& StreamMerger::passed(ArcId arc) { return state_.arcs[arc].passed; 
 
 Passed StreamMerger::record_of(ArcId arc) { return gate_.arrive(arc) ? passed(arc) : Passed(); }
 
-Task<void> StreamMerger::settle_streams(ArcId id) {
+Task<Status> StreamMerger::settle_streams(ArcId id) {
+  Status replaced;
   Passed passed = state_.arcs[id].passed;
   if (!state_.arcs[id].dropping && passed.forget(state_.arcs[id].seen)) {
-    const Status replaced = co_await replace_passed(id, std::move(passed));
+    replaced = co_await replace_passed(id, std::move(passed));
     if (!replaced) state_.arcs[id].grown = true;  // the next settle() tries again
   }
   if (state_.arcs[id].pending == 0 && state_.arcs[id].synced)
     state_.release_stream_row(state_.arcs[id]);
+  co_return replaced;
 }
 
 Task<Status> StreamMerger::replace_passed(ArcId id, Passed passed) {

@@ -96,7 +96,7 @@ class StreamMerger {
   Task<Status> finish_drop(ArcId arc);
 
   /// Forgets what streams passed over as far as the clock covers it by now.
-  Task<void> settle_streams(ArcId arc);
+  Task<Status> settle_streams(ArcId arc);
 
  private:
   using ArcState = HomeState::ArcState;

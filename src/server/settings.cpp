@@ -214,7 +214,8 @@ constexpr std::array table{
     Setting{.name = "region",
             .value = "REGION",
             .help = "Region of the node, which cannot change later. If empty, a new node joins the "
-                    "cluster's first region.",
+                    "cluster's first region, and is rejected if it joins through a member of "
+                    "another.",
             .alone = true,
             .set = [](Config& config, const std::string& text) { config.alone_region = text; },
             .show = [](const Config& config) { return config.region(); }},

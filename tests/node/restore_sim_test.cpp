@@ -214,7 +214,7 @@ class Run {
         wrong_.push_back("a strict read showed the deleted probe " + std::to_string(probe));
   }
 
-  /// As docs/operating/backup.md says: recover the metadata if it has stopped or lost its majority,
+  /// As docs/operating/recovery.md says: recover the metadata if it stopped or lost its majority,
   /// and replace the node if it was rejected.
   void apply_remedies(NodeId victim) {
     cluster_.scheduler().run_for(3s);  // a fault takes a moment to show in /readyz

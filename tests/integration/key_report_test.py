@@ -92,6 +92,15 @@ class KeyReports(ClusterTest):
         for bucket in KINDS:
             wait_until(lambda: is_hot(bucket), SECONDS, f"the key of {bucket} is hot")
 
+    def test_a_set_without_a_reachable_replica_is_reported_as_unknown(self):
+        wait_until(lambda: self.node.ask("PUT", "/v1/buckets/single", '{"type":"set","n":1}').status < 300,
+                   SECONDS, "the bucket exists")
+        owners = ((key, self.node.ask("GET", f"/v1/ring/locate/single/{key}").json()["primary"]) for key in range(100))
+        key, owner = next(each for each in owners if each[1] != "n1")
+        self.kill(owner)
+        report = self.report("single", lambda found: "unknown" in found["answer"]["why"], key)
+        self.assertEqual([each["node"] for each in report["replicas"] if each["error"]], [owner])
+
     def test_replicas_that_are_down_are_unknown_and_not_empty(self):
         first, second = [name for name in self.place("strong")["preference_list"] if name != "n1"][:2]
         self.kill(first)

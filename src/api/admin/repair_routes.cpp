@@ -80,16 +80,21 @@ Task<HttpResponse> get_key_report(Call call) {
   if (is_strong_bucket(with, call.name.bucket))
     co_return co_await get_strong_key_report(std::move(call));
   const bool samples_set = is_set && !member;
+  std::optional<std::string> listing_error;
   if (samples_set) {
     kv::Outcome<std::optional<std::string>> first = co_await first_member_of_set(call);
-    if (!first) co_return problem_response(problem_of(first.error()), call.asked);
-    member = *std::move(first);
+    if (first)
+      member = *std::move(first);
+    else
+      listing_error = first.error().detail;
   }
   kv::KeyName stored = call.name;
   if (is_set) stored.key = kv::member_key(call.name.key, member.value_or(std::string()));
   kv::Outcome<kv::KeyReport> report =
       co_await with.forensics->examine(std::move(stored), with.clock.now() + report_time);
   if (!report) co_return problem_response(problem_of(report.error()), call.asked);
+  if (listing_error)
+    report->why = "the set cannot be listed, so its state is unknown: " + *listing_error;
   if (samples_set && member)
     report->why += "; this is the set's first member: name another with member= or --member";
   co_return json_response(call.asked, key_report_json(*report, call.name, with.clock.wall(),

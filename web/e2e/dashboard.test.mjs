@@ -116,7 +116,9 @@ describe('the dashboard', () => {
         globalThis.wanted = [...document.querySelectorAll('a, button, select, textarea, input:not([type=radio]), [tabindex="0"]')].filter((one) => !one.disabled && one.checkVisibility());
         return globalThis.wanted.length;
       });
-      for (let i = 0; i < count + 12; ++i) await page.keyboard.press('Tab');
+      // Panels that load later add tab stops.
+      const stops = () => page.locator('a, button, select, textarea, input, [tabindex="0"]').count();
+      for (let i = 0; i < count + 12 || i < (await stops()) + 2; ++i) await page.keyboard.press('Tab');
       const missed = await page.evaluate(() => globalThis.wanted.filter((one) => one.isConnected && !one.disabled && !globalThis.visited.has(one)).map((one) => one.outerHTML));
       assert.deepEqual(missed, [], view);
       await page.close();
@@ -166,7 +168,7 @@ describe('the dashboard', () => {
     const context = await browser.newContext({ viewport: { width: 390, height: 700 } });
     const page = await open('data?bucket=long', { context });
     await page.getByRole('link', { name: 'k140' }).click();
-    const { y } = await page.getByText('value 40').boundingBox();
+    const { y } = await page.getByRole('region', { name: 'k140' }).getByText('value 40').boundingBox();
     assert.ok(y > 0 && y < 650, `the value is at ${y}`);
     await page.getByRole('link', { name: 'Back to long' }).click();
     await page.getByRole('link', { name: 'k179' }).waitFor();

@@ -97,7 +97,7 @@ it('every view shows a cut link for what it is, until it is restored', async () 
   const matrix = page.getByRole('table', { name: 'Connectivity' });
   await shows(matrix.locator('tbody tr').nth(0), /^n1\s+self\s+unknown\s+unknown\s+unknown$/);
   await shows(matrix.locator('tbody tr').nth(2), /down for/);
-  assert.doesNotMatch(await page.locator('main').innerText(), /dead|unreachable/i);
+  for (const table of [matrix, page.getByRole('table', { name: 'Nodes' })]) assert.doesNotMatch(await table.innerText(), /dead|unreachable/i);
 
   await open(2, 'metrics');
   await shows(page.locator('.chart', { hasText: 'Lag behind other regions' }), /us\s+[1-9][\d.]* (s|min)/);

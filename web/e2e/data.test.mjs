@@ -115,9 +115,9 @@ describe('the data browser', () => {
   });
 
   it('creates a strong bucket and a key, and replaces neither by creating it again', async () => {
-    const createBucket = async () => {
+    const createBucket = async (name = 'ledger') => {
       await press('New bucket');
-      await property('name').fill('ledger');
+      await property('name').fill(name);
       await property('conflict').selectOption('strong');
       await property('shards').fill('2');
       await press('Create bucket');
@@ -143,6 +143,10 @@ describe('the data browser', () => {
     await page.getByText('"sum": 1').waitFor();
     await createBucket();
     await page.getByText('bucket ledger already exists').waitFor();
+    await operate('put', { bucket: 'written', key: 'k' }, { value: 'v' });
+    await press('Cancel');
+    await createBucket('written');
+    await page.getByText('bucket written already exists').waitFor();
   });
 
   it('edits properties after the warnings of the node, and keeps a concurrent change', async () => {

@@ -32,7 +32,7 @@ export function ValueEditor({ draft, onSave, onEnd }: { draft: Draft; onSave: (b
   return (
     <div class="editor">
       <textarea aria-label="Value" rows={14} spellcheck={false} value={text} onInput={(event) => setText(event.currentTarget.value)} />
-      {error && text && <p><Sign mood="warning">{error}</Sign></p>}
+      {error && (text || draft.text) && <p><Sign mood="warning">{error}</Sign></p>}
       <div class="tools">
         <label class="field"><span>Type</span><input value={type} onInput={(event) => setType(event.currentTarget.value)} /></label>
         <div class="buttons">

@@ -2,8 +2,8 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { bucketPath, get, put } from '../../api/client';
-import type { Bucket } from '../../api/types';
+import { bucketPath, get, problemOf, put, send } from '../../api/client';
+import type { Bucket, BucketSize } from '../../api/types';
 import { effectiveEdits, fieldText, propertiesOf, requestBody, type Edits, type Property } from '../../model/properties';
 import { operands } from '../../model/shell';
 import { Act, Command, Sign } from '../../parts/basic';
@@ -21,6 +21,14 @@ function Field({ property: { name, help, choices }, value, onChange }: { propert
       <span id={`${id}-help`}>{help}</span>
     </>
   );
+}
+
+/** Finds a bucket that a write created, which is not configured. False also if the user may not see its size. */
+async function hasKeys(path: string): Promise<boolean> {
+  const response = await send(`${path}/size`);
+  if (response.status === 403) return false;
+  if (!response.ok) throw await problemOf(response);
+  return !!((await response.json()) as BucketSize).keys;
 }
 
 interface Props {
@@ -47,7 +55,7 @@ export function BucketForm({ bucket, onSaved, onCancel }: Props): JSX.Element {
   const save = async (confirmed: boolean) => {
     const path = bucketPath('/v1/buckets', name);
     const present = await get<Bucket>(path);
-    if (creates && present.configured) throw new Error(`bucket ${name} already exists: open it to edit its properties`);
+    if (creates && (present.configured || await hasKeys(path))) throw new Error(`bucket ${name} already exists: open it to edit its properties`);
     const body = requestBody(present, edits);
     const { warnings } = confirmed ? { warnings: [] } : await put<{ warnings: string[] }>(`${path}?dry_run=warnings`, body);
     if (warnings.length) return setWarned({ change, warnings });

@@ -55,7 +55,7 @@ export function ShardRing({ document, bucket, located, tools }: { document: Ring
   const [pretended, setPretended] = useState<string[]>([]);
   const [only, setOnly] = useState(-1);
   const toolbar = <div key="tools" class="tools">{tools}<a href={href('data', { bucket })}>Open bucket</a>{(problem || !data) && <Refusal problem={problem} what="strong buckets" />}</div>;
-  if (!data) return <div class="ring-view">{toolbar}</div>;
+  if (!data || problem) return <div class="ring-view">{toolbar}</div>;
 
   const { shards } = data;
   const model = clusterModel(document);

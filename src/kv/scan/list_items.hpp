@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/state/view.hpp"
+#include "kv/model/object.hpp"
 #include "kv/scan/lister.hpp"
 #include "kv/scan/merge_pages.hpp"
 

@@ -232,7 +232,7 @@ class Sources(Lint):
         })
 
     def test_headers_say_what_they_answer_and_are_read_once(self):
-        self.rejects(check_sources, {"base/a.hpp": "#pragma once\n"}, "which question")
+        self.rejects(check_sources, {"base/a.hpp": "#pragma once\n"}, "states its purpose")
         self.rejects(check_sources, {"base/a.hpp": "// What is it?\n"}, "#pragma once")
 
     def test_sizes_are_bounded(self):

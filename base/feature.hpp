@@ -135,6 +135,8 @@ enum class Feature : std::uint16_t {
   batch_sessions,
   /// Nodes store the schedule and the position of their scrubs.
   stored_scrubs,
+  /// Each arc has a bounded set of holders, and nodes sync arc by arc.
+  arc_holders,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -2,11 +2,11 @@
 
 namespace ouro::ring {
 
-PreferenceTable::PreferenceTable(const Ring& ring, std::size_t n)
-    : length_(ring.preference_list(0, n).size()) {
+PreferenceTable::PreferenceTable(const Ring& ring, std::size_t n, Walk walk)
+    : length_((ring.*walk)(0, n).size()) {
   nodes_.reserve(ring.arc_count() * length_);
   for (Arc arc = 0; arc < ring.arc_count(); ++arc)
-    for (const NodeId node : ring.preference_list(arc, n)) nodes_.push_back(node);
+    for (const NodeId node : (ring.*walk)(arc, n)) nodes_.push_back(node);
 }
 
 PreferenceTable::PreferenceTable(std::span<const PreferenceTable> tables, std::uint32_t arcs) {

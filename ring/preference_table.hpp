@@ -13,7 +13,10 @@ namespace ouro::ring {
 /// The preference lists of every arc for one N. Immutable; any thread may read it.
 class PreferenceTable {
  public:
-  PreferenceTable(const Ring& ring, std::size_t n);
+  /// Ring::preference_list or Ring::preferred_fallbacks.
+  using Walk = std::vector<NodeId> (Ring::*)(Arc, std::size_t) const;
+
+  PreferenceTable(const Ring& ring, std::size_t n, Walk walk = &Ring::preference_list);
   /// Each arc's list is the concatenation of its lists in `tables`, which have `arcs` arcs.
   PreferenceTable(std::span<const PreferenceTable> tables, std::uint32_t arcs);
 

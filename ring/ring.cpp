@@ -46,6 +46,14 @@ std::vector<NodeId> Ring::fallbacks(Arc arc, std::size_t n) const {
   return rest;
 }
 
+std::vector<NodeId> Ring::preferred_fallbacks(Arc arc, std::size_t n) const {
+  std::vector<std::uint32_t> walk = distinct_owners(arc);
+  choose(walk, n);
+  std::vector<NodeId> list;
+  for (const std::uint32_t index : choose(walk, n)) list.push_back(members_[index].id);
+  return list;
+}
+
 std::vector<Arc> Ring::arcs_of(NodeId node) const {
   std::vector<Arc> arcs;
   for (Arc arc = 0; arc < arc_count(); ++arc)

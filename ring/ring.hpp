@@ -51,6 +51,9 @@ class Ring {
   /// away.
   std::vector<NodeId> fallbacks(Arc arc, std::size_t n) const;
 
+  /// Up to `n` of fallbacks(), chosen by the zone rule of preference_list().
+  std::vector<NodeId> preferred_fallbacks(Arc arc, std::size_t n) const;
+
   /// The vnodes of one node.
   std::vector<Arc> arcs_of(NodeId node) const;
 

@@ -36,6 +36,7 @@ cluster_units = {
     'apply/apply_boots.cpp',
     'apply/apply_buckets.cpp',
     'apply/apply_change.cpp',
+    'apply/apply_holders.cpp',
     'apply/apply_indexes.cpp',
     'apply/apply_members.cpp',
     'apply/apply_names.cpp',

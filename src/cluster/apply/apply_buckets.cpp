@@ -138,6 +138,7 @@ Result<Applied> change_bucket(State& state, const std::string& name, BucketPrope
   if (const Status living = check_living(state, present, wanted); !living) return living.error();
 
   begin(state);
+  track_strictness(state, name, wanted, false);
   if (parts) {
     present.own_family = own_family(state.next_birth++, present.shared_family());
     // Requests of before know it by the family that it leaves.
@@ -221,6 +222,7 @@ Status install_bucket(State& state, const std::string& name, BucketProperties pr
   end_change_of(state, name);
   state.held.erase(name);
   forget_indexes(state, name);
+  track_strictness(state, name, properties, true);
   properties.former = 0;
   take_layout(state, state.defaults, properties);
   begin_anew(state, properties);
@@ -275,6 +277,7 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
 
   begin(state);
   state.held.erase(set.name);
+  track_strictness(state, set.name, properties, set.content == BucketContent::nothing);
   take_layout(state, present, properties);
   if (!stays && set.content == BucketContent::unseen) properties.former = present.generation;
   if (!stays) begin_anew(state, properties);
@@ -300,6 +303,7 @@ Result<Applied> carry_out(State& state, const DropBucket& drop, const Origin& or
   state.restore_locks.erase(drop.name);
   end_change_of(state, drop.name);
   forget_indexes(state, drop.name);
+  state.holders.strict_buckets.erase(drop.name);
   BucketProperties left;
   begin_anew(state, left);
   state.buckets[drop.name] = Bucket{std::move(left), true};
@@ -370,6 +374,7 @@ Result<Applied> carry_out(State& state, const SetDefaults& set, const Origin& or
 
   begin(state);
   if (defaults.conflicts != state.defaults.conflicts) fence_all(state);
+  track_strictness(state, {}, defaults, false);
   state.defaults = std::move(defaults);
   Applied applied = told(state, origin, what);
   applied.change_ended = settle(state);

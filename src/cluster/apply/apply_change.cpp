@@ -5,6 +5,7 @@
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/plan_hash.hpp"
 #include "cluster/state/shard_placement.hpp"
+#include "cluster/state/state_view.hpp"
 
 #include <algorithm>
 #include <set>
@@ -144,6 +145,7 @@ bool remove_unseated(State& state, const Table& past, const Origin& origin) {
 // The target is in force. Who had a seat and has none now is removed; who was about to join and was
 // turned back waits again.
 void end_change(State& state) {
+  const View before = placement_view(state);
   Change change = *std::move(state.change);
   state.change.reset();
   const Table past = std::exchange(state.table, std::move(change.target));
@@ -154,6 +156,7 @@ void end_change(State& state) {
     if (change.bucket->name.empty()) spread_default_regions(state);
   }
   prune_layouts(state);
+  record_leftovers(state, before);
   if (change.aborting) {
     for (auto& [node, action] : change.actions) state.staged.emplace(node, std::move(action));
     state.staged_at = state.epoch;
@@ -175,6 +178,7 @@ Applied begin_change(State& state, Change change, const std::string& what) {
   change.arcs.resize(state.arc_count());
   const Origin origin = change.origin;
   state.change = std::move(change);
+  note_holders_changed(state);
   if (!state.change->bucket) place_shards(state, Rebalance::yes);
   skip_unchanged(state);
   Applied applied = told(state, origin, what);
@@ -349,6 +353,7 @@ Result<Applied> carry_out(State& state, const DoubleArcs& twice, const Origin& o
   split(state.table.owners);
   for (auto& [region, owners] : state.table.other_owners) split(owners);
   state.changed_at.assign(twice.arcs, epoch);
+  split_leftovers(state);
   return told(state, origin, "there are now " + std::to_string(twice.arcs) + " arcs");
 }
 

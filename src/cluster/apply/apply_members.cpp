@@ -396,6 +396,8 @@ Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Or
                                                 ": upgrade it first");
   begin(state);
   state.feature_level = feature.level;
+  if (state.holders.changed_at == 0 && supports(feature.level, Feature::arc_holders))
+    begin_tracking_holders(state);
   if (state.founding_id == 0) state.founding_id = derive_founding_id(state);
   for (const auto& [node, member] : state.members) assign_counter_slot(state, node);
   return told(state, origin, "the feature level is now " + std::to_string(feature.level));

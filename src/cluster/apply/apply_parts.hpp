@@ -87,6 +87,21 @@ Result<Applied> carry_out(State& state, const Abort& abort, const Origin& origin
 Result<Applied> carry_out(State& state, const DeferShardMoves& defer, const Origin& origin);
 Result<Applied> carry_out(State& state, const DoubleArcs& twice, const Origin& origin);
 
+/// Records that the assignment of holders changes at this epoch. Call it after begin().
+void note_holders_changed(State& state);
+/// The same, and gives each member leftovers of the arcs that it was assigned to only in `before`.
+void record_leftovers(State& state, const View& before);
+/// For the epoch that raises the feature level to Feature::arc_holders.
+void begin_tracking_holders(State& state);
+/// For the epoch that doubles the arcs.
+void split_leftovers(State& state);
+/// Updates HolderState for a bucket, or with an empty name the defaults, just before it gets the
+/// properties `wanted`. `is_empty`: it is known to have no keys.
+void track_strictness(State& state, const std::string& name, const BucketProperties& wanted,
+                      bool is_empty);
+Result<Applied> carry_out(State& state, const Settled& settled, const Origin& origin);
+Result<Applied> carry_out(State& state, const SetFallbackNodes& set, const Origin& origin);
+
 Result<Applied> carry_out(State& state, const SealBoots& seal, const Origin& origin);
 Result<Applied> carry_out(State& state, const CloseBoots& close, const Origin& origin);
 Result<Applied> carry_out(State& state, const RetireSlots& retire, const Origin& origin);

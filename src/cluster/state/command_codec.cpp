@@ -34,6 +34,8 @@ void fields(auto& io, Covered& v) { io(v.change, v.session, v.arc, v.node, fixed
 void fields(auto& io, FinishArcs& v) { io(v.change, at_most(v.arcs, ring::arc_count_max)); }
 void fields(auto& io, Abort& v) { io(v.change); }
 void fields(auto& io, DeferShardMoves& v) { io(v.change); }
+void fields(auto& io, Settled& v) { io(v.node, v.epoch); }
+void fields(auto& io, SetFallbackNodes& v) { io(at_most(v.nodes, FallbackNodes::n)); }
 void fields(auto& io, ForgetLost& v) {
   io(at_most(v.nodes, StateLimits::members), v.accept_data_loss);
 }

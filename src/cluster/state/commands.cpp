@@ -54,7 +54,9 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"replace_bucket", Feature::bucket_replacement},
      {"create_index", Feature::indexes},
      {"drop_index", Feature::indexes},
-     {"defer_shard_moves", Feature::deferred_shard_moves}}};
+     {"defer_shard_moves", Feature::deferred_shard_moves},
+     {"settled", Feature::arc_holders},
+     {"set_fallback_nodes", Feature::arc_holders}}};
 
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))

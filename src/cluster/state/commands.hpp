@@ -312,6 +312,17 @@ struct DeferShardMoves {
   Epoch change = 0;
 };
 
+/// At `epoch` the node had no data or hint of an arc that it is not assigned to. Clears its
+/// Member::leftover, unless the assignment has changed since.
+struct Settled {
+  NodeId node{};
+  Epoch epoch = 0;
+};
+
+struct SetFallbackNodes {
+  FallbackNodes nodes = FallbackNodes::n;
+};
+
 using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
@@ -319,7 +330,7 @@ using CommandBody =
                  CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
                  CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots,
                  RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket, CreateIndex,
-                 DropIndex, DeferShardMoves>;
+                 DropIndex, DeferShardMoves, Settled, SetFallbackNodes>;
 
 struct Command {
   CommandBody body;

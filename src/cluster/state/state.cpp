@@ -162,6 +162,8 @@ Result<State> found(const Founding& founding) {
   state.defaults = founding.defaults;
   state.defaults.generation = 1;
   state.feature_level = founding.feature_level;
+  if (supports(founding.feature_level, Feature::arc_holders))
+    state.holders = {1, FallbackNodes::n, has_strict_writes(state.defaults)};
   state.requires_founding_mark =
       founding.founding_id != 0 && supports(founding.feature_level, Feature::founded_tokens);
   for (const Founder& founder : founding.founders) {

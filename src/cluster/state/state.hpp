@@ -102,6 +102,8 @@ struct Member {
   /// The operator gave it up for good: it never counts as covered, nobody waits for it, and it may
   /// not register again. It stays in lists until a change takes it out.
   bool lost = false;
+  /// The arcs that it is no longer assigned to, but may still have data or hints of (R21).
+  ArcBitmap leftover = {};
 };
 
 /// Kept for ever, so that what comes back is known and refused.
@@ -306,6 +308,7 @@ struct State {
   ChunkedMap<std::vector<IndexDefinition>> indexes;
   std::vector<Loss> losses;  ///< The most recent ones, from feature level 5 on. The newest last.
   std::vector<EndedChange> ended_changes;  ///< Likewise.
+  HolderState holders;
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

@@ -112,6 +112,22 @@ void regions_fields(auto& io, State& state) {
   io(region_field(target.first), other_owners_field(target.other_owners));
 }
 
+void holders_fields(auto& io, State& state) {
+  std::map<NodeId, std::string> leftovers;
+  for (const auto& [node, member] : state.members)
+    if (!member.leftover.empty()) leftovers[node] = member.leftover.bytes;
+  HolderState& holders = state.holders;
+  io(holders.changed_at, at_most(holders.fallback_nodes, FallbackNodes::n), holders.strict_defaults,
+     map_of(holders.strict_buckets, StateLimits::bucket_names, bucket_name_field),
+     map_of(leftovers, StateLimits::members, plain_field, at_most(ArcBitmap::bytes_max)));
+  if (!io.decoding) return;
+  // What is skipped here makes the snapshot fail the check of its canonical form.
+  for (const auto& [node, bytes] : leftovers)
+    for (const ring::Arc arc : ArcBitmap{bytes}.arcs())
+      if (state.members.contains(node) && arc < state.arc_count())
+        state.members[node].leftover.insert(arc);
+}
+
 Error damaged(const std::string& why) {
   return {ErrorCode::corruption,
           "the metadata snapshot is corrupt (" + why + "): fetch it from another node"};
@@ -126,7 +142,8 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool has_outcomes = !state.ended_changes.empty();
+  const bool has_holders = state.holders.changed_at != 0;
+  const bool has_outcomes = has_holders || !state.ended_changes.empty();
   const bool has_losses = has_outcomes || !state.losses.empty();
   const bool indexed = has_losses || !state.indexes.empty();
   const bool restored = indexed || !state.restores.empty();
@@ -174,6 +191,7 @@ void fields(auto& io, State& state) {
               at_most(IndexLimits::per_bucket)));
   if (io.trailing(has_losses)) io(at_most(state.losses, StateLimits::losses));
   if (io.trailing(has_outcomes)) io(at_most(state.ended_changes, StateLimits::ended_changes));
+  if (io.trailing(has_holders)) holders_fields(io, state);
 }
 
 std::string encode_state(const State& state) {

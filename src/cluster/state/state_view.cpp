@@ -75,9 +75,19 @@ std::shared_ptr<const ClosedBoots> latest_closing(const State& state, const View
   return known && known->at == closed.at ? known : std::make_shared<const ClosedBoots>(closed);
 }
 
-}  // namespace
+// Below Feature::arc_holders, nothing records whether a member of weight 0 was down while it was
+// drained, so it may hold any arc.
+std::map<NodeId, ArcBitmap> leftovers_of(const State& state) {
+  std::map<NodeId, ArcBitmap> leftovers;
+  for (const auto& [id, member] : state.members)
+    if (!member.leftover.empty()) leftovers[id] = member.leftover;
+  if (supports(state.feature_level, Feature::arc_holders)) return leftovers;
+  for (const auto& [id, place] : state.table.seats)
+    if (place.weight == 0) leftovers[id] = ArcBitmap::full(state.arc_count());
+  return leftovers;
+}
 
-View view_of(const State& state, const View* previous) {
+ViewParts parts_without_buckets(const State& state, const View* previous) {
   ViewParts parts{
       state.cluster, state.hash_seed, ring_of(state.table, state.epoch), {}, state.defaults};
   for (const auto& [id, member] : state.members) {
@@ -96,7 +106,8 @@ View view_of(const State& state, const View* previous) {
     }
     parts.nodes.push_back(std::move(node));
   }
-  add_buckets(parts, state, previous);
+  parts.holders = state.holders;
+  parts.leftovers = leftovers_of(state);
   parts.changed_at = state.changed_at;
   parts.feature_level = state.feature_level;
   parts.founding_mark = {state.founding_id, state.feature_level, state.requires_founding_mark};
@@ -104,7 +115,6 @@ View view_of(const State& state, const View* previous) {
   parts.restore_locks = state.restore_locks;
   parts.indexes = state.indexes;
   parts.counter_slots = current_counter_slots(state);
-  parts.closed_boots = latest_closing(state, previous);
   parts.former_members = former_members(state, previous);
   parts.region_names = state.regions;
   parts.regions = region_rings(state.table, state.epoch);
@@ -114,7 +124,23 @@ View view_of(const State& state, const View* previous) {
     for (const ArcMove& arc : state.change->arcs) parts.phases.push_back(arc.phase);
     parts.bucket_change = state.change->bucket;
   }
+  return parts;
+}
+
+}  // namespace
+
+View view_of(const State& state, const View* previous) {
+  ViewParts parts = parts_without_buckets(state, previous);
+  add_buckets(parts, state, previous);
+  parts.closed_boots = latest_closing(state, previous);
   return View(std::move(parts), previous);
+}
+
+View placement_view(const State& state) {
+  ViewParts parts = parts_without_buckets(state, nullptr);
+  for (const auto& [name, bucket] : bucket_classes(state))
+    if (!bucket.dropped) parts.buckets[name] = bucket.properties;
+  return View(std::move(parts));
 }
 
 Result<State> found(const Settings& settings) {

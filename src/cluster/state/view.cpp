@@ -12,7 +12,7 @@ namespace ouro::cluster {
 namespace {
 
 bool is_in(const ring::Ring& ring, NodeId node) {
-  return std::ranges::find(ring.members(), node, &ring::Member::id) != ring.members().end();
+  return std::ranges::binary_search(ring.members(), node, {}, &ring::Member::id);
 }
 
 bool same_ring(const ring::Ring* a, const ring::Ring* b) {
@@ -122,23 +122,31 @@ void View::walk(Side side, const View* previous) {
   const auto is_unchanged = [&](const RegionReplicas& part) {
     return same_ring(ring_on(side, part.region), previous->ring_on(side, part.region));
   };
-  std::map<Layout, SharedLists> known;
-  if (previous != nullptr && previous->ring().arc_count() == ring().arc_count())
+  std::map<Layout, Placement> known;
+  if (previous != nullptr && previous->ring().arc_count() == ring().arc_count() &&
+      previous->parts_.holders.fallback_nodes == parts_.holders.fallback_nodes)
     for (const auto& [number, family] : previous->families_) {
       const Placement& old = family.*placement;
       if (old.lists && !known.contains(old.layout) && std::ranges::all_of(old.layout, is_unchanged))
-        known.emplace(old.layout, old.lists);
+        known.emplace(old.layout, old);
     }
+  const auto table_of = [&](const Layout& layout, ring::PreferenceTable::Walk choice) {
+    std::vector<ring::PreferenceTable> tables;
+    for (const RegionReplicas& part : layout)
+      if (const ring::Ring* const regional = ring_on(side, part.region))
+        tables.emplace_back(*regional, part.n, choice);
+    return std::make_shared<const ring::PreferenceTable>(tables, ring().arc_count());
+  };
   for (auto& [number, family] : families_) {
-    SharedLists& lists = known[(family.*placement).layout];
-    if (!lists) {
-      std::vector<ring::PreferenceTable> tables;
-      for (const RegionReplicas& part : (family.*placement).layout)
-        if (const ring::Ring* const regional = ring_on(side, part.region))
-          tables.emplace_back(*regional, part.n);
-      lists = std::make_shared<const ring::PreferenceTable>(tables, ring().arc_count());
+    Placement& own = family.*placement;
+    Placement& shared = known[own.layout];
+    if (!shared.lists) {
+      shared.lists = table_of(own.layout, &ring::Ring::preference_list);
+      if (parts_.holders.fallback_nodes == FallbackNodes::n)
+        shared.fallbacks = table_of(own.layout, &ring::Ring::preferred_fallbacks);
     }
-    (family.*placement).lists = lists;
+    own.lists = shared.lists;
+    own.fallbacks = shared.fallbacks;
   }
 }
 
@@ -318,7 +326,10 @@ std::vector<NodeId> View::fallbacks(ring::Arc arc, unsigned family, RegionId reg
     const Layout& layout = (side == Side::now ? at->second.now : at->second.next).layout;
     const auto part = std::ranges::find(layout, region, &RegionReplicas::region);
     const ring::Ring* const regional = ring_on(side, region);
-    if (part != layout.end() && regional != nullptr) return regional->fallbacks(arc, part->n);
+    if (part != layout.end() && regional != nullptr)
+      return parts_.holders.fallback_nodes == FallbackNodes::all
+                 ? regional->fallbacks(arc, part->n)
+                 : regional->preferred_fallbacks(arc, part->n);
     if (phase(arc) == ArcPhase::before || phase(arc) == ArcPhase::after) break;
   }
   return {};
@@ -335,8 +346,53 @@ bool View::stays(NodeId node) const {
 
 bool View::leaves(NodeId node) const { return is_owner(Side::now, node) && !stays(node); }
 
-bool View::may_hold(const Node& node) const {
+bool View::is_in_ring(const Node& node) const {
   return !node.lost && (stays(node.id) || leaves(node.id));
+}
+
+bool View::is_assigned(NodeId node, ring::Arc arc, unsigned family) const {
+  if (parts_.holders.fallback_nodes == FallbackNodes::all)
+    return is_owner(Side::now, node) || is_owner(Side::next, node);
+  const auto at = families_.find(family);
+  if (at == families_.end()) return false;
+  const auto has = [&](const SharedLists& table) {
+    return table && std::ranges::count(table->list(arc), node) > 0;
+  };
+  const auto& [now, next] = at->second;
+  return has(now.lists) || has(now.fallbacks) || has(next.lists) || has(next.fallbacks);
+}
+
+bool View::is_holder(NodeId node, ring::Arc arc, unsigned family) const {
+  const auto left = parts_.leftovers.find(node);
+  const bool has_leftovers = left != parts_.leftovers.end() && left->second.contains(arc);
+  if (!has_leftovers && !is_assigned(node, arc, family)) return false;
+  const Node* const member = this->node(node);
+  return member != nullptr && !member->lost;
+}
+
+std::vector<NodeId> View::holders(ring::Arc arc, unsigned family) const {
+  std::vector<NodeId> all;
+  for (const Node& member : parts_.nodes)
+    if (is_holder(member.id, arc, family)) all.push_back(member.id);
+  return all;
+}
+
+bool View::may_hold(const Node& node) const {
+  return is_in_ring(node) || (!node.lost && parts_.leftovers.contains(node.id));
+}
+
+bool View::was_always_strict(std::string_view bucket) const {
+  if (parts_.by_defaults.contains(bucket) || !parts_.buckets.contains(bucket))
+    return parts_.holders.strict_defaults;
+  return parts_.holders.strict_buckets.contains(bucket);
+}
+
+std::vector<unsigned> View::eventual_families() const {
+  std::set<unsigned> found{parts_.defaults.family()};
+  for (const auto& [region, bucket] : internal_) found.insert(bucket.family());
+  for (const auto& [name, bucket] : bucket_classes())
+    if (bucket.conflicts != Conflicts::strong) found.insert(bucket.family());
+  return {found.begin(), found.end()};
 }
 
 bool View::is_moved(ring::Arc arc) const {

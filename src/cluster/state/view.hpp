@@ -3,7 +3,9 @@
 
 #include "base/feature.hpp"
 #include "base/node_id.hpp"
+#include "base/quorum_counts.hpp"
 #include "base/result.hpp"
+#include "cluster/state/arc_bitmap.hpp"
 #include "cluster/state/bucket_classes.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/founding_mark.hpp"
@@ -120,6 +122,12 @@ struct BucketProperties {
 /// `placement`, `ttl_seconds`, `siblings_max`, and nonzero values of `value_max` and `former`.
 bool class_less(const BucketProperties& a, const BucketProperties& b);
 
+/// Whether the bucket's writes need a majority of the replicas themselves, or use no fallback
+/// nodes.
+inline bool has_strict_writes(const BucketProperties& bucket) {
+  return !bucket.sloppy || primary_votes(bucket.pw, bucket.n) >= majority_of(bucket.n);
+}
+
 /// Whether the bucket can have secondary indexes.
 inline bool is_indexable(const BucketProperties& bucket) {
   return bucket.conflicts != Conflicts::strong &&
@@ -204,6 +212,27 @@ struct RegionRings {
   std::map<RegionId, ring::Ring> others = {};  ///< Of the other regions that have owners.
 };
 
+/// How many nodes may keep hints for the replicas that an arc has in a region.
+enum class FallbackNodes : std::uint8_t {
+  all,  ///< Any node that owns arcs.
+  n,    ///< As many as there are replicas.
+};
+
+constexpr std::string_view name(FallbackNodes nodes) {
+  return nodes == FallbackNodes::all ? "all" : "n";
+}
+
+/// What determines the holders of arcs, apart from the rings and the members' leftovers (R20).
+/// Below Feature::arc_holders it has its default value.
+struct HolderState {
+  Epoch changed_at = 0;  ///< When the assignment of holders to arcs last changed.
+  FallbackNodes fallback_nodes = FallbackNodes::all;
+  /// The defaults, and these configured buckets, have needed a majority of the replicas themselves
+  /// for every write since they were empty.
+  bool strict_defaults = false;
+  ChunkedMap<bool> strict_buckets = {};
+};
+
 struct BucketSource;
 struct ClosedBoots;
 
@@ -243,6 +272,8 @@ struct ViewParts {
   FoundingMark founding_mark = {};
   ChunkedMap<std::vector<RestoreLock>> restore_locks = {};  ///< By bucket.
   ChunkedMap<std::vector<IndexDefinition>> indexes = {};    ///< By bucket.
+  HolderState holders = {};
+  std::map<NodeId, ArcBitmap> leftovers = {};  ///< See Member::leftover. No entry is empty.
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -337,8 +368,21 @@ class View {
   bool stays(NodeId node) const;
   /// Has it had a part in the ring, and is about to be removed?
   bool leaves(NodeId node) const;
-  /// May the member have writes to give? Not if it waits to be let in, or was declared lost.
+  /// Whether the member is in a ring, before or after the running change, and is not lost.
+  bool is_in_ring(const Node& node) const;
+  /// Whether the node is a replica or a fallback node of the arc, before or after the running
+  /// change. Only such a node coordinates writes or accepts hints (R20).
+  bool is_assigned(NodeId node, ring::Arc arc, unsigned family) const;
+  /// Whether the node may have writes of the arc: it is assigned or has leftovers, and is not lost.
+  bool is_holder(NodeId node, ring::Arc arc, unsigned family) const;
+  /// All such nodes, ascending.
+  std::vector<NodeId> holders(ring::Arc arc, unsigned family) const;
+  /// Whether the member may be a holder of some arc.
   bool may_hold(const Node& node) const;
+  /// Whether no write of the bucket has depended on the vote of a fallback node.
+  bool was_always_strict(std::string_view bucket) const;
+  /// The families that have eventually consistent buckets, ascending.
+  std::vector<unsigned> eventual_families() const;
   /// A request about the arc that began at an earlier epoch may have asked the wrong nodes.
   Epoch changed_at(ring::Arc arc) const;
 
@@ -347,6 +391,7 @@ class View {
   struct Placement {
     Layout layout;  // effective
     SharedLists lists = {};
+    SharedLists fallbacks = {};  // null with FallbackNodes::all
   };
   struct Family {
     Placement now;

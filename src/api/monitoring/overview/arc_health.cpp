@@ -25,7 +25,7 @@ class Availability {
     for (const cluster::Node& node : view.nodes()) {
       if (!up(node.id))
         down_.insert(node.id);
-      else if (view.may_hold(node) && !view.parts().dataless.contains(node.id))
+      else if (view.is_in_ring(node) && !view.parts().dataless.contains(node.id))
         ++owners_up_[view.region_of(node.id)];
     }
   }

@@ -49,8 +49,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view second = input.substr(std::min(size, first.size() + 1));
   JsonTree a, b;
   const bool valid_a = a.parse(first), valid_b = b.parse(second);
-  check(valid_a == parse_json_value(first).has_value());
-  check(valid_b == parse_json_value(second).has_value());
+  if (const Result<JsonValue> value = parse_json_value(first)) {
+    std::string written;
+    append_json(written, *value);
+    check(JsonTree().parse(written));
+  }
   constexpr JsonTree::Node root = JsonTree::root;
   if (valid_a && valid_b && a.is_scalar(root) && b.is_scalar(root))
     check_terms(a.text(root), b.text(root));

@@ -30,48 +30,24 @@ std::string projected(const std::string& fields, std::string_view json) {
   return query_of(R"({"fields":)" + fields + "}").shown_part(document);
 }
 
-TEST_CASE("a tree accepts what parse_json_value() accepts") {
+TEST_CASE("a tree accepts only valid JSON of bounded depth without repeated names") {
+  using Texts = std::vector<std::string>;
   const std::string deep = std::string(64, '[') + std::string(64, ']');
   std::string wide = "{";
   for (int i = 0; i < 40; ++i) wide += "\"n" + std::to_string(i) + "\":1,";
-  for (const std::string& text : std::vector<std::string>{"",
-                                                          "{}",
-                                                          " {\n} ",
-                                                          "{} x",
-                                                          "[1,]",
-                                                          R"({"a":1,"a":2})",
-                                                          R"({"a":1,"\u0061":2})",
-                                                          R"({"":1,"":2})",
-                                                          R"({"a":{"a":1}})",
-                                                          "01",
-                                                          "1.",
-                                                          "-",
-                                                          "1e",
-                                                          "-0.5E+3",
-                                                          "nul",
-                                                          "\"\n\"",
-                                                          R"("\ud83d")",
-                                                          R"("\x")",
-                                                          "\"\\",
-                                                          "\"\xff\"",
-                                                          deep,
-                                                          "[" + deep + "]",
-                                                          wide + R"("z":1})",
-                                                          wide + R"("n39":1})"}) {
+  for (const std::string& text :
+       Texts{"{}", " {\n} ", R"({"a":{"a":1}})", "-0.5E+3", deep, wide + R"("z":1})"}) {
     CAPTURE(text);
-    CHECK(JsonTree().parse(text) == parse_json_value(text).has_value());
+    CHECK(JsonTree().parse(text));
   }
-}
-
-TEST_CASE("a tree and parse_json_value() agree on every byte at every offset") {
-  const std::string valid = R"({"ab":"a string of several words, é","ac":[1,"\n"],"bb":"end"})";
-  for (std::size_t at = 0; at < valid.size(); ++at)
-    for (int byte = 0; byte < 256; ++byte) {
-      std::string text = valid;
-      text[at] = static_cast<char>(byte);
-      CAPTURE(at, byte);
-      REQUIRE(JsonTree().parse(text) == parse_json_value(text).has_value());
-    }
+  for (const std::string& text :
+       Texts{"", "{} x", "[1,]", R"({"a":1,"a":2})", R"({"a":1,"\u0061":2})", R"({"":1,"":2})",
+             "01", "1.", "-", "1e", "nul", "\"\n\"", R"("\ud83d")", R"("\x")", "\"\\", "\"\xff\"",
+             "[" + deep + "]", wide + R"("n39":1})"}) {
+    CAPTURE(text);
+    CHECK(!JsonTree().parse(text));
+  }
+  CHECK(parse_json_value(R"({"a" 1})").error().message == "invalid JSON at byte 5: expected ':'");
 }
 
 TEST_CASE("conditions hold for one element of an array, and only for their type") {

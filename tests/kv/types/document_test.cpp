@@ -119,6 +119,17 @@ TEST_CASE("the parser accepts what nlohmann::json accepts, in damaged documents 
   CHECK((valid > 1000 && valid < 4000));
 }
 
+TEST_CASE("the parser and nlohmann::json agree on every byte at every offset") {
+  const std::string valid = R"({"ab":"a string of several words, é","cd":[1,"\n"],"ef":"end"})";
+  for (std::size_t at = 0; at < valid.size(); ++at)
+    for (int byte = 0; byte < 256; ++byte) {
+      std::string text = valid;
+      text[at] = static_cast<char>(byte);
+      CAPTURE(at, byte);
+      REQUIRE(parse_json_value(text).has_value() == Json::accept(text));
+    }
+}
+
 TEST_CASE("numbers keep their text, and names are sorted by their bytes") {
   const std::string huge(400, '9');
   CHECK(

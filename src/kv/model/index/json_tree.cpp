@@ -43,19 +43,33 @@ constexpr bool is_json_space(char c) {
 
 }  // namespace
 
-/// A recursive descent parser. Each function returns false if the text is malformed.
+/// A recursive descent parser. Each function returns false, through fail(), if the text is
+/// malformed.
 class JsonTree::Parser {
  public:
   explicit Parser(JsonTree& tree)
       : tree_(tree), at_(tree.text_.data()), end_(at_ + tree.text_.size()) {}
 
   bool parse() {
+    if (tree_.text_.size() > std::numeric_limits<std::uint32_t>::max()) return fail("too long");
     if (!read_value(Entry(), 0)) return false;
     skip_space();
-    return at_ == end_ && (is_ascii_ || is_utf8(tree_.text_));
+    if (at_ != end_) return fail("expected the end of the text");
+    return is_ascii_ || is_utf8(tree_.text_);
   }
 
  private:
+  bool fail(const char* problem) {
+    tree_.problem_ = problem;
+    tree_.problem_offset_ = offset();
+    return false;
+  }
+
+  bool may_nest(std::size_t depth) {
+    static_assert(json_nesting_max == 64);
+    return depth < json_nesting_max || fail("more than 64 levels of nesting");
+  }
+
   std::uint32_t offset() const { return static_cast<std::uint32_t>(at_ - tree_.text_.data()); }
   char peek() const { return at_ != end_ ? *at_ : '\0'; }
 
@@ -76,7 +90,7 @@ class JsonTree::Parser {
   }
 
   bool accept_word(std::string_view word) {
-    if (!std::string_view(at_, end_).starts_with(word)) return false;
+    if (!std::string_view(at_, end_).starts_with(word)) return fail("expected a value");
     at_ += word.size();
     return true;
   }
@@ -89,11 +103,11 @@ class JsonTree::Parser {
 
   bool skip_number() {
     accept('-');
-    if (!accept('0') && !skip_digits()) return false;
-    if (accept('.') && !skip_digits()) return false;
+    if (!accept('0') && !skip_digits()) return fail("expected a value");
+    if (accept('.') && !skip_digits()) return fail("expected a digit");
     if (!accept('e') && !accept('E')) return true;
     if (!accept('+')) accept('-');
-    return skip_digits();
+    return skip_digits() || fail("expected a digit");
   }
 
   bool skip_string(bool& has_escapes) {
@@ -101,16 +115,18 @@ class JsonTree::Parser {
     for (const char* at = begin + 1; (at = skip_plain_characters(at, end_)) != end_; ++at) {
       if (*at == '"') {
         at_ = at + 1;
-        return !has_escapes || parse_json_string({begin, at_}).has_value();
+        return !has_escapes || parse_json_string({begin, at_}).has_value() ||
+               fail("the string that ends here has an unknown escape or an unpaired surrogate");
       }
       if (static_cast<unsigned char>(*at) >= 0x80) {
         is_ascii_ = false;
         continue;
       }
-      if (*at != '\\' || ++at == end_) return false;
+      if (*at != '\\') return fail("a control character in a string must be escaped");
+      if (++at == end_) break;
       has_escapes = true;
     }
-    return false;
+    return fail("a string is not closed");
   }
 
   bool skip_scalar() {
@@ -138,9 +154,9 @@ class JsonTree::Parser {
     tree_.nodes_.push_back(entry);
     bool read = false;
     if (accept('{'))
-      read = depth < json_nesting_max && read_object(node, depth + 1);
+      read = may_nest(depth) && read_object(node, depth + 1);
     else if (accept('['))
-      read = depth < json_nesting_max && read_array(depth + 1);
+      read = may_nest(depth) && read_array(depth + 1);
     else
       read = skip_scalar();
     tree_.nodes_[node].end = offset();
@@ -156,15 +172,18 @@ class JsonTree::Parser {
       skip_space();
       Entry member;
       member.name_begin = offset();
-      if (peek() != '"' || !skip_string(member.name_has_escapes)) return false;
+      if (peek() != '"') return fail("expected a name in double quotes");
+      if (!skip_string(member.name_has_escapes)) return false;
       member.name_size = offset() - member.name_begin;
       const std::uint64_t bit = bit_of_name({at_ - member.name_size, member.name_size});
       may_repeat = may_repeat || member.name_has_escapes || (name_bits & bit) != 0;
       name_bits |= bit;
-      if (!accept_token(':') || !read_value(member, depth)) return false;
+      if (!accept_token(':')) return fail("expected ':'");
+      if (!read_value(member, depth)) return false;
     } while (accept_token(','));
     tree_.nodes_[object].next = static_cast<Node>(tree_.nodes_.size());
-    return accept_token('}') && !(may_repeat && repeats_name(object));
+    if (!accept_token('}')) return fail("expected ',' or '}'");
+    return !may_repeat || !repeats_name(object) || fail("the object that ends here repeats a name");
   }
 
   bool read_array(std::size_t depth) {
@@ -172,7 +191,7 @@ class JsonTree::Parser {
     do {
       if (!read_value(Entry(), depth)) return false;
     } while (accept_token(','));
-    return accept_token(']');
+    return accept_token(']') || fail("expected ',' or ']'");
   }
   // NOLINTEND(misc-no-recursion)
 
@@ -205,7 +224,12 @@ class JsonTree::Parser {
 bool JsonTree::parse(std::string_view text) {
   text_ = text;
   nodes_.clear();
-  return text.size() <= std::numeric_limits<std::uint32_t>::max() && Parser(*this).parse();
+  return Parser(*this).parse();
+}
+
+std::string JsonTree::problem() const {
+  if (!is_utf8(text_)) return "invalid JSON: it is not UTF-8";
+  return "invalid JSON at byte " + std::to_string(problem_offset_) + ": " + problem_;
 }
 
 bool JsonTree::begins_object(std::string_view text) {

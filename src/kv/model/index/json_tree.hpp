@@ -1,7 +1,7 @@
 // A read-only view of a JSON text, for finding a few values in it.
 //
 // Every write to an indexed bucket parses two values on each replica, so this parser copies nothing
-// and allocates nothing for small texts. It accepts exactly what parse_json_value() accepts.
+// and allocates nothing for small texts. JsonValue is the editable copy of a tree.
 #pragma once
 
 #include <boost/container/small_vector.hpp>
@@ -25,6 +25,8 @@ class JsonTree {
   /// The same, but the value must be an object.
   bool parse_object(std::string_view text) { return begins_object(text) && parse(text); }
   static bool begins_object(std::string_view text);
+  /// Why and where parse() failed.
+  std::string problem() const;
 
   /// The value as it is written.
   std::string_view text(Node node) const {
@@ -59,6 +61,8 @@ class JsonTree {
   class Parser;
 
   std::string_view text_;
+  const char* problem_ = "";
+  std::uint32_t problem_offset_ = 0;
   boost::container::small_vector<Entry, 48> nodes_;
 };
 

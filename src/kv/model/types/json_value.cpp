@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/text.hpp"
+#include "kv/model/index/json_tree.hpp"
 
 #include <algorithm>
 #include <array>
@@ -24,169 +25,75 @@ void append_code_point(std::string& out, std::uint32_t code) {
   while (followers-- > 0) out.push_back(static_cast<char>(0x80 | (code >> (6 * followers) & 0x3f)));
 }
 
-/// A recursive descent parser. Each function returns false after it has set `problem_`.
-class JsonParser {
- public:
-  explicit JsonParser(std::string_view text) : text_(text) {}
+/// Consumes "\u" and four hexadecimal digits.
+std::optional<std::uint32_t> take_code_unit(std::string_view& text) {
+  constexpr std::size_t size = 6;
+  if (text.size() < size || !text.starts_with("\\u")) return std::nullopt;
+  const std::string_view digits = text.substr(2, size - 2);
+  text.remove_prefix(size);
+  return parse_integer<std::uint32_t>(digits, 16);
+}
 
-  Result<JsonValue> parse() {
-    JsonValue value;
-    if (read_value(value, 0)) {
-      skip_space();
-      if (at_ == text_.size()) return value;
-      fail("expected the end of the text");
-    }
-    return Error{ErrorCode::invalid_argument,
-                 "invalid JSON at byte " + std::to_string(at_) + ": " + problem_};
+/// Consumes the escape with which `text` begins, and returns its code point.
+std::optional<std::uint32_t> take_escape(std::string_view& text) {
+  if (text.size() < 2) return std::nullopt;
+  if (const std::size_t index = escape_letters.find(text[1]); index != std::string_view::npos) {
+    text.remove_prefix(2);
+    return static_cast<unsigned char>(escapable[index]);
   }
+  const std::optional<std::uint32_t> high = take_code_unit(text);
+  if (!high || *high < 0xd800 || *high >= 0xe000) return high;
+  const std::uint32_t low = take_code_unit(text).value_or(0);
+  if (*high >= 0xdc00 || low < 0xdc00 || low >= 0xe000) return std::nullopt;
+  return 0x10000 + ((*high - 0xd800) << 10) + (low - 0xdc00);
+}
 
-  std::optional<std::string> parse_string() {
-    std::string decoded;
-    if (peek() != '"' || !read_string(decoded) || at_ != text_.size()) return std::nullopt;
-    return decoded;
+// NOLINTBEGIN(misc-no-recursion): the depth is limited to json_nesting_max.
+JsonValue copy_of_node(const JsonTree& tree, JsonTree::Node node) {
+  JsonValue value;
+  if (tree.is_object(node)) {
+    tree.for_each_child(node, [&](JsonTree::Node member) {
+      value.members.push_back({tree.name(member), copy_of_node(tree, member)});
+    });
+    std::ranges::sort(value.members, {}, &JsonMember::name);
+  } else if (tree.is_array(node)) {
+    value.text = "[";
+    tree.for_each_child(node, [&](JsonTree::Node element) {
+      if (value.text.size() > 1) value.text += ',';
+      append_json(value.text, copy_of_node(tree, element));
+    });
+    value.text += ']';
+  } else {
+    value.text = tree.text(node);
   }
-
- private:
-  bool fail(std::string problem) {
-    problem_ = std::move(problem);
-    return false;
-  }
-
-  char peek() const { return at_ < text_.size() ? text_[at_] : '\0'; }
-
-  bool accept(std::string_view token) {
-    if (!text_.substr(at_).starts_with(token)) return false;
-    at_ += token.size();
-    return true;
-  }
-
-  void skip_space() { at_ = std::min(text_.find_first_not_of(" \t\r\n", at_), text_.size()); }
-
-  bool accept_token(std::string_view token) {
-    skip_space();
-    return accept(token);
-  }
-
-  bool skip_digits() {
-    const std::size_t begin = at_;
-    while (peek() >= '0' && peek() <= '9') ++at_;
-    return at_ > begin;
-  }
-
-  // NOLINTBEGIN(misc-no-recursion): the depth is limited to json_nesting_max.
-  bool read_value(JsonValue& value, std::size_t depth) {
-    skip_space();
-    if (peek() == '{' || peek() == '[') {
-      if (depth == json_nesting_max)
-        return fail("more than " + std::to_string(json_nesting_max) + " levels of nesting");
-      return text_[at_++] == '{' ? read_object(value, depth + 1) : read_array(value, depth + 1);
-    }
-    const std::size_t begin = at_;
-    std::string decoded;
-    const bool read = peek() == '"'
-                          ? read_string(decoded)
-                          : accept("true") || accept("false") || accept("null") || skip_number();
-    value.text = text_.substr(begin, at_ - begin);
-    return read;
-  }
-
-  bool read_object(JsonValue& object, std::size_t depth) {
-    if (accept_token("}")) return true;
-    do {
-      JsonMember& member = object.members.emplace_back();
-      skip_space();
-      if (peek() != '"') return fail("expected a name in double quotes");
-      if (!read_string(member.name)) return false;
-      if (!accept_token(":")) return fail("expected ':'");
-      if (!read_value(member.value, depth)) return false;
-    } while (accept_token(","));
-    if (!accept_token("}")) return fail("expected ',' or '}'");
-    std::ranges::sort(object.members, {}, &JsonMember::name);
-    if (std::ranges::adjacent_find(object.members, {}, &JsonMember::name) != object.members.end())
-      return fail("the object that ends here repeats a name");
-    return true;
-  }
-
-  bool read_array(JsonValue& array, std::size_t depth) {
-    array.text = "[";
-    if (!accept_token("]")) {
-      do {
-        JsonValue element;
-        if (!read_value(element, depth)) return false;
-        if (array.text.size() > 1) array.text += ',';
-        append_json(array.text, element);
-      } while (accept_token(","));
-      if (!accept_token("]")) return fail("expected ',' or ']'");
-    }
-    array.text += ']';
-    return true;
-  }
-  // NOLINTEND(misc-no-recursion)
-
-  bool skip_number() {
-    accept("-");
-    if (!accept("0") && !skip_digits()) return fail("expected a value");
-    if (accept(".") && !skip_digits()) return fail("expected a digit");
-    if (!accept("e") && !accept("E")) return true;
-    if (!accept("+")) accept("-");
-    return skip_digits() || fail("expected a digit");
-  }
-
-  bool read_string(std::string& decoded) {
-    for (++at_; at_ < text_.size();) {
-      const char c = text_[at_];
-      if (static_cast<unsigned char>(c) < 0x20)
-        return fail("a control character in a string must be escaped");
-      ++at_;
-      if (c == '"') return true;
-      if (c != '\\')
-        decoded += c;
-      else if (!read_escape(decoded))
-        return false;
-    }
-    return fail("a string is not closed");
-  }
-
-  bool read_escape(std::string& decoded) {
-    if (const std::size_t index = escape_letters.find(peek()); index != std::string_view::npos) {
-      decoded += escapable[index];
-      ++at_;
-      return true;
-    }
-    const std::optional<std::uint32_t> first = read_code_unit();
-    if (!first) return fail("unknown escape");
-    std::uint32_t code = *first;
-    if (code >= 0xd800 && code < 0xe000) {
-      const std::uint32_t low = accept("\\") ? read_code_unit().value_or(0) : 0;
-      if (code >= 0xdc00 || low < 0xdc00 || low >= 0xe000) return fail("unpaired surrogate");
-      code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
-    }
-    append_code_point(decoded, code);
-    return true;
-  }
-
-  /// Reads "u" and four hexadecimal digits.
-  std::optional<std::uint32_t> read_code_unit() {
-    constexpr std::size_t digits = 4;
-    if (!accept("u") || text_.size() - at_ < digits) return std::nullopt;
-    at_ += digits;
-    return parse_integer<std::uint32_t>(text_.substr(at_ - digits, digits), 16);
-  }
-
-  std::string_view text_;
-  std::size_t at_ = 0;
-  std::string problem_;
-};
+  return value;
+}
+// NOLINTEND(misc-no-recursion)
 
 }  // namespace
 
 Result<JsonValue> parse_json_value(std::string_view text) {
-  if (!is_utf8(text)) return Error{ErrorCode::invalid_argument, "invalid JSON: it is not UTF-8"};
-  return JsonParser(text).parse();
+  JsonTree tree;
+  if (!tree.parse(text)) return Error{ErrorCode::invalid_argument, tree.problem()};
+  return copy_of_node(tree, JsonTree::root);
 }
 
 std::optional<std::string> parse_json_string(std::string_view quoted) {
-  return JsonParser(quoted).parse_string();
+  if (quoted.size() < 2 || quoted.front() != '"' || quoted.back() != '"') return std::nullopt;
+  std::string decoded;
+  for (std::string_view rest = quoted.substr(1, quoted.size() - 2); !rest.empty();) {
+    const char c = rest.front();
+    if (c == '"' || static_cast<unsigned char>(c) < 0x20) return std::nullopt;
+    if (c != '\\') {
+      decoded += c;
+      rest.remove_prefix(1);
+    } else if (const std::optional<std::uint32_t> code = take_escape(rest)) {
+      append_code_point(decoded, *code);
+    } else {
+      return std::nullopt;
+    }
+  }
+  return decoded;
 }
 
 std::string json_string_of(const JsonValue& value) {

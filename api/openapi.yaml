@@ -232,7 +232,8 @@ paths:
 
         In a strong bucket the value must be a decimal number (409 not_a_number). Other value buckets give 400 cas_needs_strong.
       parameters:
-        - { name: add, in: query, required: true, schema: { type: string, pattern: "^-?[0-9]+$" }, example: "-3" }
+        - { name: add, in: query, required: true, schema: { type: string, pattern: "^-?[0-9]+([.][0-9]+)?([eE][-+]?[0-9]+)?$" }, example: "-3", description: "A 64-bit signed integer, unless decimal is set." }
+        - { name: decimal, in: query, schema: { type: boolean }, description: "Strong buckets: add exact decimal numbers of up to 38 significant digits." }
         - { name: field, in: query, schema: { type: string }, description: "Strong buckets: add to this field of a JSON object (409 not_a_document otherwise). A path of names separated by dots, in which a backslash escapes. An absent or null field counts as 0." }
         - { name: Ouro-TTL, in: header, schema: { type: string, pattern: "^([0-9]{1,10}|keep)$" }, description: "Seconds until the key expires, if this request creates it; 0 means never. A key that exists always keeps its expiry." }
         - { $ref: "#/components/parameters/w" }
@@ -249,7 +250,7 @@ paths:
         - { $ref: "#/components/parameters/if_match" }
         - { $ref: "#/components/parameters/if_none_match" }
       responses:
-        "200": { description: The sum., headers: *answer, content: { text/plain: { schema: { type: string, pattern: "^-?[0-9]+$" }, example: "7" } } }
+        "200": { description: The sum., headers: *answer, content: { text/plain: { schema: { type: string, pattern: "^-?[0-9]+([.][0-9]+)?([eE][-+]?[0-9]+)?$" }, example: "7" } } }
         "409": { $ref: "#/components/responses/Problem" }
         "422": { $ref: "#/components/responses/Problem" }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1962,6 +1963,7 @@ components:
               value_base64: { type: string }
               exists: { type: boolean, description: "For a range, whether it has any key." }
               number: { type: integer }
+              decimal: { type: [number, string], description: "Like number, but exact for any stored number." }
               count: { type: integer, description: The number of keys in the range. }
         then: &operations
           type: array
@@ -1982,7 +1984,8 @@ components:
               meta: { type: object, additionalProperties: { type: string } }
               ttl: { oneOf: [{ $ref: "#/components/schemas/Count" }, { const: keep }], description: "As Ouro-TTL. For add, append and patch, it applies only if they create the key, or with renew." }
               lease: { type: string }
-              by: { type: integer }
+              by: { type: [number, string], description: "A 64-bit signed integer. With decimal, any number or its text." }
+              decimal: { type: boolean, description: "An add of exact decimal numbers of up to 38 significant digits." }
               field: { type: string, description: "For add, the path of a field in the key's JSON object." }
               renew: { type: boolean, description: "For patch: the TTL also applies to a key that exists." }
         else: *operations
@@ -2075,6 +2078,7 @@ components:
               context: { type: string }
               ttl: { oneOf: [{ type: integer }, { const: keep }], description: As Ouro-TTL. }
               by: { type: [integer, string], description: "The amount of an add: a 64-bit signed integer, or its decimal text." }
+              decimal: { type: boolean, description: "Strong buckets: by is the text of an exact decimal number." }
               field: { type: string, description: As the parameter of an add. }
               renew: { type: boolean, description: As the parameter of a patch. }
               idempotency_key: { type: string }

@@ -117,6 +117,8 @@ enum class Feature : std::uint16_t {
 
   /// The identity row has a format that release 0.4.0 rejects.
   identity_v6 = 500,
+  /// Strong buckets add and compare exact decimal numbers.
+  decimals,
   /// Nodes report which watched buckets were written, and one read serves all idle watches.
   idle_watches,
   /// The metadata and the responses to probes list the recent declarations of lost nodes.

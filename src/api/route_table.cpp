@@ -19,7 +19,8 @@ constexpr HttpMethod patch = HttpMethod::patch;
 
 constexpr std::string_view reading = "r pr consistency scope timeout member limit cursor";
 constexpr std::string_view writing = "w pw durability sloppy consistency scope timeout";
-constexpr std::string_view adding = "add field w pw durability sloppy consistency scope timeout";
+constexpr std::string_view adding =
+    "add decimal field w pw durability sloppy consistency scope timeout";
 constexpr std::string_view patching = "renew w pw durability sloppy consistency scope timeout";
 constexpr std::string_view listing =
     "prefix start end limit cursor values reverse order partial r consistency scope timeout "

@@ -49,6 +49,7 @@ strong_units = {
     'model/event_fanout.cpp',
     'model/holds.cpp',
     'model/json_edit.cpp',
+    'model/numbers.cpp',
     'model/leases.cpp',
     'model/locks.cpp',
     'model/plan.cpp',

@@ -133,8 +133,8 @@ struct Compare {
   std::string key{};
   Target target = Target::exists;
   Op op = Op::equal;
-  Revision etag = 0;  ///< 0 equals no ETag.
-  SharedBytes value{};
+  Revision etag = 0;    ///< 0 equals no ETag.
+  SharedBytes value{};  ///< With the target `number`: a decimal operand in its place, unless empty.
   bool exists = true;
   std::int64_t number = 0;          ///< Or the count. An absent key counts as 0.
   std::optional<TxnRange> range{};  ///< In place of `key`, which is then empty.
@@ -155,7 +155,7 @@ struct Operation {
   /// bucket's.
   std::optional<std::uint64_t> ttl_seconds{};
   std::optional<Revision> lease{};  ///< put: attaches the key. A put without it detaches.
-  std::int64_t by = 0;              ///< add
+  std::int64_t by = 0;              ///< add, unless `value` has the text of a decimal.
   std::optional<TxnRange> range{};  ///< get, remove: in place of `key`, which is then empty.
   bool keys_only = false;           ///< get of a range: returns no values and no metadata.
   bool keep_ttl = false;            ///< put: a key that exists keeps its expiry.

@@ -102,6 +102,14 @@ class DocumentWorkload final : public Workload {
     body["compare"][0] = {{"key", from}, {"field", balance}, {"op", ">="}, {"number", amount}};
     body["then"][0] = add_op(from, balance, -amount);
     body["then"][1] = add_op(to, balance, amount);
+    // The same transfer in decimals, whose fractions no double holds.
+    if (client_.random().one_in(2)) {
+      const std::string less = std::to_string(amount - 1) + ".9";
+      body["compare"][0] = {{"key", from}, {"field", balance}, {"op", ">"}, {"decimal", less}};
+      body["then"][1].update(Json{{"by", less}, {"decimal", true}});
+      body["then"].push_back(Json(body["then"][1]));
+      body["then"][2]["by"] = "0.1";
+    }
     return run(std::move(body));
   }
 

@@ -2,6 +2,8 @@
 """JSON values, paged scans, renewals and operations on fields in both Python clients, on real nodes."""
 import asyncio
 import decimal
+import json
+import urllib.request
 
 from cluster import ClusterTest, main
 from python_client import ouro
@@ -105,6 +107,22 @@ class Documents(ClusterTest):
         self.assertEqual((result.json(), self.strong.get_json("item")), (4, {"stock": {"a.b\\c & d": 4}}))
         self.assert_not_applied("not_a_number", self.strong.add, "item", 1, field="stock")
         self.assertRaises(ValueError, self.strong.add, "item", 1, field="")
+
+    def test_decimals_are_added_and_compared_exactly(self):
+        self.strong.put("account", '{"balance":90071992547409.93}')
+        self.assertEqual(self.strong.add_decimal("account", decimal.Decimal("0.01"), field="balance"),
+                         decimal.Decimal("90071992547409.94"))
+        compares = [Compare.decimal("account", op, "90071992547409.93", field="balance") for op in ("==", ">")]
+        self.assertEqual(self.strong.transact(compares, [], [Op.add_decimal("fee", "0.1")]).compared, (False, True))
+        self.assertEqual(self.strong.batch([Op.add_decimal("fee", "0.2")])[0].json(), 0.3)
+        for number, equal in (("90071992547409.93", False), ("90071992547409.940", True), ("1" * 40, False)):
+            body = '{"compare":[{"key":"account","field":"balance","value":%s}]}' % number
+            with urllib.request.urlopen(f"http://{self.address}/v1/txn/strong", body.encode()) as response:
+                self.assertEqual(json.load(response)["succeeded"], equal)
+        self.assert_not_applied("not_a_number", self.strong.add, "fee", 1)
+        self.assert_not_applied("overflow", self.strong.add_decimal, "fee", 10**37)
+        self.assert_not_applied("wrong_type", self.client.create_bucket("counts", type="counter").add_decimal, "k", 1)
+        self.assertRaises(ValueError, self.strong.add_decimal, "fee", 0.1)
 
     def test_a_transaction_compares_and_changes_fields(self):
         self.strong.put_json("order", {"status": "open", "note": None, "paid": False, "stock": 2})

@@ -218,6 +218,11 @@ TEST_CASE("a transaction compares and changes fields, and a strong bucket scans 
                                   Operation::patch("fields/order", R"({"figs":1})")}};
   CHECK(bucket.transact(sale).value().results.at(0).values.at(0).data == "0");
   CHECK(bucket.transact(sale).value().compared == std::vector{true, true, false, false});
+  CHECK(bucket.add_decimal("price", "0.1", "net").value() == "0.1");
+  const Transaction raise{.compare = {Compare::decimal("price", "<", "0.11", "net")},
+                          .then = {Operation::add_decimal("price", "0.2", "net")}};
+  CHECK(bucket.transact(raise).value().succeeded);
+  CHECK(bucket.add_decimal("price", "1e+1", "net").value() == "10.3");
   CHECK(verdict(bucket.add_to_field("fields/fig", "", 1)) == "not applied: bad_parameter");
   Texts keys;
   for (const Outcome<Item>& item : bucket.scan({.prefix = "fields/", .reverse = true}))

@@ -59,10 +59,32 @@ TEST_CASE("a field equals a scalar by value, not by spelling") {
   };
   CHECK((equal(R"("\u00e9")", R"("é")") && equal("1.50", "1.5") && equal("1e2", "100")));
   CHECK((equal("-0", "0") && equal("null", "null")));
+  CHECK(!equal("90071992547409.93", "90071992547409.94"));
+  CHECK((equal("1e999", "10e998") && !equal("1e-999", "0")));
   CHECK(!equal("9007199254740993", "9007199254740992"));
   CHECK((!equal(R"("1")", "1") && !equal("{}", "null") && !equal("[1]", "1")));
   CHECK(!succeeded(field_equals("{}", "f", "null")));
   CHECK(!field_equals("{}", "f", "[]"));
+}
+
+TEST_CASE("a path that cannot be followed is rejected, and does not count as 0") {
+  const std::string_view order = R"({"items":[{"q":3}],"n":5})";
+  CHECK(field_number(order, "items.0.q").error().code == FailureCode::not_a_document);
+  CHECK((!has_field(order, "items.q") && !field_equals(order, "items.0.q", "3")));
+  CHECK((!field_number(order, "n.q") && !succeeded(has_field(order, "n.q"))));
+}
+
+TEST_CASE("a decimal add is exact or fails") {
+  FakeBucket bucket(1);
+  const auto add = [&bucket](std::string amount) {
+    return state_of(
+        bucket.start(txn_of({{Operation::Kind::add, "k", SharedBytes(std::move(amount))}})));
+  };
+  CHECK((add("0.1") == "ok" && add("0.20") == "ok" && bucket.read("k") == "0.3"));
+  CHECK((add("1e37") == "overflow" && add("1e36") == "ok"));
+  for (const char* amount : {"1,5", "NaN", "1e126", "1e-131"})
+    CHECK(add(amount) == "invalid_argument");
+  CHECK(bucket.read("k") == "1" + std::string(36, '0') + ".3");
 }
 
 TEST_CASE("a transaction compares fields, and patches and adds across shards") {

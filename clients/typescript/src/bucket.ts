@@ -1,7 +1,7 @@
 import { createIndex, dropIndex, getIndex, listIndexes, type Index, type IndexOptions } from './admin/indexes.js';
 import { runBatch } from './data/batch.js';
 import type { Entry } from './data/entry.js';
-import { addToKey, deleteKey, getKey, patchKey, putKey, type Deleted, type Written } from './data/keys.js';
+import { addDecimal, addToKey, deleteKey, getKey, patchKey, putKey, type Deleted, type Written } from './data/keys.js';
 import type { Op } from './data/op.js';
 import type { AddOptions, CallOptions, ReadOptions, WriteOptions } from './data/options.js';
 import type { PageOptions, Pages } from './data/pages.js';
@@ -85,6 +85,11 @@ export class Bucket<T = unknown> {
   add(key: Data, amount: bigint, options?: AddOptions): Promise<bigint>;
   add(key: Data, amount: number | bigint, options: AddOptions = {}): Promise<number | bigint> {
     return addToKey(this.#target, key, amount, options);
+  }
+
+  /** Strong buckets. Adds a number such as '-10.5', and returns the exact sum, of up to 38 significant digits. */
+  addDecimal(key: Data, amount: string, options: AddOptions = {}): Promise<string> {
+    return addDecimal(this.#target, key, amount, options);
   }
 
   /** Adds any number of members to a set. Not atomic: after an unknown outcome, repeat the call. */

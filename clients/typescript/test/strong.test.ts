@@ -108,3 +108,14 @@ test('closing a client ends its lock waits, and leaves its locks to expire', asy
   await using later = await acquire('reopened');
   expect(later.held).toBe(true);
 });
+
+test('decimals are added and compared exactly', async () => {
+  expect(await bucket.addDecimal('price', '0.1', { field: 'net' })).toBe('0.1');
+  const raise = {
+    compare: [Compare.decimal('price', '<', '0.11', 'net')],
+    then: [Op.addDecimal('price', '0.2', { field: 'net' })],
+  };
+  await bucket.transact(raise);
+  await bucket.transact(raise);
+  expect(await bucket.getJson('price')).toEqual({ net: 0.3 });
+});

@@ -55,6 +55,12 @@ class Bucket {
                                                    std::int64_t amount,
                                                    const WriteOptions& options = {}) const;
 
+  /// Strong buckets. Adds a number such as "-10.5" to the value or to its `field`, and returns the
+  /// exact sum, which may have 38 significant digits.
+  [[nodiscard]] Outcome<std::string> add_decimal(std::string_view key, std::string_view amount,
+                                                 std::optional<std::string_view> field = {},
+                                                 const WriteOptions& options = {}) const;
+
   /// Applies a JSON merge patch (RFC 7396) to a document or to a JSON object in a strong bucket, or
   /// creates the key. The text is sent unchanged, so its numbers stay exact. A TTL applies to a new
   /// key, or with `renew` to any.

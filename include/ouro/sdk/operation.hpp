@@ -51,6 +51,15 @@ struct Operation {
     operation.field = std::move(path);
     return operation;
   }
+  /// Strong buckets; see Bucket::add_decimal().
+  static Operation add_decimal(std::string key, std::string amount,
+                               std::optional<std::string> path = {}, WriteOptions options = {}) {
+    return {.kind = Kind::add,
+            .key = std::move(key),
+            .options = std::move(options),
+            .field = std::move(path),
+            .decimal = std::move(amount)};
+  }
   /// Transactions only.
   static Operation append(std::string key, std::string value) {
     return {Kind::append, std::move(key), std::move(value)};
@@ -78,7 +87,8 @@ struct Operation {
   WriteOptions options{};
   std::optional<KeyRange> range{};  ///< In place of `key`.
   bool keys_only = false;
-  std::optional<std::string> field{};  ///< Of an add.
+  std::optional<std::string> field{};    ///< Of an add.
+  std::optional<std::string> decimal{};  ///< In place of `amount`.
 };
 
 struct OperationResult {
@@ -121,6 +131,11 @@ struct Compare {
   static Compare field_number(std::string key, std::string path, std::string op,
                               std::int64_t operand) {
     return {std::move(key), "number", std::move(op), operand, {}, std::move(path)};
+  }
+  /// Compares the value, or its field `path`, exactly with a number such as "10.5".
+  static Compare decimal(std::string key, std::string op, std::string operand,
+                         std::optional<std::string> path = {}) {
+    return {std::move(key), "decimal", std::move(op), std::move(operand), {}, std::move(path)};
   }
   /// Whether the range has any key.
   static Compare range_exists(KeyRange keys, bool wanted = true) {

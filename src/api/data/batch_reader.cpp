@@ -282,7 +282,7 @@ class BatchReader final : public JsonEvents {
 
   bool null() override { return at_ == At::item || at_ == At::meta || other(); }
   bool boolean(bool flag) override {
-    if (at_ != At::item || name_ != "renew") return other();
+    if (at_ != At::item || (name_ != "renew" && name_ != "decimal")) return other();
     reader_.read_text(name_, flag ? "true" : "false");
     return true;
   }

@@ -35,6 +35,7 @@ std::string_view unsupported_write(const Call& call, cluster::BucketType type) {
       return type == Type::counter ? "PATCH" : "";
     case HttpMethod::post:
       if (query_value(call, "field") != nullptr) return "add to a field";
+      if (query_value(call, "decimal") != nullptr) return "decimal add";
       if (query_value(call, "add") != nullptr) return type == Type::counter ? "" : "add";
       return type == Type::document ? "" : "POST with a generated key";
     default:
@@ -125,7 +126,8 @@ Checked<std::int64_t> read_addend(const Call& call) {
   if (const std::string* const text = query_value(call, "add"))
     if (const std::optional<std::int64_t> addend = parse_integer<std::int64_t>(*text))
       return *addend;
-  return bad_parameter("add must be a decimal 64-bit signed integer");
+  return bad_parameter(
+      "add must be a 64-bit signed integer; a strong bucket takes other numbers with decimal=true");
 }
 
 }  // namespace ouro::api

@@ -25,6 +25,8 @@ struct JsonLimits {
   /// Of the problem for too many values.
   unsigned status = 400;
   const char* code = "bad_body";
+  /// JsonReader keeps the text of numbers other than 64-bit integers, as binary values.
+  bool exact_numbers = false;
 };
 
 using JsonEvents = nlohmann::json_sax<nlohmann::json>;

@@ -10,8 +10,9 @@ namespace {
 /// Builds a document from the parser's events.
 class DocumentBuilder final : public JsonEvents {
  public:
-  DocumentBuilder(nlohmann::json& document, const JsonReader::ItemHandler& on_item)
-      : on_item_(on_item), slot_(&document) {}
+  DocumentBuilder(nlohmann::json& document, const JsonReader::ItemHandler& on_item,
+                  bool exact_numbers)
+      : on_item_(on_item), exact_numbers_(exact_numbers), slot_(&document) {}
 
   std::optional<Problem> take_problem() { return std::move(problem_); }
 
@@ -19,7 +20,10 @@ class DocumentBuilder final : public JsonEvents {
   bool boolean(bool value) override { return add(value); }
   bool number_integer(number_integer_t value) override { return add(value); }
   bool number_unsigned(number_unsigned_t value) override { return add(value); }
-  bool number_float(number_float_t value, const string_t& /*text*/) override { return add(value); }
+  bool number_float(number_float_t value, const string_t& text) override {
+    if (!exact_numbers_) return add(value);
+    return add(nlohmann::json::binary(std::vector<std::uint8_t>(text.begin(), text.end())));
+  }
   bool string(string_t& text) override { return add(std::move(text)); }
   bool binary(binary_t& /*bytes*/) override { return false; }
 
@@ -70,6 +74,7 @@ class DocumentBuilder final : public JsonEvents {
   }
 
   const JsonReader::ItemHandler& on_item_;
+  const bool exact_numbers_;
   nlohmann::json* slot_;               // for the next value, unless that is an item of an array
   std::vector<nlohmann::json*> open_;  // outermost first
   std::string list_;
@@ -89,7 +94,7 @@ JsonReader::JsonReader(std::string_view body, const ItemHandler& on_item) {
 
 void JsonReader::parse(std::string_view body, const JsonLimits& limits,
                        const ItemHandler& on_item) {
-  DocumentBuilder builder(object_, on_item);
+  DocumentBuilder builder(object_, on_item, limits.exact_numbers);
   problem_ = parse_json(body, limits, builder);
   if (!problem_) problem_ = builder.take_problem();
   if (problem_) object_ = nullptr;

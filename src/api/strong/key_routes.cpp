@@ -1,5 +1,6 @@
 // GET, PUT, DELETE and add of one key in a strong bucket, and transactions over several.
 #include "api/data/kv_operation.hpp"
+#include "api/data/kv_terms.hpp"
 #include "api/data/typed_operation.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/digest.hpp"
@@ -97,15 +98,29 @@ std::optional<Problem> read_patch(Call& call, const KvFields& fields, strong::Op
   return problem_with_patch(patch.value.view());
 }
 
-std::optional<Problem> read_add(const Call& call, const KvFields& fields, strong::Operation& add) {
+std::optional<Problem> read_strong_addend(const Call& call, strong::Operation& add) {
+  bool is_decimal = false;
+  if (const std::string* const flag = query_value(call, "decimal"))
+    if (auto problem = read_flag("decimal", *flag, is_decimal)) return problem;
+  if (is_decimal) {
+    const std::string* const text = query_value(call, "add");
+    if (text == nullptr || text->empty()) return bad_parameter("add must be a number");
+    add.value = SharedBytes(*text);
+    return std::nullopt;
+  }
   const Checked<std::int64_t> addend = read_addend(call);
   if (!addend) return addend.error();
+  add.by = *addend;
+  return std::nullopt;
+}
+
+std::optional<Problem> read_add(const Call& call, const KvFields& fields, strong::Operation& add) {
+  if (auto problem = read_strong_addend(call, add)) return problem;
   const Checked<std::optional<std::uint64_t>> ttl = read_ttl(fields);
   if (!ttl) return ttl.error();
   const std::string* const field = query_value(call, "field");
   if (field != nullptr && field->empty()) return bad_parameter("field must not be empty");
   add.ttl_seconds = *ttl;
-  add.by = *addend;
   if (field != nullptr) add.field = *field;
   add.content_type = field != nullptr ? "application/json" : "text/plain";
   return std::nullopt;

@@ -4,13 +4,13 @@
 #include "api/http/value_meta.hpp"
 #include "api/strong/conditions.hpp"
 #include "base/base64.hpp"
+#include "base/decimal.hpp"
 #include "kv/model/object.hpp"
 #include "runtime/header_text.hpp"
 #include "strong/model/json_edit.hpp"
 
 #include <algorithm>
 #include <array>
-#include <cmath>
 #include <limits>
 #include <utility>
 
@@ -137,13 +137,26 @@ void read_txn_patch(JsonReader& reader, strong::Operation& patch) {
   if (auto problem = problem_with_patch(patch.value.view())) reader.fail(*std::move(problem));
 }
 
+std::string scalar_as_written(const nlohmann::json& scalar) {
+  if (!scalar.is_binary()) return scalar.dump();
+  return {scalar.get_binary().begin(), scalar.get_binary().end()};
+}
+
+/// A number, or a string that holds one, because many JSON libraries can only write doubles.
+SharedBytes read_decimal(JsonReader& reader, const char* name) {
+  std::string text;
+  if (const nlohmann::json* const value = reader.find(name); value && value->is_primitive())
+    text = value->is_string() ? value->get<std::string>() : scalar_as_written(*value);
+  if (!ouro::Decimal::parse(text))
+    reader.fail("\"" + std::string(name) + R"(" must be a number, such as 10.5 or "10.5")");
+  return SharedBytes(std::move(text));
+}
+
 /// The JSON text of the value that a field is compared with.
 std::string read_field_operand(JsonReader& reader) {
   const nlohmann::json* const value = reader.find("value");
-  if (value != nullptr && value->is_number_float() && std::abs(value->get<double>()) >= 0x1p63)
-    reader.fail(R"(with "field", a number in "value" must fit 64 bits to be compared exactly)");
   if (value != nullptr && value->is_primitive() && !reader.has("value_base64"))
-    return value->dump();
+    return scalar_as_written(*value);
   reader.fail(R"(with "field", "value" must be a string, a number, a boolean or null)");
   return {};
 }
@@ -171,7 +184,10 @@ Checked<strong::Operation> read_txn_operation(nlohmann::json item) {
   }
   if (operation.kind == TxnKind::put) read_put_options(reader, operation);
   if (operation.kind == TxnKind::add) {
-    operation.by = require_int64(reader, "by", by);
+    if (reader.flag("decimal"))
+      operation.value = read_decimal(reader, "by");
+    else
+      operation.by = require_int64(reader, "by", by);
     operation.field = read_txn_field(reader);
     operation.content_type = operation.field.empty() ? "text/plain" : "application/json";
   }
@@ -191,20 +207,28 @@ Checked<strong::Compare> read_txn_compare(nlohmann::json item) {
   if (!compare.range) compare.field = read_txn_field(reader);
   if (!compare.field.empty() && reader.has("etag"))
     reader.fail(R"(a field has no ETag: compare its "value", "number" or "exists")");
+  const bool is_decimal = reader.has("decimal");
+  if (is_decimal && reader.has("number"))
+    reader.fail(R"("number" and "decimal" exclude each other)");
   const std::array given{reader.has("etag"), reader.has("value") || reader.has("value_base64"),
-                         reader.has("exists"), reader.has("number"), reader.has("count")};
+                         reader.has("exists"), reader.has("number") || is_decimal,
+                         reader.has("count")};
   if (std::ranges::count(given, true) == 1)
     compare.target = static_cast<CompareOn>(std::ranges::find(given, true) - given.begin());
   else if (compare.range)
     reader.fail(R"(a compare of a range needs exactly one of "etag", "exists" and "count")");
   else
-    reader.fail(R"(a compare needs exactly one of "etag", "value", "exists" and "number")");
+    reader.fail(
+        R"(a compare needs exactly one of "etag", "value", "exists", "number" and "decimal")");
   if (compare.target == CompareOn::etag) compare.etag = revision_or_zero(reader.text("etag"));
   if (compare.target == CompareOn::value)
     compare.value = SharedBytes(compare.field.empty() ? read_bytes(reader, "value", "value_base64")
                                                       : read_field_operand(reader));
   if (compare.target == CompareOn::exists) compare.exists = reader.flag("exists");
-  if (compare.target == CompareOn::number) compare.number = require_int64(reader, "number", number);
+  if (is_decimal)
+    compare.value = read_decimal(reader, "decimal");
+  else if (compare.target == CompareOn::number)
+    compare.number = require_int64(reader, "number", number);
   if (compare.target == CompareOn::count) compare.number = require_int64(reader, "count", count);
   const auto op = std::ranges::find(operators, reader.has("op") ? reader.text("op") : "==");
   const std::ptrdiff_t allowed = compare.target >= CompareOn::number ? 6 : 2;
@@ -257,7 +281,7 @@ std::optional<Problem> problem_with_patch(std::string_view patch) {
 }
 
 Checked<strong::Txn> parse_txn(std::string_view body) {
-  JsonReader reader(body, JsonLimits{txn_values_max, false, 413, "txn_too_large"});
+  JsonReader reader(body, JsonLimits{txn_values_max, false, 413, "txn_too_large", true});
   strong::Txn txn;
   if (reader.has("fence")) {
     JsonReader fence(reader.object("fence"));

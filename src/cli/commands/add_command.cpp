@@ -1,4 +1,5 @@
 // `ouro add`: adds to a counter, or to a number in a strong bucket.
+#include "base/decimal.hpp"
 #include "cli/commands/key_commands.hpp"
 #include "cli/commands/member_pages.hpp"
 #include "cli/exit_code.hpp"
@@ -15,12 +16,13 @@ int add_to_key(const KeyCommand& command) {
   bounded.reach.timeout_ms = std::min(command.reach.timeout_ms, 60'000U);
   Request request = key_request(bounded, "POST");
   request.target = with_query_parameter(request.target, "add", command.value);
+  if (command.decimal) request.target = with_query_parameter(request.target, "decimal", "true");
   return with_client(command.reach, request, [&](client::Client& client) -> int {
     const Result<client::Answer> answer = ask(client, command.reach, request);
     if (!answer || !answer->ok()) return report_key_failure(answer, command);
-    // The sum is also JSON. It is not parsed, because it can have more than 64 bits.
+    // The sum is also JSON. It can have more than 64 bits.
     const std::string& sum = answer->body;
-    if (sum.empty() || sum.find_first_not_of("-0123456789") != std::string::npos)
+    if (!Decimal::parse(sum))
       return tell_failure(Error{ErrorCode::corruption, "cannot parse the sum in the response"},
                           true);
     print_text(sum + "\n");
@@ -46,7 +48,10 @@ void add_addition(CLI::App& app, Chosen& chosen) {
   command.add_option("BUCKET", arguments->bucket, "A bucket with type=counter, or a strong bucket")
       ->required();
   command.add_option("KEY", arguments->key, "An absent key counts as 0")->required();
-  command.add_option("NUMBER", arguments->value, "A 64-bit signed integer")->required();
+  command.add_option("NUMBER", arguments->value, "A 64-bit signed integer, or see --decimal")
+      ->required();
+  command.add_flag("--decimal", arguments->decimal,
+                   "Add a number such as 10.5 exactly, with up to 38 digits (strong buckets)");
   command
       .add_option("--field", arguments->field,
                   "Add to this field of a JSON object (strong buckets)")

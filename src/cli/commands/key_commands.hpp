@@ -36,6 +36,7 @@ struct KeyCommand {
   std::optional<std::string> prefix{};  ///< For del, in place of `key`.
   bool renew = false;                   ///< For patch.
   std::optional<std::string> field{};   ///< For add.
+  bool decimal = false;                 ///< For add.
 };
 
 client::Options key_options(const KeyCommand& command);

@@ -190,6 +190,19 @@ Outcome<std::int64_t> Bucket::add_to_field(std::string_view key, std::string_vie
                   options);
 }
 
+Outcome<std::string> Bucket::add_decimal(std::string_view key, std::string_view amount,
+                                         std::optional<std::string_view> field,
+                                         const WriteOptions& options) const {
+  std::string target =
+      key_path("kv", name_, key) + "&decimal=true&add=" + percent_encode(amount, false);
+  if (field) target += "&field=" + percent_encode(*field, false);
+  Outcome<Request> request = write_request("POST", std::move(target), options, fence_header());
+  if (!request) return request.error();
+  const Outcome<Response> response = transport_->send(*std::move(request));
+  if (!response) return noted(response.error());
+  return response->body;
+}
+
 Outcome<std::int64_t> Bucket::send_add(std::string target, std::int64_t amount,
                                        const WriteOptions& options) const {
   Outcome<Request> request = write_request("POST", std::move(target), options, fence_header());

@@ -161,6 +161,10 @@ Json operation_json(const Operation& operation) {
     object["value_base64"] = encode_base64(operation.value, Base64::standard);
   if (operation.kind == Kind::patch) object["value"] = operation.value;
   if (operation.kind == Kind::add) object["by"] = operation.amount;
+  if (operation.decimal) {
+    object["by"] = *operation.decimal;
+    object["decimal"] = true;
+  }
   if (operation.field) object["field"] = *operation.field;
   // Options that the route cannot obey are sent too, so that it rejects them.
   const WriteOptions& options = operation.options;

@@ -6,8 +6,10 @@
 #include "base/text.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/json_edit.hpp"
+#include "strong/model/numbers.hpp"
 
 #include <algorithm>
+#include <compare>
 #include <map>
 #include <optional>
 #include <set>
@@ -18,28 +20,30 @@ namespace ouro::strong {
 namespace {
 
 /// An absent key counts as 0.
-Outcome<std::int64_t> number_in(const KeyRow& row) {
-  if (row.etag == 0) return 0;
-  if (const auto number = parse_integer<std::int64_t>(row.value)) return *number;
-  return Failure{FailureCode::not_a_number, "the stored value is not a decimal 64-bit integer"};
-}
+std::string_view number_in(const KeyRow& row) { return row.etag == 0 ? "0" : row.value.view(); }
 
-bool orders(Compare::Op op, std::int64_t stored, std::int64_t given) {
+bool orders(Compare::Op op, std::strong_ordering order) {
   switch (op) {
     case Compare::Op::equal:
-      return stored == given;
+      return std::is_eq(order);
     case Compare::Op::not_equal:
-      return stored != given;
+      return std::is_neq(order);
     case Compare::Op::less:
-      return stored < given;
+      return std::is_lt(order);
     case Compare::Op::less_equal:
-      return stored <= given;
+      return std::is_lteq(order);
     case Compare::Op::greater:
-      return stored > given;
+      return std::is_gt(order);
     case Compare::Op::greater_equal:
-      return stored >= given;
+      return std::is_gteq(order);
   }
   return false;
+}
+
+Outcome<bool> number_passes(const Compare& compare, std::string_view stored) {
+  const Outcome<std::strong_ordering> order = compare_number(stored, compare);
+  if (!order) return order.error();
+  return orders(compare.op, *order);
 }
 
 Outcome<bool> passes(const Compare& compare, const KeyRow& row) {
@@ -49,9 +53,7 @@ Outcome<bool> passes(const Compare& compare, const KeyRow& row) {
   if (compare.target == Compare::Target::value)
     equal = exists && row.value.view() == compare.value.view();
   if (compare.target != Compare::Target::number) return equal == (compare.op == Compare::Op::equal);
-  const Outcome<std::int64_t> number = number_in(row);
-  if (!number) return number.error();
-  return orders(compare.op, *number, compare.number);
+  return number_passes(compare, number_in(row));
 }
 
 /// An absent key counts as an empty object.
@@ -59,9 +61,9 @@ std::string_view document_in(const KeyRow& row) { return row.etag == 0 ? "{}" : 
 
 Outcome<bool> field_passes(const Compare& compare, std::string_view document) {
   if (compare.target == Compare::Target::number) {
-    const Outcome<std::int64_t> number = field_number(document, compare.field);
+    const Outcome<std::string> number = field_number(document, compare.field);
     if (!number) return number.error();
-    return orders(compare.op, *number, compare.number);
+    return number_passes(compare, *number);
   }
   const bool by_value = compare.target == Compare::Target::value;
   const Outcome<bool> found = by_value ? field_equals(document, compare.field, compare.value.view())
@@ -92,17 +94,13 @@ Outcome<NewValue> new_value(const Operation& operation, const KeyRow& row) {
   }
   check(operation.kind == Operation::Kind::add);
   if (!operation.field.empty()) {
-    Outcome<FieldSum> added = add_to_field(document_in(row), operation.field, operation.by);
+    Outcome<FieldSum> added = add_to_field(document_in(row), operation);
     if (!added) return added.error();
-    return NewValue{SharedBytes(std::move(added->document)),
-                    SharedBytes(std::to_string(added->sum))};
+    return NewValue{SharedBytes(std::move(added->document)), SharedBytes(std::move(added->sum))};
   }
-  const Outcome<std::int64_t> number = number_in(row);
-  if (!number) return number.error();
-  std::int64_t sum = 0;
-  if (__builtin_add_overflow(*number, operation.by, &sum))
-    return Failure{FailureCode::overflow, "the sum does not fit into a 64-bit integer"};
-  const SharedBytes text(std::to_string(sum));
+  Outcome<std::string> sum = add_number(number_in(row), operation);
+  if (!sum) return sum.error();
+  const SharedBytes text(*std::move(sum));
   return NewValue{text, text};
 }
 
@@ -122,7 +120,7 @@ std::string user_meta_in(std::string_view meta) {
 
 bool passes(const Compare& compare, const RangeResult& range) {
   if (compare.target == Compare::Target::count)
-    return orders(compare.op, static_cast<std::int64_t>(range.count), compare.number);
+    return orders(compare.op, static_cast<std::int64_t>(range.count) <=> compare.number);
   const bool equal = compare.target == Compare::Target::etag ? range.etag == compare.etag
                                                              : (range.count > 0) == compare.exists;
   return equal == (compare.op == Compare::Op::equal);
@@ -258,8 +256,9 @@ class TxnRun {
 
   Outcome<bool> compare_key(const Compare& compare) {
     const KeyRow& row = slots_.at(compare.key).row;
+    if (!compare.field.empty() || is_decimal(compare))
+      if (auto failure = charge_json(row.value.size() + compare.value.size())) return *failure;
     if (compare.field.empty()) return passes(compare, row);
-    if (auto failure = charge_json(row.value.size() + compare.value.size())) return *failure;
     return field_passes(compare, document_in(row));
   }
 

@@ -1,11 +1,12 @@
 #include "strong/model/json_edit.hpp"
 
+#include "base/decimal.hpp"
 #include "base/text.hpp"
 #include "kv/model/index/path.hpp"
 #include "kv/model/types/json_value.hpp"
+#include "strong/model/numbers.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <utility>
 
@@ -54,14 +55,24 @@ JsonValue merged_value(JsonValue target, JsonValue patch) {
   return merged;
 }
 
-/// Nothing if the field is absent.
-Outcome<std::optional<JsonValue>> read_field(std::string_view document, std::string_view path) {
+Failure parent_is_no_object(std::string_view path) {
+  return Failure{FailureCode::not_a_document,
+                 "a parent of the field " + std::string(path) +
+                     " is not a JSON object; a path does not enter arrays"};
+}
+
+/// Nothing if the field is absent. It is absent below a scalar too, unless it is read `as_number`:
+/// it would then count as 0, although an add could not create it.
+Outcome<std::optional<JsonValue>> read_field(std::string_view document, std::string_view path,
+                                             bool as_number = false) {
   const Outcome<std::vector<std::string>> names = parse_field_path(path);
   if (!names) return names.error();
   Outcome<JsonValue> root = parse_stored_object(document);
   if (!root) return root.error();
   JsonValue* value = &*root;
   for (const std::string& step : *names) {
+    if (value->text.starts_with('[') || (as_number && !value->is_object() && !value->is_null()))
+      return parent_is_no_object(path);
     const auto member = std::ranges::lower_bound(value->members, step, {}, &JsonMember::name);
     if (member == value->members.end() || member->name != step) return std::optional<JsonValue>();
     value = &member->value;
@@ -69,29 +80,14 @@ Outcome<std::optional<JsonValue>> read_field(std::string_view document, std::str
   return std::optional<JsonValue>(std::move(*value));
 }
 
-Outcome<std::int64_t> integer_in(const JsonValue& field, std::string_view path) {
-  if (field.is_null()) return 0;
-  if (const auto number = parse_integer<std::int64_t>(field.text)) return *number;
-  return Failure{FailureCode::not_a_number,
-                 "the field " + std::string(path) + " is not a 64-bit integer"};
-}
-
-/// Nothing unless `text` is a number within the range of a double.
-std::optional<double> double_in(std::string_view text) {
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
+std::string number_text_of(const JsonValue& field) { return field.is_null() ? "0" : field.text; }
 
 bool scalars_equal(const JsonValue& a, const JsonValue& b) {
   if (a.text == b.text) return true;
   if (a.text.starts_with('"') && b.text.starts_with('"'))
     return kv::json_string_of(a) == kv::json_string_of(b);
-  const std::optional<double> first = double_in(a.text), second = double_in(b.text);
-  if (!first || first != second) return false;
-  // Different integers can round to one double. Only zero has two spellings as an integer.
-  return *first == 0 || (a.text + b.text).find_first_of(".eE") != std::string::npos;
+  const std::optional<Decimal> number = Decimal::parse(a.text);
+  return number && number == Decimal::parse(b.text);
 }
 
 }  // namespace
@@ -123,29 +119,24 @@ Outcome<std::string> merge_patch(std::string_view document, std::string_view pat
   return json_text_of(merged_value(std::move(*root), std::move(*changes)));
 }
 
-Outcome<FieldSum> add_to_field(std::string_view document, std::string_view path, std::int64_t by) {
-  const Outcome<std::vector<std::string>> names = parse_field_path(path);
+Outcome<FieldSum> add_to_field(std::string_view document, const Operation& add) {
+  const Outcome<std::vector<std::string>> names = parse_field_path(add.field);
   if (!names) return names.error();
   Outcome<JsonValue> root = parse_stored_object(document);
   if (!root) return root.error();
   JsonValue* value = &*root;
   for (const std::string& step : *names) {
     if (value->is_null()) *value = JsonValue();
-    if (!value->is_object())
-      return Failure{FailureCode::not_a_document,
-                     "a parent of the field " + std::string(path) + " is not a JSON object"};
+    if (!value->is_object()) return parent_is_no_object(add.field);
     auto member = std::ranges::lower_bound(value->members, step, {}, &JsonMember::name);
     if (member == value->members.end() || member->name != step)
       member = value->members.insert(member, JsonMember{step, JsonValue{"null", {}}});
     value = &member->value;
   }
-  const Outcome<std::int64_t> number = integer_in(*value, path);
-  if (!number) return number.error();
-  std::int64_t sum = 0;
-  if (__builtin_add_overflow(*number, by, &sum))
-    return Failure{FailureCode::overflow, "the sum does not fit into a 64-bit integer"};
-  value->text = std::to_string(sum);
-  return FieldSum{json_text_of(*root), sum};
+  Outcome<std::string> sum = add_number(number_text_of(*value), add);
+  if (!sum) return sum.error();
+  value->text = *sum;
+  return FieldSum{json_text_of(*root), *std::move(sum)};
 }
 
 Outcome<bool> has_field(std::string_view document, std::string_view path) {
@@ -154,11 +145,10 @@ Outcome<bool> has_field(std::string_view document, std::string_view path) {
   return field->has_value();
 }
 
-Outcome<std::int64_t> field_number(std::string_view document, std::string_view path) {
-  const Outcome<std::optional<JsonValue>> field = read_field(document, path);
+Outcome<std::string> field_number(std::string_view document, std::string_view path) {
+  const Outcome<std::optional<JsonValue>> field = read_field(document, path, true);
   if (!field) return field.error();
-  if (!field->has_value()) return 0;
-  return integer_in(**field, path);
+  return field->has_value() ? number_text_of(**field) : "0";
 }
 
 Outcome<bool> field_equals(std::string_view document, std::string_view path,

@@ -1,13 +1,12 @@
 // Reads and changes the fields of values that are JSON objects. Pure.
 //
-// A field is named by a path, as in kv::parse_path(), which here does not enter arrays. Results
-// have no white space, and their names are sorted.
+// A field is named by a path, as in kv::parse_path(), which here must not lead through an array.
+// Results have no white space, and their names are sorted.
 #pragma once
 
 #include "strong/request.hpp"
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,21 +31,22 @@ Outcome<std::string> merge_patch(std::string_view document, std::string_view pat
 
 struct FieldSum {
   std::string document;
-  std::int64_t sum = 0;
+  std::string sum;
 };
 
 /// Adds to a field, and creates it and its parents if they are absent or null. Also fails with
 /// not_a_number, with overflow, and with not_a_document if a parent is not an object.
-Outcome<FieldSum> add_to_field(std::string_view document, std::string_view path, std::int64_t by);
+Outcome<FieldSum> add_to_field(std::string_view document, const Operation& add);
 
 /// Whether the field exists, even if it is null.
 Outcome<bool> has_field(std::string_view document, std::string_view path);
 
-/// An absent or null field counts as 0. Also fails with not_a_number.
-Outcome<std::int64_t> field_number(std::string_view document, std::string_view path);
+/// The text of a field that should be a number; "0" if it is absent or null. Also fails with
+/// not_a_document if a parent is not an object.
+Outcome<std::string> field_number(std::string_view document, std::string_view path);
 
 /// Whether the field exists and has the value of `scalar`, the JSON text of a string, a number, a
-/// boolean or null. Two integers are compared exactly, and other numbers as doubles.
+/// boolean or null. Numbers are compared exactly.
 Outcome<bool> field_equals(std::string_view document, std::string_view path,
                            std::string_view scalar);
 

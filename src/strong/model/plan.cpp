@@ -4,6 +4,7 @@
 #include "base/hash.hpp"
 #include "ring/token.hpp"
 #include "strong/model/json_edit.hpp"
+#include "strong/model/numbers.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -59,6 +60,7 @@ std::optional<Failure> check_field(std::string_view field, bool allowed) {
 
 std::optional<Failure> check_compare(const Compare& compare) {
   using On = Compare::Target;
+  if (auto failure = check_decimal(compare)) return failure;
   if (auto failure = check_field(compare.field, !compare.range && compare.target != On::etag))
     return failure;
   if (compare.target != On::number && compare.target != On::count &&
@@ -91,6 +93,7 @@ std::optional<Failure> check_operation(const Operation& operation) {
   if (operation.kind != Kind::patch && operation.renew)
     return Failure{FailureCode::invalid_argument, "only a patch can renew a TTL"};
   if (auto failure = check_field(operation.field, operation.kind == Kind::add)) return failure;
+  if (auto failure = check_decimal(operation)) return failure;
   if (!stores && operation.ttl_seconds)
     return Failure{FailureCode::invalid_argument, "a get or a delete takes no TTL"};
   if (!operation.range) return check_key_and_value(operation.key, operation.value);
@@ -236,6 +239,13 @@ std::string_view document_use_of(const Txn& txn) {
     }
   }
   return "";
+}
+
+std::string_view decimal_use_of(const Txn& txn) {
+  const auto uses = [](const auto& items) {
+    return std::ranges::any_of(items, [](const auto& item) { return is_decimal(item); });
+  };
+  return uses(txn.compare) || uses(txn.then) || uses(txn.otherwise) ? "a decimal number" : "";
 }
 
 std::optional<Failure> check_txn(const Txn& txn) {

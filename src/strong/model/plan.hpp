@@ -35,6 +35,8 @@ std::string_view extension_of(const Txn& txn);
 std::string_view extension_of_lock(std::string_view name);
 /// The same for Feature::strong_documents.
 std::string_view document_use_of(const Txn& txn);
+/// The same for Feature::decimals.
+std::string_view decimal_use_of(const Txn& txn);
 
 /// Checks all that does not depend on the bucket's contents or properties.
 std::optional<Failure> check_txn(const Txn& txn);

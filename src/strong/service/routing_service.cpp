@@ -47,6 +47,8 @@ class RoutingService final : public LoopService {
     if (auto failure = check_txn(txn)) return failed<TxnResult>(std::move(*failure));
     const Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<TxnResult>(route.error());
+    if (auto failure = route->check_level(decimal_use_of(txn), Feature::decimals))
+      return failed<TxnResult>(std::move(*failure));
     if (auto failure = route->check_level(document_use_of(txn), Feature::strong_documents))
       return failed<TxnResult>(std::move(*failure));
     if (auto failure = route->check_level(extension_of(txn)))

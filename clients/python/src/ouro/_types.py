@@ -24,6 +24,12 @@ def as_json(options: WriteOptions) -> WriteOptions:
     return dataclasses.replace(options, content_type=options.content_type or "application/json")
 
 
+def decimal_text(number: object) -> str:
+    if isinstance(number, float) or number == "":
+        raise ValueError('an exact number is a Decimal, an int or a string such as "10.5"')
+    return str(number)
+
+
 def field_path(field: str) -> str:
     """An empty parameter is not sent, so the operation would apply to the whole value."""
     if not field:

@@ -1,15 +1,18 @@
 """The operations on the keys of one bucket. The blocking Bucket runs these coroutines too."""
 import dataclasses
 import itertools
+import json
 import math
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
+from decimal import Decimal
 from typing import Any
 
 from ._batch import run_batch
 from ._lease import Fence
 from ._transport import Request, Response, Transport
-from ._types import as_json, encode_json, field_path, member_bodies, patch_body, require_set, require_untyped
+from ._types import (as_json, decimal_text, encode_json, field_path, member_bodies, patch_body, require_set,
+                     require_untyped)
 from ._wire import Json, bare_etag, bucket_path, decode_meta_name, encode_meta_name, time_of, ttl_of, value_of
 from .errors import Error, NotApplied, OutcomeUnknown
 from .indexes import Index, create_index, drop_index, list_indexes, read_index
@@ -90,6 +93,14 @@ class AsyncBucket:
         response = await self._send(request)
         with request.decoding():
             return int(response.body)
+
+    async def add_decimal(self, key: Data, amount: Decimal | int | str, options: WriteOptions = WriteOptions(), *,
+                          field: str | None = None, timeout: float | None = None) -> Decimal:
+        request = self._write_request("POST", key, options, timeout)
+        request.query.update(add=decimal_text(amount), decimal="true", field="" if field is None else field_path(field))
+        response = await self._send(request)
+        with request.decoding():
+            return Decimal(json.loads(response.body, parse_float=Decimal))
 
     async def patch(self, key: Data, patch: Patch, options: WriteOptions = WriteOptions(), *,
                     timeout: float | None = None) -> Written:

@@ -1,6 +1,7 @@
 """The operations on the keys of one bucket, as blocking calls."""
 import math
 from collections.abc import Callable, Iterable, Sequence
+from decimal import Decimal
 from typing import Any
 
 from ._blocking_runtime import run
@@ -59,6 +60,11 @@ class Bucket:
         In a strong bucket, `field` is the dotted path of an integer in a JSON object; it starts at 0.
         """
         return run(self._core.add(key, amount, options, field=field, timeout=timeout))
+
+    def add_decimal(self, key: Data, amount: Decimal | int | str, options: WriteOptions = WriteOptions(), *,
+                    field: str | None = None, timeout: float | None = None) -> Decimal:
+        """Strong buckets. Like add(), but for exact numbers of up to 38 significant digits."""
+        return run(self._core.add_decimal(key, amount, options, field=field, timeout=timeout))
 
     def patch(self, key: Data, patch: Patch, options: WriteOptions = WriteOptions(), *,
               timeout: float | None = None) -> Written:

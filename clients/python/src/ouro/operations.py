@@ -1,8 +1,9 @@
 """The parts of batches and transactions."""
 from dataclasses import dataclass
+from decimal import Decimal
 from typing import Literal
 
-from ._types import as_json, encode_json, field_path, patch_body
+from ._types import as_json, decimal_text, encode_json, field_path, patch_body
 from ._wire import Json, encode, ttl_of, value_of
 from .streams import Item
 from .values import Data, Entry, Patch, WriteOptions, to_bytes
@@ -62,6 +63,13 @@ class Op:
         """For a transaction or a batch. `field` is as in Bucket.add(). A TTL applies to a new key."""
         path = {} if field is None else {"field": field_path(field)}
         return Op("add", to_bytes(key), {"by": amount, **path, **_fields_of(options)})
+
+    @staticmethod
+    def add_decimal(key: Data, amount: Decimal | int | str, options: WriteOptions = WriteOptions(), *,
+                    field: str | None = None) -> "Op":
+        """As Bucket.add_decimal(), for a transaction or a batch."""
+        add = Op.add(key, 0, options, field=field)
+        return Op(add.verb, add.key, {**add.fields, "by": decimal_text(amount), "decimal": True})
 
     @staticmethod
     def append(key: Data, value: Data, options: WriteOptions = WriteOptions()) -> "Op":
@@ -146,6 +154,12 @@ class Compare:
     def field_number(key: Data, field: str, op: Ordering, number: int) -> "Compare":
         """A field that is absent or null counts as 0."""
         return Compare(key, op, {"field": field_path(field), "number": number})
+
+    @staticmethod
+    def decimal(key: Data, op: Ordering, number: Decimal | int | str, *, field: str | None = None) -> "Compare":
+        """Compares the value, or its field, exactly. What is absent or null counts as 0."""
+        path = {} if field is None else {"field": field_path(field)}
+        return Compare(key, op, {"decimal": decimal_text(number), **path})
 
     @staticmethod
     def range_exists(keys: KeyRange, wanted: bool = True) -> "Compare":

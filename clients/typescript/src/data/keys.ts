@@ -4,7 +4,7 @@ import { OuroError } from '../errors.js';
 import { decodeJson, decodeText, type Reply } from '../transport/reply.js';
 import { bucketPath, type Request } from '../transport/request.js';
 import { fromByteString, keyBytes, toBytes, toText, type Data } from '../util/bytes.js';
-import { checkInteger, checkOptions } from '../util/checks.js';
+import { checkInteger, checkNotEmpty, checkOptions } from '../util/checks.js';
 import { encodePatch, JSON_TYPE } from '../util/json.js';
 import { runBatch } from './batch.js';
 import { Entry } from './entry.js';
@@ -135,4 +135,10 @@ export async function addToKey(
     if (!Number.isSafeInteger(Number(text))) throw new RangeError('the sum is too large for a number: add a bigint');
     return Number(text);
   });
+}
+
+export async function addDecimal(target: Target, key: Data, amount: string, options: AddOptions): Promise<string> {
+  const request = writeRequest(target, 'POST', key, options);
+  request.query = { ...request.query, add: checkNotEmpty('the amount', amount), decimal: 'true' };
+  return decodeText(await sendFenced(target, request), (text) => text);
 }

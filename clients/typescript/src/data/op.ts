@@ -84,6 +84,10 @@ export const Op = {
     return { ...write('add', key, options), by: checkInteger('the amount', amount) };
   },
 
+  addDecimal(key: Data, amount: string, options: OpOptions<AddOptions> = {}): Op {
+    return { ...write('add', key, options), by: amount, decimal: true };
+  },
+
   /** Transactions only. */
   append(key: Data, value: Data, options: OpOptions = {}): Op {
     return { ...write('append', key, options), value_base64: toBase64(value) };

@@ -43,6 +43,11 @@ export const Compare = {
     return { ...keyFields(key), op, value, field: checkNotEmpty('field', field) };
   },
 
+  /** Compares the value, or its field, exactly with a number such as '10.5'. What is absent or null counts as 0. */
+  decimal(key: Data, op: Ordering, decimal: string, field?: string): Compare {
+    return { ...keyFields(key), op, decimal, field };
+  },
+
   /** A field that is absent or null counts as 0. */
   fieldNumber(key: Data, field: string, op: Ordering, number: number | bigint): Compare {
     return { ...Compare.number(key, op, number), field: checkNotEmpty('field', field) };

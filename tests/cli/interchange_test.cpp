@@ -186,5 +186,61 @@ TEST_CASE("escaped text cannot control a terminal") {
   CHECK(escaped_lines("a\r\n\tb") == "a\\r\n\tb");
 }
 
+TEST_CASE("a key field is a name or else a path") {
+  ImportOptions options = into("b");
+  options.key_field = "_id.$oid";
+  options.value_field = "a.b";
+  CHECK(parse(R"({"_id":{"$oid":"5f"},"a":{"b":1}} {"_id.$oid":7,"a.b":2,"a":{"b":3}})", options)
+            .pairs == "5f=1;7=2;");
+  check_contains(parse(R"({"_id":"{\"$oid\":1}"})", options).error, "missing or null");
+  options.key_field = "_id";
+  check_contains(parse(R"({"_id":{"$oid":"5f"}})", options).error, R"(such as "_id.$oid")");
+}
+
+TEST_CASE("records are streamed from a nested array") {
+  ImportOptions options = into("b");
+  options.key_field = "id";
+  check_contains(parse(R"({"features":[ {"id":1}]})", options).warnings, "--records");
+  options.records_path = {"a", "b"};
+  const std::string start = R"({"b":[0],"a":{"x":1,"b":[{"id":1},{"id":2}],"y":2})";
+  const Parsed whole = parse(start + R"(,"z":3} {"a":{"b":[]}})", options);
+  CHECK(whole.pairs + whole.error == R"(1={"id":1};2={"id":2};)");
+  CHECK(parse(start, options).pairs == whole.pairs);
+  check_contains(parse(start, options).error, "the end of the input");
+  check_contains(parse(R"({"a":{"b":"["}})", options).error, "is not an array");
+}
+
+TEST_CASE("generated keys keep equal rows and different files apart, and are repeatable") {
+  ImportOptions options = into("b");
+  options.generate_keys = true;
+  const auto key = [&options](const std::string& text, std::size_t row) {
+    return parse(text, options).records.at(row).key;
+  };
+  const std::string first = key("Report,\na,b\n1,2\n", 0);
+  CHECK(first < key("a,b\n1,2\n1,2\n", 1));
+  CHECK(first != key("a,b\n1,3\n", 0));
+  options.column_types = {{"a", ColumnType::number}};
+  CHECK(first == key("a;b\r\n1;2\r\n", 0));
+}
+
+TEST_CASE("columns are strings unless they are given a type") {
+  ImportOptions options = into("b");
+  options.key_field = "id";
+  const std::string table = "id,Lat,zip,open,tags\n1,60.10,01,Yes,[1]\n2,NA,12,0,\n";
+  const Parsed untyped = parse(table, options);
+  check_contains(untyped.pairs, R"("Lat":"60.10")");
+  check_contains(untyped.warnings, "for \"Lat\"\n");
+  options.column_types = {
+      {"lat", ColumnType::number}, {"open", ColumnType::boolean}, {"tags", ColumnType::json}};
+  const Parsed typed = parse(table, options);
+  CHECK(typed.pairs + typed.warnings ==
+        R"(1={"id":"1","Lat":60.10,"zip":"01","open":true,"tags":[1]};)"
+        R"(2={"id":"2","Lat":null,"zip":"12","open":false,"tags":null};)");
+  check_contains(parse(table + "3,-.5,,,\n", options).pairs, R"("Lat":-0.5)");
+  check_contains(parse(table + "3,\"1,5\",,,\n", options).error,
+                 R"(line 4: column "Lat" is "1,5")");
+  check_contains(parse("id,a\n", options).error, R"(no column "lat")");
+}
+
 }  // namespace
 }  // namespace ouro::cli::interchange_test

@@ -265,7 +265,8 @@ class Tools(cluster.ClusterTest):
         self.assertEqual(reports, 2 * [(list("3567"), "1 key, 1 skipped as expired, 3 rejected")])
 
     def test_the_last_record_of_a_key_wins(self):
-        self.ouro("import", "-", "--bucket", "twice", stdin=b"key,value\na,1\nb,2\na,3\n")
+        done = self.ouro("import", "-", "--bucket", "twice", stdin=b"key,value\na,1\nb,2\na,3\n")
+        self.assertIn(b'1 record repeated a key, first "a" on line 4', done.stderr)
         self.assertEqual(self.ouro("scan", "twice", "--values").stdout, b"a\t3\nb\t2\n")
 
     def test_invalid_json_in_a_request_is_located(self):

@@ -20,7 +20,7 @@ if get_option('b_sanitize').contains('address')
       'backup/store/s3_xml', 'cli/interchange/batch_operation', 'cli/interchange/csv_records',
       'cli/interchange/csv_scanner', 'cli/interchange/json_records', 'cli/interchange/json_scanner',
       'cli/interchange/record_builder', 'cli/interchange/record_input', 'cli/interchange/text_input',
-      'cli/interchange/timestamp'],
+      'cli/interchange/timestamp', 'cli/interchange/column_types'],
     'strong_decoders': [
       'strong/model/commit', 'strong/model/cursors', 'strong/model/encoding', 'strong/model/evaluate',
       'strong/model/json_edit', 'strong/model/leases', 'strong/model/locks', 'strong/model/plan',

@@ -8,6 +8,7 @@
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
+#include "kv/model/index/path.hpp"
 
 #include <utility>
 
@@ -17,7 +18,8 @@ namespace {
 struct ImportArguments {
   Reach reach;
   ImportOptions options;
-  std::string file, format, delimiter, utc_offset;
+  std::string file, format, delimiter, utc_offset, records;
+  std::vector<std::string> column_types;
   bool dry_run = false;
 };
 
@@ -31,8 +33,19 @@ Result<ImportOptions> import_options(const ImportArguments& arguments) {
   if (arguments.format == "consul") options.format = ImportFormat::consul;
   if (arguments.format == "etcd") options.format = ImportFormat::etcd;
   if ((options.format == ImportFormat::consul || options.format == ImportFormat::etcd) &&
-      !(options.key_field.empty() && options.value_field.empty()))
-    return misuse("--key-field and --value-field do not apply to Consul and etcd exports");
+      options.names_fields())
+    return misuse(
+        "--generate-keys, --key-field and --value-field do not apply to Consul and etcd exports");
+  if (options.generate_keys && !options.key_field.empty())
+    return misuse("--generate-keys and --key-field exclude each other");
+  if (!arguments.column_types.empty() && !options.stores_whole_records())
+    return misuse("--column-type needs --key-field or --generate-keys, without --value-field");
+  for (const std::string& text : arguments.column_types) {
+    Result<TypedColumn> column = parse_typed_column(text);
+    if (!column) return column.error();
+    options.column_types.push_back(*std::move(column));
+  }
+  if (!arguments.records.empty()) options.records_path = kv::split_path(arguments.records);
   const std::string& delimiter = arguments.delimiter;
   if (delimiter == "tab" || delimiter == "\\t" || (delimiter.empty() && arguments.format == "tsv"))
     options.delimiter = '\t';
@@ -102,9 +115,21 @@ void add_import(CLI::App& app, Chosen& chosen) {
                      "Import into this bucket instead of the one named in each record");
   command.add_option("--format", arguments->format, "Input format; by default it is detected")
       ->check(CLI::IsMember({"json", "jsonl", "csv", "tsv", "consul", "etcd"}));
-  command.add_option("--key-field", options.key_field,
-                     "Field or column with the key; the whole record becomes the value, as JSON");
-  command.add_option("--value-field", options.value_field, "Field or column with the value");
+  command.add_option(
+      "--key-field", options.key_field,
+      "Field, path or column with the key; the whole record becomes the value, as JSON");
+  command.add_option("--value-field", options.value_field, "Field, path or column with the value");
+  command.add_flag("--generate-keys", options.generate_keys,
+                   "Make a key for each record from its position and contents");
+  command
+      .add_option("--records", arguments->records,
+                  "Path of the array of records in a JSON object, such as features")
+      ->type_name("PATH");
+  command
+      .add_option("--column-type", arguments->column_types,
+                  "Store a column as number, boolean, json or string; may be repeated")
+      ->type_name("NAME=TYPE")
+      ->allow_extra_args(false);
   command.add_option("--delimiter", arguments->delimiter,
                      "Column delimiter: a character or tab; by default it is detected");
   command.add_option("--encoding", options.encoding,

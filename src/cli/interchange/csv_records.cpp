@@ -28,10 +28,6 @@ std::string column_name(std::string_view title) {
 
 bool is_blank_cell(const std::string& cell) { return api::trimmed(cell).empty(); }
 
-bool stores_whole_rows(const ImportOptions& options) {
-  return !options.key_field.empty() && options.value_field.empty();
-}
-
 bool is_header_row(const CsvRow& row, const ImportOptions& options) {
   std::set<std::string> names;
   for (const std::string& cell : row.cells) names.insert(column_name(cell));
@@ -39,8 +35,11 @@ bool is_header_row(const CsvRow& row, const ImportOptions& options) {
     if (!chosen.empty()) return names.contains(column_name(chosen));
     return names.contains(usual) || names.contains(usual + "_base64");
   };
-  if (!has(options.key_field, "key")) return false;
-  if (!stores_whole_rows(options))
+  // No column is known, so only their number tells the header from a title.
+  if (options.generate_keys && options.value_field.empty())
+    return names.size() - names.count("") > (options.delimiter != '\0' ? 0U : 1U);
+  if (!options.generate_keys && !has(options.key_field, "key")) return false;
+  if (!options.stores_whole_records())
     return has(options.value_field, "value") ||
            (options.value_field.empty() && names.contains("member"));
   return row.cells.size() > 1 || options.delimiter != '\0';
@@ -100,17 +99,24 @@ class CsvRecordReader final : public RecordReader {
       names_.push_back(std::move(name));
     }
     titles_ = std::move(row->cells);
-    return {};
+    return read_column_types(row->line);
   }
 
   Result<std::optional<ImportRecord>> next() override {
     for (;;) {
       Result<CsvRow> row = read_csv_row(input_, dialect_);
       if (!row) return row.error();
-      if (row->cells.empty()) return std::optional<ImportRecord>();
+      if (row->cells.empty()) {
+        warn_about_numbers();
+        return std::optional<ImportRecord>();
+      }
       if (std::ranges::all_of(row->cells, is_blank_cell)) continue;
       if (const Status valid = check_row(*row); !valid) return valid.error();
-      Result<ImportRecord> record = builder_.build(object_of(*std::move(row)));
+      Result<std::string> json = options_.stores_whole_records() ? json_of(*row) : std::string();
+      if (!json) return json.error();
+      InputObject object = object_of(*std::move(row));
+      object.text = *std::move(json);
+      Result<ImportRecord> record = builder_.build(std::move(object));
       if (!record) return record.error();
       warn_about_accidents(*record);
       return std::optional(*std::move(record));
@@ -118,6 +124,48 @@ class CsvRecordReader final : public RecordReader {
   }
 
  private:
+  struct Column {
+    std::optional<ColumnType> type{};
+    bool has_numbers = false, has_text = false;  // so far, if it has no type
+  };
+
+  Status read_column_types(std::uint64_t line) {
+    columns_.resize(titles_.size());
+    for (const TypedColumn& typed : options_.column_types) {
+      const auto title = std::ranges::find(titles_, column_name(typed.name), column_name);
+      if (title == titles_.end())
+        return line_error(line, "the header has no column " + quoted_excerpt(typed.name) +
+                                    ", which --column-type names");
+      columns_[static_cast<std::size_t>(title - titles_.begin())].type = typed.type;
+    }
+    return {};
+  }
+
+  void observe(const CsvRow& row, std::size_t index) {
+    Column& column = columns_[index];
+    const std::string_view cell = api::trimmed(row.cells[index]);
+    // Spreadsheets use semicolons in the locales in which 1.234 is a whole number.
+    if (column.type == ColumnType::number && dialect_.delimiter == ';' && cell.size() > 4 &&
+        cell[cell.size() - 4] == '.')
+      builder_.warn_once(row.line, "the dots in column " + quoted_excerpt(titles_[index]) +
+                                       " are read as decimal points, not as thousands separators");
+    if (!column.type && !column.has_text && !is_missing_cell(cell))
+      (looks_numeric(cell) ? column.has_numbers : column.has_text) = true;
+  }
+
+  void warn_about_numbers() const {
+    constexpr std::size_t listed_bytes_max = 2000;
+    std::string listed;
+    for (std::size_t i = 0; i < columns_.size() && listed.size() < listed_bytes_max; ++i)
+      if (columns_[i].has_numbers && !columns_[i].has_text && names_[i] != options_.key_field)
+        listed.append(listed.empty() ? "" : ", ").append(quoted_excerpt(api::trimmed(titles_[i])));
+    if (!listed.empty())
+      options_.warn(
+          "numbers are stored as strings, which numeric queries do not match; pass --column-type "
+          "NAME=number, or NAME=string, for " +
+          listed);
+  }
+
   static Error not_utf8(std::uint64_t line, std::string_view column) {
     return line_error(line, "column " + quoted_excerpt(column) +
                                 " is not UTF-8; pass --encoding, such as --encoding windows-1252");
@@ -128,7 +176,7 @@ class CsvRecordReader final : public RecordReader {
     for (std::size_t i = 0; i < row.cells.size(); ++i) {
       if (i < names_.size() && !names_[i].empty()) {
         if (!api::is_utf8(row.cells[i])) return not_utf8(row.line, titles_[i]);
-      } else if (!is_blank_cell(row.cells[i]) && (i > 0 || stores_whole_rows(options_))) {
+      } else if (!is_blank_cell(row.cells[i]) && (i > 0 || options_.stores_whole_records())) {
         // An untitled first column is the row index that data frame libraries write.
         return line_error(row.line,
                           fmt::format("column {} holds {} but has no header; name the column, or "
@@ -137,7 +185,7 @@ class CsvRecordReader final : public RecordReader {
       }
     }
     for (std::size_t i = row.cells.size(); i < names_.size(); ++i)
-      if (!names_[i].empty() && (is_required(names_[i]) || stores_whole_rows(options_)))
+      if (!names_[i].empty() && (is_required(names_[i]) || options_.stores_whole_records()))
         return line_error(row.line, "the row ends before column " + quoted_excerpt(titles_[i]));
     return {};
   }
@@ -152,7 +200,6 @@ class CsvRecordReader final : public RecordReader {
     InputObject object;
     object.line = row.line;
     row.cells.resize(names_.size());
-    if (stores_whole_rows(options_)) object.text = json_of(row);
     for (std::size_t i = 0; i < names_.size(); ++i)
       if (!names_[i].empty() && !row.cells[i].empty())
         object.fields.push_back({names_[i], InputField::Kind::string, std::move(row.cells[i])});
@@ -166,14 +213,21 @@ class CsvRecordReader final : public RecordReader {
     return object;
   }
 
-  std::string json_of(const CsvRow& row) const {
+  Result<std::string> json_of(const CsvRow& row) {
     std::string text;
     for (std::size_t i = 0; i < names_.size(); ++i) {
       if (names_[i].empty()) continue;
       text += text.empty() ? '{' : ',';
       api::put_json_text(text, api::trimmed(titles_[i]));
       text += ':';
-      api::put_json_text(text, row.cells[i]);
+      const Result<std::string> value =
+          cell_as_json(row.cells[i], columns_[i].type.value_or(ColumnType::string));
+      if (!value)
+        return line_error(row.line,
+                          fmt::format("column {} is {}; expected {}", quoted_excerpt(titles_[i]),
+                                      quoted_excerpt(row.cells[i]), value.error().message));
+      text += *value;
+      observe(row, i);
     }
     return text + '}';
   }
@@ -198,11 +252,14 @@ class CsvRecordReader final : public RecordReader {
   const CsvDialect dialect_;
   std::vector<std::string> titles_;  // as written
   std::vector<std::string> names_;   // as the builder knows them
+  std::vector<Column> columns_;
 };
 
 Error no_header_row(std::uint64_t line, std::string_view text, const ImportOptions& options) {
   std::string columns = quoted_excerpt(options.key_field.empty() ? "key" : options.key_field);
-  if (!stores_whole_rows(options))
+  if (options.generate_keys)
+    columns = options.value_field.empty() ? "several columns" : quoted_excerpt(options.value_field);
+  else if (!options.stores_whole_records())
     columns +=
         " and " + quoted_excerpt(options.value_field.empty() ? "value" : options.value_field);
   return line_error(line, fmt::format("{} is neither JSON nor a CSV header with {}; add a header "

@@ -1,6 +1,7 @@
 #include "cli/interchange/importer.hpp"
 
 #include "base/feature.hpp"
+#include "base/hash.hpp"
 #include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/plural.hpp"
@@ -16,6 +17,8 @@ namespace {
 
 constexpr std::uint64_t rejections_shown_max = 20;
 constexpr std::size_t cached_buckets_max = 10'000;
+/// Only repeats of so many first keys are noticed, which takes 8 MiB.
+constexpr std::size_t remembered_keys_max = 800'000;
 /// Each client write stores the key's earlier values again, so more than this are restored instead.
 constexpr std::size_t separate_writes_max = 8;
 
@@ -107,6 +110,7 @@ bool Importer::add(ImportRecord record) {
     reject({record.line, record.key}, *violation);
     return true;
   }
+  if (limits.type != "set") note_if_repeated(record);
   if (!limits.type.empty() && limits.type != "value") return add_typed(std::move(record), limits);
   if (record.values.size() > 1 || (dry_run_ && limits.require_context))
     return flush() && write_after_read(record, limits);
@@ -117,6 +121,15 @@ bool Importer::add(ImportRecord record) {
                                   record.values.front())});
   ++stored_;
   return true;
+}
+
+void Importer::note_if_repeated(const ImportRecord& record) {
+  const std::uint64_t hash = hash64(record.bucket + '/' + record.key);
+  if (key_hashes_.contains(hash)) {
+    if (repeated_++ == 0) first_repeated_ = {record.line, record.key};
+  } else if (key_hashes_.size() < remembered_keys_max) {
+    key_hashes_.insert(hash);
+  }
 }
 
 bool Importer::check_type(const ImportRecord& record, const BucketLimits& limits) {
@@ -358,6 +371,12 @@ std::string Importer::summary() const {
   if (expired_ > 0) text += fmt::format(", {} skipped as expired", expired_);
   if (leased_ > 0) text += fmt::format(", {} skipped as leased", leased_);
   if (rejected_ > 0) text += fmt::format(", {} rejected", rejected_);
+  if (repeated_ > 0)
+    text += fmt::format(
+        "\nwarning: {} repeated a key, first {} on line {}; only the last record of a key is kept, "
+        "unless you pass --generate-keys",
+        with_noun(repeated_, "record"), escaped(quoted_excerpt(first_repeated_.key)),
+        first_repeated_.line);
   if (flattened_ > 0)
     text += fmt::format(
         "\nwarning: the bucket does not keep siblings, so only the newest value of {} key{} is "

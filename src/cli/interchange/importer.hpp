@@ -5,6 +5,8 @@
 #include "cli/interchange/batch_operation.hpp"
 #include "cli/interchange/typed_operation.hpp"
 
+#include <boost/unordered/unordered_flat_set.hpp>
+
 #include <map>
 #include <optional>
 #include <set>
@@ -71,6 +73,7 @@ class Importer {
   bool add_array(ImportRecord record, const BucketLimits& limits);
   bool add_member(ImportRecord record);
   bool close_set();
+  void note_if_repeated(const ImportRecord& record);
   bool enqueue(const std::string& bucket, QueuedWrite write);
   bool send_queue();
   /// Sends the operation `step` of the counters among `writes`, and rejects and drops those for
@@ -102,8 +105,11 @@ class Importer {
   std::uint64_t queued_members_ = 0;
 
   std::uint64_t stored_ = 0, rejected_ = 0, expired_ = 0, leased_ = 0, flattened_ = 0;
-  std::uint64_t stored_members_ = 0;  // part of stored_
-  std::uint64_t rejections_ = 0;      // one can cover many members
+  std::uint64_t stored_members_ = 0;                     // part of stored_
+  std::uint64_t rejections_ = 0;                         // one can cover many members
+  boost::unordered_flat_set<std::uint64_t> key_hashes_;  // of the first keys
+  std::uint64_t repeated_ = 0;
+  Origin first_repeated_;
   int failure_code_ = 0;
   std::optional<std::uint64_t> unavailable_line_;
 };

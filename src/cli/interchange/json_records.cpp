@@ -31,11 +31,19 @@ bool is_etcd_response(const InputObject& object) {
          header->text.find("\"cluster_id\"") != std::string::npos;
 }
 
+bool holds_objects(const InputField& field) {
+  return field.kind == InputField::Kind::other && field.text.starts_with('[') &&
+         field.text.at(field.text.find_first_not_of(" \t\r\n", 1)) == '{';
+}
+
 class JsonRecordReader final : public RecordReader {
  public:
   JsonRecordReader(TextInput input, const ImportOptions& options)
-      : input_(std::move(input)), builder_(options, false), format_(options.format) {
-    if (!options.key_field.empty() || !options.value_field.empty()) format_ = ImportFormat::json;
+      : input_(std::move(input)),
+        options_(options),
+        builder_(options, false),
+        format_(options.format) {
+    if (options.names_fields()) format_ = ImportFormat::json;
   }
 
   Result<std::optional<ImportRecord>> next() override {
@@ -58,6 +66,7 @@ class JsonRecordReader final : public RecordReader {
   /// These two return nothing if they consumed only the structure around records.
   Result<std::optional<InputObject>> at_top() {
     first_element_ = true;
+    if (!options_.records_path.empty()) return enter_records();
     if (input_.peek() == '[') {
       input_.skip(1);
       place_ = Place::array;
@@ -76,13 +85,48 @@ class JsonRecordReader final : public RecordReader {
   Result<std::optional<InputObject>> in_array() {
     const Result<bool> more = next_json_element(input_, std::exchange(first_element_, false));
     if (!more) return more.error();
-    if (!*more && std::exchange(place_, Place::top) == Place::array)
-      return std::optional<InputObject>();
+    if (!*more && std::exchange(place_, Place::top) == Place::array) return leave_records();
     Result<InputObject> object = *more ? read_json_object(input_) : read_json_object_tail(input_);
     if (!object) return object.error();
     if (*more) return std::optional(*std::move(object));
     warn_if_cut(*object);
     return std::optional<InputObject>();
+  }
+
+  /// Reads up to the array that the options name, so that its records are streamed too.
+  Result<std::optional<InputObject>> enter_records() {
+    for (const std::string& name : options_.records_path) {
+      const bool is_last = &name == &options_.records_path.back();
+      const std::string_view opener = is_last ? "[" : "{";
+      const Result<InputObject> object = read_json_object(input_, name, opener.front());
+      if (!object) return object.error();
+      if (object->fields.empty() || object->fields.back().kind != InputField::Kind::other ||
+          object->fields.back().text != opener)
+        return line_error(object->line, "field " + quoted_excerpt(name) +
+                                            " of --records is missing or is not an " +
+                                            (is_last ? "array" : "object"));
+    }
+    place_ = Place::array;
+    return std::optional<InputObject>();
+  }
+
+  Result<std::optional<InputObject>> leave_records() {
+    for (std::size_t open = options_.records_path.size(); open > 0; --open)
+      if (const Result<InputObject> tail = read_json_object_tail(input_); !tail)
+        return tail.error();
+    return std::optional<InputObject>();
+  }
+
+  /// Warns if the file is one object around an array of objects, as GeoJSON is.
+  void warn_if_wrapper(const InputObject& object) {
+    if (place_ != Place::top || !std::exchange(first_record_, false) ||
+        object.find("key") != nullptr)
+      return;
+    const auto array = std::ranges::find_if(object.fields, holds_objects);
+    if (array != object.fields.end() && !peek_json(input_))
+      builder_.warn_once(object.line,
+                         "the file is one record; to import the objects in its field " +
+                             quoted_excerpt(array->name) + ", name that with --records");
   }
 
   void warn_if_cut(const InputObject& response) {
@@ -101,14 +145,17 @@ class JsonRecordReader final : public RecordReader {
     }
     if (format_ == ImportFormat::consul) return builder_.build_consul(object);
     if (format_ == ImportFormat::etcd) return builder_.build_etcd(object);
+    warn_if_wrapper(object);
     return builder_.build(std::move(object));
   }
 
   TextInput input_;
+  const ImportOptions& options_;
   RecordBuilder builder_;
   ImportFormat format_;
   Place place_ = Place::top;
   bool first_element_ = false;
+  bool first_record_ = true;
 };
 
 }  // namespace

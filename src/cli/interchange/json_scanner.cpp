@@ -28,7 +28,8 @@ Error unexpected_json(TextInput& input, std::uint64_t line, std::string_view exp
 
 class ObjectScanner {
  public:
-  ObjectScanner(TextInput& input, std::string_view streamed) : input_(input), streamed_(streamed) {
+  ObjectScanner(TextInput& input, std::string_view streamed, char opener)
+      : input_(input), streamed_(streamed), opener_(opener) {
     peek_json(input_);
     object_.line = input_.line();
   }
@@ -147,9 +148,10 @@ class ObjectScanner {
     InputField& field = object_.fields.emplace_back();
     field.name = std::move(name.text);
     if (!accept(':')) return unexpected("':' after " + what);
-    if (!streamed_.empty() && field.name == streamed_ && accept('[')) {
+    if (!streamed_.empty() && field.name == streamed_ && peek_token() == opener_) {
+      accept('[');
       field.kind = InputField::Kind::other;
-      field.text = "[";
+      field.text = opener_;
       stopped_ = true;
       return {};
     }
@@ -161,6 +163,7 @@ class ObjectScanner {
 
   TextInput& input_;
   std::string_view streamed_;
+  char opener_;
   InputObject object_;
   bool stopped_ = false;
 };
@@ -177,12 +180,12 @@ std::optional<char> peek_json(TextInput& input) {
   return input.peek();
 }
 
-Result<InputObject> read_json_object(TextInput& input, std::string_view streamed) {
-  return ObjectScanner(input, streamed).scan_whole();
+Result<InputObject> read_json_object(TextInput& input, std::string_view streamed, char opener) {
+  return ObjectScanner(input, streamed, opener).scan_whole();
 }
 
 Result<InputObject> read_json_object_tail(TextInput& input) {
-  return ObjectScanner(input, {}).scan_tail();
+  return ObjectScanner(input, {}, '[').scan_tail();
 }
 
 Result<bool> next_json_element(TextInput& input, bool first) {

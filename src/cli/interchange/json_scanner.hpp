@@ -37,8 +37,10 @@ std::optional<char> peek_json(TextInput& input);
 /// Reads the object that comes next.
 ///
 /// If `streamed` is not empty and the object has an array of that name, reading stops after the
-/// array's "[". The array is then the last field, and its text is "[".
-Result<InputObject> read_json_object(TextInput& input, std::string_view streamed = {});
+/// array's "[". The array is then the last field, and its text is "[". With the `opener` "{",
+/// the same holds for an object, except that the brace is left for the next call to read.
+Result<InputObject> read_json_object(TextInput& input, std::string_view streamed = {},
+                                     char opener = '[');
 
 /// Reads the fields that follow a streamed array, and the closing brace.
 Result<InputObject> read_json_object_tail(TextInput& input);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "cli/interchange/column_types.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -52,6 +53,13 @@ struct ImportOptions {
   std::function<void(const std::string&)> warn;  ///< Must be set.
   /// Returns the type of a target bucket, or "" if it is unknown. May be unset.
   std::function<std::string(const std::string&)> bucket_type{};
+  bool generate_keys = false;               ///< In place of `key_field`.
+  std::vector<std::string> records_path{};  ///< The names that lead to the array of records.
+  std::vector<TypedColumn> column_types{};
+
+  /// Whether records have fields of their own, and not those of an export.
+  bool names_fields() const { return generate_keys || !key_field.empty() || !value_field.empty(); }
+  bool stores_whole_records() const { return names_fields() && value_field.empty(); }
 };
 
 /// Reads the records of one input in order, holding one in memory at a time.

@@ -3,7 +3,11 @@
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
 #include "base/base64.hpp"
+#include "base/coding.hpp"
+#include "base/sha256.hpp"
+#include "base/text.hpp"
 #include "cli/interchange/timestamp.hpp"
+#include "kv/model/index/path.hpp"
 #include "kv/model/object.hpp"
 #include "kv/request.hpp"
 
@@ -202,6 +206,54 @@ Status read_value_field(const InputObject& object, StoredValue& value) {
   return {};
 }
 
+/// The object that is the value of `field`. It has no fields if that value is no object.
+Result<InputObject> object_in(std::uint64_t line, const InputField& field) {
+  if (field.kind != FieldKind::other || !field.text.starts_with('{')) return InputObject();
+  TextInput input(source_of(field.text), line);
+  return read_json_object(input);
+}
+
+/// The field whose name is `path`, or else the nested one to which that dotted path leads.
+Result<InputField> field_at(const InputObject& record, const std::string& path) {
+  const kv::JsonPath names =
+      record.find(path) != nullptr ? kv::JsonPath{path} : kv::split_path(path);
+  Result<InputObject> nested = InputObject();
+  for (std::size_t depth = 0;; ++depth) {
+    const InputObject& parent = depth == 0 ? record : *nested;
+    const InputField* const field = given_field(parent, names[depth]);
+    if (field == nullptr)
+      return line_error(record.line, "field " + quoted_excerpt(path) + " is missing or null");
+    if (std::ranges::count(parent.fields, field->name, &InputField::name) > 1)
+      return field_error(record.line, *field, "appears twice; remove one");
+    if (depth + 1 == names.size()) return InputField{path, field->kind, field->text};
+    nested = object_in(record.line, *field);
+    if (!nested) return nested.error();
+  }
+}
+
+Result<std::string> key_in_field(const InputObject& record, const std::string& path) {
+  const Result<InputField> field = field_at(record, path);
+  if (!field) return field.error();
+  if (field->text.empty()) return field_error(record.line, *field, "is empty");
+  if (const Result<InputObject> inner = object_in(record.line, *field);
+      inner && !inner->fields.empty())
+    return field_error(record.line, *field,
+                       "must be a string, not an object; name one of its fields, such as " +
+                           quoted_excerpt(path + "." + inner->fields.front().name));
+  return scalar_text(record.line, *field);
+}
+
+/// The record's number keeps the file's order and its equal records, and the digest keeps different
+/// files apart. Nothing is random, so that a repeated import replaces what it stored before.
+std::string generated_key(const InputObject& record, std::uint64_t number) {
+  std::string contents;
+  for (const InputField& field : record.fields) {
+    put_sized(contents, field.name);
+    put_sized(contents, field.text);
+  }
+  return fmt::format("{:010}-{}", number, to_hex(view_of(sha256(contents)).substr(0, 8)));
+}
+
 }  // namespace
 
 void RecordBuilder::warn_once(std::uint64_t line, const std::string& message) {
@@ -327,35 +379,27 @@ Status RecordBuilder::read_siblings(const InputField& field, ImportRecord& recor
 
 Result<ImportRecord> RecordBuilder::build_from_named_fields(InputObject object,
                                                             ImportRecord record) {
-  const auto named = [&object](const std::string& name) -> Result<const InputField*> {
-    const InputField* const field = given_field(object, name);
-    if (field == nullptr)
-      return line_error(object.line, "field " + quoted_excerpt(name) + " is missing or null");
-    if (std::ranges::count(object.fields, name, &InputField::name) > 1)
-      return field_error(object.line, *field, "appears twice; remove one");
-    return field;
-  };
-  const auto key = named(options_.key_field.empty() ? "key" : options_.key_field);
+  Result<std::string> key =
+      options_.generate_keys
+          ? generated_key(object, ++generated_keys_)
+          : key_in_field(object, options_.key_field.empty() ? "key" : options_.key_field);
   if (!key) return key.error();
-  Result<std::string> text = scalar_text(object.line, **key);
-  if (!text) return text.error();
-  if (text->empty()) return field_error(object.line, **key, "is empty");
-  record.key = *std::move(text);
+  record.key = *std::move(key);
   StoredValue& value = record.values.emplace_back();
   if (options_.value_field.empty()) {
     set_content(value, InputField{"", FieldKind::other, std::move(object.text)});
     return record;
   }
-  const auto content = named(options_.value_field);
+  const Result<InputField> content = field_at(object, options_.value_field);
   if (!content) return content.error();
-  set_content(value, **content);
+  set_content(value, *content);
   return record;
 }
 
 Result<ImportRecord> RecordBuilder::build(InputObject object) {
   Result<ImportRecord> record = start_record(object);
   if (!record) return record;
-  if (!options_.key_field.empty() || !options_.value_field.empty())
+  if (options_.names_fields())
     return build_from_named_fields(std::move(object), *std::move(record));
   const Result<const InputField*> field = text_or_base64(object, "key");
   if (!field) return field.error();

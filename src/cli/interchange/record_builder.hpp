@@ -43,6 +43,7 @@ class RecordBuilder {
   const ImportOptions& options_;
   const bool table_;
   std::set<std::string> warned_;
+  std::uint64_t generated_keys_ = 0;
 };
 
 }  // namespace ouro::cli

@@ -30,6 +30,11 @@ Result<std::unique_ptr<RecordReader>> open_records(ByteSource raw, const ImportO
   const bool is_table = options.format == ImportFormat::detect
                             ? options.delimiter != '\0' || !looks_like_json(input)
                             : options.format == ImportFormat::csv;
+  if (is_table && !options.records_path.empty())
+    return Error{ErrorCode::invalid_argument, "--records applies to JSON, but the file is a table"};
+  if (!is_table && !options.column_types.empty())
+    return Error{ErrorCode::invalid_argument,
+                 "--column-type applies to tables, but the file is JSON"};
   if (is_table) return csv_records(std::move(input), options);
   return json_records(std::move(input), options);
 }

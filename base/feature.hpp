@@ -125,6 +125,8 @@ enum class Feature : std::uint16_t {
   loss_records,
   /// A request to take the metadata over names the nodes that it declares lost.
   atomic_takeover,
+  /// A write first moves its key out of a former generation, and a delete leaves a tombstone there.
+  former_tombstones,
   /// The metadata records how the recent topology changes ended.
   change_outcomes,
   /// A strong bucket that a loss leaves with an even number of replicas gets another.

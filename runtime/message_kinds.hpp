@@ -102,6 +102,8 @@ enum class FeedKind : std::uint16_t {
   changes_reply = 73,
 };
 
+enum class FormerKind : std::uint16_t { edit = 74, edit_reply = 75, list = 76, list_reply = 77 };
+
 }  // namespace kv
 
 namespace api {

@@ -152,6 +152,8 @@ kv_units = {
     'repair/examiner.cpp',
     'repair/forensics.cpp',
     'maintenance/former_keys.cpp',
+    'maintenance/former_replicas.cpp',
+    'maintenance/former_wire.cpp',
     'repair/key_notes.cpp',
     'rebuild/key_verifier.cpp',
     'repair/node_repair.cpp',

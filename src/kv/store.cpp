@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/feature.hpp"
+#include "kv/maintenance/former_keys.hpp"
 #include "kv/model/failure.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -36,6 +37,16 @@ bool waits_for_other_region(const cluster::View& view, const WriteOrder& order, 
   return std::ranges::any_of(quorums.current(), [&](const cluster::QuorumList& list) {
     return std::ranges::any_of(list.replicas, is_remote);
   });
+}
+
+GuardedWrite guarded_write(const cluster::View& view, const WriteOrder& order) {
+  const cluster::BucketProperties& bucket = view.bucket(order.name.bucket);
+  const bool replaces =
+      bucket.conflicts == cluster::Conflicts::lww || (!order.context && !bucket.require_context);
+  return {.name = order.name,
+          .replaces = replaces,
+          .local = order.terms.scope.value_or(bucket.scope) == cluster::Scope::local,
+          .needs_tombstone = replaces && order.removes};
 }
 
 }  // namespace
@@ -141,13 +152,52 @@ Task<Outcome<Written>> Store::write(writing::WritePtr pending, Journey* asked) {
   std::vector<writing::WritePtr> writes;
   writes.push_back(std::move(pending));
   const auto results = std::make_shared<WriteResults>(with_.loop.clock());
-  writes_.start(std::move(writes), deliver_to(results));
+  if (needs_guard(*with_.metadata.view(), writes.front()->order)) {
+    std::vector<WriteResult> done = co_await write_guarded(std::move(writes));
+    results->send(std::move(done));
+  } else {
+    writes_.start(std::move(writes), deliver_to(results));
+  }
   while (results->peek() == nullptr) co_await results->wait(Instant::max());
   WriteResult& result = results->peek()->front();
   journey.replica = result.replica;
   journey.storage = result.storage;
   finish(followed, result.outcome.has_value());
   co_return std::move(result.outcome);
+}
+
+bool Store::needs_guard(const cluster::View& view, const WriteOrder& order) const {
+  return former_ != nullptr && former_->is_draining(view, order.name.bucket) &&
+         order.terms.attempt != Attempt::replay && !order.terms.restoring &&
+         !check_name(order.name);
+}
+
+Task<std::vector<WriteResult>> Store::write_guarded(std::vector<writing::WritePtr> writes) {
+  const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+  const Instant deadline = writes.front()->deadline;
+  std::vector<GuardedWrite> guarded;
+  std::vector<std::size_t> positions;  // in `writes`
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    if (!needs_guard(*view, writes[i]->order)) continue;
+    guarded.push_back(guarded_write(*view, writes[i]->order));
+    positions.push_back(i);
+  }
+  const Status prepared = co_await former_->prepare(guarded, deadline);
+  if (!prepared)
+    co_return std::vector<WriteResult>(writes.size(), {local_failure(prepared.error())});
+  const auto inbox = std::make_shared<WriteResults>(with_.loop.clock());
+  writes_.start(std::move(writes), deliver_to(inbox));
+  while (inbox->peek() == nullptr) co_await inbox->wait(Instant::max());
+  std::vector<WriteResult> results = std::move(*inbox->peek());
+  for (std::size_t i = 0; i < guarded.size(); ++i)
+    if (!results[positions[i]].outcome) guarded[i].needs_tombstone = false;
+  const Status completed = co_await former_->complete(guarded, deadline);
+  if (completed) co_return results;
+  Failure failure = too_late(0, 1, true);
+  failure.detail = completed.error().message;
+  for (std::size_t i = 0; i < guarded.size(); ++i)
+    if (guarded[i].needs_tombstone) results[positions[i]].outcome = failure;
+  co_return results;
 }
 
 Task<Outcome<Written>> Store::put_record(Put request) {
@@ -166,7 +216,7 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
   std::vector<writing::WritePtr> pending;
   pending.reserve(writes.size());
   std::size_t bytes = 0;
-  bool remote = false;
+  bool remote = false, guarded = false;
   std::shared_ptr<const cluster::View> view = with_.metadata.view();
   for (Write& write : writes) {
     pending.push_back(std::make_shared<writing::PendingWrite>(
@@ -176,6 +226,7 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
     const bool looks_up =
         !order.terms.idempotency_key.empty() || view->bucket(order.name.bucket).pw != 0;
     bytes += (looks_up ? size_of_lookup : size_of_none) + order.value.size();
+    guarded = guarded || needs_guard(*view, order);
     remote = remote || (view->has_regions() && waits_for_other_region(*view, order, with_.self));
   }
   view.reset();
@@ -190,7 +241,12 @@ Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadl
     co_return ManyWritten(writes.size(), Outcome<Written>(busy));
   }
   const auto inbox = std::make_shared<WriteResults>(with_.loop.clock());
-  writes_.start(std::move(pending), deliver_to(inbox));
+  if (guarded) {
+    std::vector<WriteResult> done = co_await write_guarded(std::move(pending));
+    inbox->send(std::move(done));
+  } else {
+    writes_.start(std::move(pending), deliver_to(inbox));
+  }
   while (inbox->peek() == nullptr) co_await inbox->wait(Instant::max());
   std::vector<WriteResult>& results = *inbox->peek();
   const Instant now = with_.loop.clock().now();

@@ -18,6 +18,8 @@
 
 namespace ouro::kv {
 
+class FormerKeys;
+
 class Store final : public Coordinator, public EagerReader, public Together {
  public:
   Store(HintCollaborators with, Tracer& tracer)
@@ -33,6 +35,8 @@ class Store final : public Coordinator, public EagerReader, public Together {
 
   /// The stores of all loops, by index. Before the first request.
   void connect(const std::vector<Store*>& loops);
+  /// Before the first request. `former` outlives all requests.
+  void set_former_keys(FormerKeys& former) { former_ = &former; }
 
   Task<Outcome<Found>> get(Get request, Journey* journey) override;
   Continuation start_get(const Get& request, Journey& journey, Outcome<Found>& outcome) override;
@@ -59,6 +63,9 @@ class Store final : public Coordinator, public EagerReader, public Together {
   static WriteOrder order_of(Put&& request);
   static WriteOrder order_of(Remove&& request);
   Task<Outcome<Written>> write(writing::WritePtr pending, Journey* asked);
+  bool needs_guard(const cluster::View& view, const WriteOrder& order) const;
+  /// Executes writes of which some need a guard, as kv/maintenance/former_keys.hpp describes.
+  Task<std::vector<WriteResult>> write_guarded(std::vector<writing::WritePtr> writes);
 
   HintCollaborators with_;
   Tracer& tracer_;
@@ -69,6 +76,7 @@ class Store final : public Coordinator, public EagerReader, public Together {
   WritePipeline pipeline_;
   WriteDispatcher writes_;
   ReplicaService replica_;
+  FormerKeys* former_ = nullptr;
 };
 
 }  // namespace ouro::kv

@@ -44,6 +44,7 @@ Dispatcher::Dispatcher(Parts parts) : parts_(parts), handlers_{refuse_kind} {
   add(kv::Surveyor::is_request, ignoring_sender(parts_.many.surveyor()));
   add(kv::FeedSource::is_request, ignoring_sender(parts_.many.feed_source()));
   add(kv::BackupPath::is_request, ignoring_sender(parts_.many.backup_source()));
+  add(kv::FormerReplicas::is_request, ignoring_sender(parts_.former));
   add(kv::is_hint_request, ignoring_sender(parts_.with.hints));
   add(is_transfer_or_refill, std::bind_front(&Dispatcher::answer_transfer, this));
   add(strong::is_shard_message, std::bind_front(&PeerHandler::answer, &parts_.shards));

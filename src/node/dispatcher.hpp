@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/monitoring/documents/node_documents.hpp"
+#include "kv/maintenance/former_replicas.hpp"
 #include "kv/many_keys.hpp"
 #include "kv/repair/repair_collaborators.hpp"
 #include "kv/replica/fence.hpp"
@@ -30,6 +31,7 @@ class Dispatcher final : public PeerHandler {
     const api::NodeDocuments& documents;
     PeerHandler& shards;
     const kv::Fence& fence;
+    kv::FormerReplicas& former;
   };
   explicit Dispatcher(Parts parts);
 

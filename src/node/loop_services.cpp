@@ -175,10 +175,11 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
     });
   }
   parts_.strong->set_governor(index, governor);
+  build_former_keys(core, loops.front()->former_progress);
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
   dispatcher = std::make_unique<Dispatcher>(
       Dispatcher::Parts{with, *store, *many, *transfer_homes, *refill_door, documents,
-                        parts_.strong->peer_handler(index), parts_.fence});
+                        parts_.strong->peer_handler(index), parts_.fence, former_keys->replicas()});
   build_background(with);
   const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
   const auto unready = [this] {
@@ -241,6 +242,17 @@ bool LoopServices::has_quorum() const {
       .has_quorum();
 }
 
+void LoopServices::build_former_keys(const kv::Collaborators& with, kv::FormerProgress& progress) {
+  strong::Service& service = parts_.strong->service(index);
+  former_keys = std::make_unique<kv::FormerKeys>(kv::FormerKeys::Parts{
+      with, *store, parts_.db, parts_.list_lane, progress,
+      std::bind_front(tell_refused, parts_.access),
+      [&service](kv::Put put) { return create_strong_key(service, std::move(put)); }});
+  store->set_former_keys(*former_keys);
+  former_guard = std::make_unique<FormerKeyGuard>(*former_keys, service, parts_.metadata);
+  parts_.strong->set_interceptor(index, *former_guard);
+}
+
 void LoopServices::build_background(const kv::HintCollaborators& with) {
   const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata,     loop, *dispatcher,
                                       parts_.self.node,      parts_.repair.closer};
@@ -263,11 +275,6 @@ void LoopServices::build_background(const kv::HintCollaborators& with) {
   kv::NameCloser::Limits limits;
   limits.kept = parts_.repair.old_names;
   name_closer = std::make_unique<kv::NameCloser>(leading, limits);
-  former_keys = std::make_unique<kv::FormerKeys>(kv::FormerKeys::Parts{
-      with, *store, parts_.db, parts_.transfer_lane, std::bind_front(tell_refused, parts_.access),
-      [this](kv::Put put) {
-        return create_strong_key(parts_.strong->service(index), std::move(put));
-      }});
   sync_barrier = std::make_unique<kv::SyncBarrier>(
       kv::SyncBarrier::Parts{with, parts_.hint_arrivals, parts_.horizon, *former_keys,
                              parts_.repair.interval, parts_.db, parts_.transfer_lane});
@@ -343,7 +350,7 @@ Task<WorkerStep> LoopServices::beat() {
   const Instant now = loop.clock().now();
   statistics.loop_lag.record(now - (pulse.load() + second));
   source.expire();
-  data_faults.look(scrub.scrubbed(), former_keys ? former_keys->retaining() : std::string());
+  data_faults.look(scrub.scrubbed(), former_keys->retaining());
   store->load().turn(now);
   if (now >= next_minute_) {
     next_minute_ += minute;

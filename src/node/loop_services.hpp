@@ -42,6 +42,7 @@
 #include "node/dispatcher.hpp"
 #include "node/readiness.hpp"
 #include "node/request_log.hpp"
+#include "node/strong/former_key_guard.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/tracer.hpp"
 #include "runtime/worker.hpp"
@@ -163,12 +164,14 @@ class LoopServices {
   std::unique_ptr<kv::RepairDoor> repair_door;
   std::unique_ptr<kv::Examiner> examiner;
   std::unique_ptr<kv::LostDotCloser> lost_dots;
+  std::unique_ptr<kv::FormerKeys> former_keys;
+  std::unique_ptr<FormerKeyGuard> former_guard;
   // On the first loop only:
   std::unique_ptr<kv::BootCloser> closer;
   std::unique_ptr<kv::NameCloser> name_closer;
   std::unique_ptr<kv::BucketSweep> sweep;
   std::unique_ptr<kv::IndexBuilder> indexes;
-  std::unique_ptr<kv::FormerKeys> former_keys;
+  kv::FormerProgress former_progress;
   std::unique_ptr<kv::SyncBarrier> sync_barrier;
   std::unique_ptr<kv::KeyVerifier> verifier;
   std::shared_ptr<api::AccessGate> gate;
@@ -178,6 +181,7 @@ class LoopServices {
  private:
   void build_store(const std::vector<std::unique_ptr<LoopServices>>& loops,
                    kv::RepairDesk& node_repair, api::Observatory& observatory);
+  void build_former_keys(const kv::Collaborators& with, kv::FormerProgress& progress);
   void build_background(const kv::HintCollaborators& with);
   void list_workers();
   bool has_quorum() const;

@@ -39,6 +39,7 @@ node_units = {
     'strong/shard_faults.cpp',
     'strong/startup_wait.cpp',
     'strong/strong_database.cpp',
+    'strong/former_key_guard.cpp',
     'strong/former_key_writer.cpp',
     'strong/strong_loops.cpp',
     'strong/strong_supervisor.cpp',

@@ -29,6 +29,8 @@ std::optional<std::uint64_t> client_bytes(std::string_view key, std::string_view
 
 class LoopService : public Service {
  public:
+  /// Before the first request. `interceptor` outlives all requests.
+  virtual void set_interceptor(WriteInterceptor& interceptor) = 0;
   /// Stops retrying and waits for background calls to the router. Required before destruction.
   virtual Task<void> close() = 0;
 };

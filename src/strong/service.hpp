@@ -16,6 +16,15 @@ struct Target {
   std::string bucket{};
   Instant deadline{};
   bool restoring = false;  ///< Sent by a restore or a backup, to which restore locks do not apply.
+  bool direct = false;     ///< Bypasses the WriteInterceptor.
+};
+
+/// Executes the valid transactions that write to certain buckets, in place of a Service.
+class WriteInterceptor {
+ public:
+  virtual ~WriteInterceptor() = default;
+  [[nodiscard]] virtual bool intercepts(const std::string& bucket) const = 0;
+  virtual Task<Outcome<TxnResult>> execute(Target target, Txn txn) = 0;
 };
 
 struct Acquire {

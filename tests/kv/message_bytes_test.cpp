@@ -2,6 +2,7 @@
 #include "kv/backup/bucket_names.hpp"
 #include "kv/feed/feed_messages.hpp"
 #include "kv/hints/hint_wire.hpp"
+#include "kv/maintenance/former_wire.hpp"
 #include "kv/repair/agreement.hpp"
 #include "kv/repair/compare_wire.hpp"
 #include "kv/repair/door.hpp"
@@ -93,6 +94,9 @@ TEST_CASE("repair messages keep their bytes") {
   reply<KeyNotes>(
       KeyNotes{1, 2, {{NodeId(3), 4}}, dots(8), true}, decode_notes_reply,
       "57 0001000000000000000200000000000000030000000400000000000000/01010203010700 2 0");
+  request(FormerEdit{7, "k", dots(8)}, decode_former_edit, "74 07016b01010203010700/ 0 1");
+  request(FormerList{"b", 1, "a", "c", 2}, decode_former_list, "76 0162010161016302/ 0 1");
+  reply<FormerNames>(FormerNames{2, true, {"a"}}, decode_former_names, "77 000201010161/ 0 1");
   request(OldNamesOrder{300, 7, {"a", "b"}}, decode_old_names,
           "32 2c0100000000000007000000000000000201610162/ 0 1");
   reply<OldNames>(OldNames{true, {"a", "b"}}, decode_old_names_reply, "33 00010201610162/ 0 1");

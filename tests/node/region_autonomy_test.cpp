@@ -157,6 +157,44 @@ TEST_CASE("buckets are created without the first region, and keep the writes tha
   CHECK(problems(*s.state()).empty());
 }
 
+TEST_CASE("a write moves its key out of the former generation, until that is drained",
+          "[regions][r-outage]") {
+  RegionStage s(in_regions("eu:3,us:3"), "");
+  set_default_regions(s, "eu:3,us:3");
+  REQUIRE(s.change_ends());
+  const auto pause_repair = [&s](bool paused) {  // and with it the sync barrier
+    for (const NodeId at : s.world.serving())
+      sim::run(s.world.scheduler(), s.world.machine(at).world().life(),
+               s.world.node(at).repair().pause(paused), 10s);
+  };
+  s.cut("us");
+  REQUIRE(
+      s.soon([&] { return s.world.carry_out(eu1, cluster::TruncateBucket{"x"}, 5s).has_value(); }));
+  must(s, eu1, "PUT", "/v1/buckets/plain", R"({"placement":"/"})");
+  must(s, eu1, "PUT", "/v1/buckets/strong", R"({"conflict":"strong","shards":1,"regions":"eu:3"})");
+  must(s, eu1, "DELETE", "/v1/kv/plain/later");
+  s.pass(2s);
+  for (const char* const key : {"plain/replaced", "plain/later", "strong/sum", "strong/job1"})
+    must(s, us1, "PUT", std::string("/v1/kv/") + key, "40");
+  // Keys of different arcs have equal dots.
+  for (int i = 0; i < 20; ++i) must(s, us1, "PUT", "/v1/kv/strong/k" + std::to_string(i), "v");
+  pause_repair(true);
+  s.heal();
+  REQUIRE(s.rest(eu1, "GET", "/v1/kv/strong/sum").status == 404);
+  must(s, eu1, "PUT", "/v1/kv/plain/replaced?scope=each", "new");
+  CHECK(has(must(s, eu1, "POST", "/v1/kv/strong/sum?add=2"), "42"));
+  must(s, eu1, "POST", "/v1/txn/strong", R"({"then":[{"op":"delete","prefix":"job"}]})");
+  pause_repair(false);
+  s.pass(90s);
+  CHECK(must(s, eu1, "GET", "/v1/kv/plain/replaced") == "new");
+  CHECK(must(s, eu1, "GET", "/v1/kv/plain/later") == "40");
+  CHECK(s.rest(eu1, "GET", "/v1/kv/strong/job1").status == 404);
+  for (int i = 0; i < 20; ++i) must(s, eu1, "GET", "/v1/kv/strong/k" + std::to_string(i));
+  s.count_crossings("stays-in-eu");
+  must(s, eu1, "PUT", "/v1/kv/strong/stays-in-eu", "v");
+  CHECK(s.crossings.empty());
+}
+
 TEST_CASE("the survivors take the metadata over without a restart, and ignore the old majority",
           "[regions][r-outage]") {
   RegionStage s(in_regions("eu:3,us:3"), "");

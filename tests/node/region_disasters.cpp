@@ -4,8 +4,10 @@
 #include "cluster/state/state_check.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <map>
+#include <string_view>
 
 namespace ouro::node {
 namespace {
@@ -17,11 +19,15 @@ constexpr const char* shards_deferred = "a change ended without the shards behin
 constexpr const char* lost_side_stops = "only the side that was declared lost stops";
 constexpr const char* both_sides_run = "two sides that declared each other lost keep running";
 constexpr const char* voters_stay_odd = "a loss leaves shards an odd number of voters";
+constexpr const char* deletes_are_final = "a delete is final in a bucket created during a cut";
+constexpr int late_keys = 8;
+
+std::string late_key(int number) { return "/v1/kv/late/k" + std::to_string(number); }
 
 }  // namespace
 
 std::vector<std::string> RegionDisasters::checks() {
-  return {regions_reunite, lost_side_stops, both_sides_run, voters_stay_odd};
+  return {regions_reunite, lost_side_stops, both_sides_run, voters_stay_odd, deletes_are_final};
 }
 
 RegionDisasters::Machines RegionDisasters::side(const std::string& region, bool inside) {
@@ -78,6 +84,78 @@ void RegionDisasters::replace_region_during_cut() {
   if (stage_.state()->staged.empty()) return;
   log_.count(shards_deferred);
   if (!run_change(fresh)) log_.report(shards_deferred, "the old nodes did not leave afterwards");
+}
+
+bool RegionDisasters::acknowledged(const Machines& machines, const std::string& method,
+                                   const std::string& target, const std::string& body) {
+  for (int attempt = 0; attempt < 50; ++attempt) {
+    const auto status = stage_.rest(any_of(machines), method, target, body).status;
+    if (status / 100 == 2 || (method == "DELETE" && status == 404)) return true;
+    stage_.pass(200ms);
+  }
+  return false;
+}
+
+bool RegionDisasters::spread_defaults() {
+  const auto state = stage_.state();
+  std::string layout;
+  for (const auto& [id, region] : state->regions)
+    layout += (layout.empty() ? "" : ",") + region + ":" +
+              std::to_string(std::min<std::size_t>(side(region, true).size(), 3));
+  cluster::SetDefaults set{state->defaults};
+  set_layout(set.properties, *state, layout);
+  return cluster_.carry_out(any_of(cluster_.serving()), set, 20s) && stage_.change_ends();
+}
+
+bool RegionDisasters::delete_around_healing(const Machines& near, const Machines& far,
+                                            bool strong) {
+  const auto healed_at = static_cast<int>(random_.below(3));
+  const NodeId victim = any_of(far);
+  if (far.size() > 1 && random_.one_in(3)) cluster_.kill(victim);
+  bool all = true;
+  for (int key = 0; key < late_keys - 1; ++key) {
+    if (key == healed_at) cluster_.network().heal();
+    stage_.pass(1ms * random_.below(2000));
+    all = all && acknowledged(near, "DELETE", late_key(key));
+  }
+  stage_.heal();  // a range covers only the members that are reachable
+  const std::string range =
+      R"({"then":[{"op":"delete","prefix":"k)" + std::to_string(late_keys - 1) + R"("}]})";
+  all = all && (strong ? acknowledged(near, "POST", "/v1/txn/late", range)
+                       : acknowledged(near, "DELETE", late_key(late_keys - 1)));
+  if (!cluster_.running(victim)) cluster_.start(victim);
+  return all;
+}
+
+void RegionDisasters::create_bucket_during_cut() {
+  const auto voters = stage_.voters();
+  const auto [fewest, most] =
+      std::ranges::minmax_element(voters, {}, [](const auto& region) { return region.second; });
+  if (fewest->second == most->second || !spread_defaults()) return;
+  const Machines near = side(most->first, true), far = side(fewest->first, true);
+  constexpr std::array<std::string_view, 3> conflicts{"strong", "siblings", "lww"};
+  const std::string conflict(conflicts.at(random_.below(conflicts.size())));
+  const std::string properties = R"({"conflict":")" + conflict + R"(","regions":")" + most->first +
+                                 (near.size() < 3 ? ":1" : ":3") + "\"}";
+  stage_.cut(fewest->first);
+  // The last key is not deleted.
+  bool written = acknowledged(near, "PUT", "/v1/buckets/late", properties);
+  for (int key = 0; key <= late_keys && written; ++key) {
+    written = acknowledged(far, "PUT", late_key(key), "far");
+    if (key < late_keys && random_.one_in(2))
+      written = written && acknowledged(near, "PUT", late_key(key), "near");
+  }
+  stage_.pass(2s);  // more than clocks differ
+  if (!written || !delete_around_healing(near, far, conflict == "strong"))
+    return log_.report(deletes_are_final, "a request keeps failing in " + properties);
+  const auto read = [&](int key) { return stage_.rest(any_of(near), "GET", late_key(key)); };
+  if (!stage_.soon([&] { return read(late_keys).body == "far"; }))
+    log_.report(deletes_are_final, "a key that was not deleted is lost in " + properties);
+  stage_.pass(20s);
+  log_.count(deletes_are_final);
+  for (int key = 0; key < late_keys; ++key)
+    if (read(key).status != 404)
+      log_.report(deletes_are_final, late_key(key) + " has returned in " + properties);
 }
 
 void RegionDisasters::split(const std::string& region) {

@@ -18,6 +18,9 @@ class RegionDisasters {
 
   /// Cuts one region off, replaces all nodes of another, and restores the link.
   void replace_region_during_cut();
+  /// Creates a bucket while a region that is cut off writes to it, and deletes keys around the
+  /// time at which the link returns. The defaults are changed to include all regions.
+  void create_bucket_during_cut();
   /// Declares the nodes of `region` lost while they run behind a cut. They may do the same to the
   /// others. Then the link returns and a node restarts. The caller stops the region afterwards.
   void split(const std::string& region);
@@ -34,6 +37,12 @@ class RegionDisasters {
   Machines side(const std::string& region, bool inside);
   std::set<NodeId> ids_of(const Machines& machines);
   NodeId any_of(const Machines& machines) { return machines[random_.below(machines.size())]; }
+  bool spread_defaults();
+  /// Repeats a request on random machines until it is acknowledged.
+  bool acknowledged(const Machines& machines, const std::string& method, const std::string& target,
+                    const std::string& body = "");
+  /// Returns false if a delete is never acknowledged.
+  bool delete_around_healing(const Machines& near, const Machines& far, bool strong);
   bool declare_lost(NodeId at, const std::set<NodeId>& nodes);
   /// Commits what is staged, waits for the end of the change, and stops the removed nodes.
   bool run_change(NodeId at);

@@ -316,6 +316,10 @@ class Simulation {
       if (scenario_.truncates_log && stage_.repair_status(at).arcs_streamed > 0)
         log_.count(arc_streamed);
     if (is_clean() && scenario_.loses_region) lose_region();
+    if (is_clean() && !scenario_.loses_region && random_.one_in(3)) {
+      disasters_.create_bucket_during_cut();
+      converge();
+    }
     if (is_clean()) audit.verify_disks();
   }
 
@@ -392,6 +396,20 @@ class Simulation {
 Findings simulate(std::uint64_t seed) {
   SeededRandom random(seed);
   return Simulation(seed, draw_scenario(random), random).run();
+}
+
+TEST_CASE("deletes are final in a bucket that is created during a cut", "[regions][r-outage]") {
+  Seeds seeds(12, 6);
+  for (const std::uint64_t seed : seeds) {
+    SeededRandom random(seed);
+    SimClusterOptions options = in_regions(seed % 2 == 0 ? "eu:3,us:2" : "eu:3,us:3");
+    options.loops = 1 + random.below(2);
+    RegionStage stage(options, "", seed);
+    CheckLog log(stage.world.clock());
+    RegionDisasters(stage, random, log).create_bucket_during_cut();
+    CHECK(stage.state()->buckets.contains("late"));
+    seeds.report(seed, log.violations(), {});
+  }
 }
 
 TEST_CASE("regions keep the guarantees of each scope through faults and changes", "[region-sim]") {

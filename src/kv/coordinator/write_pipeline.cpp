@@ -220,6 +220,10 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
     // What the votes reported holds only for the same generation of the bucket.
     if (write->repeats && placed.data_key != key_before)
       return write->finish(writing::stale_epoch(order.epoch, true));
+    // A delete that began in the former generation has bypassed Store::write_guarded().
+    if (order.removes && placed.bucket->former != 0 && !key_before.empty() &&
+        placed.data_key != key_before)
+      return write->finish(writing::stale_epoch(order.epoch, false));
   }
   if (first && !placed.replicas.writes.empty() && placed.replicas.writes.front() == with_.self)
     load_.write(placed.arc);

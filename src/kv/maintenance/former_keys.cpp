@@ -1,14 +1,15 @@
 #include "kv/maintenance/former_keys.hpp"
 
+#include "base/feature.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/shown.hpp"
-#include "kv/model/types/member_key.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -18,12 +19,32 @@
 namespace ouro::kv {
 namespace {
 
-constexpr Duration moved_within = std::chrono::seconds(5);
+constexpr Duration moved_within = std::chrono::seconds(30);
+constexpr std::size_t guarded_at_once = 64;
 
-bool is_first_living_owner(const cluster::View& view, ArcId arc, NodeId self) {
-  for (const NodeId owner : view.replicas(arc.arc, arc.n).reads)
-    if (!view.node(owner)->lost) return owner == self;
-  return false;
+/// An owner that hangs must leave time for the client's write.
+Instant lookup_deadline(const Clock& clock, Instant deadline) {
+  return clock.now() + std::min<Duration>((deadline - clock.now()) / 4, std::chrono::seconds(1));
+}
+
+Task<void> collect_status(Task<Status> task, Status& all) {
+  const Status done = co_await std::move(task);
+  if (!done) all = done;
+}
+
+/// A member that does not respond is treated like one behind a cut.
+Task<void> collect_names(Task<Result<FormerNames>> listing, std::set<std::string>& keys,
+                         bool& more) {
+  const Result<FormerNames> names = co_await std::move(listing);
+  if (!names) co_return;
+  keys.insert(names->keys.begin(), names->keys.end());
+  more = more || names->more;
+}
+
+Error still_moving(const std::string& cause) {
+  return {ErrorCode::busy,
+          "keys that were written before the bucket was configured are still being moved (" +
+              cause + "): try again"};
 }
 
 /// Of a value that has time left at `now`, rounded up; 0: for ever.
@@ -44,21 +65,112 @@ Failure plain_value_in(cluster::BucketType type) {
 
 }  // namespace
 
-struct FormerKeys::Key {
-  KeyName name;
-  Placed present;
-  // Where it is in the former generation:
-  ArcId arc;
-  std::string data_key;
+bool FormerKeys::is_drained(const cluster::BucketProperties& bucket) const {
+  const auto drained = parts_.progress.drained.read();
+  return drained.get() != nullptr && drained->contains(bucket.generation);
+}
 
-  Key(const std::shared_ptr<const cluster::View>& view, KeyName of)
-      : name(std::move(of)), present(place(view, name)) {
-    const cluster::BucketProperties& defaults = view->defaults();
-    const ring::Token token = token_of_key(view->hash_seed(), name.bucket, defaults, name.key);
-    arc = {view->arc_of(token), defaults.family(), view->ring().arc_count()};
-    data_key = kv::data_key({token, name.bucket, present.bucket->former, name.key});
+bool FormerKeys::is_draining(const cluster::View& view, const std::string& bucket) const {
+  const cluster::BucketProperties& properties = view.bucket(bucket);
+  return properties.former != 0 && properties.type == cluster::BucketType::value &&
+         view.supports(Feature::former_tombstones) && !is_drained(properties);
+}
+
+Task<Status> FormerKeys::prepare(std::span<GuardedWrite> writes, Instant deadline) {
+  return for_each(writes, &FormerKeys::prepare_one, deadline);
+}
+
+Task<Status> FormerKeys::complete(std::span<GuardedWrite> writes, Instant deadline) {
+  return for_each(writes, &FormerKeys::complete_one, deadline);
+}
+
+Task<Status> FormerKeys::for_each(std::span<GuardedWrite> writes, WriteStep action,
+                                  Instant deadline) {
+  Status all;
+  for (std::size_t next = 0; next < writes.size() && all;) {
+    std::vector<Task<void>> tasks;
+    for (; next < writes.size() && tasks.size() < guarded_at_once; ++next)
+      tasks.push_back(collect_status((this->*action)(writes[next], deadline), all));
+    co_await when_all(parts_.with.loop.clock(), std::move(tasks));
   }
-};
+  co_return all;
+}
+
+Task<Status> FormerKeys::prepare_one(GuardedWrite& write, Instant deadline) {
+  const FormerKey key(parts_.with.metadata.view(), write.name);
+  if (!is_draining(*key.view, key.name.bucket) || key.is_tombstone()) co_return Status();
+  const Instant soon = lookup_deadline(parts_.with.loop.clock(), deadline);
+  const FormerReplicas::Merged found = co_await replicas_.read(key, write.local, soon);
+  if (!has_name(found.object)) co_return Status();
+  if (found.complete) {
+    const Result<Remainder> left = co_await move_key(key, deadline);
+    if (!left) co_return still_moving(left.error().message);
+    if (!left->postponed && !left->rejection) co_return Status();
+  }
+  write.needs_tombstone = write.replaces;
+  co_return Status();
+}
+
+Task<Status> FormerKeys::complete_one(GuardedWrite& write, Instant deadline) {
+  const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
+  if (!write.needs_tombstone || !is_draining(*view, write.name.bucket)) co_return Status();
+  const FormerKey tombstone = FormerKey(view, write.name).tombstone();
+  const Status written = co_await replicas_.edit(tombstone, DotSet(), deadline);
+  // Deletes must work on full disks, and while all default regions are cut off. A value that turns
+  // up later then counts as a concurrent write.
+  if (written || written.error().code == ErrorCode::unreachable ||
+      written.error().code == ErrorCode::no_space)
+    co_return Status();
+  co_return Error{ErrorCode::timeout,
+                  "the write took effect, but a value from before the bucket was configured may "
+                  "still appear (" +
+                      written.error().message + "): retry it"};
+}
+
+Task<Result<std::set<std::string>>> FormerKeys::keys_in(std::string bucket, engine::Range range,
+                                                        Instant deadline) {
+  Clock& clock = parts_.with.loop.clock();
+  const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
+  const FormerList order{bucket, view->bucket(bucket).former, range.start, range.end};
+  const Instant soon = lookup_deadline(clock, deadline);
+  std::set<std::string> keys;
+  bool more = false;
+  std::vector<Task<void>> lists;
+  for (const cluster::Node& node : view->nodes())
+    if (view->may_hold(node))
+      lists.push_back(collect_names(replicas_.list(node.id, order, soon), keys, more));
+  co_await when_all(clock, std::move(lists));
+  if (more || keys.size() > FormerList::keys_max)
+    co_return still_moving("the range has too many of them");
+  co_return keys;
+}
+
+// A member that has passed a barrier takes no more writes for the former generation, and has
+// received its hints. From then on, values only leave.
+Task<Status> FormerKeys::find_drained(std::shared_ptr<const cluster::View> view) {
+  std::set<std::uint64_t> drained;
+  Status all;
+  for (const auto& bucket : view->parts().buckets) {
+    const cluster::BucketProperties& properties = bucket.second;
+    if (properties.former == 0) continue;
+    if (is_drained(properties)) drained.insert(properties.generation);
+    if (!is_draining(*view, bucket.first)) continue;
+    const FormerList order{.bucket = bucket.first, .generation = properties.former, .limit = 0};
+    bool empty = all && !closing_;
+    for (const cluster::Node& node : view->nodes()) {
+      if (!empty || !view->may_hold(node)) continue;
+      const Instant deadline = parts_.with.loop.clock().now() + moved_within;
+      const Result<FormerNames> names = co_await replicas_.list(node.id, order, deadline);
+      if (!names) all = names.error();
+      empty = names && !names->more && names->synced >= properties.generation;
+    }
+    if (empty && parts_.with.metadata.view()->epoch() == view->epoch())
+      drained.insert(properties.generation);
+  }
+  parts_.progress.drained.publish(
+      std::make_shared<const std::set<std::uint64_t>>(std::move(drained)));
+  co_return all;
+}
 
 bool FormerKeys::may_exist(const cluster::View& view) {
   return std::ranges::any_of(view.bucket_classes(),
@@ -70,6 +182,7 @@ Task<Status> FormerKeys::move_all(std::shared_ptr<const cluster::View> view) {
   rejecting_.clear();
   for (const auto& bucket : view->parts().buckets) {
     if (bucket.second.former == 0) continue;
+    parts_.progress.synced = std::max(parts_.progress.synced.load(), bucket.second.generation);
     const Status moved = co_await move_bucket(view, bucket.first);
     if (!moved) all = moved;
   }
@@ -93,9 +206,11 @@ Task<Status> FormerKeys::move_bucket(std::shared_ptr<const cluster::View> view,
       if (closing_) co_return Error{ErrorCode::closed, "this node is shutting down"};
       if (parts_.with.metadata.view()->epoch() != view->epoch())
         co_return Error{ErrorCode::stale_epoch, "the owners of the keys may have changed"};
-      const Key key(view, {bucket, row.substr(prefix.size())});
-      if (!is_first_living_owner(*view, key.arc, parts_.with.self)) continue;
-      const Status moved = co_await move_key(key);
+      const FormerKey key(view, {bucket, row.substr(prefix.size())});
+      const std::vector<NodeId> owners = key.owners();
+      if (owners.empty() || owners.front() != parts_.with.self) continue;
+      if (key.is_tombstone() && !is_drained(view->bucket(bucket))) continue;
+      const Status moved = co_await move_own_key(key);
       if (!moved) all = moved;
     }
     names.start = found->end;
@@ -103,80 +218,98 @@ Task<Status> FormerKeys::move_bucket(std::shared_ptr<const cluster::View> view,
   co_return all;
 }
 
-Task<Status> FormerKeys::move_key(const Key& key) {
+Task<Status> FormerKeys::move_own_key(const FormerKey& key) {
   const Collaborators& with = parts_.with;
-  co_await with.governor.admit(Governor::item_cost);
   const Result<LocalObject> local = co_await with.reader.read(key.arc, key.data_key, Deadline());
   if (!local) co_return local.error();
-  const cluster::Conflicts conflicts = key.present.view->defaults().conflicts;
-  const TimeSpan time = with.clocks.span();
-  const std::vector<const Sibling*> values = shown(local->object.live, conflicts, time.earliest);
-  if (values.empty()) co_return Status();
-  // The key is removed as a whole below, which must not take a value that is only hidden.
-  if (shown(local->object.live, conflicts, time.steady).size() > values.size())
-    co_return Error{ErrorCode::busy, "the clock used for expiry is not stable yet"};
-  for (const Sibling* const value : values) {
-    co_await with.governor.admit(value->value.size());
-    const Outcome<void> written = co_await write_anew(key, *value);
-    if (written) continue;
-    if (written.error().retryable) co_return Error{ErrorCode::busy, written.error().detail};
-    parts_.refused(key.name, written.error());
+  co_await with.governor.admit(Governor::item_cost + bytes_of(local->object));
+  if (!has_name(local->object)) co_return Status();
+  const Instant deadline = with.loop.clock().now() + moved_within;
+  if (key.is_tombstone())
+    co_return co_await replicas_.edit(key, live_dots(local->object), deadline);
+  const Result<Remainder> left = co_await move_key(key, deadline);
+  if (!left) co_return left.error();
+  if (left->postponed)
+    co_return Error{ErrorCode::busy,
+                    "a replica did not respond, or the clock used for expiry is not stable yet"};
+  if (const std::optional<Failure>& rejection = left->rejection) {
+    parts_.refused(key.name, *rejection);
     rejecting_ = key.name.bucket;
-    co_return Status();
   }
-  LocalWrite removal;  // anti-entropy spreads it
-  removal.arc = key.arc;
-  removal.data_key = key.data_key;
-  removal.context = live_dots(local->object);
-  removal.epoch = with.metadata.view()->epoch();
-  const Result<Coordinated> removed = co_await with.homes.coordinate(std::move(removal));
-  if (!removed) co_return removed.error();
   co_return Status();
 }
 
-// As with last-writer-wins, a key that the strong bucket has keeps its value.
-Task<Outcome<void>> FormerKeys::write_strong(const Key& key, const Sibling& value) {
-  const Instant deadline = parts_.with.loop.clock().now() + moved_within;
+// Several nodes may move a key at once. They use the same idempotency key, so a late attempt does
+// not undo the client's write that follows an earlier one.
+Task<Result<FormerKeys::Remainder>> FormerKeys::move_key(const FormerKey& key, Instant deadline) {
+  const Collaborators& with = parts_.with;
+  // This comes first: if it finds the key deleted, the reads below see what the delete discarded.
+  Result<WallTime> superseded = co_await last_written(key, deadline);
+  if (!superseded) co_return superseded.error();
+  const Instant halfway = deadline - (deadline - with.loop.clock().now()) / 2;
+  const FormerReplicas::Merged found = co_await replicas_.read(key, false, halfway);
+  const FormerKey tombstone = key.tombstone();
+  const FormerReplicas::Merged deletes = co_await replicas_.read(tombstone, false, halfway);
+  if (!found.complete || !deletes.complete) co_return Remainder{.postponed = true};
+  for (const Sibling& entry : deletes.object.live)
+    *superseded = std::max(*superseded, date_of(entry));
+  const cluster::Conflicts conflicts = key.view->defaults().conflicts;
+  const TimeSpan time = with.clocks.span();
+  const std::vector<const Sibling*> values = shown(found.object.live, conflicts, time.earliest);
+  if (values.empty()) co_return Remainder();
+  // The key is removed as a whole below, which must not take a value that is only hidden.
+  if (shown(found.object.live, conflicts, time.steady).size() > values.size())
+    co_return Remainder{.postponed = true};
+  for (const Sibling* const value : values) {
+    if (date_of(*value) <= *superseded) {
+      with.statistics.lww_discarded.add();
+      continue;
+    }
+    const Outcome<void> written = co_await write_anew(key, *value, deadline);
+    if (written) continue;
+    if (written.error().retryable) co_return Error{ErrorCode::busy, written.error().detail};
+    co_return Remainder{.rejection = written.error()};
+  }
+  const Status removed = co_await replicas_.edit(key, live_dots(found.object), deadline);
+  if (!removed) co_return removed.error();
+  co_return Remainder();
+}
+
+// With last-writer-wins, a moved value's new timestamp would win against later writes.
+Task<Result<WallTime>> FormerKeys::last_written(const FormerKey& key, Instant deadline) {
+  if (key.view->bucket(key.name.bucket).conflicts != cluster::Conflicts::lww) co_return WallTime{0};
+  Get get{key.name, std::nullopt, deadline};
+  const Outcome<Found> found = co_await parts_.coordinator.get(std::move(get));
+  if (!found) co_return Error{ErrorCode::busy, found.error().detail};
+  co_return found->values.empty() ? WallTime{0} : found->values.front().modified;
+}
+
+Task<Outcome<void>> FormerKeys::write_anew(const FormerKey& key, const Sibling& value,
+                                           Instant deadline) {
+  const Placed present = place(key.view, key.name);
+  // A former generation followed the defaults, which have no type.
+  if (present.bucket->type != cluster::BucketType::value)
+    co_return plain_value_in(present.bucket->type);
   const WallTime now = parts_.with.time();
-  if (expired(value, now)) co_return too_late(0, 1, false);
+  if (expired(value, now)) co_return too_late(0, 1, false);  // move_key() decides next time
   Put put{key.name, value.value, value.content_type, std::nullopt, std::nullopt, deadline};
   put.meta = value.meta;
   put.ttl_seconds = seconds_left(value, now);
   put.terms.idempotency_key = "former " + to_string(value.dot);
-  const Outcome<bool> created = co_await parts_.create_strong(std::move(put));
-  if (!created) co_return created.error();
-  if (!*created) parts_.with.statistics.lww_discarded.add();
-  co_return Outcome<void>();
-}
-
-Task<Outcome<void>> FormerKeys::write_anew(const Key& key, const Sibling& value) {
-  if (key.present.bucket->conflicts == cluster::Conflicts::strong)
-    co_return co_await write_strong(key, value);
-  // A former generation followed the defaults, which have no type.
-  if (key.present.bucket->type != cluster::BucketType::value)
-    co_return plain_value_in(key.present.bucket->type);
-  const Instant deadline = parts_.with.loop.clock().now() + moved_within;
-  // It gets a new stamp, by which it would win against what was written after it.
-  if (key.present.bucket->conflicts == cluster::Conflicts::lww) {
-    Get get{key.name, std::nullopt, deadline};
-    const Outcome<Found> found = co_await parts_.coordinator.get(std::move(get));
-    if (!found) co_return found.error();
-    if (!found->values.empty() && found->values.front().modified >= date_of(value)) {
-      parts_.with.statistics.lww_discarded.add();
-      co_return Outcome<void>();
-    }
+  if (present.bucket->conflicts == cluster::Conflicts::strong) {
+    // A dot is unique only within its arc, and a shard has keys of all arcs.
+    put.terms.idempotency_key += " " + std::to_string(present.key_hash);
+    // As with last-writer-wins, a key that the strong bucket has keeps its value.
+    const Outcome<bool> created = co_await parts_.create_strong(std::move(put));
+    if (!created) co_return created.error();
+    if (!*created) parts_.with.statistics.lww_discarded.add();
+    co_return Outcome<void>();
   }
-  const WallTime now = parts_.with.time();
-  if (expired(value, now)) co_return too_late(0, 1, false);  // move_key() decides next time
   // It replaces nothing, and is refused if the bucket was truncated meanwhile.
-  const std::string context = context_token(key.present, DotSet());
-  Put put{key.name, value.value, value.content_type, context, std::nullopt, deadline};
-  put.meta = value.meta;
-  put.ttl_seconds = seconds_left(value, now);
+  put.context = context_token(present, DotSet());
   // Its client may have sent it again since, and so may this node.
-  put.terms.idempotency_key = value.idempotency_key;
+  if (!value.idempotency_key.empty()) put.terms.idempotency_key = value.idempotency_key;
   put.terms.attempt = Attempt::replay;
-  if (value.idempotency_key.empty()) put.terms.idempotency_key = "former " + to_string(value.dot);
   const Outcome<Written> written = co_await parts_.coordinator.put(std::move(put));
   if (!written) co_return written.error();
   co_return Outcome<void>();

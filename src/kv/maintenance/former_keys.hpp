@@ -1,25 +1,36 @@
-// What becomes of keys that turn up where their bucket was before it was configured?
+// Moves keys out of the generation that a bucket had before it was configured.
 //
-// A bucket that seems to have no keys gets its n and placement at once, in a new generation, also
-// while a node is silent. That node may have taken a write with w=1. So the former generation is
-// not swept: it is replicated as the defaults say, and the first owner of each key in it writes the
-// key into the new one, as a client that knew of nothing there, and deletes it in the former.
-// A typed bucket takes no such key, so there the key is retained and reported.
-// (docs/decisions/0018-former-bucket-generations.md)
+// A bucket that appears empty is configured at once, in a new generation, although an unreachable
+// node may have keys. Its former generation stays replicated with the defaults. Each key in it is
+// written to the new generation and then removed: after a sync barrier, or before a client writes
+// that key. Until no member has a key left, a delete also leaves a tombstone, and values that are
+// older than their tombstone are discarded. A typed bucket takes no such key, so there the key is
+// retained and reported. See docs/decisions/0018-former-bucket-generations.md.
 #pragma once
 
-#include "base/lane.hpp"
-#include "engine/db.hpp"
 #include "kv/coordinator.hpp"
-#include "kv/replica/part.hpp"
+#include "kv/maintenance/former_replicas.hpp"
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <set>
+#include <span>
 #include <string>
+#include <utility>
 
 namespace ouro::kv {
 
-/// For one loop of a node. Borrows its parts.
+/// A client's write to a bucket for which FormerKeys::is_draining() holds.
+struct GuardedWrite {
+  KeyName name;
+  bool replaces = false;  ///< It supersedes values that its client has not read.
+  bool local = false;     ///< It should not wait for other regions.
+  /// Set by the caller for a delete that replaces, and by prepare() if values could not be moved.
+  bool needs_tombstone = false;
+};
+
+/// For use on one data loop. Borrows its parts.
 class FormerKeys {
  public:
   struct Parts {
@@ -27,33 +38,65 @@ class FormerKeys {
     Coordinator& coordinator;
     engine::Db& db;
     Lane& lane;  ///< Blocking reads.
+    FormerProgress& progress;
     /// Told of a key that its bucket does not take as it is now, and why. It is kept.
     std::function<void(const KeyName&, const Failure&)> refused;
     /// Writes a key of a strong bucket unless it exists, and returns whether it did.
     std::function<Task<Outcome<bool>>(Put)> create_strong;
   };
-  explicit FormerKeys(Parts parts) : parts_(std::move(parts)) {}
+  explicit FormerKeys(Parts parts)
+      : parts_(std::move(parts)),
+        replicas_({parts_.with, parts_.db, parts_.lane, parts_.progress}) {}
+
+  FormerReplicas& replicas() { return replicas_; }
+
+  /// Whether writes to the bucket need prepare() before them, and complete() if they succeed.
+  [[nodiscard]] bool is_draining(const cluster::View& view, const std::string& bucket) const;
+  /// Moves the keys whose owners all respond. After an error the writes must not be executed.
+  Task<Status> prepare(std::span<GuardedWrite> writes, Instant deadline);
+  /// Writes the tombstones. After an error the writes must be reported as indeterminate.
+  Task<Status> complete(std::span<GuardedWrite> writes, Instant deadline);
+  /// The keys in [start, end) that reachable members have yet to move. Error busy if there are
+  /// more than FormerList::keys_max.
+  Task<Result<std::set<std::string>>> keys_in(std::string bucket, engine::Range range,
+                                              Instant deadline);
+
+  // The rest is for the first loop.
 
   /// Has some bucket a former generation?
   static bool may_exist(const cluster::View& view);
 
   /// Moves those of which this node is the first owner in `view`, at the governor's pace. Since
-  /// that view it must have got all that members had: else it would bring back what was deleted.
+  /// that view it must have got all that members had.
   /// Error: not all could be moved now; to call it again is safe.
   Task<Status> move_all(std::shared_ptr<const cluster::View> view);
+  /// Asks all members which buckets are drained. No arc may be moving.
+  Task<Status> find_drained(std::shared_ptr<const cluster::View> view);
   /// A bucket that rejected a key in the last move_all(); empty if none did.
   const std::string& retaining() const { return retaining_; }
   /// What is under way ends soon.
   void close() { closing_ = true; }
 
  private:
-  struct Key;
+  using WriteStep = Task<Status> (FormerKeys::*)(GuardedWrite&, Instant);
+  /// Why values remain in the former generation.
+  struct Remainder {
+    bool postponed = false;  ///< An owner did not respond, or the clock is not steady.
+    std::optional<Failure> rejection{};
+  };
+
+  [[nodiscard]] bool is_drained(const cluster::BucketProperties& bucket) const;
+  Task<Status> for_each(std::span<GuardedWrite> writes, WriteStep action, Instant deadline);
+  Task<Status> prepare_one(GuardedWrite& write, Instant deadline);
+  Task<Status> complete_one(GuardedWrite& write, Instant deadline);
   Task<Status> move_bucket(std::shared_ptr<const cluster::View> view, std::string bucket);
-  Task<Status> move_key(const Key& key);
-  Task<Outcome<void>> write_strong(const Key& key, const Sibling& value);
-  Task<Outcome<void>> write_anew(const Key& key, const Sibling& value);
+  Task<Status> move_own_key(const FormerKey& key);
+  Task<Result<Remainder>> move_key(const FormerKey& key, Instant deadline);
+  Task<Result<WallTime>> last_written(const FormerKey& key, Instant deadline);
+  Task<Outcome<void>> write_anew(const FormerKey& key, const Sibling& value, Instant deadline);
 
   Parts parts_;
+  FormerReplicas replicas_;
   std::string retaining_;
   std::string rejecting_;  // in the move_all() that is under way
   bool closing_ = false;

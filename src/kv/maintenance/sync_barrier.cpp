@@ -75,7 +75,13 @@ Task<void> SyncBarrier::close() {
 Task<WorkerStep> SyncBarrier::step() {
   const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
   co_await measure_backlog(view);
-  if (closing() || !is_due(*view)) co_return WorkerStep::idle(pause_);
+  if (closing()) co_return WorkerStep::idle(pause_);
+  if (!is_due(*view)) {
+    Status surveyed;
+    if (FormerKeys::may_exist(*view) && check_possible(*view))
+      surveyed = co_await parts_.former_keys.find_drained(view);
+    co_return WorkerStep::of(surveyed, pause_);
+  }
   if (const Status possible = check_possible(*view); !possible)
     co_return WorkerStep::of(possible, pause_);
   const Status called = co_await call(view);

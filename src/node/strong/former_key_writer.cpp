@@ -16,9 +16,11 @@ Task<kv::Outcome<bool>> create_strong_key(strong::Service& service, kv::Put put)
                       .meta = put.meta,
                       .ttl_seconds = put.ttl_seconds});
   txn.idempotency_key = put.terms.idempotency_key;
-  strong::Target target{put.name.bucket, put.deadline};
+  strong::Target target{.bucket = put.name.bucket, .deadline = put.deadline, .direct = true};
   const auto result = co_await service.execute(std::move(target), std::move(txn));
   if (result) co_return result->succeeded;
+  // An earlier attempt was executed, with a longer TTL.
+  if (result.error().code == strong::FailureCode::key_reused) co_return true;
   kv::Failure failure;
   failure.code = kv::FailureCode::invalid_argument;
   failure.retryable = result.error().retryable();

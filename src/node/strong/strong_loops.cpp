@@ -94,6 +94,10 @@ void StrongLoops::set_sync_latency(std::size_t loop, Histogram& histogram) {
   hosts_.at(loop)->set_sync_latency(histogram);
 }
 
+void StrongLoops::set_interceptor(std::size_t loop, strong::WriteInterceptor& interceptor) {
+  loops_.at(loop)->service->set_interceptor(interceptor);
+}
+
 void StrongLoops::on_each_host(const std::function<void(strong::Host&)>& action) {
   for (const auto& host : hosts_)
     post_to(host->loop().executor(), [action, target = host.get()] { action(*target); });

@@ -30,6 +30,7 @@ class Admin;
 class Host;
 struct HostStorage;
 class Service;
+class WriteInterceptor;
 }  // namespace ouro::strong
 
 namespace ouro::node {
@@ -64,6 +65,8 @@ class StrongLoops {
   void set_governor(std::size_t loop, kv::Governor& governor);
   /// Likewise. The histogram receives the time of each durable write of that loop's Raft logs.
   void set_sync_latency(std::size_t loop, Histogram& histogram);
+  /// Likewise. See strong::LoopService.
+  void set_interceptor(std::size_t loop, strong::WriteInterceptor& interceptor);
 
   // These take effect on each loop soon, in the order of the calls.
   void attach(const strong::HostStorage& storage);

@@ -43,6 +43,8 @@ class RoutingService final : public LoopService {
   RoutingService(Router& router, const cluster::Metadata& metadata, Loop& loop)
       : client_(router, metadata, loop) {}
 
+  void set_interceptor(WriteInterceptor& interceptor) override { interceptor_ = &interceptor; }
+
   Task<Outcome<TxnResult>> execute(Target target, Txn txn) override {
     if (auto failure = check_txn(txn)) return failed<TxnResult>(std::move(*failure));
     const Outcome<BucketRoute> route = client_.route(target.bucket);
@@ -57,6 +59,9 @@ class RoutingService final : public LoopService {
       return failed<TxnResult>(std::move(*failure));
     CallKind kind = txn.idempotency_key.empty() ? CallKind::write : CallKind::idempotent;
     if (!traits_of(txn).writes) kind = CallKind::read;
+    if (kind != CallKind::read && !target.direct && !target.restoring && interceptor_ != nullptr &&
+        interceptor_->intercepts(target.bucket))
+      return interceptor_->execute(std::move(target), std::move(txn));
     ShardAddress home = route->address(home_of(txn, route->layout));
     SharedBytes request = encode_shard_request(TxnCall{std::move(txn), client_.clock().wall()});
     return call<TxnResult>({std::move(home), std::move(request), kind, target.deadline});
@@ -227,6 +232,7 @@ class RoutingService final : public LoopService {
   }
 
   ShardClient client_;
+  WriteInterceptor* interceptor_ = nullptr;
   Subscriptions subscriptions_{client_};
   LoopSemaphore lock_waits_{loop_lock_waits_max};
 };

@@ -1,0 +1,224 @@
+#include "kv/maintenance/former_replicas.hpp"
+
+#include "base/coding.hpp"
+#include "base/feature.hpp"
+#include "base/hash.hpp"
+#include "kv/flow/epochs.hpp"
+#include "kv/model/merge.hpp"
+#include "kv/model/placed.hpp"
+#include "kv/model/types/member_key.hpp"
+#include "kv/replica/replica_read.hpp"
+#include "kv/storage/names.hpp"
+#include "kv/storage/tables.hpp"
+#include "kv/wire/fetch.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/inbox.hpp"
+#include "runtime/message_kinds.hpp"
+#include "runtime/on_lane.hpp"
+#include "runtime/when_all.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+constexpr std::string_view tombstone_prefix = "\xff\xff\xff\xffouro.tombstone.";
+constexpr std::size_t former_names_bytes_max = std::size_t{512} << 10;
+
+Result<FormerNames> read_former_names(engine::Db& db, const FormerList& order, WallTime now) {
+  const std::string prefix = names_prefix(order.bucket, order.generation);
+  const std::string tombstones = prefix + std::string(tombstone_prefix);
+  const std::string start = prefix + order.start;
+  const std::string end = order.end.empty() ? prefix_end(prefix) : prefix + order.end;
+  const std::uint64_t limit = std::min<std::uint64_t>(order.limit, FormerList::keys_max);
+  FormerNames names;
+  std::size_t bytes = 0;
+  for (const engine::Range& range : {engine::Range{start, std::min(end, tombstones)},
+                                     engine::Range{std::max(start, prefix_end(tombstones)), end}}) {
+    if (range.start >= range.end) continue;
+    const auto rows = db.scan(names_table, range);
+    for (rows->seek_to_first(); rows->valid(); rows->next()) {
+      const Result<NameEntry> entry = decode_name(rows->value());
+      if (!entry) return entry.error();
+      if (entry->expires != 0 && entry->expires <= now) continue;
+      names.more = names.keys.size() >= limit || bytes >= former_names_bytes_max;
+      if (names.more) return names;
+      bytes += names.keys.emplace_back(rows->key().substr(prefix.size())).size();
+    }
+    if (const Status status = rows->status(); !status) return status.error();
+  }
+  return names;
+}
+
+Task<void> deliver_reply(Task<Message> answering, std::shared_ptr<Inbox<Message>> replies) {
+  Message reply = co_await std::move(answering);
+  replies->send(std::move(reply));
+}
+
+}  // namespace
+
+FormerKey::FormerKey(std::shared_ptr<const cluster::View> in, KeyName of)
+    : view(std::move(in)), name(std::move(of)) {
+  const cluster::BucketProperties& defaults = view->defaults();
+  const ring::Token token = token_of_key(view->hash_seed(), name.bucket, defaults, name.key);
+  arc = {view->arc_of(token), defaults.family(), view->ring().arc_count()};
+  data_key = kv::data_key({token, name.bucket, view->bucket(name.bucket).former, name.key});
+}
+
+FormerKey FormerKey::tombstone() const {
+  std::string key(tombstone_prefix);
+  put_big64(key, hash64(name.key, view->hash_seed()));
+  put_big64(key, hash64(name.key, ~view->hash_seed()));
+  return {view, {name.bucket, std::move(key)}};
+}
+
+bool FormerKey::is_tombstone() const { return name.key.starts_with(tombstone_prefix); }
+
+std::vector<NodeId> FormerKey::owners() const {
+  std::vector<NodeId> nodes;
+  for (const NodeId owner : view->replicas(arc.arc, arc.n).reads)
+    if (!view->node(owner)->lost) nodes.push_back(owner);
+  return nodes;
+}
+
+bool FormerReplicas::responds(NodeId node) const {
+  const Collaborators& with = parts_.with;
+  return node == with.self || (with.loop.peers().reachable(node) && !with.watch.mute(node));
+}
+
+Task<FormerReplicas::Merged> FormerReplicas::read(const FormerKey& key, bool local,
+                                                  Instant deadline) {
+  Merged merged;
+  std::vector<Task<void>> copies;
+  for (const NodeId owner : key.owners()) {
+    if (local && !key.view->same_region(owner, parts_.with.self)) continue;
+    if (responds(owner))
+      copies.push_back(merge_copy(key, owner, deadline, merged));
+    else
+      merged.complete = false;
+  }
+  co_await when_all(parts_.with.loop.clock(), std::move(copies));
+  co_return merged;
+}
+
+Task<void> FormerReplicas::merge_copy(const FormerKey& key, NodeId owner, Instant deadline,
+                                      Merged& merged) {
+  const Collaborators& with = parts_.with;
+  FetchAnswer copy;
+  if (owner == with.self) {
+    Result<LocalObject> local =
+        co_await read_replica(with, key.arc, key.data_key, with.time(), deadline);
+    if (local) {
+      copy.context = filled_context(local->object, local->seen);
+      copy.object = std::move(local->object);
+    }
+  } else {
+    FetchOrder order{.epoch = key.view->changed_at(key.arc.arc),
+                     .data_key = key.data_key,
+                     .n = key.arc.n,
+                     .as_of = with.time()};
+    Result<FetchAnswer> fetched =
+        co_await fetch_from(with.loop.peers(), owner, std::move(order), deadline);
+    if (fetched) copy = std::move(*fetched);
+  }
+  if (copy.object)
+    merge(merged.object, merged.seen, {std::move(copy.object->live), std::move(copy.context), {}});
+  else
+    merged.complete = false;
+}
+
+// One owner suffices, because a key moves only after all owners were read.
+Task<Status> FormerReplicas::edit(const FormerKey& key, DotSet removed, Instant deadline) {
+  const Collaborators& with = parts_.with;
+  std::vector<NodeId> owners = key.owners();
+  std::ranges::stable_sort(owners, {}, [&](NodeId node) {
+    return std::pair(!key.view->same_region(node, with.self), node != with.self);
+  });
+  const FormerEdit order{key.view->changed_at(key.arc.arc), key.data_key, std::move(removed)};
+  Status done = Error{ErrorCode::unreachable, "no replica of the former generation is reachable"};
+  for (const NodeId owner : owners) {
+    if (!responds(owner)) continue;
+    if (owner != with.self && !key.view->supports(Feature::former_tombstones)) continue;
+    const Instant now = with.loop.clock().now();
+    const Result<Message> reply = co_await call(owner, encode(order), now + (deadline - now) / 2);
+    done = reply ? decode_former_edit_reply(*reply) : Status(reply.error());
+    if (done) break;
+  }
+  co_return done;
+}
+
+Task<Result<FormerNames>> FormerReplicas::list(NodeId node, FormerList order, Instant deadline) {
+  if (!responds(node)) co_return Error{ErrorCode::unreachable, "a member is unreachable"};
+  const Result<Message> reply = co_await call(node, encode(order), deadline);
+  if (!reply) co_return reply.error();
+  co_return decode_former_names(*reply);
+}
+
+Task<Result<Message>> FormerReplicas::call(NodeId node, Message request, Instant deadline) {
+  const Collaborators& with = parts_.with;
+  if (node != with.self)
+    co_return co_await with.loop.peers().call(node, PeerLane::foreground, std::move(request),
+                                              deadline);
+  // The local disk may stall for longer than the caller can wait.
+  const auto replies = std::make_shared<Inbox<Message>>(with.loop.clock());
+  with.nursery.spawn(deliver_reply(answer(std::move(request), deadline), replies));
+  std::optional<Message> reply = co_await replies->next(deadline);
+  if (!reply) co_return Error{ErrorCode::timeout, "the local disk did not respond in time"};
+  co_return std::move(*reply);
+}
+
+bool FormerReplicas::is_request(std::uint16_t kind) {
+  return kind == static_cast<std::uint16_t>(FormerKind::edit) ||
+         kind == static_cast<std::uint16_t>(FormerKind::list);
+}
+
+Task<Message> FormerReplicas::answer(Message request, Instant deadline) {
+  if (has_kind(request, FormerKind::edit)) {
+    Result<FormerEdit> order = decode_former_edit(request);
+    if (!order) co_return encode_former_edit_reply(order.error());
+    const Status done = co_await edit_here(std::move(*order), deadline);
+    co_return encode_former_edit_reply(done);
+  }
+  const Result<FormerList> order = decode_former_list(request);
+  if (!order) co_return encode_reply(Result<FormerNames>(order.error()));
+  const bool is_whole = !parts_.with.reader.rebuilding().active();
+  const std::uint64_t synced = is_whole ? parts_.progress.synced.load() : 0;
+  auto work = [&db = parts_.db, wanted = *order, now = parts_.with.time()] {
+    return read_former_names(db, wanted, now);
+  };
+  auto reading = on_lane<FormerNames>(parts_.lane, std::move(work));
+  Result<FormerNames> names = co_await std::move(reading);
+  if (names) names->synced = synced;
+  co_return encode_reply(names);
+}
+
+Task<Status> FormerReplicas::edit_here(FormerEdit order, Instant deadline) {
+  const Collaborators& with = parts_.with;
+  const bool reached =
+      co_await reach_epoch(with.metadata, with.loop.clock(), order.epoch, deadline);
+  if (!reached)
+    co_return Error{ErrorCode::stale_epoch, "this node has not reached the request's epoch"};
+  // The operation starts here, so only the current owners matter.
+  const std::shared_ptr<const cluster::View> view = with.metadata.view();
+  const Result<ArcId> arc =
+      arc_for_replica(*view, view->epoch(), order.data_key, view->defaults().family(), with.self);
+  if (!arc) co_return arc.error();
+  LocalWrite write;
+  write.arc = *arc;
+  write.data_key = std::move(order.data_key);
+  write.epoch = view->epoch();
+  write.deadline = deadline;
+  write.time = with.clocks.span();
+  if (order.removed.empty())
+    write.value.emplace();
+  else
+    write.context = std::move(order.removed);
+  const Result<Coordinated> written = co_await with.homes.coordinate(std::move(write));
+  if (!written) co_return written.error();
+  co_return Status();
+}
+
+}  // namespace ouro::kv

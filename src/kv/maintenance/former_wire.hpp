@@ -1,0 +1,51 @@
+// The messages about a bucket's former generation. They need Feature::former_tombstones.
+#pragma once
+
+#include "base/node_id.hpp"
+#include "base/result.hpp"
+#include "kv/model/dot_set.hpp"
+#include "runtime/message.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ouro::kv {
+
+/// Asks an owner to coordinate a write, which anti-entropy then spreads.
+struct FormerEdit {
+  Epoch epoch = 0;
+  std::string data_key{};
+  DotSet removed{};  ///< The values to remove. If it is empty, a tombstone is written.
+};
+
+/// Asks for the keys that a node stores in [start, end). An empty `end` is no bound.
+struct FormerList {
+  static constexpr std::size_t keys_max = 4096;
+
+  std::string bucket{};
+  std::uint64_t generation = 0;
+  std::string start{};
+  std::string end{};
+  std::uint64_t limit = keys_max;
+};
+
+struct FormerNames {
+  std::uint64_t synced = 0;         ///< FormerProgress::synced.
+  bool more = false;                ///< Further keys did not fit.
+  std::vector<std::string> keys{};  ///< Without tombstones and expired keys.
+};
+
+Message encode(const FormerEdit& edit);
+Message encode(const FormerList& list);
+Message encode_former_edit_reply(const Status& status);
+Message encode_reply(const Result<FormerNames>& names);
+
+// Errors: corruption, or the one that the peer sent.
+Result<FormerEdit> decode_former_edit(const Message& message);
+Result<FormerList> decode_former_list(const Message& message);
+Status decode_former_edit_reply(const Message& message);
+Result<FormerNames> decode_former_names(const Message& message);
+
+}  // namespace ouro::kv

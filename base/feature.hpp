@@ -139,6 +139,8 @@ enum class Feature : std::uint16_t {
   batch_sessions,
   /// Nodes store the schedule and the position of their scrubs.
   stored_scrubs,
+  /// Buckets have quotas, and users have rate limits in bytes.
+  quotas,
   /// Each arc has a bounded set of holders, and nodes sync arc by arc.
   arc_holders,
 };

@@ -38,6 +38,8 @@ std::string_view name(ErrorCode code) {
       return "not_leader";
     case ErrorCode::untrusted:
       return "untrusted";
+    case ErrorCode::quota_exceeded:
+      return "quota_exceeded";
   }
   return "unknown";
 }

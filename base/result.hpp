@@ -28,6 +28,7 @@ enum class ErrorCode : std::uint8_t {
   stale_epoch,           ///< One side's view of the cluster is older than the other's.
   not_leader,            ///< Only the leader decides this, and was not asked: nothing was done.
   untrusted,             ///< A certificate was rejected in the TLS handshake: nothing was done.
+  quota_exceeded,        ///< A bucket has reached its quota: nothing was done.
 };
 
 /// The stable lower-case name of a code, such as "no_space".

@@ -404,6 +404,14 @@ Status ReplicatedMetadata::health() const { return impl_->health; }
 raft::Group& ReplicatedMetadata::group() { return impl_->group; }
 const raft::Group& ReplicatedMetadata::group() const { return impl_->group; }
 
+std::uint64_t ReplicatedMetadata::stored_bytes(std::string_view bucket,
+                                               std::uint64_t generation) const {
+  const auto sizes = sizes_.read();
+  if (sizes.get() == nullptr) return 0;
+  const auto size = sizes->find(bucket);
+  return size != sizes->end() && size->second.generation == generation ? size->second.bytes : 0;
+}
+
 void ReplicatedMetadata::note_awaited(Epoch epoch) const {
   impl_->awaited.store(epoch, std::memory_order_relaxed);
 }

@@ -6,9 +6,11 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "base/published.hpp"
 #include "base/result.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/cluster_wire.hpp"
+#include "cluster/state/quotas.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "raft/group.hpp"
@@ -17,9 +19,12 @@
 #include "runtime/task.hpp"
 #include "runtime/world.hpp"
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
+#include <utility>
 
 namespace ouro::cluster {
 
@@ -57,6 +62,12 @@ class ReplicatedMetadata final : public Metadata {
   /// The last epoch that note_awaited() was given since the previous call; 0 if there was none.
   Epoch take_awaited();
 
+  std::uint64_t stored_bytes(std::string_view bucket, std::uint64_t generation) const override;
+  /// Each node measures these itself, so that quotas hold without a leader. From any thread.
+  void set_stored_sizes(std::shared_ptr<const StoredSizes> sizes) {
+    sizes_.publish(std::move(sizes));
+  }
+
   /// Asks `node`, which need not lead, for committed entries that this node lacks. They are applied
   /// once they are durable. Errors as those of Peers::call.
   Task<Status> fetch_from(NodeId node, Instant deadline);
@@ -89,6 +100,7 @@ class ReplicatedMetadata final : public Metadata {
  private:
   struct Impl;
   std::unique_ptr<Impl> impl_;
+  Published<StoredSizes> sizes_;
 };
 
 /// Who shall vote at first: up to five founders, spread over zones.

@@ -158,6 +158,7 @@ enum class FailureCode : std::uint8_t {
   overflow,           ///< A counter would leave the signed 64-bit range.
   overdue,            ///< Between nodes: WriteOrder::not_after has passed; nothing was done.
   attempt_too_old,    ///< The key may have forgotten this request; this attempt did nothing.
+  quota_exceeded,     ///< The write would add data to a bucket that has reached its quota.
   restoring,          ///< A restore has locked the key. Never sent to a peer.
   // Of queries. They are never sent to a peer either.
   unknown_index,   ///< The bucket has no index of that name.

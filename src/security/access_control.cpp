@@ -40,15 +40,15 @@ void AccessControl::confirm(Instant as_of) {
   confirmed_at_ = as_of;
 }
 
-std::shared_ptr<RateLimiter> AccessControl::limiter_for(const std::string& user,
-                                                        std::uint32_t per_second) {
+std::shared_ptr<RateLimiter> AccessControl::limiter_for(const std::string& user, RateUnit unit,
+                                                        std::uint64_t per_second) {
   const std::lock_guard lock(limiters_mutex_);
   if (limiters_.size() >= 2 * cluster::AccessLimits::users) {
     const std::shared_ptr<const cluster::State> now = state();
     std::erase_if(limiters_,
                   [&](const auto& entry) { return !now->access.users.contains(entry.first); });
   }
-  std::shared_ptr<RateLimiter>& limiter = limiters_[user];
+  std::shared_ptr<RateLimiter>& limiter = limiters_[user][unit];
   if (limiter == nullptr || limiter->per_second() != per_second)
     limiter = std::make_shared<RateLimiter>(per_second);
   return limiter;

@@ -27,6 +27,8 @@ enum class Freshness : std::uint8_t {
   stale,    ///< The last confirmation is older than AccessSettings::max_staleness.
 };
 
+enum class RateUnit : std::uint8_t { requests, bytes };
+
 struct AccessCounters {
   Counter unauthenticated;  ///< Responses with status 401.
   Counter forbidden;        ///< Requests and operations that were denied with 403.
@@ -65,7 +67,8 @@ class AccessControl {
   void request_confirmation();
 
   /// The limiter that all loops use for the user. A different rate starts a new one.
-  std::shared_ptr<RateLimiter> limiter_for(const std::string& user, std::uint32_t per_second);
+  std::shared_ptr<RateLimiter> limiter_for(const std::string& user, RateUnit unit,
+                                           std::uint64_t per_second);
 
   IdentityTrust identity;
 
@@ -90,7 +93,7 @@ class AccessControl {
   std::atomic<bool> requested_{false};
   std::function<void()> wake_;
   std::mutex limiters_mutex_;
-  std::map<std::string, std::shared_ptr<RateLimiter>> limiters_;
+  std::map<std::string, std::map<RateUnit, std::shared_ptr<RateLimiter>>> limiters_;
 };
 
 }  // namespace ouro::security

@@ -84,7 +84,10 @@ std::shared_ptr<const Principal> Authenticator::user_of(const cluster::AccessSta
   principal->user = user->first;
   principal->grants = compiled(access, user->second.roles);
   if (user->second.rate_limit != 0)
-    principal->limiter = control_.limiter_for(user->first, user->second.rate_limit);
+    principal->limiter =
+        control_.limiter_for(user->first, RateUnit::requests, user->second.rate_limit);
+  if (const std::uint64_t bytes = user->second.byte_rate_limit; bytes != 0)
+    principal->byte_limiter = control_.limiter_for(user->first, RateUnit::bytes, bytes);
   users_.emplace(user->first, principal);
   return principal;
 }

@@ -39,6 +39,7 @@ struct Principal {
   std::shared_ptr<RateLimiter> limiter;  ///< Null: unlimited.
   std::shared_ptr<const VerifiedJwt> jwt{};
   std::shared_ptr<const HttpPeer> certificate{};  ///< A connection that presented it.
+  std::shared_ptr<RateLimiter> byte_limiter{};    ///< Null: unlimited.
 };
 
 struct Authentication {

@@ -95,6 +95,8 @@ class Leadership {
   virtual const TermFacts& facts() const = 0;
   /// The current properties. The reference is valid until control returns to the host.
   virtual const cluster::BucketProperties& properties() const = 0;
+  /// Whether transactions that add data must be rejected.
+  virtual bool is_over_quota() const { return false; }
   /// Monotonic.
   virtual Instant now() const = 0;
   /// For how long the shard has had a leader with a majority since the last write of an earlier

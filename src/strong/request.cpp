@@ -44,8 +44,9 @@ std::string_view name(FailureCode code) {
                                        "quorum_not_met",
                                        "expiry_unconfirmed",
                                        "restoring",
-                                       "not_a_document"};
-  static_assert(names.size() == static_cast<std::size_t>(FailureCode::not_a_document));
+                                       "not_a_document",
+                                       "quota_exceeded"};
+  static_assert(names.size() == static_cast<std::size_t>(FailureCode::quota_exceeded));
   return names.at(static_cast<std::size_t>(code) - 1);
 }
 

@@ -75,6 +75,7 @@ enum class FailureCode : std::uint8_t {
   expiry_unconfirmed,    ///< 503: a key is past its expiry, which cannot be logged yet.
   restoring,             ///< 503: a restore has locked the keys. No leader sends it.
   not_a_document,        ///< 409: a stored value, or a field's parent, is not a JSON object.
+  quota_exceeded,        ///< 409
 };
 
 /// The name of the enumerator.

@@ -40,6 +40,7 @@ Json role_object(std::string_view name, const cluster::Role& role) {
 Json user_object(std::string_view name, const cluster::User& user) {
   Json object{{"name", name}, {"roles", user.roles}};
   if (user.rate_limit != 0) object["rate_limit"] = user.rate_limit;
+  if (user.byte_rate_limit != 0) object["byte_rate_limit"] = user.byte_rate_limit;
   return object;
 }
 
@@ -180,6 +181,7 @@ std::string whoami_json(const cluster::AccessState& access, security::AuthMode m
   document["grants"] = grant_array(grants);
   document["verbs"] = cluster::verb_names(verbs);
   if (user.rate_limit != 0) document["rate_limit"] = user.rate_limit;
+  if (user.byte_rate_limit != 0) document["byte_rate_limit"] = user.byte_rate_limit;
   return dump_json(document);
 }
 

@@ -79,6 +79,7 @@ cluster::User read_user(JsonReader& reader) {
   if (limit > cluster::AccessLimits::rate_limit)
     reader.fail("\"rate_limit\" is at most " + std::to_string(cluster::AccessLimits::rate_limit));
   user.rate_limit = static_cast<std::uint32_t>(limit);
+  if (reader.has("byte_rate_limit")) user.byte_rate_limit = reader.number("byte_rate_limit");
   return user;
 }
 

@@ -119,6 +119,7 @@ BucketProperties strong_defaults(const BucketProperties& defaults) {
   properties.watch = defaults.watch;
   properties.ttl_seconds = defaults.ttl_seconds;
   properties.value_max = defaults.value_max;
+  properties.quota = defaults.quota;
   properties.placement = defaults.placement;
   properties.shards = 1;
   return properties;
@@ -189,6 +190,7 @@ Checked<BucketProperties> read_properties(JsonReader& reader, const cluster::Sta
   if (reader.has("ttl")) properties.ttl_seconds = reader.number("ttl");
   read_count(reader, "siblings_max", properties.siblings_max);
   if (reader.has("value_max")) properties.value_max = reader.number("value_max");
+  if (reader.has("quota")) properties.quota = reader.number("quota");
   read_words(reader, properties);
   const bool has_default_n = properties.n == state.defaults.configured_n();
   read_layout(reader, state, properties, of_defaults && has_default_n);
@@ -277,6 +279,7 @@ void add_bucket(Json& object, const cluster::State& state, std::string_view name
   // Clients send the properties back, and a node of release 0.2.0 rejects this one.
   if (supports(state.feature_level, Feature::bucket_types))
     object["type"] = cluster::name(properties.type);
+  if (properties.quota != 0 || state.defaults.quota != 0) object["quota"] = properties.quota;
   add_regions(object, state, name, properties);
   add_warnings(object, state, properties);
   add_change(object, state, name);

@@ -58,6 +58,16 @@ Problem credentials_missing() {
       "authentication is required: send Authorization: Bearer TOKEN, or a client certificate");
 }
 
+Problem rate_limited(const std::string& user, const std::string& limit, Duration wait) {
+  Problem problem(
+      429, "rate_limited",
+      "user " + user + " is limited to " + limit + " per second on each node; nothing was done");
+  problem.retryable = true;
+  problem.retry_after =
+      static_cast<unsigned>(std::chrono::ceil<std::chrono::seconds>(wait).count());
+  return problem;
+}
+
 Problem auth_unavailable(std::string detail) {
   Problem problem(503, "auth_unavailable", std::move(detail));
   problem.retryable = true;
@@ -141,18 +151,15 @@ std::optional<Problem> AccessGate::throttle(const Caller& caller) {
   const security::Principal* const principal = caller.principal();
   if (principal == nullptr) return std::nullopt;
   if (principal->user.empty()) control_.counters.anonymous.add();
-  if (principal->limiter == nullptr) return std::nullopt;
   if (caller.route() != nullptr && !caller.route()->permission.metered) return std::nullopt;
-  const Duration wait = principal->limiter->admit(clock_.now());
-  if (wait == Duration()) return std::nullopt;
-  Problem problem(429, "rate_limited",
-                  "user " + principal->user + " is limited to " +
-                      std::to_string(principal->limiter->per_second()) +
-                      " requests per second on each node; nothing was done");
-  problem.retryable = true;
-  problem.retry_after =
-      static_cast<unsigned>(std::chrono::ceil<std::chrono::seconds>(wait).count());
-  return problem;
+  if (const auto& bytes = principal->byte_limiter)
+    if (const Duration wait = bytes->debt(clock_.now()); wait != Duration())
+      return rate_limited(principal->user, std::to_string(bytes->per_second()) + " bytes", wait);
+  if (const auto& requests = principal->limiter)
+    if (const Duration wait = requests->admit(clock_.now()); wait != Duration())
+      return rate_limited(principal->user, std::to_string(requests->per_second()) + " requests",
+                          wait);
+  return std::nullopt;
 }
 
 std::optional<Problem> AccessGate::recheck(const Caller& caller) {

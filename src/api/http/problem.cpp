@@ -45,6 +45,8 @@ Meaning meaning_of(kv::FailureCode code) {
       return {409, "overflow"};
     case kv::FailureCode::attempt_too_old:
       return {409, "attempt_too_old"};
+    case kv::FailureCode::quota_exceeded:
+      return {409, "quota_exceeded"};  // not 507, which proxies hold against the node
     case kv::FailureCode::restoring:
       return {503, "restoring"};
     case kv::FailureCode::unknown_index:

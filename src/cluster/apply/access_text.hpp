@@ -24,6 +24,8 @@ inline std::string user_text(const std::string& name, const User& user) {
   std::string text = "user " + name + (user.roles.empty() ? " has no roles" : " has the roles");
   for (const std::string& role : user.roles) text.append(" ").append(role);
   if (user.rate_limit != 0) text += " and a rate limit of " + std::to_string(user.rate_limit);
+  if (user.byte_rate_limit != 0)
+    text += " and a limit of " + std::to_string(user.byte_rate_limit) + " bytes per second";
   return text;
 }
 

@@ -30,6 +30,7 @@ std::string text(const State& state, const BucketProperties& properties) {
   tell("ttl", properties.ttl_seconds, usual.ttl_seconds);
   tell("siblings_max", properties.siblings_max, usual.siblings_max);
   tell("value_max", properties.value_max, usual.value_max);
+  tell("quota", properties.quota, usual.quota);
   if (!properties.regions.empty()) text += " regions=" + layout_text(state, properties.regions);
   if (properties.scope != usual.scope) text += " scope=" + std::string(name(properties.scope));
   if (properties.type != BucketType::value) text += " type=" + std::string(name(properties.type));

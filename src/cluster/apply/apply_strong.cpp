@@ -47,6 +47,7 @@ std::string strong_summary(const State& state, const std::string& name,
       "bucket " + name + ": conflict=strong shards=" + std::to_string(properties.shards) +
       " n=" + std::to_string(properties.n) + " ttl=" + std::to_string(properties.ttl_seconds) +
       " value_max=" + std::to_string(properties.value_max);
+  if (properties.quota != 0) text += " quota=" + std::to_string(properties.quota);
   if (!properties.regions.empty()) text += " regions=" + layout_text(state, properties.regions);
   if (properties.home) text.append(" home=").append(region_name(state, *properties.home));
   return text;
@@ -178,7 +179,7 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
   if (wanted.conflicts != present.conflicts || wanted.shards != present.shards ||
       (present.watch && !wanted.watch) || wanted.placement != present.placement)
     return invalid(std::string(has_regions(state) ? "only n, regions, home," : "only n,") +
-                   " ttl and value_max of strong bucket " + set.name +
+                   " quota, ttl and value_max of strong bucket " + set.name +
                    " can change, and watch can be turned on: export its keys and import them into "
                    "a new bucket");
   if (wanted.watch != present.watch) {

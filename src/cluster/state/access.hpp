@@ -69,7 +69,8 @@ struct Role {
 
 struct User {
   std::vector<std::string> roles;
-  std::uint32_t rate_limit = 0;  ///< Requests per second on each node; 0: unlimited.
+  std::uint32_t rate_limit = 0;       ///< Requests per second on each node; 0: unlimited.
+  std::uint64_t byte_rate_limit = 0;  ///< The same for the bytes of request and response bodies.
 
   bool operator==(const User&) const = default;
 };

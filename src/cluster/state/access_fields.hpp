@@ -1,6 +1,7 @@
 // The encoding of users, roles and tokens in commands and snapshots (see base/fields.hpp).
 #pragma once
 
+#include <cstdint>
 #include "base/fields.hpp"
 #include "cluster/state/access.hpp"
 #include "cluster/state/access_rules.hpp"
@@ -16,7 +17,13 @@ void fields(auto& io, Grant& v) {
 }
 void fields(auto& io, Role& v) { io(at_most(v.grants, AccessLimits::grants_per_role)); }
 void fields(auto& io, User& v) {
-  io(sequence_of(v.roles, AccessLimits::roles_per_user, access_name_field), v.rate_limit);
+  // The flag leaves a user without a limit in bytes the encoding of earlier releases.
+  constexpr std::uint64_t limits_bytes = std::uint64_t{1} << 32;
+  std::uint64_t both = v.rate_limit | (v.byte_rate_limit != 0 ? limits_bytes : 0);
+  io(sequence_of(v.roles, AccessLimits::roles_per_user, access_name_field),
+     at_most(both, 2 * limits_bytes - 1));
+  if (both >= limits_bytes) io(v.byte_rate_limit);
+  if (io.decoding) v.rate_limit = static_cast<std::uint32_t>(both);
 }
 void fields(auto& io, AccessToken& v) {
   io(access_name_field(v.user), at_most(v.digest, token_digest_size), v.created, v.expires,

@@ -3,6 +3,7 @@
 #include "base/feature.hpp"
 #include "cluster/state/layouts.hpp"
 
+#include <algorithm>
 #include <array>
 #include <string>
 
@@ -68,6 +69,17 @@ bool uses_regions(const CommandBody& body) {
   return create != nullptr && is_regional(create->properties);
 }
 
+bool uses_quotas(const CommandBody& body) {
+  if (const auto* const set = std::get_if<SetBucket>(&body)) return set->properties.quota != 0;
+  if (const auto* const set = std::get_if<SetDefaults>(&body)) return set->properties.quota != 0;
+  if (const auto* const set = std::get_if<CreateStrong>(&body)) return set->properties.quota != 0;
+  if (const auto* const set = std::get_if<ReplaceBucket>(&body)) return set->properties.quota != 0;
+  const auto* const access = std::get_if<ChangeAccess>(&body);
+  return access != nullptr && std::ranges::any_of(access->users, [](const auto& user) {
+           return user.second && user.second->byte_rate_limit != 0;
+         });
+}
+
 bool uses_default_regions(const CommandBody& body) {
   if (const auto* const set = std::get_if<SetBucket>(&body))
     return set->properties.has_default_regions();
@@ -96,6 +108,7 @@ Status check_level(const Command& command, std::uint32_t level) {
   const auto* const create = std::get_if<CreateStrong>(&command.body);
   if (create != nullptr && create->step == CreateStep::activate_without_all)
     needed = Feature::region_autonomy;
+  if (uses_quotas(command.body)) needed = Feature::quotas;
   return require(level, needed,
                  "the cluster is at feature level " + std::to_string(level) + ", and this");
 }

@@ -37,12 +37,15 @@ void fields(auto& io, Registration& v) {
 }
 
 /// One number for both, and for whether region_fields() follow, which it returns. So the bytes of a
-/// bucket without a type or regions are those of earlier releases, which reject all others.
+/// bucket without a type, regions or a quota are those of earlier releases, which reject all
+/// others. A quota follows the number.
 bool conflicts_and_type_fields(auto& io, BucketProperties& v) {
-  constexpr unsigned type_factor = 4, regional = 16;
+  constexpr unsigned type_factor = 4, regional = 16, limited = 32;
   unsigned all = static_cast<unsigned>(v.conflicts) + type_factor * static_cast<unsigned>(v.type) +
-                 (is_regional(v) ? regional : 0);
+                 (is_regional(v) ? regional : 0) + (v.quota != 0 ? limited : 0);
   io(all);
+  if ((all & limited) != 0) io(v.quota);
+  all &= ~limited;
   io.require(all % type_factor <= static_cast<unsigned>(Conflicts::strong) && all < 2 * regional);
   if (io.decoding) {
     v.conflicts = static_cast<Conflicts>(all % type_factor);

@@ -106,6 +106,7 @@ struct BucketProperties {
   unsigned layout_family = 0;
   Scope scope = Scope::local;         ///< Of requests that name none.
   std::optional<RegionId> home = {};  ///< Of a strong bucket: where its leaders should be.
+  std::uint64_t quota = 0;            ///< Bytes of keys and values; 0: unlimited.
 
   /// Whose owners and clocks it shares: see families.hpp.
   unsigned family() const { return own_family != 0 ? own_family : shared_family(); }
@@ -119,7 +120,8 @@ struct BucketProperties {
 };
 
 /// Orders the classes of bucket_classes.hpp. Buckets of one class differ at most in `generation`,
-/// `placement`, `ttl_seconds`, `siblings_max`, and nonzero values of `value_max` and `former`.
+/// `placement`, `ttl_seconds`, `siblings_max`, and nonzero values of `value_max`, `former` and
+/// `quota`.
 bool class_less(const BucketProperties& a, const BucketProperties& b);
 
 /// Whether the bucket's writes need a majority of the replicas themselves, or use no fallback
@@ -424,6 +426,17 @@ class Metadata {
   virtual std::shared_ptr<const View> view() const = 0;
   /// A request waits for this epoch, which a peer seems to have. From any thread.
   virtual void note_awaited(Epoch /*epoch*/) const {}
+  /// The size of a bucket with a quota, as this node last learned it; 0 if it has not. From any
+  /// thread.
+  virtual std::uint64_t stored_bytes(std::string_view /*bucket*/,
+                                     std::uint64_t /*generation*/) const {
+    return 0;
+  }
+
+  /// Whether writes that add data to the bucket must be rejected.
+  bool is_over_quota(std::string_view name, const BucketProperties& bucket) const {
+    return bucket.quota != 0 && stored_bytes(name, bucket.generation) >= bucket.quota;
+  }
 };
 
 /// What a configuration says of the cluster.

@@ -492,6 +492,11 @@ void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
     local->also_replaces = write->also_replaces;
     local->typed = write->typed;
     local->begun = write->begun;
+    // Restores, replays and repetitions store what the bucket has accepted before.
+    local->terms.over_quota =
+        with_.metadata.is_over_quota(write->order.name.bucket, *write->placed.bucket) &&
+        !local->terms.restored_expiry && write->order.terms.attempt != Attempt::replay &&
+        !write->repeats;
     if (write->elsewhere) local->elsewhere = std::move(*std::exchange(write->elsewhere, nullptr));
     locals.push_back(std::move(*local));
     write->enter(writing::Phase::committing, write->deadline);

@@ -87,6 +87,9 @@ Failure local_failure(const Error& error) {
     case ErrorCode::exists:
       failure.code = FailureCode::context_required;
       return failure;
+    case ErrorCode::quota_exceeded:
+      failure.code = FailureCode::quota_exceeded;
+      return failure;
     case ErrorCode::denied:
       failure.code = FailureCode::key_reused;
       return failure;

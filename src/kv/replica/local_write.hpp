@@ -33,6 +33,7 @@ struct LocalTerms {
   std::size_t siblings_max = 64;              ///< Values that the key may have after the write.
   std::uint64_t ttl_seconds = 0;              ///< From the time of the write; 0: for ever.
   std::optional<WallTime> restored_expiry{};  ///< As WriteTerms::restored_expiry.
+  bool over_quota = false;                    ///< The key must not grow.
 };
 
 /// What became of a local write.

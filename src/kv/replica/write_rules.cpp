@@ -1,8 +1,10 @@
 #include "kv/replica/write_rules.hpp"
 
 #include "base/feature.hpp"
+#include "cluster/state/quotas.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/types/document.hpp"
 #include "kv/model/types/typed_write.hpp"
 #include "kv/request.hpp"
 
@@ -63,6 +65,16 @@ Error too_large_for_index() {
               std::to_string(indexed_json_max) + " bytes of JSON, and " +
               std::to_string(record_rows_max) + " rows of " + std::to_string(record_row_bytes_max) +
               " bytes together: shorten the indexed arrays, or split the value"};
+}
+
+/// What must not grow in a bucket that is over its quota. A counter has a fixed size.
+std::size_t quota_size(const Object& object, cluster::BucketType type, std::uint64_t now) {
+  if (type == cluster::BucketType::document)
+    return document_text(object.live, now).size() + document_meta(object.live, now).size();
+  std::size_t size = 0;
+  for (const Sibling& entry : object.live)
+    if (is_visible(entry, now)) size += 1 + entry.value.size() + entry.meta.size();
+  return type == cluster::BucketType::counter ? std::min<std::size_t>(size, 1) : size;
 }
 
 Error reused() {
@@ -213,9 +225,13 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   // A node that stands in has no state of the key but the draft.
   const std::vector<Sibling> fetched =
       indexed && write.elsewhere ? draft.object.live : std::vector<Sibling>();
+  const bool limited = write.terms.over_quota && write.value && !write.value->removed;
+  const std::size_t size = limited ? quota_size(draft.object, write.terms.type, now) : 0;
   const Status changed =
       write.typed ? change_typed(write, key, draft, result) : change_values(write, draft, result);
   if (!changed) return changed.error();
+  if (limited && quota_size(draft.object, write.terms.type, now) > size)
+    return Error{ErrorCode::quota_exceeded, cluster::quota_exceeded_text};
   if (indexed) {
     draft.rows = state_.indexes->changes(data_key, write.elsewhere ? fetched : key.object.live,
                                          draft.object.live);

@@ -17,7 +17,7 @@ using proto::pack;
 using proto::undecodable;
 using proto::unpack;
 
-constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::attempt_too_old);
+constexpr auto last_failure_code = static_cast<std::uint32_t>(FailureCode::quota_exceeded);
 
 // The fields of messages.proto.
 namespace request_tag {

@@ -37,6 +37,11 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
 
   const TermFacts& facts() const override { return facts_; }
   const cluster::BucketProperties& properties() const override { return *assignment_.properties; }
+  /// A restore stores what the bucket has accepted before.
+  bool is_over_quota() const override {
+    return host_.parts.metadata.is_over_quota(*assignment_.name, properties()) &&
+           assignment_.view->restore_locks(*assignment_.name).empty();
+  }
   Instant now() const override { return host_.now(); }
   Duration served() const override;
   WallReading wall() const override { return host_.parts.wall(); }

@@ -137,8 +137,13 @@ void Coordinator::decide(Attempt attempt) {
     attempt.ended.ids = term_.leases.ended_among(std::move(leases));
     attempt.seen = term_.journal.last();
   }
-  const Environment environment{term_.leases,       term_.locks,          bucket.value_max,
-                                bucket.ttl_seconds, attempt.request.wall, std::move(attempt.ended)};
+  const Environment environment{term_.leases,
+                                term_.locks,
+                                bucket.value_max,
+                                bucket.ttl_seconds,
+                                attempt.request.wall,
+                                std::move(attempt.ended),
+                                term_.host.is_over_quota()};
   Evaluation evaluation =
       attempt.done ? evaluate_lease_keys(attempt.listed, attempt.plan, attempt.reads)
                    : evaluate(attempt.request.txn, attempt.plan, attempt.reads, environment);

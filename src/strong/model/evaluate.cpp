@@ -4,6 +4,7 @@
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "base/text.hpp"
+#include "cluster/state/quotas.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/json_edit.hpp"
 #include "strong/model/numbers.hpp"
@@ -212,7 +213,8 @@ class TxnRun {
     KeyRow row{};
     std::uint64_t ttl_ms = 0;  // set by this transaction
     bool written = false;
-    bool attaches = false;  // this transaction has set `row.lease`
+    bool attaches = false;          // this transaction has set `row.lease`
+    std::uint64_t size_before = 0;  // of the key, the value and the metadata
   };
 
   using Slots = std::map<std::string_view, Slot>;
@@ -221,6 +223,7 @@ class TxnRun {
     const auto [slot, added] = slots_.try_emplace(key, Slot{part, &state.row});
     if (!added || environment_.ended.contains(state.row.lease)) return;
     slot->second.row = state.row;
+    if (state.row.etag != 0) slot->second.size_before = key.size() + state.size;
     if (!with_value) return;
     read_size_ += state.size;
     // The shard counts the rows of ended leases too, and omits the values beyond the limit.
@@ -293,7 +296,7 @@ class TxnRun {
   }
 
   static void remove(Slot& slot) {
-    slot = Slot{slot.part, slot.before, {}, 0, slot.before->etag != 0};
+    slot = Slot{slot.part, slot.before, {}, 0, slot.before->etag != 0, false, slot.size_before};
   }
 
   OperationResult apply_to_range(const Operation& operation) {
@@ -390,7 +393,19 @@ class TxnRun {
     slot.written = true;
   }
 
+  bool adds_data() const {
+    std::uint64_t before = 0, after = 0;
+    for (const auto& [key, slot] : slots_) {
+      if (!slot.written) continue;
+      before += slot.size_before;
+      if (slot.row.etag != 0) after += key.size() + slot.row.value.size() + slot.row.meta.size();
+    }
+    return after > before;
+  }
+
   std::optional<Failure> check_writes(Revision& full_lease) const {
+    if (environment_.over_quota && adds_data())
+      return Failure{FailureCode::quota_exceeded, cluster::quota_exceeded_text};
     std::size_t size = 0;
     std::map<Revision, std::size_t> added;
     for (const auto& [key, slot] : slots_) {

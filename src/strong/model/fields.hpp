@@ -9,7 +9,8 @@ namespace ouro::strong {
 
 constexpr bool is_known(FailureCode code) {
   return (code >= FailureCode::invalid_argument && code <= FailureCode::storage) ||
-         code == FailureCode::expiry_unconfirmed || code == FailureCode::not_a_document;
+         code == FailureCode::expiry_unconfirmed || code == FailureCode::not_a_document ||
+         code == FailureCode::quota_exceeded;
 }
 constexpr bool is_known(Compare::Target target) { return target <= Compare::Target::count; }
 constexpr bool is_known(Compare::Op op) { return op <= Compare::Op::greater_equal; }

@@ -32,6 +32,9 @@ struct HttpPeer {
   std::string certificate_key{};  ///< The fingerprint of its public key.
 };
 
+/// What a handler keeps about a connection from one request to the next.
+struct HttpHandlerState {};
+
 /// A request's line and header fields, all views of the connection's buffer. Valid until the
 /// handler's task has ended.
 struct HttpHead {
@@ -48,6 +51,8 @@ struct HttpHead {
   const void* route = nullptr;
   /// Set by the server before admit(). Null if the request did not come through a socket.
   const HttpPeer* peer = nullptr;
+  /// Set and used by the handler alone.
+  mutable std::shared_ptr<HttpHandlerState> handler_state{};
 
   /// The first value of a field, by its name in any case; null data if it is absent.
   std::string_view field(std::string_view name) const;
@@ -98,6 +103,7 @@ struct HttpResponse {
   std::uint64_t head_content_length = 0;
   /// Makes the body in place of `body`; its length is not announced.
   std::shared_ptr<HttpBodySource> stream{};
+  std::uint64_t uncompressed_size = 0;  ///< Of `body`; 0 unless it was compressed.
 
   void set(std::string_view name, std::string_view value) { fields.add(name, value); }
 };

@@ -10,6 +10,8 @@
 #include "api/http/text.hpp"
 #include "api/monitoring/vitals/http_counts.hpp"
 #include "api/monitoring/vitals/trouble.hpp"
+#include "api/usage/meter.hpp"
+#include "api/usage/metered_stream.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
 
@@ -54,6 +56,17 @@ Continuation start_route(const Route& route, Call& call, HttpResponse& response)
   if (has_encoded_body(route, call.request.head))
     return respond_later(decode_and_run(route, std::move(call)), response);
   return route.action.start(call, response);
+}
+
+Continuation start_metered(const Route& route, Call& call, HttpResponse& response) {
+  Clock& clock = call.services.clock;
+  const RequestAccounts* const accounts = accounts_of(call.request.head);
+  if (accounts != nullptr && !call.request.body.empty())
+    accounts->charge_bytes(call.request.body.size(), 0, clock);
+  const bool may_stream =
+      route.traffic == RouteTraffic::many_keys || route.traffic == RouteTraffic::watch;
+  if (!may_stream || accounts == nullptr) return start_route(route, call, response);
+  return meter_stream(start_route(route, call, response), response, *accounts, clock);
 }
 
 std::optional<Problem> problem_with_body(const HttpHead& head, const Route& route) {
@@ -156,6 +169,10 @@ std::optional<HttpResponse> Handler::refuse_access(const HttpHead& head,
   const Checked<Caller> caller = gate_->authenticate(head, route, now);
   if (!caller && route != nullptr && gate_->awaits_token(head, now))
     return announces_body(head) ? std::optional(undecided()) : std::nullopt;
+  const RequestAccounts* const accounts = accounts_of(head);
+  if (caller && accounts != nullptr && accounts->had_turn) return std::nullopt;  // counted before
+  if (caller && match && services_.meter != nullptr)
+    services_.meter->open(head, *match, caller->principal());
   if (const auto problem = caller ? gate_->throttle(*caller) : caller.error()) {
     const Asked asked = this->asked(head);
     const Caller refused = caller ? *caller : Caller(gate_, route, nullptr);
@@ -179,12 +196,15 @@ HttpHandler::Admission Handler::admit(const HttpHead& head) {
   std::optional<Problem> problem =
       problem_with_origin(head, *services_.metadata.view(), services_.names, cors_);
   if (match) admission.route = match->route;
-  if (!problem && gate_ != nullptr && gate_->enabled())
+  if (!problem && gate_ != nullptr && gate_->enabled()) {
     if (std::optional<HttpResponse> refusal = refuse_access(head, match)) {
       admission.refusal = *std::move(refusal);
       if (admission.refusal.status == http_undecided) admission.route = &undecided_route;
       return admission;
     }
+  } else if (!problem && match && services_.meter != nullptr) {
+    services_.meter->open(head, *match, nullptr);
+  }
   if (!problem && !match) problem = match.error();
   if (!problem) problem = problem_with_body(head, *match->route);
   if (problem)
@@ -244,7 +264,7 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
   Call call{services_,  request, std::move(named->name), std::move(named->query), std::move(asked),
             unpacking_, unsent_, *std::move(caller)};
   audit_route_access(call);
-  Continuation rest = start_route(route, call, response);
+  Continuation rest = start_metered(route, call, response);
   if (span) rest = followed(std::move(rest), response, std::move(span));
   const Coding coding = preferred_coding(joined_field(head, "Accept-Encoding"));
   if (coding == Coding::identity || (!rest.valid() && !packing_pays(response))) return rest;
@@ -256,6 +276,7 @@ void Handler::answered(const HttpHead& head, const HttpResponse& response, Durat
   const Route* const route =
       routed ? static_cast<const Route*>(head.route) : route_of(head.method, head.target);
   if (services_.counts != nullptr) services_.counts->add(route, response.status);
+  if (services_.meter != nullptr) services_.meter->close(head, response);
   const bool late = slow_ > Duration() && taken > slow_;
   if (!services_.trouble || route == nullptr || (response.status < 500 && !late)) return;
   if (!is_about_data(route->path)) return;
@@ -265,9 +286,9 @@ void Handler::answered(const HttpHead& head, const HttpResponse& response, Durat
 
 HttpResponse Handler::refuse(unsigned status, std::string_view code, std::string_view detail) {
   Problem problem(status, std::string(code), std::string(detail));
-  problem.retryable = status == 408 || status == 503;
+  problem.retryable = status == 408 || status == 429 || status == 503;
   problem.indeterminate = status == 500;  // the handler failed at an unknown point
-  if (status == 503) problem.retry_after = 1;
+  if (status == 429 || status == 503) problem.retry_after = 1;
   HttpResponse response = problem_response(problem, asked(HttpHead()));
   response.close = true;
   return response;

@@ -39,6 +39,7 @@ api_units = {
     'http/text.cpp',
     'http/unsent.cpp',
     'http/value_meta.cpp',
+    'usage/meter.cpp',
     'monitoring/vitals/http_counts.cpp',
     # Apart from their folder, where a file-local name clashes.
     'data/watch_request.cpp',
@@ -119,6 +120,13 @@ api_units = {
     'data/query_routes.cpp',
     'monitoring/documents/index_builds.cpp',
     'monitoring/documents/index_routes.cpp',
+    'monitoring/metrics/usage_metrics.cpp',
+    'usage/metered_stream.cpp',
+    'usage/node_usage.cpp',
+    'usage/size_report.cpp',
+    'usage/usage_json.cpp',
+    'usage/usage_route.cpp',
+    'usage/usage_table.cpp',
   ),
   'api_monitoring': files(
     'monitoring/documents/arcs_json.cpp',

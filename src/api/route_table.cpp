@@ -199,6 +199,7 @@ constexpr std::array table{
     Route{post, "/v1/scrub/start", operators, control_scrub, "node kind"},
     Route{get, "/v1/sightings", monitors, get_document, "node of"},
     Route{get, "/v1/slow", monitors, get_document, "node"},
+    Route{get, "/v1/usage", monitors, get_usage, "limit"},
     Route{get, "/v1/workers", monitors, get_document, "node"},
     Route{get, "/v1/buckets/{bucket}/size", allow::bucket_member, get_bucket_size},
     Route{get, "/v1/used-buckets", allow::cluster({Verb::monitor, Verb::backup}), get_used_buckets,

@@ -57,6 +57,7 @@ cli_units = {
     'commands/shell.cpp',
     'commands/strong_commands.cpp',
     'commands/top.cpp',
+    'commands/usage_report.cpp',
     'commands/type_hints.cpp',
     'commands/used_buckets.cpp',
     # Apart from their folder, where a file-local name clashes.

@@ -80,6 +80,7 @@ LoopServices::LoopServices(Loop& on, std::size_t at, Parts parts)
       documents({parts.time.local_loop(at), parts.metadata, parts.self.node, nursery}),
       watch(on.clock(), &parts.liveness),
       door(statistics.refusals[kv::Refusal::slow]),
+      meter(*parts.usage, at, door, on.clock()),
       parts_(parts),
       heartbeat_("heartbeat", on, std::bind_front(&LoopServices::beat, this), second),
       arc_upkeep_("arc_upkeep", on, std::bind_front(&LoopServices::keep_arcs, this), second),
@@ -222,7 +223,8 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
                                                       .backup = &many->backup_source(),
                                                       .strong = &parts_.strong->service(index),
                                                       .strong_admin = &parts_.strong->admin(index),
-                                                      .time_state = time_state},
+                                                      .time_state = time_state,
+                                                      .meter = &meter},
                                         parts_.unsent_bytes);
   gate = std::make_shared<api::AccessGate>(
       *parts_.access, loop.clock(),
@@ -233,7 +235,7 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   http->set_querier(many->querier());
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
-  guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent());
+  guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent(), &meter);
   guard->close_failures_while([this] { return !has_quorum(); });
 }
 
@@ -258,8 +260,9 @@ void LoopServices::build_background(const kv::HintCollaborators& with) {
                                       parts_.self.node,      parts_.repair.closer};
   lost_dots = std::make_unique<kv::LostDotCloser>(leading, home, parts_.reader.rebuilding());
   if (index != 0) return;  // a node needs the rest once
-  provide_bucket_sizes(documents, {parts_.db, parts_.transfer_lane, loop.clock(), parts_.metadata,
-                                   parts_.self.node, *parts_.strong, hints->reader()});
+  bucket_sizes =
+      provide_bucket_sizes(documents, {parts_.db, parts_.transfer_lane, loop, parts_.metadata,
+                                       parts_.self.node, *parts_.strong, hints->reader()});
   closer = std::make_unique<kv::BootCloser>(leading);
   indexes = std::make_unique<kv::IndexBuilder>(
       kv::IndexBuilder::Parts{parts_.db,
@@ -285,7 +288,7 @@ void LoopServices::build_background(const kv::HintCollaborators& with) {
 void LoopServices::list_workers() {
   workers_ = WorkerSet({sync_barrier.get(), verifier.get(), hint_sender.get(), lost_dots.get(),
                         closer.get(), name_closer.get(), sweep.get(), indexes.get(), &scrub,
-                        &repair, &heartbeat_, &arc_upkeep_, &queue_monitor_});
+                        &repair, bucket_sizes.get(), &heartbeat_, &arc_upkeep_, &queue_monitor_});
 }
 
 Task<void> LoopServices::change(Terms terms) {
@@ -377,7 +380,9 @@ Task<WorkerStep> LoopServices::keep_arcs() {
 
 Task<WorkerStep> LoopServices::watch_queue() {
   const Instant now = loop.clock().now();
-  door.turn(now, now - (queue_watched_ + queue_tick));
+  const Duration late = now - (queue_watched_ + queue_tick);
+  door.turn(now, late);
+  meter.tick(now, late);
   gate->sweep();
   queue_watched_ = loop.clock().now();
   co_return WorkerStep::idle(queue_tick);

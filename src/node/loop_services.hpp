@@ -7,6 +7,7 @@
 #include "api/monitoring/documents/node_documents.hpp"
 #include "api/monitoring/vitals/http_counts.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
+#include "api/usage/meter.hpp"
 #include "base/lane.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/liveness.hpp"
@@ -97,6 +98,7 @@ class LoopServices {
     std::size_t unsent_bytes = api::Handler::unsent_max;
     security::AccessControl* access = nullptr;  ///< Not null.
     StrongLoops* strong = nullptr;              ///< Not null.
+    api::NodeUsage* usage = nullptr;            ///< Not null.
   };
   LoopServices(Loop& loop, std::size_t index, Parts parts);
 
@@ -157,6 +159,7 @@ class LoopServices {
   kv::PeerWatch watch;
   kv::HedgeBudget hedges;
   kv::Door door;
+  api::Meter meter;
   std::unique_ptr<kv::Store> store;
   std::unique_ptr<kv::ManyKeys> many;
   std::unique_ptr<Dispatcher> dispatcher;
@@ -167,6 +170,7 @@ class LoopServices {
   std::unique_ptr<kv::FormerKeys> former_keys;
   std::unique_ptr<FormerKeyGuard> former_guard;
   // On the first loop only:
+  std::unique_ptr<Worker> bucket_sizes;
   std::unique_ptr<kv::BootCloser> closer;
   std::unique_ptr<kv::NameCloser> name_closer;
   std::unique_ptr<kv::BucketSweep> sweep;

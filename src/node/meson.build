@@ -21,6 +21,7 @@ node_units = {
     'self_check.cpp',
     'standing_faults.cpp',
     'storage.cpp',
+    'usage_monitor.cpp',
     'worker_reports.cpp',
     'bootstrap/bootstrapper.cpp',
     'bootstrap/founding_record.cpp',

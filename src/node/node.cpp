@@ -3,6 +3,7 @@
 #include "api/http/text.hpp"
 #include "api/monitoring/documents/workers_json.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
+#include "api/usage/size_report.hpp"
 #include "cluster/relay/relay_world.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
@@ -28,6 +29,7 @@
 #include "node/storage.hpp"
 #include "node/strong/strong_supervisor.hpp"
 #include "node/upkeep/storage_supervisor.hpp"
+#include "node/usage_monitor.hpp"
 #include "node/worker_reports.hpp"
 #include "runtime/reply.hpp"
 
@@ -69,6 +71,7 @@ class Node::Impl {
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
     log_worker_events(world_);
+    usage_.paces = config_.fair_pacing;
   }
 
   // The databases and lanes go first: with them goes whatever waits for them, while what it refers
@@ -252,6 +255,7 @@ class Node::Impl {
                               config.region_bytes_per_second);
     world_.region_links().set_bulk_rate(config.region_bytes_per_second);
     scrub_->change(config);
+    usage_.paces = config.fair_pacing;
     co_await access_->change(config);
     const LoopServices::Terms terms{config.http_names, pace_limits(config), config.slow_request,
                                     config.query_plus_literal};
@@ -302,7 +306,8 @@ class Node::Impl {
                                     &value_throttle_,
                                     memory_.responses_per_loop,
                                     &access_->control(),
-                                    &strong_->loops()};
+                                    &strong_->loops(),
+                                    &usage_};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       loops_.push_back(std::make_unique<LoopServices>(time_->loop(i), i, parts));
     for (const auto& services : loops_) {
@@ -348,6 +353,8 @@ class Node::Impl {
     ClockMonitor::provide(documents);
     access_->provide(documents);
     supervisor_.provide(documents);
+    usage_monitor_.emplace(UsageMonitor::Parts{world_.loop(0), documents, control_->metadata(),
+                                               usage_, identity_->node});
   }
 
   kv::RepairLimits repair_limits() const {
@@ -366,6 +373,7 @@ class Node::Impl {
       all.pulses.push_back(&services->pulse);
     }
     all.access = &access_->control();
+    all.usage = &usage_;
     all.clock_offsets = [this] { return time_->peer_offsets(); };
     all.region_lags = [this] { return repair_->region_lags(); };
     all.region_backlog = [this] { return loops_.front()->sync_barrier->backlog(); };
@@ -386,6 +394,9 @@ class Node::Impl {
     SelfSigns signs{
         standing_conditions(*control_, config_, *storage_.data, access_->control(), loops_)};
     for (api::NodeFault& fault : worker_faults(worker_statuses(world_)))
+      signs.conditions.push_back({std::move(fault)});
+    for (api::NodeFault& fault :
+         api::quota_faults(*usage_.sizes().with_quota, *control_->metadata().view()))
       signs.conditions.push_back({std::move(fault)});
     if (group.stopped) signs.metadata_stopped = group.problem;
     signs.foreign_peer = control_->monitor().foreign_peer().value_or("");
@@ -412,7 +423,7 @@ class Node::Impl {
 
   Task<void> observe() {
     observatory_->start();
-    co_return;
+    co_await usage_monitor_->start();
   }
 
   // Clients come when this has ended, and perhaps the next node is restarted: so the others should
@@ -450,6 +461,7 @@ class Node::Impl {
     if (self_check_) co_await self_check_->close();
     co_await supervisor_.close();
     if (scrub_) co_await scrub_->close();
+    if (usage_monitor_) co_await on_executor(world_.loop(0).executor(), usage_monitor_->close());
     if (observatory_) {
       Task<void> closed = on_executor(world_.loop(0).executor(), observatory_->close());
       co_await std::move(closed);
@@ -472,6 +484,7 @@ class Node::Impl {
   const MemoryPlan memory_ = plan_memory(config_.memory_bytes, world_.loop_count());
   kv::ValueThrottle value_throttle_{{memory_.commits, memory_.reads},
                                     [this] { return storage_.data->pressure(); }};
+  api::NodeUsage usage_;
   Readiness readiness_;
   std::optional<cluster::Identity> identity_;
   std::unique_ptr<Bootstrapper> bootstrapper_;  // only if the directory was empty
@@ -487,6 +500,7 @@ class Node::Impl {
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<NodeScrubs> scrub_;
+  std::optional<UsageMonitor> usage_monitor_;
   std::optional<SelfCheck> self_check_;
   StorageSupervisor supervisor_;
   std::optional<Status> begun_;

@@ -205,6 +205,11 @@ constexpr std::array table{
          .kind = Kind::truth,
          .help = "Decode \"+\" in a query string as a plus sign instead of a space.",
          .live = true}),
+    plain<&Config::fair_pacing>(
+        {.name = "fair_pacing",
+         .kind = Kind::truth,
+         .help = "Slow down a heavy user or bucket while its requests delay lighter ones.",
+         .live = true}),
     plain<&Config::read_only>({.name = "read_only",
                                .kind = Kind::truth,
                                .help = "Reject client requests that modify data or the cluster.",

@@ -10,6 +10,7 @@
 #include "api/http/request_recorder.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
+#include "api/usage/meter.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
@@ -123,8 +124,8 @@ std::optional<Problem> problem_with_keyed_writes(const Services& services,
 
 /// A denied operation is reported in its place, and the others are carried out.
 void authorize_operations(const Call& call, std::vector<BatchItem>& items) {
-  if (call.caller.principal() == nullptr && !audits_data(call)) return;
   charge_operations(call, items.size());
+  if (call.caller.principal() == nullptr && !audits_data(call)) return;
   for (BatchItem& item : items)
     if (!item.problem)
       item.problem = check_key(call, verb_of(item), item.name.bucket, item.name.key);
@@ -230,6 +231,20 @@ Task<void> write_together(const Call& batch, WriteGroup group) {
   }
 }
 
+/// Each operation counts as a request to its bucket.
+void charge_buckets(Meter& meter, const std::vector<BatchItem>& items,
+                    const std::vector<BatchResult>& results) {
+  Account* account = nullptr;
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    const std::string& bucket = items[i].name.bucket;
+    if (account == nullptr || account->name != bucket) account = meter.bucket(bucket).get();
+    ++account->usage.requests;
+    account->usage.received += items[i].value.size();
+    account->usage.sent += results[i].response.body.size();
+    if (counts_as_error(results[i].response.status)) ++account->usage.errors;
+  }
+}
+
 /// None of the operations was begun.
 HttpResponse refuse(const Call& batch, const std::vector<BatchItem>& items,
                     const Problem& problem) {
@@ -291,6 +306,7 @@ Task<HttpResponse> run_batch(Call call) {
   for (const auto& [name, places] : keys) operations.push_back(carry_out_in_order(batch, places));
   const kv::Outcome<void> done = co_await call.services.batcher.run(std::move(operations));
   if (!done) co_return refuse(call, *items, problem_of(done.error()));
+  if (call.services.meter != nullptr) charge_buckets(*call.services.meter, *items, results);
   HttpResponse response = json_response(call.asked, results_json(results));
   response.body =
       call.unsent.count(std::move(response.body));  // some of it may have changed things

@@ -1,6 +1,7 @@
 #include "api/http/authorize.hpp"
 
 #include "api/http/access_gate.hpp"
+#include "api/usage/account.hpp"
 #include "cluster/state/access_rules.hpp"
 
 #include <algorithm>
@@ -152,6 +153,9 @@ bool audits_data(const Call& call) {
 }
 
 void charge_operations(const Call& call, std::size_t count) {
+  const RequestAccounts* const accounts = accounts_of(call.request.head);
+  if (accounts != nullptr && accounts->tenant)
+    accounts->tenant->tenant.work += count * kv::operation_work;
   const security::Principal* const principal = call.caller.principal();
   if (principal != nullptr && principal->limiter != nullptr && count > 1)
     principal->limiter->charge(call.caller.gate()->clock().now(), count - 1);

@@ -235,6 +235,7 @@ Continuation pack(Continuation rest, HttpResponse& response, Coding coding, Unse
   const std::size_t size_max = response.body.size() * 7 / 8;  // less is not worth the unpacking
   const Outcome outcome = co_await run_all(std::move(stream), response.body, out, size_max);
   if (outcome != Outcome::done) co_return;
+  response.uncompressed_size = response.body.size();
   response.body = unsent.count(SharedBytes(std::move(out)));
   tell_coding(response, coding);
 }

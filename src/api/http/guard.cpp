@@ -2,8 +2,12 @@
 
 #include "api/http/body_admission.hpp"
 #include "api/http/unsent.hpp"
+#include "api/usage/meter.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/http_deferral.hpp"
 
+#include <algorithm>
+#include <memory>
 #include <utility>
 
 namespace ouro::api {
@@ -11,7 +15,25 @@ namespace {
 
 bool is_for_data(std::string_view target) {
   return target.starts_with("/v1/kv/") || target.starts_with("/v1/batch") ||
-         target.starts_with("/v1/txn/");
+         target.starts_with("/v1/txn/") || target.starts_with("/v1/query/");
+}
+
+/// Its address is the HttpHead::route of a request that waits for its turn with its body unread.
+constexpr char waiting_route = 0;
+
+std::shared_ptr<Account> tenant_account(const HttpHead& head) {
+  const RequestAccounts* const accounts = accounts_of(head);
+  return accounts != nullptr ? accounts->tenant : nullptr;
+}
+
+kv::Tenant* tenant_of(const HttpHead& head) {
+  const RequestAccounts* const accounts = accounts_of(head);
+  return accounts != nullptr && accounts->tenant ? &accounts->tenant->tenant : nullptr;
+}
+
+bool needs_turn(const RequestAccounts* accounts) {
+  return accounts != nullptr && accounts->tenant && accounts->tenant->tenant.is_paced() &&
+         !accounts->had_turn;
 }
 
 }  // namespace
@@ -19,8 +41,14 @@ bool is_for_data(std::string_view target) {
 HttpHandler::Admission Guard::admit(const HttpHead& head) {
   Admission admission = behind_.admit(head);
   const bool large = head.chunked || head.content_length > large_body;
-  if (admission.refusal.status == 0 && large && is_for_data(head.target) && !door_.open())
-    admission.refusal = turn_away();
+  if (admission.refusal.status == 0 && large && is_for_data(head.target)) {
+    if (!door_.open_to(tenant_of(head))) {
+      admission.refusal = turn_away(head);
+    } else if (needs_turn(accounts_of(head))) {
+      admission.refusal.status = http_undecided;
+      admission.route = &waiting_route;
+    }
+  }
   close_if_cut_off(admission.refusal);
   return admission;
 }
@@ -28,12 +56,44 @@ HttpHandler::Admission Guard::admit(const HttpHead& head) {
 Task<HttpResponse> Guard::answer(HttpRequest& request) { return answer_by_start(request); }
 
 Continuation Guard::start(HttpRequest& request, HttpResponse& response) {
-  if (is_for_data(request.head.target))
-    return door_.open() ? inside(request, response) : wait_outside(request, response);
+  if (is_for_data(request.head.target)) {
+    RequestAccounts* const accounts = accounts_of(request.head);
+    if (accounts == nullptr) return enter(request, response);
+    if (!accounts->tenant && meter_ != nullptr) meter_->open_batch(*accounts, request.body.view());
+    if (request.head.route == &waiting_route || needs_turn(accounts))
+      return wait_for_turn(*accounts, request, response);
+    accounts->charge_turn();
+    return enter(request, response);
+  }
   Continuation rest = behind_.start(request, response);
   if (rest.valid()) return unguarded(std::move(rest), response);
   close_if_cut_off(response);
   return {};
+}
+
+Continuation Guard::enter(HttpRequest& request, HttpResponse& response) {
+  const bool open = door_.open() || door_.open_to(tenant_of(request.head));
+  return open ? inside(request, response) : wait_outside(request, response);
+}
+
+// Pacing never rejects: a request that has waited long enough goes on.
+Continuation Guard::wait_for_turn(RequestAccounts& accounts, HttpRequest& request,
+                                  HttpResponse& response) {
+  const Instant now = clock_.now();
+  const Instant turn = accounts.tenant->tenant.reserve_turn(
+      now, std::min(outside, request_timeout(request.head) / 4));
+  if (turn > now) {
+    ++accounts.tenant->usage.delayed;
+    co_await sleep_until(clock_, turn);
+  }
+  if (request.head.route == &waiting_route) {
+    accounts.had_turn = true;
+    response.status = http_undecided;
+    co_return;
+  }
+  accounts.charge_turn();
+  Continuation rest = enter(request, response);
+  if (rest.valid()) co_await std::move(rest);
 }
 
 Continuation Guard::unguarded(Continuation rest, HttpResponse& response) {
@@ -48,8 +108,8 @@ void Guard::close_if_cut_off(HttpResponse& response) const {
 
 Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response) {
   co_await sleep_until(clock_, clock_.now() + outside);
-  if (!door_.open()) {
-    response = turn_away();
+  if (!door_.open_to(tenant_of(request.head))) {
+    response = turn_away(request.head);
     response.close = false;  // a new connection would only cost more
     co_return;
   }
@@ -57,8 +117,14 @@ Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response) {
   if (rest.valid()) co_await std::move(rest);
 }
 
-HttpResponse Guard::turn_away() {
+HttpResponse Guard::turn_away(const HttpHead& head) {
   door_.turn_away();
+  if (const std::shared_ptr<Account> account = tenant_account(head);
+      account && door_.exceeds_share(account->tenant))
+    return behind_.refuse(429, "overloaded",
+                          "this node is overloaded, and " + account->name +
+                              " has more than its share of the requests in progress; nothing was "
+                              "done: retry shortly");
   return behind_.refuse(
       503, "overloaded",
       "this node is overloaded; nothing was done: retry shortly, or use another node");
@@ -74,7 +140,9 @@ Continuation Guard::inside(HttpRequest& request, HttpResponse& response) {
 }
 
 Continuation Guard::stay_inside(Continuation rest, HttpRequest& request, HttpResponse& response) {
-  const kv::Door::Visit visit(door_);
+  // A node that is killed may destroy the request before this frame.
+  const std::shared_ptr<Account> account = tenant_account(request.head);
+  const kv::Door::Visit visit(door_, account ? &account->tenant : nullptr);
   if (rest.valid()) co_await std::move(rest);
   close_if_cut_off(response);
   if (lacks_memory(request, response))

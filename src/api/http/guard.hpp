@@ -14,7 +14,9 @@
 
 namespace ouro::api {
 
+class Meter;
 class Unsent;
+struct RequestAccounts;
 
 /// Stands before the handler of one event loop; borrows all it is given. Only requests for data are
 /// ever turned away, with 503 and Retry-After: an operator may be about to help.
@@ -23,6 +25,9 @@ class Unsent;
 /// them would keep the loop from all other work, so each waits outside for a while first. Then a
 /// connection costs two refusals a second at most, and who finds room by then is served. Only a
 /// large body is not let in for that: those that wait would take the memory of those that work.
+///
+/// Requests of a tenant that is paced (kv/flow/fair_share.hpp) first wait for their turn. A tenant
+/// that is rejected while it has more than its share of the room gets 429.
 class Guard final : public HttpHandler {
  public:
   static constexpr Duration outside = std::chrono::milliseconds(500);
@@ -30,8 +35,9 @@ class Guard final : public HttpHandler {
   static constexpr std::uint64_t large_body = std::uint64_t{64} << 10;
 
   /// With `unsent`, a read that found no memory for its response waits for some and is repeated.
-  Guard(HttpHandler& behind, kv::Door& door, Clock& clock, const Unsent* unsent = nullptr)
-      : behind_(behind), door_(door), clock_(clock), unsent_(unsent) {}
+  Guard(HttpHandler& behind, kv::Door& door, Clock& clock, const Unsent* unsent = nullptr,
+        Meter* meter = nullptr)
+      : behind_(behind), door_(door), clock_(clock), unsent_(unsent), meter_(meter) {}
 
   /// While `cut_off` is true, a 503 or 504 closes its connection, so that a client behind a load
   /// balancer retries on another node. `cut_off` must not wait.
@@ -50,7 +56,10 @@ class Guard final : public HttpHandler {
   Continuation wait_outside(HttpRequest& request, HttpResponse& response);
   Continuation unguarded(Continuation rest, HttpResponse& response);
   void close_if_cut_off(HttpResponse& response) const;
-  HttpResponse turn_away();
+  Continuation enter(HttpRequest& request, HttpResponse& response);
+  Continuation wait_for_turn(RequestAccounts& accounts, HttpRequest& request,
+                             HttpResponse& response);
+  HttpResponse turn_away(const HttpHead& head);
   bool lacks_memory(const HttpRequest& request, const HttpResponse& response) const;
   Task<HttpResponse> repeat_read(HttpRequest& request, HttpResponse rejection);
 
@@ -58,6 +67,7 @@ class Guard final : public HttpHandler {
   kv::Door& door_;
   Clock& clock_;
   const Unsent* unsent_;
+  Meter* meter_;
   std::function<bool()> cut_off_;
   LoopSemaphore repeats_{2, 4096};  // two at a time, because each loads a large value
 };

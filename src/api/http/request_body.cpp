@@ -3,6 +3,7 @@
 #include "api/http/content_coding.hpp"
 #include "api/http/digest.hpp"
 #include "api/http/text.hpp"
+#include "api/usage/account.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -86,9 +87,13 @@ bool needs_decoding(const HttpHead& head) {
 
 Task<HttpResponse> decode_and_run(const Route& route, Call call) {
   LoopSemaphore::Permit hold;
+  const std::size_t charged = call.request.body.size();
   std::optional<Problem> problem = co_await verify_body(route, call);
   if (!problem) problem = co_await decompress_body(route, call, hold);
   if (problem) co_return problem_response(*problem, call.asked);
+  const RequestAccounts* const accounts = accounts_of(call.request.head);
+  if (accounts != nullptr && call.request.body.size() > charged)
+    accounts->charge_bytes(call.request.body.size() - charged, 0, call.services.clock);
   co_return co_await route.action.run(std::move(call));
 }
 

@@ -63,6 +63,19 @@ struct Action {
   Eager eager = nullptr;
 };
 
+/// What a route's requests count as. Admission control applies from `key` on.
+enum class RouteTraffic : std::uint8_t { administration, coordination, watch, key, many_keys };
+
+constexpr RouteTraffic traffic_of(std::string_view path) {
+  if (path == "/v1/kv/{bucket}/{key}") return RouteTraffic::key;
+  if (path == "/v1/kv/{bucket}" || path == "/v1/batch" || path.starts_with("/v1/txn/") ||
+      path.starts_with("/v1/query/"))
+    return RouteTraffic::many_keys;
+  if (path.starts_with("/v1/watch/")) return RouteTraffic::watch;
+  const bool coordinates = path.starts_with("/v1/leases/") || path.starts_with("/v1/locks/");
+  return coordinates ? RouteTraffic::coordination : RouteTraffic::administration;
+}
+
 struct Route {
   HttpMethod method;  ///< GET answers HEAD too.
   /// May end in "{bucket}" or "{bucket}/{key}". A key is all that follows, with its slashes.
@@ -79,6 +92,7 @@ struct Route {
   std::string_view headers{};
   /// Unless empty, the route exists only for targets that have this query parameter.
   std::string_view selector{};
+  RouteTraffic traffic = traffic_of(path);
 };
 
 /// All routes of a node.

@@ -119,6 +119,7 @@ Task<HttpResponse> run_anti_entropy(Call call);
 Task<HttpResponse> get_document(Call call);
 Task<HttpResponse> control_scrub(Call call);
 Task<HttpResponse> get_used_buckets(Call call);
+Task<HttpResponse> get_usage(Call call);
 Task<HttpResponse> get_bucket_size(Call call);
 
 // documents/index_routes.cpp

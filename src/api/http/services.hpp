@@ -43,6 +43,7 @@ using Unready = std::function<std::vector<std::string>()>;
 class NodeDocuments;
 class Observatory;
 class HttpCounts;
+class Meter;
 class RequestRecorder;
 struct Trouble;
 
@@ -84,6 +85,7 @@ struct Services {
   kv::EagerReader* reader = nullptr;    ///< Null: reads go through `coordinator`.
   RequestRecorder* recorder = nullptr;  ///< Null: operations are not recorded.
   kv::Querier* querier = nullptr;       ///< Null: there are no indexes.
+  Meter* meter = nullptr;               ///< Null: usage is not counted.
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

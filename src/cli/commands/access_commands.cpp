@@ -3,6 +3,7 @@
 #include "api/http/text.hpp"
 #include "base/base64.hpp"
 #include "base/shell_words.hpp"
+#include "cli/commands/usage_report.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
@@ -32,6 +33,7 @@ struct AccessArguments {
   std::vector<std::string> words;
   std::optional<std::uint64_t> ttl;
   std::optional<std::uint32_t> rate_limit;
+  std::optional<std::string> byte_rate_limit;
   bool no_roles = false, yes = false;
 
   std::string target(std::string_view collection) const {
@@ -82,11 +84,18 @@ std::string role_table(const Json& roles) {
   return aligned(rows);
 }
 
+std::string rate_limits_text(const Json& user) {
+  std::string text = user.contains("rate_limit") ? user.at("rate_limit").dump() + "/s" : "";
+  if (user.contains("byte_rate_limit"))
+    text += fmt::format("{}{}/s", text.empty() ? "" : ", ", size_cell(user, "byte_rate_limit"));
+  return text.empty() ? "-" : text;
+}
+
 std::string user_table(const Json& users) {
   AccessRows rows{{"USER", "ROLES", "RATE LIMIT"}};
   for (const Json& user : users)
-    rows.push_back({user.at("name").get<std::string>(), comma_list(user.at("roles")),
-                    user.contains("rate_limit") ? user.at("rate_limit").dump() + "/s" : "-"});
+    rows.push_back(
+        {user.at("name").get<std::string>(), comma_list(user.at("roles")), rate_limits_text(user)});
   return aligned(rows);
 }
 
@@ -181,6 +190,14 @@ int run_user_set(const AccessArguments& arguments) {
   const std::uint32_t limit =
       arguments.rate_limit.value_or(current.document.value("rate_limit", std::uint32_t{0}));
   if (limit != 0) user["rate_limit"] = limit;
+  const std::optional<std::uint64_t> bytes =
+      arguments.byte_rate_limit ? parse_byte_size(*arguments.byte_rate_limit)
+                                : current.document.value("byte_rate_limit", std::uint64_t{0});
+  if (!bytes) {
+    say_error("--byte-rate-limit must be a size, such as 500000, 20MB or 1GiB", "ouro user set -h");
+    return wrong_usage;
+  }
+  if (*bytes != 0) user["byte_rate_limit"] = *bytes;
   if (current.only_admin && !lists_admin(user.at("roles")))
     if (const auto code = confirm_loss_of_admin(arguments)) return *code;
   return send_access_change(arguments.reach, json_request("PUT", arguments.target("users"), user),
@@ -361,6 +378,9 @@ void add_user_commands(CLI::App& app, Chosen& chosen) {
   set.add_flag("--no-roles", group.arguments->no_roles, "Remove all roles")->excludes(roles);
   set.add_option("--rate-limit", group.arguments->rate_limit,
                  "Requests per second on each node; 0 removes the limit");
+  set.add_option("--byte-rate-limit", group.arguments->byte_rate_limit,
+                 "Bytes per second on each node, such as 20MB; 0 removes the limit")
+      ->type_name("SIZE");
   add_collection(group, "user", "shop", user_table);
   CLI::App& remove = group.add("delete", "USER", "Delete a user and revoke its tokens",
                                "  ouro user delete shop", run_user_delete);

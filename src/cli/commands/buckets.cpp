@@ -3,6 +3,7 @@
 #include "cli/commands/region_report.hpp"
 #include "cli/commands/risks.hpp"
 #include "cli/commands/strong_commands.hpp"
+#include "cli/commands/usage_report.hpp"
 #include "cli/commands/used_buckets.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/plural.hpp"
@@ -15,7 +16,9 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <iterator>
 #include <limits>
+#include <map>
 #include <optional>
 
 namespace ouro::cli {
@@ -67,7 +70,30 @@ std::set<std::string> unconfigured(const Json& document, std::set<std::string> u
   return used;
 }
 
-std::string list_text(const Json& document, const std::set<std::string>& used) {
+/// Appends the columns of the usage to the heading, the defaults and the buckets.
+void add_usage_columns(std::vector<std::vector<std::string>>& rows, const Json& document,
+                       const Json& usage) {
+  std::map<std::string, Json> entries;
+  std::map<std::string, std::uint64_t> quotas;
+  for (const Json& entry : usage.at("buckets")) entries[entry.value("name", "")] = entry;
+  for (const Json& bucket : document.at("buckets"))
+    quotas[bucket.value("name", "")] = bucket.value("quota", std::uint64_t{0});
+  const std::uint64_t default_quota = document.at("defaults").value("quota", std::uint64_t{0});
+  const std::size_t width = rows.front().size();
+  rows.front().insert(rows.front().end(), {"QUOTA", "STORED"});
+  std::ranges::move(rate_headings(), std::back_inserter(rows.front()));
+  for (auto row = rows.begin() + 1; row != rows.end(); ++row) {
+    const std::uint64_t quota = quotas.emplace(row->front(), default_quota).first->second;
+    const auto entry = entries.find(row->front());
+    row->resize(width);
+    row->push_back(quota != 0 ? size_text(quota) : "-");
+    if (entry == entries.end()) continue;
+    row->push_back(size_cell(entry->second, "stored_bytes"));
+    std::ranges::move(rate_cells(entry->second), std::back_inserter(*row));
+  }
+}
+
+std::string list_text(const Json& document, const std::set<std::string>& used, const Json& usage) {
   std::vector<const char*> shown{"n",          "r",     "w",         "conflict", "ttl",
                                  "durability", "watch", "placement", "type"};
   if (document.at("defaults").contains("scope")) shown.insert(shown.end(), {"regions", "scope"});
@@ -89,13 +115,15 @@ std::string list_text(const Json& document, const std::set<std::string>& used) {
   for (const Json& bucket : document.at("buckets")) add(bucket.at("name"), bucket);
   for (const std::string& name : unconfigured(document, used))
     rows.push_back({name, "uses the defaults"});
+  if (usage.contains("buckets")) add_usage_columns(rows, document, usage);
   return aligned(rows);
 }
 
-std::string list_json(Json document, const UsedBucketNames& used) {
+std::string list_json(Json document, const UsedBucketNames& used, const Json& usage) {
   const std::set<std::string> names = unconfigured(document, used.names);
   document["unconfigured"] = names;
   document["partial"] = used.partial;
+  if (usage.contains("buckets")) document["usage"] = usage.at("buckets");
   return document.dump() + "\n";
 }
 
@@ -108,10 +136,11 @@ int list_buckets(const Reach& reach) {
   if (used.partial)
     say("warning: buckets without properties of their own may be missing: a node did not respond, "
         "or runs a version that reports only 1000");
+  const Json usage = fetch_usage(*client, reach, 10'000);
   Reach rendered = reach;
   rendered.json = false;
   return ask_and_print(rendered, {"GET", "/v1/buckets"}, [&](const Json& document) {
-    return reach.json ? list_json(document, used) : list_text(document, used.names);
+    return reach.json ? list_json(document, used, usage) : list_text(document, used.names, usage);
   });
 }
 
@@ -132,6 +161,8 @@ std::optional<std::pair<std::string, Json>> parse_property(const std::string& ty
   const std::string name = typed.substr(0, equals), value = typed.substr(equals + 1);
   if (name == "regions" || name == "home") return std::pair(name, Json(value));
   if (value == "true" || value == "false") return std::pair(name, Json(value == "true"));
+  if (const auto bytes = parse_byte_size(value); bytes && name == "quota")
+    return std::pair(name, Json(*bytes));
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
   if (error == std::errc{} && end == value.data() + value.size() && name != "placement")
@@ -322,11 +353,12 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
       "set", "Create or update a bucket; omitted properties are unchanged",
       "  ouro bucket set sessions ttl=3600 conflict=lww durability=os\n"
       "  ouro bucket set sessions n=5                add replicas; bucket show reports progress\n"
+      "  ouro bucket set photos quota=20GiB\n"
       "  ouro bucket set bank conflict=strong shards=8\n"
       "  ouro bucket set profiles type=document      only while the bucket is empty\n"
       "  ouro bucket set users regions=eu:3,us:3     replicas in each region\n"
       "Properties: n r w pr pw conflict (siblings, lww, strong) durability (disk, os, memory)\n"
-      "  sloppy require_context watch ttl siblings_max value_max placement shards\n"
+      "  sloppy require_context watch ttl siblings_max value_max quota placement shards\n"
       "  type (value, document, counter, set) regions scope (local, global, each) home");
   set.add_option("PROPERTY", arguments->properties, "NAME=VALUE")->required();
   set.add_flag("--dry-run", arguments->dry_run, "Show the result without applying it");

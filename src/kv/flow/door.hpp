@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/counters.hpp"
+#include "kv/flow/fair_share.hpp"
 #include "runtime/clock.hpp"
 
 #include <algorithm>
@@ -34,15 +35,32 @@ class Door {
 
   /// May another come in? Costs next to nothing.
   bool open() const noexcept { return inside_ < room_; }
+  /// The same for a tenant, which may be null. While others fill the room, it can still use half of
+  /// an equal share.
+  bool open_to(const Tenant* tenant) const noexcept {
+    if (open()) return true;
+    if (tenant == nullptr || inside_ >= room_ + room_ / 2) return false;
+    return 2 * tenant->inside * std::max<std::size_t>(tenants_, 1) < room_;
+  }
+  /// Whether the tenant has more than an equal share of the room, and others want some.
+  bool exceeds_share(const Tenant& tenant) const noexcept {
+    return tenants_ > 1 && tenant.inside * tenants_ > room_;
+  }
+  /// The number of tenants that have recently sent requests.
+  void set_tenants(std::size_t tenants) { tenants_ = tenants; }
   /// Counts one who may not.
   void turn_away() { refused_.add(); }
 
   /// Lives as long as a request that was let in.
   class Visit {
    public:
-    explicit Visit(Door& door) : door_(door) { ++door_.inside_; }
+    explicit Visit(Door& door, Tenant* tenant = nullptr) : door_(door), tenant_(tenant) {
+      ++door_.inside_;
+      if (tenant_ != nullptr) ++tenant_->inside;
+    }
     ~Visit() {
       --door_.inside_;
+      if (tenant_ != nullptr) --tenant_->inside;
       ++door_.answered_;
     }
     Visit(const Visit&) = delete;
@@ -50,6 +68,7 @@ class Door {
 
    private:
     Door& door_;
+    Tenant* tenant_;
   };
 
   /// The loop came to a timer `late` after it was due. To be told a few times in each interval.
@@ -90,6 +109,7 @@ class Door {
   Limits limits_;
   std::size_t room_;
   std::size_t inside_ = 0;
+  std::size_t tenants_ = 0;
   std::size_t answered_ = 0;  // in this interval
   std::size_t looks_ = 0;     // of turn() in it
   double per_second_ = 0;     // answered lately; 0 while there is no queue

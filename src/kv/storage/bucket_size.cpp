@@ -28,6 +28,7 @@ struct SizeClass {
   double weight_max = 0;
   double keys = 0;
   double bytes = 0;
+  bool expires = false;
 };
 using SizeClasses = std::map<unsigned, SizeClass>;
 
@@ -72,7 +73,9 @@ class BucketSizeEstimator {
     if (!stored) return stored.error();
     for (const auto& [bits, found] : *stored)
       if (is_better(found, named->classes[bits], named->weight)) named->classes[bits] = found;
-    size.bytes = sum_of(named->classes, size.accuracy).bytes;
+    const BucketSize refined = sum_of(named->classes, size.accuracy);
+    size.bytes = refined.bytes;
+    size.expires = size.expires || refined.expires;
     return size;
   }
 
@@ -105,6 +108,7 @@ class BucketSizeEstimator {
     for (const auto& [bits, found] : classes) {
       size.keys += found.keys;
       size.bytes += found.bytes;
+      size.expires = size.expires || found.expires;
     }
     return size;
   }
@@ -114,16 +118,18 @@ class BucketSizeEstimator {
                  double weight) const {
     const Result<Object> object = decode_record(SharedBytes(nullptr, record));
     if (!object) return object.error();
-    bool live = false;
+    bool live = false, expires = false;
     std::size_t bytes = key.size();
     for (const Sibling& sibling : object->live) {
       if (sibling.removed || expired(sibling, query_.now)) continue;
       live = true;
+      expires = expires || sibling.expires != 0;
       bytes += sibling.value.size();
     }
     if (!live) return {};
     SizeClass& found = classes[static_cast<unsigned>(std::bit_width(bytes))];
     found.samples += 1;
+    found.expires = found.expires || expires;
     found.weight_max = std::max(found.weight_max, weight);
     found.keys += weight;
     found.bytes += weight * static_cast<double>(bytes);

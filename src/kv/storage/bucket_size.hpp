@@ -33,6 +33,7 @@ struct BucketSize {
   double bytes = 0;  ///< Of the keys and their live values, uncompressed.
   double share = 0;  ///< The fraction of the bucket that these numbers cover, from 0 to 1.
   SizeAccuracy accuracy = SizeAccuracy::counted;
+  bool expires = false;  ///< Some values have a TTL, so the size can fall without a write.
 };
 
 /// Bounds the work of one estimate.

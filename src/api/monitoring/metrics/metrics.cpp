@@ -13,6 +13,7 @@ std::string Metrics::text(MetricsFormat format) const {
   write_statistics(out, instruments_.statistics);
   write_http(out, traffic_.answers);
   write_access(out, instruments_);
+  write_usage(out, instruments_);
   write_traces(out, traffic_.spans);
   write_cluster(out, instruments_);
   write_regions(out, *vitals);

@@ -18,6 +18,7 @@ void write_identity(Exposition& out, const Instruments& instruments, const Vital
 void write_statistics(Exposition& out, const std::vector<const kv::Statistics*>& loops);
 void write_http(Exposition& out, const std::vector<const HttpCounts*>& loops);
 void write_access(Exposition& out, const Instruments& instruments);
+void write_usage(Exposition& out, const Instruments& instruments);
 void write_traces(Exposition& out, const SpanSink* spans);
 void write_cluster(Exposition& out, const Instruments& instruments);
 void write_regions(Exposition& out, const Vitals& vitals);

@@ -28,6 +28,8 @@ class AccessControl;
 
 namespace ouro::api {
 
+class NodeUsage;
+
 struct WorkerReport {
   std::vector<WorkerStatus> workers;
   Instant now{};
@@ -55,6 +57,7 @@ struct Instruments {
   std::function<StorageReport()> storage = [] { return StorageReport(); };   ///< Any thread.
   std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
   const security::AccessControl* access = nullptr;
+  NodeUsage* usage = nullptr;
   /// Around this node's broken links. Any thread.
   std::function<std::vector<cluster::Route>()> routes = [] {
     return std::vector<cluster::Route>();

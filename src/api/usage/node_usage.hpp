@@ -1,0 +1,56 @@
+// What the event loops of a node share about users and buckets.
+#pragma once
+
+#include "api/usage/usage_table.hpp"
+#include "cluster/state/quotas.hpp"
+#include "kv/flow/fair_share.hpp"
+
+#include <atomic>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <mutex>
+
+namespace ouro::api {
+
+template <class Table>
+struct ByAccount {
+  Table buckets{};
+  Table users{};
+};
+
+/// Thread-safe. The loops use it once in a window, and never for a request.
+class NodeUsage {
+ public:
+  /// The cluster's buckets as they were last measured. Neither is null.
+  struct Sizes {
+    std::shared_ptr<const cluster::StoredSizes> with_quota =
+        std::make_shared<cluster::StoredSizes>();
+    std::shared_ptr<const cluster::StoredSizes> all = with_quota;
+  };
+
+  /// Takes a loop's window, and returns the load of the cluster.
+  kv::LoadReport add_window(std::size_t loop, Instant now, const ByAccount<UsageCounts>& counts,
+                            kv::LoadReport load);
+  kv::LoadReport own_load() const;
+  void set_peer_load(kv::LoadReport load);
+
+  ByAccount<UsageRates> rates() const;
+  ByAccount<UsageCounts> series() const;
+
+  Sizes sizes() const;
+  void set_sizes(Sizes sizes);
+
+  std::atomic<bool> paces{true};  ///< The setting fair_pacing.
+  /// Set when the metrics are read. Buckets without a quota are measured only on demand.
+  std::atomic<bool> sizes_wanted{false};
+
+ private:
+  mutable std::mutex mutex_;
+  ByAccount<UsageTable> tables_;
+  std::map<std::size_t, kv::LoadReport> loops_;
+  kv::LoadReport peers_;
+  Sizes sizes_;
+};
+
+}  // namespace ouro::api

@@ -1,0 +1,116 @@
+#include "kv/flow/fair_share.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <limits>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv {
+namespace {
+
+/// A timer that is later than this has waited behind other work.
+constexpr Duration queue_delay = std::chrono::microseconds(200);
+/// Pacing tightens above the first value of LoadReport::queued, and relaxes below the second.
+constexpr double queued_high = 0.35, queued_low = 0.2;
+/// In operations per second. Nobody is slowed down for a tenant that sends only a health check.
+constexpr double active_work_rate = 5, heavy_work_rate = 2000;
+/// A tenant becomes heavy at the first multiple of the lightest one's work, and stays so down to
+/// the second.
+constexpr double heavy_ratio = 4, still_heavy_ratio = 1.5;
+/// Queues may have other causes, so a heavy tenant always keeps this much of its rate.
+constexpr double paced_share_min = 0.5;
+constexpr Duration share_probe_interval = std::chrono::seconds(15);
+constexpr Duration share_probe_time = 3 * FairShare::window;
+
+std::vector<Tenant*> heavy_tenants(const FairShare::Tenants& tenants, const LoadReport& cluster) {
+  double lightest = std::numeric_limits<double>::infinity();
+  for (const auto& [name, rate] : cluster.tenants)
+    if (rate >= active_work_rate) lightest = std::min(lightest, rate);
+  std::vector<Tenant*> heavy;
+  for (const auto& [name, tenant] : tenants) {
+    const auto total = cluster.tenants.find(name);
+    if (total == cluster.tenants.end() || !tenant->is_active()) continue;
+    const double threshold = tenant->is_paced() ? still_heavy_ratio * lightest
+                                                : std::max(heavy_ratio * lightest, heavy_work_rate);
+    if (total->second >= threshold) heavy.push_back(tenant);
+  }
+  return heavy;
+}
+
+}  // namespace
+
+void LoadReport::add(const LoadReport& other) {
+  for (const auto& [name, rate] : other.tenants) tenants[name] += rate;
+  queued = std::max(queued, other.queued);
+}
+
+void LoadReport::trim(std::size_t count) {
+  if (tenants.size() <= 2 * count) return;
+  std::vector<std::pair<double, std::string>> ranked;
+  for (const auto& [name, rate] : tenants)
+    if (rate >= active_work_rate) ranked.emplace_back(rate, name);
+  std::ranges::sort(ranked);
+  tenants.clear();
+  for (std::size_t i = 0; i < ranked.size(); ++i)
+    if (i < count || i + count >= ranked.size()) tenants[ranked[i].second] = ranked[i].first;
+}
+
+bool LoadReport::has_heavy_tenant() const {
+  // Its work may be spread over several nodes.
+  return std::ranges::any_of(
+      tenants, [](const auto& tenant) { return tenant.second >= heavy_work_rate / 4; });
+}
+
+bool Tenant::is_active() const { return turn_rate >= 0.1; }
+
+Instant Tenant::reserve_turn(Instant now, Duration wait_max) {
+  const Instant turn = std::max(next_turn, now);
+  if (turn > now + wait_max) return now + wait_max;
+  next_turn = turn + spacing;
+  return turn;
+}
+
+void Tenant::end_window(Duration length) {
+  const double seconds = std::chrono::duration<double>(length).count();
+  const double weight =
+      1 - std::exp2(-seconds / std::chrono::duration<double>(FairShare::window).count());
+  turn_rate += weight * (static_cast<double>(turns) / seconds - turn_rate);
+  work_rate += weight * (static_cast<double>(work) / operation_work / seconds - work_rate);
+  turns = work = 0;
+}
+
+void FairShare::sample(Duration late) { queued_ += ((late > queue_delay ? 1 : 0) - queued_) / 24; }
+
+LoadReport FairShare::report(const Tenants& tenants) const {
+  LoadReport load{.queued = queued_};
+  for (const auto& [name, tenant] : tenants)
+    if (tenant->is_active()) load.tenants[name] = tenant->work_rate;
+  return load;
+}
+
+void FairShare::adjust(Instant now, const Tenants& tenants, const LoadReport& cluster) {
+  const std::vector<Tenant*> heavy = heavy_tenants(tenants, cluster);
+  for (const auto& [name, tenant] : tenants) tenant->spacing = Duration();
+  double heaviest = 0;
+  for (const Tenant* const tenant : heavy) heaviest = std::max(heaviest, tenant->work_rate);
+  const bool congested = cluster.queued > queued_high;
+  if (rate_ == 0) {
+    if (!congested || heaviest == 0 || now < probe_at_ + share_probe_time) return;
+    rate_ = full_rate_ = heaviest;
+    probe_at_ = now + share_probe_interval;
+  }
+  if (congested) rate_ = std::max(rate_ * 0.7, full_rate_ * paced_share_min);
+  if (cluster.queued < queued_low) rate_ *= 1.1;
+  if (heavy.empty() || rate_ > full_rate_ || now >= probe_at_) {
+    rate_ = 0;
+    probe_at_ = now;
+    return;
+  }
+  for (Tenant* const tenant : heavy) {
+    const double seconds = std::min(1.0, tenant->work_rate / tenant->turn_rate / rate_);
+    tenant->spacing = std::chrono::ceil<Duration>(std::chrono::duration<double>(seconds));
+  }
+}
+
+}  // namespace ouro::kv

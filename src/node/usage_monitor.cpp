@@ -1,0 +1,110 @@
+#include "node/usage_monitor.hpp"
+
+#include "api/usage/size_report.hpp"
+#include "api/usage/usage_json.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <iterator>
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace ouro::node {
+namespace {
+
+constexpr Duration quota_poll_interval = std::chrono::seconds(2);
+constexpr Duration size_poll_timeout = std::chrono::seconds(1);
+constexpr Duration all_sizes_interval = std::chrono::minutes(1);
+constexpr Duration lone_tenant_interval = std::chrono::seconds(1);
+/// Larger clusters poll less often, so that the cost for each node stays the same.
+constexpr Duration poll_time_per_node = std::chrono::milliseconds(20);
+constexpr Duration poll_time_per_part = std::chrono::microseconds(200);
+
+bool has_quotas(const cluster::View& view) {
+  return view.defaults().quota != 0 ||
+         std::ranges::any_of(view.bucket_classes(),
+                             [](const auto& bucket) { return bucket.second.quota != 0; });
+}
+
+}  // namespace
+
+UsageMonitor::UsageMonitor(Parts parts)
+    : parts_(parts),
+      sizes_("quota_monitor", parts.loop, std::bind_front(&UsageMonitor::poll_sizes, this)),
+      load_("load_monitor", parts.loop, std::bind_front(&UsageMonitor::poll_load, this)) {
+  parts.documents.provide(api::traffic_document,
+                          [this](const api::DocumentRequest&) { return own_traffic(); });
+  parts.documents.provide(api::load_document,
+                          [this](const api::DocumentRequest&) { return own_load(); });
+}
+
+Task<std::string> UsageMonitor::own_traffic() const {
+  co_return api::traffic_rates_json(parts_.usage.rates());
+}
+
+Task<std::string> UsageMonitor::own_load() const {
+  co_return api::load_report_json(parts_.usage.own_load());
+}
+
+Task<void> UsageMonitor::start() {
+  all_sizes_due_ = parts_.loop.clock().now() + all_sizes_interval;
+  sizes_.start();
+  load_.start();
+  co_return;
+}
+
+Task<void> UsageMonitor::close() {
+  load_.stop();
+  co_await sizes_.close();
+  co_await load_.close();
+}
+
+Task<WorkerStep> UsageMonitor::poll_sizes() {
+  const Instant now = parts_.loop.clock().now();
+  const bool all = now >= all_sizes_due_ && parts_.usage.sizes_wanted.exchange(false);
+  api::NodeUsage::Sizes sizes = parts_.usage.sizes();
+  if (!all && sizes.with_quota->empty() && !has_quotas(*parts_.metadata.view()))
+    co_return WorkerStep::idle(quota_poll_interval);
+  api::DocumentRequest request{api::size_report_document};
+  if (all) request.parameters.emplace_back("all", "1");
+  auto asking = parts_.documents.of_all(std::move(request), {}, size_poll_timeout);
+  const std::vector<api::NodeDocument> nodes = co_await std::move(asking);
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  cluster::StoredSizes found = api::sum_size_reports(nodes, *view, *sizes.with_quota);
+  if (all) {
+    sizes.all = std::make_shared<const cluster::StoredSizes>(found);
+    all_sizes_due_ = now + all_sizes_interval;
+  }
+  std::erase_if(found, [&view](const auto& size) { return view->bucket(size.first).quota == 0; });
+  const Duration pause =
+      std::ssize(nodes) * (poll_time_per_node + std::ssize(found) * poll_time_per_part);
+  sizes.with_quota = std::make_shared<const cluster::StoredSizes>(std::move(found));
+  parts_.metadata.set_stored_sizes(sizes.with_quota);
+  parts_.usage.set_sizes(std::move(sizes));
+  co_return WorkerStep::idle(std::max(quota_poll_interval, pause));
+}
+
+Task<WorkerStep> UsageMonitor::poll_load() {
+  kv::LoadReport own = parts_.usage.own_load(), peers;
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const bool polls = parts_.usage.paces && own.has_heavy_tenant() && view->nodes().size() > 1;
+  if (polls) {
+    api::DocumentRequest request{api::load_document};
+    const std::vector<api::NodeDocument> nodes =
+        co_await parts_.documents.of_all(std::move(request));
+    for (const api::NodeDocument& node : nodes)
+      if (const cluster::Node* const peer = view->node_named(node.node);
+          peer != nullptr && peer->id != parts_.self)
+        peers.add(api::parse_load_report(node));
+  }
+  own.add(peers);
+  parts_.usage.set_peer_load(std::move(peers));
+  const Duration pause =
+      polls && own.tenants.size() > 1 ? kv::FairShare::window : lone_tenant_interval;
+  co_return WorkerStep::idle(std::max(pause, std::ssize(view->nodes()) * poll_time_per_node));
+}
+
+}  // namespace ouro::node

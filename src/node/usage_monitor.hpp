@@ -1,0 +1,42 @@
+// Learns from the other nodes how large the buckets are, and who loads the cluster.
+#pragma once
+
+#include "api/monitoring/documents/node_documents.hpp"
+#include "api/usage/node_usage.hpp"
+#include "cluster/replicated_metadata.hpp"
+#include "runtime/worker.hpp"
+#include "runtime/world.hpp"
+
+#include <string>
+
+namespace ouro::node {
+
+/// Sends nothing while there are no quotas, no heavy tenants and no readers of the metrics. For use
+/// on the documents' loop. Borrows its parts.
+class UsageMonitor {
+ public:
+  struct Parts {
+    Loop& loop;
+    api::NodeDocuments& documents;
+    cluster::ReplicatedMetadata& metadata;
+    api::NodeUsage& usage;
+    NodeId self{};
+  };
+  /// Provides api::traffic_document and api::load_document.
+  explicit UsageMonitor(Parts parts);
+
+  Task<void> start();
+  Task<void> close();
+
+ private:
+  Task<WorkerStep> poll_sizes();
+  Task<WorkerStep> poll_load();
+  Task<std::string> own_traffic() const;
+  Task<std::string> own_load() const;
+
+  Parts parts_;
+  FunctionWorker sizes_, load_;
+  Instant all_sizes_due_{};
+};
+
+}  // namespace ouro::node

@@ -73,6 +73,8 @@ enum class HintKind : std::uint16_t {
   deliver_reply = 43,
   control = 44,
   control_reply = 45,
+  sync_arcs = 46,
+  sync_arcs_reply = 47,
 };
 
 enum class CompareKind : std::uint16_t { compare = 50, compare_reply = 51 };

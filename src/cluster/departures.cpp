@@ -3,11 +3,13 @@
 #include "cluster/cluster_wire.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/shard_placement.hpp"
+#include "cluster/state/state_view.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <set>
 #include <utility>
 
 namespace ouro::cluster {
@@ -24,6 +26,23 @@ Epoch ending_since(const State& state) {
     if (state.change->arcs[arc].phase == ArcPhase::read_new)
       since = std::max(since, state.changed_at[arc]);
   return since;
+}
+
+/// For each arc and family, those of the `silent` and the lost nodes that may have had its writes.
+std::set<std::set<NodeId>> absent_holder_sets(const State& state, std::vector<NodeId> silent) {
+  for (const auto& [node, member] : state.members)
+    if (member.lost) silent.push_back(node);
+  const View view = placement_view(state);
+  std::set<std::set<NodeId>> sets;
+  for (const unsigned family : view.eventual_families())
+    for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
+      std::set<NodeId> absent;
+      for (const NodeId node : silent)
+        if (view.is_assigned(node, arc, family) || view.has_leftovers(node, arc))
+          absent.insert(node);
+      sets.insert(std::move(absent));
+    }
+  return sets;
 }
 
 }  // namespace
@@ -64,18 +83,18 @@ std::size_t fewest_holders(const State& state, const ArcLists& lists,
 
 bool may_leave_silently(const State& state, const ArcLists& lists,
                         const std::vector<NodeId>& silent) {
-  std::map<RegionId, std::size_t> absent;
-  for (const NodeId node : silent) ++absent[region_of(state, node)];
-  std::size_t all = silent.size();
-  for (const auto& [node, member] : state.members) {
-    if (!member.lost) continue;
-    ++all;
-    if (const auto at = absent.find(region_of(state, node)); at != absent.end()) ++at->second;
-  }
-  return all < fewest_holders(state, lists, std::nullopt) &&
-         std::ranges::all_of(absent, [&](const auto& entry) {
-           return entry.second < fewest_holders(state, lists, entry.first);
-         });
+  return std::ranges::all_of(
+      absent_holder_sets(state, silent), [&](const std::set<NodeId>& absent) {
+        const auto is_outvoted = [&](NodeId node) {
+          const RegionId region = region_of(state, node);
+          const auto near = std::ranges::count_if(
+              absent, [&](NodeId other) { return region_of(state, other) == region; });
+          return std::cmp_less(near, fewest_holders(state, lists, region)) &&
+                 absent.size() < fewest_holders(state, lists, std::nullopt);
+        };
+        return std::ranges::all_of(
+            silent, [&](NodeId node) { return !absent.contains(node) || is_outvoted(node); });
+      });
 }
 
 Departures::Departures(Parts parts)

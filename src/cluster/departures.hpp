@@ -28,7 +28,8 @@ std::vector<NodeId> leaving_now(const State& state);
 /// `region`, or by one over several regions if none is given.
 std::size_t fewest_holders(const State& state, const ArcLists& lists,
                            std::optional<RegionId> region = RegionId{});
-/// Whether the `silent` nodes and the lost ones are too few to have had a write for themselves.
+/// Whether the `silent` nodes and the lost ones are, in every arc, too few to have had a write for
+/// themselves.
 bool may_leave_silently(const State& state, const ArcLists& lists,
                         const std::vector<NodeId>& silent);
 

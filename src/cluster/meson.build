@@ -11,6 +11,7 @@ cluster_units = {
     'state/arc_lists.cpp',
     'state/boot_numbers.cpp',
     'state/founding_mark.cpp',
+    'state/holder_sets.cpp',
     'state/identity.cpp',
     'state/indexes.cpp',
     'state/layouts.cpp',
@@ -25,6 +26,7 @@ cluster_units = {
   'cluster_control': files(
     'cluster_wire.cpp',
     'departures.cpp',
+    'full_disks.cpp',
     'metadata_fetcher.cpp',
     'replicated_metadata.cpp',
     'sightings.cpp',

@@ -38,6 +38,7 @@ kv_units = {
     'wire/relayed_votes.cpp',
     'wire/wire.cpp',
     # Apart from their folder, where a file-local name clashes.
+    'hints/arc_sync.cpp',
     'hints/hint_desk.cpp',
   ),
   'kv_types': files(
@@ -170,6 +171,7 @@ kv_units = {
     'repair/region_sync.cpp',
     'repair/repair_homes.cpp',
     'maintenance/sync_barrier.cpp',
+    'maintenance/leftover_reporter.cpp',
     'repair/replica_scrub.cpp',
     'repair/scrub_sums.cpp',
     'repair/stream_sharer.cpp',

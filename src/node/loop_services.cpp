@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 #include "api/monitoring/documents/used_buckets_json.hpp"
+#include "cluster/full_disks.hpp"
 
 namespace ouro::node {
 namespace {
@@ -141,7 +142,8 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   std::vector<kv::HintDesk::Shelf> shelves;
   for (const auto& services : loops)
     shelves.push_back({&services->loop, &services->hint_shelf, services->hint_sender.get(),
-                       std::bind_front(&kv::AntiEntropy::wait_for_level, &services->repair)});
+                       std::bind_front(&kv::AntiEntropy::wait_for_level, &services->repair),
+                       std::bind_front(&kv::AntiEntropy::has_left_arcs, &services->repair)});
   hints = std::make_unique<kv::HintDesk>(
       kv::HintDesk::Parts{std::move(shelves), parts_.hint_reader, *hint_taker, parts_.metadata,
                           loop, nursery, parts_.self.node, shutdown_.get_token()});
@@ -182,7 +184,7 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
       Dispatcher::Parts{with, *store, *many, *transfer_homes, *refill_door, documents,
                         parts_.strong->peer_handler(index), parts_.fence, former_keys->replicas()});
   build_background(with);
-  const auto signs = [this, &observatory] { return observatory.signs(loop.clock().now()); };
+  const auto signs = [this, &observatory] { return health_signs(observatory); };
   const auto unready = [this] {
     std::vector<std::string> problems = parts_.readiness.problems(loop.clock().now());
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
@@ -239,6 +241,15 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   guard->close_failures_while([this] { return !has_quorum(); });
 }
 
+api::HealthSigns LoopServices::health_signs(const api::Observatory& observatory) const {
+  api::HealthSigns signs = observatory.signs(loop.clock().now());
+  signs.ready_when_full =
+      signs.knows_cluster && !signs.storage_problem.empty() &&
+      cluster::stays_ready_when_full(*parts_.metadata.view(), *parts_.administration.liveness(),
+                                     parts_.self.node);
+  return signs;
+}
+
 bool LoopServices::has_quorum() const {
   return cluster::connectivity(*parts_.metadata.view(), parts_.self.node, loop.peers())
       .has_quorum();
@@ -281,14 +292,16 @@ void LoopServices::build_background(const kv::HintCollaborators& with) {
   sync_barrier = std::make_unique<kv::SyncBarrier>(
       kv::SyncBarrier::Parts{with, parts_.hint_arrivals, parts_.horizon, *former_keys,
                              parts_.repair.interval, parts_.db, parts_.transfer_lane});
+  leftovers = std::make_unique<kv::LeftoverReporter>(with, parts_.administration);
   verifier = std::make_unique<kv::KeyVerifier>(
       kv::KeyVerifier::Parts{with, parts_.db, parts_.transfer_lane});
 }
 
 void LoopServices::list_workers() {
-  workers_ = WorkerSet({sync_barrier.get(), verifier.get(), hint_sender.get(), lost_dots.get(),
-                        closer.get(), name_closer.get(), sweep.get(), indexes.get(), &scrub,
-                        &repair, bucket_sizes.get(), &heartbeat_, &arc_upkeep_, &queue_monitor_});
+  workers_ =
+      WorkerSet({sync_barrier.get(), leftovers.get(), verifier.get(), hint_sender.get(),
+                 lost_dots.get(), closer.get(), name_closer.get(), sweep.get(), indexes.get(),
+                 &scrub, &repair, bucket_sizes.get(), &heartbeat_, &arc_upkeep_, &queue_monitor_});
 }
 
 Task<void> LoopServices::change(Terms terms) {

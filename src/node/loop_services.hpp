@@ -3,6 +3,7 @@
 
 #include "api/handler.hpp"
 #include "api/http/guard.hpp"
+#include "api/http/health.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
 #include "api/monitoring/vitals/http_counts.hpp"
@@ -21,6 +22,7 @@
 #include "kv/maintenance/boot_closer.hpp"
 #include "kv/maintenance/bucket_sweep.hpp"
 #include "kv/maintenance/index_builder.hpp"
+#include "kv/maintenance/leftover_reporter.hpp"
 #include "kv/maintenance/name_closer.hpp"
 #include "kv/maintenance/sync_barrier.hpp"
 #include "kv/many_keys.hpp"
@@ -177,6 +179,7 @@ class LoopServices {
   std::unique_ptr<kv::IndexBuilder> indexes;
   kv::FormerProgress former_progress;
   std::unique_ptr<kv::SyncBarrier> sync_barrier;
+  std::unique_ptr<kv::LeftoverReporter> leftovers;
   std::unique_ptr<kv::KeyVerifier> verifier;
   std::shared_ptr<api::AccessGate> gate;
   std::unique_ptr<api::Handler> http;
@@ -188,6 +191,7 @@ class LoopServices {
   void build_former_keys(const kv::Collaborators& with, kv::FormerProgress& progress);
   void build_background(const kv::HintCollaborators& with);
   void list_workers();
+  api::HealthSigns health_signs(const api::Observatory& observatory) const;
   bool has_quorum() const;
   Task<WorkerStep> beat();
   Task<WorkerStep> keep_arcs();

@@ -76,7 +76,10 @@ class LiteralHints final : public kv::Hints {
     paused = pause;
     co_return answer;
   }
-  Task<Status> sync(NodeId target, Instant until) override {
+  Task<Status> sync_owners(cluster::ArcBitmap, NodeId, Epoch, Instant) override {
+    co_return answer;
+  }
+  Task<Status> sync(NodeId target, kv::SyncMode, Instant until) override {
     asked = target;
     deadline = until;
     co_return answer;

@@ -69,7 +69,9 @@ std::vector<CommandBody> every_command() {
           ReplaceBucket{"b", 7, {}},
           CreateIndex{"b", {"i", {"a", "-b"}, "/", 7}},
           DropIndex{"b", "i"},
-          DeferShardMoves{300}};
+          DeferShardMoves{300},
+          Settled{NodeId(2), 300},
+          SetFallbackNodes{FallbackNodes::n}};
 }
 
 State busy_state() {

@@ -3,6 +3,7 @@
 #include "kv/model/merge.hpp"
 #include "kv/model/read_quorum.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/expiry.hpp"
 #include "kv/storage/tables.hpp"
@@ -254,9 +255,9 @@ TEST_CASE("compactions keep receipts until all members were heard after their ti
     ExpiryHorizon horizon;
     horizon.advance(1000 * remains_time);
     horizon.heard_all(remains_time - 1);
-    CHECK_FALSE(horizon.passed(record));
+    CHECK_FALSE(horizon.passed(data_key({1, "b", 1, "k"}), record));
     horizon.heard_all(remains_time);
-    CHECK(horizon.passed(record));
+    CHECK(horizon.passed(data_key({1, "b", 1, "k"}), record));
   }
 }
 

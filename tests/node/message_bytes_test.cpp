@@ -87,6 +87,8 @@ TEST_CASE("later commands and optional fields keep their bytes") {
           "142 2601016f6301620169010166012f070000000000000000/ 0 1");
   command(DropIndex{"b", "i"}, "142 2701016f6301620169/ 0 1");
   command(DeferShardMoves{300}, "142 2801016f63ac02/ 0 1");
+  command(Settled{NodeId(2), 300}, "142 2901016f6302ac02/ 0 1");
+  command(SetFallbackNodes{FallbackNodes::n}, "142 2a01016f6301/ 0 1");
   command(ReplaceBucket{"b", 7, properties()},
           "142 2501016f6301620700000000000000010203040502010001000607080901700c/ 0 1");
 }

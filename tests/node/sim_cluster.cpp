@@ -387,7 +387,7 @@ Task<std::optional<Status>> SimCluster::pause_hints(NodeId at, std::optional<Nod
 }
 
 Task<std::optional<Status>> SimCluster::sync_hints(NodeId at, NodeId target, Duration time) {
-  return ask(at, node(at).hints(0).sync(target, deadline(at, time)), time);
+  return ask(at, node(at).hints(0).sync(target, kv::SyncMode::all, deadline(at, time)), time);
 }
 
 Task<std::optional<kv::Outcome<kv::Written>>> SimCluster::remove(NodeId at, kv::KeyName name,

@@ -54,6 +54,7 @@ Json member_entry(const ClusterLook& look, NodeId id, const Reachable& reachable
       {"lost", member.lost},
       {"boot", member.boot},
       {"feature_level_max", member.features.max},
+      {"leftover_arcs", member.leftover.arcs().size()},
       {"reachable", reachable(id)},
       {"liveness", liveness_entry(look, id)}};
   if (shows_regions(state)) entry["region"] = cluster::region_name(state, seat.region);
@@ -372,6 +373,7 @@ std::string cluster_json(const ClusterLook& look, const Reachable& reachable) {
                 {"as_of", rfc3339(look.wall)},
                 {"self", node_name(state, look.self)},
                 {"feature_level", state.feature_level},
+                {"fallback_nodes", cluster::name(state.holders.fallback_nodes)},
                 {"members", std::move(members)},
                 {"removed", std::move(removed)},
                 {"metadata", group_entry(look)},

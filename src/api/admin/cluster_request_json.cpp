@@ -79,6 +79,12 @@ CommandBody stage_of(JsonReader& reader, const State& state) {
     return region_command(reader, state, action);
   if (action == "lost") return lost_of(reader, state);
   if (action == "feature_level") return cluster::SetFeatureLevel{small_number(reader, "level")};
+  if (action == "fallback_nodes") {
+    const std::string count = reader.text("count");
+    if (count != "n" && count != "all") reader.fail(R"("count" must be "n" or "all")");
+    return cluster::SetFallbackNodes{count == "n" ? cluster::FallbackNodes::n
+                                                  : cluster::FallbackNodes::all};
+  }
   const NodeId node = node_of(reader, state, "node");
   if (action == "replace") return cluster::StageReplace{node, node_of(reader, state, "with")};
   if (action == "weight") return cluster::StageWeight{node, small_number(reader, "weight")};
@@ -86,7 +92,8 @@ CommandBody stage_of(JsonReader& reader, const State& state) {
   if (action == "unstage") return cluster::Unstage{node};
   if (action != "leave")
     reader.fail(
-        "\"action\" must be leave, replace, weight, zone, unstage, lost, feature_level or "
+        "\"action\" must be leave, replace, weight, zone, unstage, lost, fallback_nodes, "
+        "feature_level or "
         "rename_region");
   return cluster::StageLeave{node};
 }

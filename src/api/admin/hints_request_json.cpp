@@ -32,6 +32,7 @@ Checked<HintsRequest> parse_hints_request(std::string_view body, const cluster::
           Problem(404, "unknown_region",
                   "there is no region named \"" + name.substr(0, 80) + "\" in this cluster"));
   }
+  if (reader.has("quorum")) request.quorum = reader.flag("quorum");
   if (reader.has("timeout_ms")) request.timeout_ms = reader.number("timeout_ms");
   if (request.timeout_ms > timeout_most) reader.fail("\"timeout_ms\" is at most one hour");
   if (auto problem = reader.problem()) return *std::move(problem);

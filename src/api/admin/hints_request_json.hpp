@@ -16,6 +16,7 @@ struct HintsRequest {
   std::optional<NodeId> target;  ///< Nothing: all.
   std::uint64_t timeout_ms = 30'000;
   std::optional<cluster::RegionId> region;  ///< In place of `target`, for a sync.
+  bool quorum = false;                      ///< For a sync: see kv::SyncMode.
 };
 
 /// {"target":"n3","timeout_ms":30000}, both of which may be left out; so may the body.

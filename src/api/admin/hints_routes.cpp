@@ -42,13 +42,15 @@ Task<Status> sync_shards(const Services& with, NodeId target, Instant deadline) 
 /// Waits for the node or the region of `request`.
 Task<Status> sync_target(const Services& with, HintsRequest request, Instant deadline) {
   const auto view = with.metadata.view();
+  const kv::SyncMode mode = request.quorum ? kv::SyncMode::quorum : kv::SyncMode::all;
   Status synced;
   if (request.region)
-    synced = co_await kv::sync_region(*with.hints, with.clock, view, *request.region, deadline);
-  if (request.target) synced = co_await with.hints->sync(*request.target, deadline);
+    synced =
+        co_await kv::sync_region(*with.hints, with.clock, view, *request.region, mode, deadline);
+  if (request.target) synced = co_await with.hints->sync(*request.target, mode, deadline);
   if (synced && request.target) synced = co_await sync_shards(with, *request.target, deadline);
   for (const cluster::Node& node : view->nodes())
-    if (synced && view->region_of(node.id) == request.region && view->may_hold(node))
+    if (synced && view->region_of(node.id) == request.region && view->is_in_ring(node))
       synced = co_await sync_shards(with, node.id, deadline);
   co_return synced;
 }
@@ -61,6 +63,9 @@ Task<HttpResponse> set_paused(Call call, bool paused) {
   if (request->region)
     co_return problem_response(
         Problem(400, "bad_body", "\"region\" applies only to /v1/hints/sync"), call.asked);
+  if (request->quorum)
+    co_return problem_response(
+        Problem(400, "bad_body", "\"quorum\" applies only to /v1/hints/sync"), call.asked);
   const Status done =
       co_await with.hints->pause(request->target, paused, with.clock.now() + telling_time);
   if (!done) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace ouro::api {
 namespace {
@@ -26,6 +27,9 @@ std::vector<HealthCheck> readiness_checks(const HealthSigns& signs) {
   std::vector<HealthCheck> checks = liveness_checks(signs);
   checks.push_back({"cluster", signs.knows_cluster ? "" : "it has not joined a cluster yet"});
   checks.push_back({"storage", signs.storage_problem, signs.storage_warning});
+  if (HealthCheck& storage = checks.back(); signs.ready_when_full)
+    storage.warning.insert(
+        0, std::exchange(storage.problem, {}) + (storage.warning.empty() ? "" : "; "));
   checks.push_back({"service", signs.retreat});
   return checks;
 }

@@ -25,6 +25,7 @@ struct HealthSigns {
   std::string storage_problem;  ///< Why the engine takes no writes; empty: it does.
   std::string retreat;          ///< Why it wants no new clients; empty: it does.
   std::string storage_warning = {};  ///< Corruption that is not repaired yet.
+  bool ready_when_full = false;      ///< The storage problem is a full disk that other nodes share.
 };
 
 std::vector<HealthCheck> liveness_checks(const HealthSigns& signs);

@@ -61,7 +61,7 @@ std::vector<RegionPlace> region_places(const cluster::View& view,
         if (view.region_of(voter) == region) place.replicas.push_back(voter);
     } else if (const ring::Ring* const ring = view.ring(region)) {
       place.replicas = ring->preference_list(arc, n);
-      place.fallbacks = ring->fallbacks(arc, n);
+      place.fallbacks = cluster::fallbacks_in(*ring, arc, n, view.parts().holders.fallback_nodes);
     }
   }
   return places;

@@ -127,7 +127,8 @@ Status check_strong_creation(const std::vector<BucketBackup>& buckets, const Clu
                  fmt::format("cannot restore strong bucket {} at feature level {}; nothing was "
                              "changed. Finish the upgrade, or select other buckets with --bucket",
                              strong->info.name, target.feature_level)};
-  if (target.unreachable.empty()) return {};
+  // From that level on, the cluster's own check of the restore counts the holders of each arc.
+  if (target.unreachable.empty() || supports(target.feature_level, Feature::arc_holders)) return {};
   return Error{ErrorCode::busy,
                fmt::format("cannot restore strong bucket {} while a member is unreachable ({}); "
                            "nothing was changed. Start it, or restore the link to it",

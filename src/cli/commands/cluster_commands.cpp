@@ -42,6 +42,8 @@ Json stage_body(const ClusterCommand& command) {
       return {{"action", "unstage"}, {"node", command.node}};
     case What::feature_level:
       return {{"action", "feature_level"}, {"level", command.level}};
+    case What::fallback_nodes:
+      return {{"action", "fallback_nodes"}, {"count", command.count}};
     case What::rename_region:
       return {{"action", "rename_region"}, {"region", command.region}, {"name", command.new_name}};
     default:
@@ -231,7 +233,7 @@ std::string next_step(const ClusterCommand& command) {
 
 /// Those that are done when they are answered.
 bool is_done_at_once(What what) {
-  return what == What::feature_level || what == What::rename_region;
+  return what == What::feature_level || what == What::fallback_nodes || what == What::rename_region;
 }
 
 bool only_looks(What what) {
@@ -419,6 +421,12 @@ void add_cluster(CLI::App& app, Chosen& chosen) {
   level
       .add_option("LEVEL", arguments.level,
                   "New feature level; ouro cluster status shows the current one")
+      ->required();
+  operations
+      .add(What::fallback_nodes, "fallback-nodes", "Set how many nodes may store hints for an arc",
+           "  ouro cluster fallback-nodes n   a node that is down affects only its own arcs")
+      .add_option("COUNT", arguments.count, "n (as many as the arc has replicas) or all")
+      ->check(CLI::IsMember({"n", "all"}))
       ->required();
   CLI::App& rename = operations.add(What::rename_region, "rename-region", "Rename a region",
                                     "  ouro cluster rename-region default eu");

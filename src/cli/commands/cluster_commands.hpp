@@ -25,6 +25,7 @@ struct ClusterCommand {
     abort,
     double_arcs,
     feature_level,
+    fallback_nodes,
     rename_region
   } what = What::status;
   std::string node;                ///< By name.
@@ -43,6 +44,7 @@ struct ClusterCommand {
   std::uint32_t level = 0;            ///< feature_level
   std::string region;                 ///< lost, rename_region
   std::string new_name;               ///< rename_region
+  std::string count;                  ///< fallback_nodes
   Reach reach;
 };
 

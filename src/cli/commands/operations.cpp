@@ -122,6 +122,7 @@ struct Arguments {
   std::string target;
   std::string region;
   bool all = false;
+  bool quorum = false;
 };
 
 /// A command without arguments of its own that posts, and says in a sentence what is so then.
@@ -146,8 +147,9 @@ int sync_hints(const Arguments& arguments) {
     say_error("NODE or --region is required", "ouro hints sync -h");
     return wrong_usage;
   }
-  const Json body{is_region ? Json{"region", arguments.region} : Json{"target", arguments.target},
-                  {"timeout_ms", arguments.reach.timeout_ms}};
+  Json body{is_region ? Json{"region", arguments.region} : Json{"target", arguments.target},
+            {"timeout_ms", arguments.reach.timeout_ms}};
+  if (arguments.quorum) body["quorum"] = true;
   return ask_and_print(arguments.reach, Request::post("/v1/hints/sync", body), [&](const Json&) {
     return is_region ? "region " + arguments.region + " has caught up with the other regions\n"
                      : arguments.target + " has received all hints that were pending for it\n";
@@ -177,6 +179,8 @@ void add_hints(CLI::App& app, Chosen& chosen) {
   sync.add_option("--region", arguments->region,
                   "Wait until this region has the writes that the other regions have now")
       ->excludes(node);
+  sync.add_flag("--quorum", arguments->quorum,
+                "Ignore unreachable nodes if they are fewer than a write quorum in every arc");
   add_reach(sync, arguments->reach);
   on_chosen(sync, chosen, [arguments] { return sync_hints(*arguments); });
 }

@@ -77,7 +77,9 @@ bool accept_missed(const sdk::Pager& pager, bool must_be_complete, bool& warned)
   const std::string text =
       "keys may be missing, because their only copies may be on " + escaped(pager.missed());
   if (must_be_complete)
-    say_error(text, "retry when these nodes are up, or pass --partial");
+    say_error(
+        text,
+        "retry when these nodes are up or declared lost (ouro cluster lost), or pass --partial");
   else if (!std::exchange(warned, true))
     say("warning: " + text);
   return !must_be_complete;

@@ -278,7 +278,7 @@ Result<Applied> carry_out(State& state, const SetBucket& set, const Origin& orig
 
   begin(state);
   state.held.erase(set.name);
-  track_strictness(state, set.name, properties, set.content == BucketContent::nothing);
+  track_strictness(state, set.name, properties, !stays || set.content == BucketContent::nothing);
   take_layout(state, present, properties);
   if (!stays && set.content == BucketContent::unseen) properties.former = present.generation;
   if (!stays) begin_anew(state, properties);

@@ -1,5 +1,6 @@
 #include "cluster/planning/bucket_edit.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/planning/outage_remedy.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/rules.hpp"
@@ -56,7 +57,11 @@ Result<BucketStep> configuration_step(const State& state, const BucketEdit& edit
   if (const Status possible = check_typed_bucket(state, set); !possible) return possible.error();
   if (becomes_strong(state, edit)) return creation_step(edit);
   const BucketProperties present = bucket(state, edit.name);
-  if (has_shards(state, edit.name) || !depends_on_keys(present, edit.properties))
+  // Scans disregard fallback nodes only if the bucket was empty when it became strict.
+  const bool becomes_strict = supports(state.feature_level, Feature::arc_holders) &&
+                              has_strict_writes(edit.properties) && !has_strict_writes(present);
+  if (has_shards(state, edit.name) ||
+      !(becomes_strict || depends_on_keys(present, edit.properties)))
     return BucketStep{StepKind::commit, std::move(set)};
   if (!progress.search) return BucketStep{StepKind::search};
   const Result<BucketContent> content =

@@ -1,11 +1,14 @@
 #include "cluster/planning/unseen_keys.hpp"
 
 #include "base/feature.hpp"
+#include "cluster/state/holder_sets.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/rules.hpp"
+#include "cluster/state/state_view.hpp"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 
 namespace ouro::cluster {
@@ -15,7 +18,8 @@ namespace {
 bool may_store_keys(const State& state, const BucketProperties& properties, NodeId node) {
   if (!has_regions(state) || state.change) return true;
   const Seat& seated = *seat(state, node);
-  if (seated.weight == 0) return false;
+  // Below that level, nothing records whether it was down while it was drained.
+  if (seated.weight == 0 && supports(state.feature_level, Feature::arc_holders)) return false;
   const auto stores = [&](const BucketProperties& bucket) {
     const Layout layout = effective_layout(bucket, state.table.first);
     return std::ranges::count(layout, seated.region, &RegionReplicas::region) > 0;
@@ -24,9 +28,11 @@ bool may_store_keys(const State& state, const BucketProperties& properties, Node
 }
 
 bool is_holder(const State& state, const BucketProperties& properties, NodeId node) {
+  const Member& known = state.members.at(node);
+  if (known.lost) return false;
+  if (!known.leftover.empty()) return true;
   const Result<MemberStatus> now = status(state, node);
-  return now && *now != MemberStatus::staged && !state.members.at(node).lost &&
-         may_store_keys(state, properties, node);
+  return now && *now != MemberStatus::staged && may_store_keys(state, properties, node);
 }
 
 }  // namespace
@@ -60,15 +66,22 @@ std::size_t unseen_from(const State& state, const std::string& name, const Bucke
   unsigned smallest = present.n;
   for (const RegionReplicas& part : present.regions) smallest = std::min(smallest, part.n);
   const std::size_t enough = votes(present.w, smallest);
-  if (!moves || !supports(state.feature_level, Feature::region_autonomy)) return enough;
-  const auto is_silent = [&](NodeId node) {
-    return std::ranges::count(silent, state.members.at(node).name) > 0;
-  };
-  const std::set<RegionId> away = unreachable_regions(
-      state, [&](NodeId node) { return is_silent(node) || !is_holder(state, present, node); });
-  return enough + static_cast<std::size_t>(std::ranges::count_if(state.members, [&](const auto& m) {
-           return is_silent(m.first) && away.contains(region_of(state, m.first));
-         }));
+  if (silent.empty()) return enough;
+  std::set<NodeId> counted;
+  for (const std::string& silent_name : silent)
+    if (const auto node = member_named(state, silent_name)) counted.insert(*node);
+  const std::size_t named = counted.size();
+  if (moves && supports(state.feature_level, Feature::region_autonomy)) {
+    const std::set<RegionId> away = unreachable_regions(state, [&](NodeId node) {
+      return counted.contains(node) || !is_holder(state, present, node);
+    });
+    std::erase_if(counted, [&](NodeId node) { return away.contains(region_of(state, node)); });
+  }
+  const View view = placement_view(state);
+  std::size_t together = most_in_one_arc(view, present.family(), counted);
+  if (present.former != 0)
+    together = std::max(together, most_in_one_arc(view, state.defaults.family(), counted));
+  return enough + named - together;
 }
 
 }  // namespace ouro::cluster

@@ -25,7 +25,7 @@ std::vector<std::string> unreachable_holders(const State& state, const std::stri
 /// a write. One is enough if a configured bucket moves, because a write with w=1 would be lost. An
 /// unconfigured bucket does not wait for that one; its keys follow
 /// (kv/maintenance/former_keys.hpp). Nor does it wait for a whole region: those of `silent` that
-/// form one are added to the result.
+/// form one are added to the result. So are those outside the arc that has the most silent holders.
 std::size_t unseen_from(const State& state, const std::string& name, const BucketProperties& wanted,
                         const std::vector<std::string>& silent);
 

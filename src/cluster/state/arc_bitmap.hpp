@@ -32,6 +32,17 @@ struct ArcBitmap {
     bytes[arc / 8] = static_cast<char>(static_cast<unsigned char>(bytes[arc / 8]) | mask(arc));
   }
 
+  void insert(const ArcBitmap& other) {
+    for (const ring::Arc arc : other.arcs()) insert(arc);
+  }
+
+  [[nodiscard]] ArcBitmap without(const ArcBitmap& other) const {
+    ArcBitmap rest;
+    for (const ring::Arc arc : arcs())
+      if (!other.contains(arc)) rest.insert(arc);
+    return rest;
+  }
+
   /// Ascending.
   [[nodiscard]] std::vector<ring::Arc> arcs() const {
     std::vector<ring::Arc> all;

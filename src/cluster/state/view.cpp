@@ -327,9 +327,7 @@ std::vector<NodeId> View::fallbacks(ring::Arc arc, unsigned family, RegionId reg
     const auto part = std::ranges::find(layout, region, &RegionReplicas::region);
     const ring::Ring* const regional = ring_on(side, region);
     if (part != layout.end() && regional != nullptr)
-      return parts_.holders.fallback_nodes == FallbackNodes::all
-                 ? regional->fallbacks(arc, part->n)
-                 : regional->preferred_fallbacks(arc, part->n);
+      return fallbacks_in(*regional, arc, part->n, parts_.holders.fallback_nodes);
     if (phase(arc) == ArcPhase::before || phase(arc) == ArcPhase::after) break;
   }
   return {};
@@ -362,10 +360,13 @@ bool View::is_assigned(NodeId node, ring::Arc arc, unsigned family) const {
   return has(now.lists) || has(now.fallbacks) || has(next.lists) || has(next.fallbacks);
 }
 
-bool View::is_holder(NodeId node, ring::Arc arc, unsigned family) const {
+bool View::has_leftovers(NodeId node, ring::Arc arc) const {
   const auto left = parts_.leftovers.find(node);
-  const bool has_leftovers = left != parts_.leftovers.end() && left->second.contains(arc);
-  if (!has_leftovers && !is_assigned(node, arc, family)) return false;
+  return left != parts_.leftovers.end() && left->second.contains(arc);
+}
+
+bool View::is_holder(NodeId node, ring::Arc arc, unsigned family) const {
+  if (!has_leftovers(node, arc) && !is_assigned(node, arc, family)) return false;
   const Node* const member = this->node(node);
   return member != nullptr && !member->lost;
 }

@@ -224,6 +224,12 @@ constexpr std::string_view name(FallbackNodes nodes) {
   return nodes == FallbackNodes::all ? "all" : "n";
 }
 
+/// The fallback nodes for the `n` replicas of an arc, best first.
+inline std::vector<NodeId> fallbacks_in(const ring::Ring& ring, ring::Arc arc, unsigned n,
+                                        FallbackNodes nodes) {
+  return nodes == FallbackNodes::all ? ring.fallbacks(arc, n) : ring.preferred_fallbacks(arc, n);
+}
+
 /// What determines the holders of arcs, apart from the rings and the members' leftovers (R20).
 /// Below Feature::arc_holders it has its default value.
 struct HolderState {
@@ -375,6 +381,8 @@ class View {
   /// Whether the node is a replica or a fallback node of the arc, before or after the running
   /// change. Only such a node coordinates writes or accepts hints (R20).
   bool is_assigned(NodeId node, ring::Arc arc, unsigned family) const;
+  /// See Member::leftover.
+  bool has_leftovers(NodeId node, ring::Arc arc) const;
   /// Whether the node may have writes of the arc: it is assigned or has leftovers, and is not lost.
   bool is_holder(NodeId node, ring::Arc arc, unsigned family) const;
   /// All such nodes, ascending.

@@ -31,6 +31,7 @@ constexpr Health health_good = 0;
 constexpr Health health_loop_lag = 1;     ///< Its control loop ran late: it is paused or starved.
 constexpr Health health_disk_stall = 2;   ///< Its disk takes very long.
 constexpr Health health_not_serving = 4;  ///< It has not loaded or rebuilt its arcs yet.
+constexpr Health health_disk_full = 8;    ///< It rejects writes only because its disk is full.
 
 /// What a node says of itself. A greater version replaces a lesser one of the same boot.
 struct SelfReport {

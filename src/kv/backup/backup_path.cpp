@@ -170,6 +170,11 @@ class WindowRead {
     return order;
   }
 
+  [[nodiscard]] bool is_holder(NodeId node, ring::Arc arc) const {
+    return std::ranges::any_of(selection_.families(),
+                               [&](unsigned family) { return view_.is_holder(node, arc, family); });
+  }
+
   Plan plan_of(Round round) {
     Plan plan;
     for (const ring::Arc arc : window_.arcs) {
@@ -181,7 +186,7 @@ class WindowRead {
             plan[node].insert(plan[node].end(), groups.begin(), groups.end());
       if (round != Round::leaving && round != Round::hints) continue;
       for (const cluster::Node& node : view_.nodes())
-        if (view_.may_hold(node) && view_.leaves(node.id) == (round == Round::leaving) &&
+        if (is_holder(node.id, arc) && view_.stays(node.id) == (round == Round::hints) &&
             missed_.usable(node.id))
           plan[node.id].emplace_back(arc, 0, window_.arc_count);
     }

@@ -88,6 +88,7 @@ struct PendingWrite {
   bool repeats = false;
   /// It was decided without a majority of the replicas, and their votes will not correct that.
   bool read_too_few = false;
+  bool at_fallback_nodes = false;   ///< `choice` has moved on from the replicas to those.
   bool in_fallback_region = false;  ///< See fallback_region.hpp.
   /// A coordinator's clock was past the deadline, so it is forwarded without WriteOrder::not_after.
   bool clocks_differ = false;

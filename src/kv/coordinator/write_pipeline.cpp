@@ -34,6 +34,21 @@ Instant time_for_stand_ins(Instant now, Instant deadline) { return now + (deadli
 /// epochs. A dot that it sent in a later one would be acknowledged and count as dead (R15).
 bool is_removed(const Placed& placed, NodeId self) { return placed.view->node(self) == nullptr; }
 
+/// Whether the node coordinates for others: as a replica, or as one of a bounded number of fallback
+/// nodes.
+bool accepts_forwarded(const Placed& placed, NodeId self) {
+  return placed.replicas.contains(self) ||
+         (placed.view->parts().holders.fallback_nodes == cluster::FallbackNodes::n &&
+          placed.view->is_assigned(self, placed.arc.arc, placed.arc.n));
+}
+
+/// False for a write that must read from a majority of the replicas, and for a counter, whose own
+/// share only a replica is sure to have.
+bool suits_fallback_node(const writing::PendingWrite& write) {
+  return write.demands.sloppy && !needs_majority(write.lookup) &&
+         write.placed.bucket->type != cluster::BucketType::counter;
+}
+
 bool is_same_or_later_write(const Dot& dot, const Dot& write) {
   return dot.actor == write.actor && dot.counter >= write.counter;
 }
@@ -230,7 +245,7 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   const bool strong = placed.view->strong(order.name.bucket) != nullptr;
   const Epoch changed = placed.view->changed_at(placed.arc.arc);
   if (write->from_peer && !write->repeats) {
-    if (strong || order.epoch < changed || !placed.replicas.contains(with_.self))
+    if (strong || order.epoch < changed || !accepts_forwarded(placed, with_.self))
       return write->finish(writing::stale_epoch(order.epoch, false));
   } else {
     if (strong) return write->finish(strong_bucket(order.name.bucket));
@@ -255,7 +270,7 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
     }
   }
   write->typed = nullptr;
-  write->read_too_few = false;
+  write->read_too_few = write->at_fallback_nodes = false;
   if (!write->repeats) write->also_replaces = {};
   if (placed.bucket->type != cluster::BucketType::value || order.update != Update::replace) {
     Outcome<std::shared_ptr<const TypedWrite>> typed =
@@ -295,6 +310,8 @@ Outcome<NodeList> WritePipeline::candidates(const writing::PendingWrite& write) 
   const Reachable reachable = [this](NodeId node) { return with_.loop.peers().reachable(node); };
   std::optional<Failure> unmet = unreachable_quorum(write, with_.self, reachable);
   if (write.from_peer) {
+    if (!write.placed.replicas.contains(with_.self) && !suits_fallback_node(write))
+      return writing::stale_epoch(write.order.epoch, false);
     // The origin reaches this node, but this node may be unable to connect to any other.
     if (unmet && !write.order.last_resort) return writing::left_to_next(*std::move(unmet));
     return NodeList{with_.self};
@@ -333,18 +350,28 @@ void WritePipeline::reroute(const WritePtr& write, const Failure& failure, bool 
   if (!route(write)) stand_in_or_fail(write, failure);
 }
 
-/// None of the key's replicas can coordinate, so this node stands in (R11). Not for replicas that
-/// are up and full: readers ask them, and would not find the write. Nor for a write that must
-/// read from a majority of them, nor for a counter, whose own share only a replica is sure to have.
+/// None of the key's replicas can coordinate, so this node stands in (R11), or else a fallback node
+/// of the arc (R20). Not for replicas that are up and full: readers ask them, and would not find
+/// the write.
 void WritePipeline::stand_in_or_fail(const WritePtr& write, const Failure& failure) {
+  const Placed& placed = write->placed;
   const bool stands_in =
-      write->demands.sloppy && !needs_majority(write->lookup) &&
-      write->placed.bucket->type != cluster::BucketType::counter && !writing::is_stale(failure) &&
-      !writing::is_full(failure) && !write->placed.replicas.contains(with_.self) &&
+      suits_fallback_node(*write) && !write->at_fallback_nodes && !writing::is_stale(failure) &&
+      !writing::is_full(failure) && !placed.replicas.contains(with_.self) &&
       !is_removed(write->placed, with_.self) && writing::may_stand_in(write->placed, with_.self);
   if (!stands_in) return fail(write, failure);
-  local_.push_back(write);
-  schedule_flush();
+  if (placed.view->parts().holders.fallback_nodes == cluster::FallbackNodes::all ||
+      accepts_forwarded(placed, with_.self)) {
+    local_.push_back(write);
+    return schedule_flush();
+  }
+  NodeList nodes;
+  for (const NodeId node :
+       fallbacks_of(*placed.view, placed.arc, placed.view->region_of(with_.self)))
+    if (with_.loop.peers().reachable(node)) nodes.push_back(node);
+  write->at_fallback_nodes = true;
+  write->choice = writing::CoordinatorChoice(std::move(nodes));
+  if (write->repeats || !route(write)) fail(write, failure);
 }
 
 /// A client's write that is only stale starts again at the next epoch, and so does a repeat.

@@ -1,6 +1,9 @@
 #include "kv/hints/hint_desk.hpp"
 
+#include "cluster/state/holder_sets.hpp"
 #include "kv/flow/epochs.hpp"
+#include "kv/hints/arc_sync.hpp"
+#include "kv/hints/hint_route.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/reply.hpp"
 
@@ -42,7 +45,7 @@ Task<Status> pause_at(HintSender& courier, std::optional<NodeId> target, bool pa
 Task<void> level_at(HintDesk::Shelf at, NodeId target, Instant until, std::stop_token stop,
                     std::shared_ptr<Inbox<Lacking>> told) {
   Task<Lacking> waiting =
-      on_executor(at.loop->executor(), at.wait_for_level(target, until, std::move(stop)));
+      on_executor(at.loop->executor(), at.wait_for_level(target, until, std::move(stop), {}));
   const Lacking lacking = co_await std::move(waiting);
   told->send(lacking);
 }
@@ -78,16 +81,46 @@ const HintDesk::Shelf& HintDesk::shelf(NodeId target) const {
 // Counted before the look at the view: whoever sees there that this node leaves, and then that it
 // keeps nothing, is right.
 Task<Status> HintDesk::keep(Hint hint) {
+  const Result<HintKey> key = parse_hint_key(hint_key(hint));
+  if (!key) co_return key.error();
+  const std::string data_key = hint.data_key;
   parts_.reader.changed(1);
   Status kept =
       Error{ErrorCode::denied, "this node is leaving or has not joined yet: use another node"};
-  if (parts_.metadata.view()->stays(parts_.self)) {
+  if (parts_.metadata.view()->stays(parts_.self)) kept = check_may_keep(*key, data_key);
+  if (kept) {
     const Shelf& at = shelf(hint.target);
     Task<Status> keeping = on_executor(at.loop->executor(), at.shelf->keep(std::move(hint)));
     kept = co_await std::move(keeping);
   }
   parts_.reader.changed(-1);
+  // If the assignment has ended meanwhile, check_settled() may have missed the row, so it is no
+  // vote.
+  if (kept) kept = check_may_keep(*key, data_key);
   co_return kept;
+}
+
+Status HintDesk::check_may_keep(const HintKey& key, const std::string& data_key) const {
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const ArcId id = present_arc(*view, key, data_key);
+  if (view->is_assigned(parts_.self, id.arc, id.n)) return {};
+  return Error{ErrorCode::denied, "this node is no fallback node of the arc: use another node"};
+}
+
+Task<Status> HintDesk::check_settled(std::shared_ptr<const cluster::View> view) {
+  for (const Shelf& at : parts_.shelves) {
+    Task<bool> asking = on_executor(at.loop->executor(), at.has_left_arcs());
+    const bool has_arcs = co_await std::move(asking);
+    if (has_arcs) co_return Error{ErrorCode::busy, "former arcs are not handed over yet"};
+  }
+  const auto left = view->parts().leftovers.find(parts_.self);
+  if (left == view->parts().leftovers.end()) co_return Status();
+  const Result<cluster::ArcBitmap> stray =
+      co_await parts_.reader.hinted_arcs(view, left->second, parts_.self);
+  if (!stray) co_return stray.error();
+  if (!stray->empty())
+    co_return Error{ErrorCode::busy, "hints of former arcs are not delivered yet"};
+  co_return Status();
 }
 
 Task<HintReport> HintDesk::report() {
@@ -104,25 +137,62 @@ Task<Status> HintDesk::pause(std::optional<NodeId> target, bool paused, Instant 
   HintControl order;
   order.verb = paused ? HintControl::Verb::pause : HintControl::Verb::resume;
   order.target = target.value_or(NodeId{});
-  return everywhere(order, deadline);
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  std::set<NodeId> members;
+  for (const cluster::Node& node : view->nodes()) members.insert(node.id);
+  return everywhere(order, std::move(members), deadline);
 }
 
-Task<Status> HintDesk::sync(NodeId target, Instant deadline) {
-  HintControl order;
-  order.verb = HintControl::Verb::sync;
-  order.target = target;
-  return everywhere(order, deadline);
+Task<Status> HintDesk::sync(NodeId target, SyncMode mode, Instant deadline) {
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const cluster::ArcBitmap all = cluster::ArcBitmap::full(view->ring().arc_count());
+  std::set<NodeId> asked, silent, former;
+  std::string silent_names;
+  for (const auto& [node, arcs] : cluster::arcs_by_holder(*view, all, target)) {
+    if (node == target) continue;
+    if (mode == SyncMode::quorum && node != parts_.self && !parts_.loop.peers().reachable(node)) {
+      silent_names += (silent.empty() ? "" : ", ") + view->node(node)->name;
+      silent.insert(node);
+      continue;
+    }
+    asked.insert(node);
+    if (view->parts().leftovers.contains(node)) former.insert(node);
+  }
+  if (cluster::may_hide_write(*view, target, silent))
+    co_return Error{ErrorCode::unreachable,
+                    "unreachable nodes (" + silent_names +
+                        ") are enough for a write quorum of one of the node's arcs, so they may "
+                        "have the only copies of a write: start them, or declare them lost"};
+  const HintControl order{HintControl::Verb::sync, target};
+  // These go first, because they may hand an arc to another owner than the target.
+  if (!former.empty()) {
+    const Status handed_over = co_await everywhere(order, std::move(former), deadline);
+    if (!handed_over) co_return handed_over;
+  }
+  co_return co_await everywhere(order, std::move(asked), deadline);
 }
 
-Task<Status> HintDesk::everywhere(HintControl order, Instant deadline) {
+Task<Status> HintDesk::sync_owners(cluster::ArcBitmap arcs, NodeId without, Epoch epoch,
+                                   Instant deadline) {
+  const Result<std::shared_ptr<const cluster::View>> view =
+      co_await view_with_holders_of(parts_, epoch, deadline);
+  if (!view) co_return view.error();
+  if ((*view)->target()) co_return Error{ErrorCode::busy, "a topology change is running"};
+  ArcSync syncing(parts_, *view, {epoch, std::move(arcs), NodeId{}, true}, without);
+  for (const ArcSync::Round round : ArcSync::usual_rounds)
+    if (syncing.pending().arcs.empty()) co_await syncing.run(round, deadline);
+  if (syncing.pending().arcs.empty()) co_return Status();
+  co_return Error{ErrorCode::busy, syncing.pending().reason};
+}
+
+Task<Status> HintDesk::everywhere(HintControl order, std::set<NodeId> nodes, Instant deadline) {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const auto answers = std::make_shared<Answers>(parts_.loop.clock());
   std::size_t asked = 0;
-  for (const cluster::Node& node : view->nodes()) {
+  for (const NodeId node : nodes) {
     // Nobody keeps hints for itself.
-    if (node.id == parts_.self || node.id == order.target) continue;
-    if (order.verb == HintControl::Verb::sync && !view->may_hold(node)) continue;
-    parts_.nursery.spawn(ask(parts_.loop.peers(), node.id, encode(order), deadline, answers));
+    if (node == parts_.self || node == order.target) continue;
+    parts_.nursery.spawn(ask(parts_.loop.peers(), node, encode(order), deadline, answers));
     ++asked;
   }
   Status first = co_await carry_out(order, deadline);
@@ -218,6 +288,12 @@ Task<Message> HintDesk::answer(Message request, Instant deadline) {
     else
       done = order.error();
     co_return encode_hint_reply(HintKind::control_reply, done);
+  }
+  if (request.kind == static_cast<std::uint16_t>(HintKind::sync_arcs)) {
+    Result<ArcSyncOrder> order = decode_arc_sync(request);
+    if (!order) co_return encode_arc_sync_reply(order.error());
+    const Result<PendingArcs> pending = co_await pass_on_arcs(parts_, *std::move(order), deadline);
+    co_return encode_arc_sync_reply(pending);
   }
   Result<DeliverOrder> order = decode_deliver(request);
   if (!order) co_return encode_hint_reply(HintKind::deliver_reply, order.error());

@@ -13,8 +13,11 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <optional>
+#include <set>
 #include <stop_token>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -28,8 +31,11 @@ class HintDesk final : public Hints {
     HintShelf* shelf;
     HintSender* courier;
     /// Waits until anti-entropy finds that the peer lacks nothing, or the deadline. Call on `loop`.
-    std::function<Task<Lacking>(NodeId peer, Instant deadline, std::stop_token stop)>
+    std::function<Task<Lacking>(NodeId peer, Instant deadline, std::stop_token stop,
+                                cluster::ArcBitmap only)>
         wait_for_level;
+    /// Whether that loop has arcs to hand over. Call on `loop`.
+    std::function<Task<bool>()> has_left_arcs;
   };
   struct Parts {
     /// `shelves[i]` has the targets with id % shelves.size() == i.
@@ -45,15 +51,21 @@ class HintDesk final : public Hints {
   explicit HintDesk(Parts parts) : parts_(std::move(parts)) {}
 
   /// HintShelf::keep(), wherever the target's shelf is. Error denied: this node is about to leave,
-  /// or has no part in the ring yet.
+  /// has no part in the ring yet, or is not assigned to the arc (R20).
   Task<Status> keep(Hint hint);
   HintReader& reader() { return parts_.reader; }
 
   Task<HintReport> report() override;
   Task<Status> pause(std::optional<NodeId> target, bool paused, Instant deadline) override;
-  Task<Status> sync(NodeId target, Instant deadline) override;
+  Task<Status> sync(NodeId target, SyncMode mode, Instant deadline) override;
+  Task<Status> sync_owners(cluster::ArcBitmap arcs, NodeId without, Epoch epoch,
+                           Instant deadline) override;
   /// As sync(), but only for what this node has or keeps.
   Task<Status> bring_level(NodeId target, Instant deadline);
+
+  /// Error busy if this node has data or hints of an arc that it is not assigned to in `view`.
+  Task<Status> check_settled(std::shared_ptr<const cluster::View> view);
+  const Parts& parts() const { return parts_; }
 
   /// To a hint request of another node.
   Task<Message> answer(Message request, Instant deadline);
@@ -61,7 +73,8 @@ class HintDesk final : public Hints {
  private:
   Task<Status> keep_for(KeepOrder order, Instant deadline);
   Task<Status> carry_out(HintControl order, Instant deadline);
-  Task<Status> everywhere(HintControl order, Instant deadline);
+  Task<Status> everywhere(HintControl order, std::set<NodeId> nodes, Instant deadline);
+  Status check_may_keep(const HintKey& key, const std::string& data_key) const;
   const Shelf& shelf(NodeId target) const;
 
   Parts parts_;

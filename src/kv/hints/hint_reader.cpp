@@ -1,6 +1,7 @@
 #include "kv/hints/hint_reader.hpp"
 
 #include "base/coding.hpp"
+#include "kv/hints/hint_route.hpp"
 #include "kv/model/merge.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/range_bisection.hpp"
@@ -194,6 +195,38 @@ Task<Result<HintPage>> HintReader::page(NodeId target, std::string start, std::s
     return page;
   };
   auto reading = on_lane<HintPage>(bulk_, std::move(work));
+  co_return co_await std::move(reading);
+}
+
+Task<Result<cluster::ArcBitmap>> HintReader::hinted_arcs(std::shared_ptr<const cluster::View> view,
+                                                         cluster::ArcBitmap arcs, NodeId stray_on) {
+  if (!any()) co_return cluster::ArcBitmap();
+  auto work = [this, view = std::move(view), arcs = std::move(arcs),
+               stray_on]() -> Result<cluster::ArcBitmap> {
+    const std::uint32_t arc_count = view->ring().arc_count();
+    cluster::ArcBitmap found;
+    const auto rows = db_.scan(hints_table, {std::string(), std::string()}, {.fill_cache = false});
+    for (rows->seek_to_first(); rows->valid();) {
+      const Result<HintKey> key = parse_hint_key(rows->key());
+      if (!key) return key.error();
+      const ArcId id = present_arc(*view, *key, hint_data_key(rows->value()));
+      if (arcs.contains(id.arc) && view->is_assigned(stray_on, id.arc, id.n)) {
+        rows->next();
+        continue;
+      }
+      if (arcs.contains(id.arc)) found.insert(id.arc);
+      std::string next = hint_prefix(key->target);
+      if (id.arc + 1 < arc_count)
+        put_big64(next, ring::first_token(id.arc + 1, arc_count));
+      else
+        next = prefix_end(next);
+      if (next.empty()) break;
+      rows->seek(next);
+    }
+    if (const Status status = rows->status(); !status) return status.error();
+    return found;
+  };
+  auto reading = on_lane<cluster::ArcBitmap>(bulk_, std::move(work));
   co_return co_await std::move(reading);
 }
 

@@ -68,6 +68,11 @@ class HintReader {
   Task<Result<HintCount>> count(std::shared_ptr<const engine::Snapshot> at, std::string start,
                                 std::size_t part, std::size_t of);
 
+  /// Those of `arcs` that have a hint for any target. With `stray_on`, only hints count that are
+  /// outside the arcs which that node is assigned to.
+  Task<Result<cluster::ArcBitmap>> hinted_arcs(std::shared_ptr<const cluster::View> view,
+                                               cluster::ArcBitmap arcs, NodeId stray_on = {});
+
   /// So many hints more (or fewer) may be in the table: reads look only while there are any. Told
   /// before a hint is written and after it is gone.
   void changed(std::int64_t by) { kept_.fetch_add(by); }

@@ -30,7 +30,7 @@ std::vector<NodeId> other_keepers(const cluster::View& view, const HintKey& key,
   const cluster::Replicas owners = view.replicas(arc, key.n);
   const auto is_unfit = [&](NodeId node) {
     return node == self || node == key.target || owners.contains(node) ||
-           !view.same_region(node, self);
+           !view.same_region(node, self) || !view.is_assigned(node, arc, key.n);
   };
   std::erase_if(keepers, is_unfit);
   return keepers;

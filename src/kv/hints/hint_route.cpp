@@ -1,11 +1,17 @@
 #include "kv/hints/hint_route.hpp"
 
 #include "cluster/state/quorum.hpp"
+#include "kv/model/placed.hpp"
 
 #include <algorithm>
 #include <span>
 
 namespace ouro::kv {
+
+ArcId present_arc(const cluster::View& view, const HintKey& key, std::string_view data_key) {
+  const ArcId named{view.arc_of(key.token), key.n, view.ring().arc_count()};
+  return parted(view, named, data_key).value_or(named);
+}
 
 HintRoute route_hint(const cluster::View& view, const HintKey& key, WallTime since, HintTimes times,
                      NodeId self, const std::function<bool(NodeId)>& reachable, bool to_all) {

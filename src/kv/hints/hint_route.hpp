@@ -3,8 +3,10 @@
 
 #include "cluster/state/view.hpp"
 #include "kv/hints/hint.hpp"
+#include "kv/model/storage_key.hpp"
 
 #include <functional>
+#include <string_view>
 #include <vector>
 
 namespace ouro::kv {
@@ -29,6 +31,9 @@ struct HintTimes {
   WallTime now = 0;
   WallTime age_max = 0;  ///< Microseconds.
 };
+
+/// The arc and family that a hint's key has in `view`. Its bucket may have changed families since.
+ArcId present_arc(const cluster::View& view, const HintKey& key, std::string_view data_key);
 
 /// To its target, as long as that is an owner of the arc; while the arc moves, to all of both
 /// lists. Where it is none any more (the ring has changed) to all who are. And if the target stays

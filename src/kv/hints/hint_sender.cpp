@@ -136,6 +136,9 @@ bool HintSender::due(NodeId target, const HintShelf::Tally& tally) {
   if (there) return true;
   if (tally.hints == 0) return false;
   if (view->node(target) == nullptr || !view->stays(parts_.self)) return true;
+  // Hints go to the owners if their target has no arcs, or if they may not stay here (R20).
+  if (!view->is_in_ring(*view->node(target)) || view->parts().leftovers.contains(parts_.self))
+    return true;
   const HintTimes limit = times();
   return tally.oldest + limit.age_max < limit.now && now >= rounds.since + between_old;
 }
@@ -320,14 +323,15 @@ HintRoute HintSender::route(const HintRow& row) const {
     HintRoute nowhere;
     nowhere.past = view->is_past(data_key->bucket, data_key->generation);
     if (nowhere.past) return nowhere;
-    const ArcId named{view->arc_of(key->token), key->n, view->ring().arc_count()};
-    key->n = parted(*view, named, hint_data_key(row.value)).value_or(named).n;
+    key->n = present_arc(*view, *key, hint_data_key(row.value)).n;
   }
   const auto reachable = [this](NodeId node) { return parts_.loop.peers().reachable(node); };
   const cluster::Replicas owners = view->replicas(view->arc_of(key->token), key->n);
+  const bool keeps =
+      view->stays(parts_.self) && view->is_assigned(parts_.self, view->arc_of(key->token), key->n);
   // Who leaves waits for no target that is away: a majority of the owners does as well.
   const bool to_all = key->n != written_for || hint_owners(row.value) != owners_name(owners) ||
-                      (!view->stays(parts_.self) && !reachable(key->target));
+                      (!keeps && !reachable(key->target));
   return route_hint(*view, *key, hint_since(row.value), times(), parts_.self, reachable, to_all);
 }
 

@@ -11,16 +11,24 @@ using namespace wire_parts;
 
 constexpr std::size_t key_bytes_max = 64;
 constexpr std::uint64_t order_rows_max = 4096;
+constexpr std::size_t pending_reason_max = 4096;
 
 }  // namespace
 
 void fields(auto& io, HintControl& v) { io(fixed_width(v.verb), fixed_width(v.target)); }
+void fields(auto& io, ArcSyncOrder& v) {
+  io(v.epoch, at_most(v.arcs.bytes, cluster::ArcBitmap::bytes_max), v.replica, v.to_all_owners);
+}
+void fields(auto& io, PendingArcs& v) {
+  io(at_most(v.arcs.bytes, cluster::ArcBitmap::bytes_max), at_most(v.reason, pending_reason_max));
+}
 
 bool is_hint_request(std::uint16_t kind) {
   switch (static_cast<HintKind>(kind)) {
     case HintKind::keep:
     case HintKind::deliver:
     case HintKind::control:
+    case HintKind::sync_arcs:
       return true;
     default:
       return false;
@@ -80,6 +88,20 @@ Result<HintControl> decode_hint_control(const Message& message) {
     return Error{ErrorCode::unsupported,
                  "this node does not support the request, which comes from a newer version"};
   return order;
+}
+
+Message encode(const ArcSyncOrder& order) { return to_wire(HintKind::sync_arcs, order); }
+
+Result<ArcSyncOrder> decode_arc_sync(const Message& message) {
+  return from_wire<ArcSyncOrder>(HintKind::sync_arcs, message);
+}
+
+Message encode_arc_sync_reply(const Result<PendingArcs>& pending) {
+  return reply_to_wire(HintKind::sync_arcs_reply, pending);
+}
+
+Result<PendingArcs> decode_arc_sync_reply(const Message& message) {
+  return reply_from_wire<PendingArcs>(HintKind::sync_arcs_reply, message);
 }
 
 Message encode_hint_reply(HintKind kind, const Status& status) {

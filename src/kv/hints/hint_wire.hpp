@@ -5,6 +5,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/state/arc_bitmap.hpp"
 #include "kv/hints/hint.hpp"
 #include "runtime/message.hpp"
 #include "runtime/message_kinds.hpp"
@@ -52,6 +53,27 @@ struct HintControl {
   NodeId target{};  ///< NodeId{0}: all.
 };
 
+/// Asks a holder to pass on all writes that it has of some arcs. Needs Feature::arc_holders.
+struct ArcSyncOrder {
+  Epoch epoch = 0;  ///< The holders must be those of this epoch.
+  cluster::ArcBitmap arcs{};
+  NodeId replica{};  ///< Only the buckets of which this node is a replica count. NodeId{}: all.
+  bool to_all_owners = false;  ///< Otherwise only `replica` must get the writes.
+};
+
+/// The arcs of an ArcSyncOrder that are not done.
+struct PendingArcs {
+  cluster::ArcBitmap arcs{};
+  std::string reason{};  ///< For one of them.
+
+  void add(const cluster::ArcBitmap& more, const std::string& why) {
+    if (arcs.empty() && !more.empty()) reason = why;
+    arcs.insert(more);
+  }
+};
+
+Message encode(const ArcSyncOrder& order);
+Message encode_arc_sync_reply(const Result<PendingArcs>& pending);
 Message encode(const KeepOrder& order);
 Message encode(const DeliverOrder& order);
 Message encode(const HintControl& order);
@@ -62,6 +84,8 @@ Message encode_deliver_reply(const Deliveries& deliveries);
 Result<KeepOrder> decode_keep(const Message& message);
 Result<DeliverOrder> decode_deliver(const Message& message);
 Result<HintControl> decode_hint_control(const Message& message);
+Result<ArcSyncOrder> decode_arc_sync(const Message& message);
+Result<PendingArcs> decode_arc_sync_reply(const Message& message);
 Status decode_hint_reply(HintKind kind, const Message& message);
 Result<Deliveries> decode_deliver_reply(const Message& message, std::size_t rows);
 

@@ -4,6 +4,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/state/arc_bitmap.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 
@@ -51,6 +52,12 @@ struct HintReport {
   bool paused = false;                ///< For all targets, but those that were resumed apart.
 };
 
+/// Which holders a sync needs responses from.
+enum class SyncMode : std::uint8_t {
+  all,
+  quorum,  ///< In each arc, fewer than a write quorum may be silent.
+};
+
 /// The hints of a cluster, as seen from one node. For use on one event loop.
 class Hints {
  public:
@@ -69,7 +76,13 @@ class Hints {
   /// time of the call: also writes of which no hint was kept. Members that were declared lost are
   /// not asked. Error timeout: not yet, and what is missing as far as it is known; unreachable: a
   /// member that may have more did not answer.
-  virtual Task<Status> sync(NodeId target, Instant deadline) = 0;
+  virtual Task<Status> sync(NodeId target, SyncMode mode, Instant deadline) = 0;
+
+  /// Completes when all owners of `arcs` durably have every write of them that any holder except
+  /// `without` had once it had reached `epoch`. Needs Feature::arc_holders. Errors: stale_epoch if
+  /// the holders have changed since `epoch`; busy, with the node or the change that is in the way.
+  virtual Task<Status> sync_owners(cluster::ArcBitmap arcs, NodeId without, Epoch epoch,
+                                   Instant deadline) = 0;
 };
 
 }  // namespace ouro::kv

@@ -39,6 +39,17 @@ std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc, cluster::Re
   return nodes;
 }
 
+std::vector<NodeId> hint_sources(const cluster::View& view, ArcId arc, cluster::RegionId region) {
+  std::vector<NodeId> nodes = fallbacks_of(view, arc, region);
+  const cluster::Replicas replicas = view.replicas(arc.arc, arc.n);
+  const bool is_bounded = view.parts().holders.fallback_nodes == cluster::FallbackNodes::n;
+  for (const NodeId node : view.holders(arc.arc, arc.n))
+    if ((is_bounded || !view.stays(node)) && view.region_of(node) == region &&
+        !replicas.contains(node) && std::ranges::count(nodes, node) == 0)
+      nodes.push_back(node);
+  return nodes;
+}
+
 std::size_t votes_possible(const Placed& placed, std::span<const NodeId> list, NodeId self,
                            bool sloppy, const Reachable& reachable) {
   const cluster::View& view = *placed.view;

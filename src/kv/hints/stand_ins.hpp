@@ -28,6 +28,11 @@ std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc, cluster::
 /// writes, also where the cluster has no more nodes than the bucket had replicas.
 std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc, cluster::RegionId region);
 
+/// The nodes of `region` that a scan asks for the hints of one arc: its holders that are no
+/// replicas. If all nodes are fallback nodes, only fallbacks_of() and those that have left the
+/// ring.
+std::vector<NodeId> hint_sources(const cluster::View& view, ArcId arc, cluster::RegionId region);
+
 /// How many replicas of `list` a write can have votes of now: those that can be reached, and with
 /// `sloppy` one more for each healthy fallback, as far as there are replicas to stand in for.
 std::size_t votes_possible(const Placed& placed, std::span<const NodeId> list, NodeId self,

@@ -1,6 +1,7 @@
 #include "kv/maintenance/former_keys.hpp"
 
 #include "base/feature.hpp"
+#include "cluster/state/holder_sets.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/shown.hpp"
@@ -177,13 +178,16 @@ bool FormerKeys::may_exist(const cluster::View& view) {
                              [](const auto& bucket) { return bucket.second.former != 0; });
 }
 
-Task<Status> FormerKeys::move_all(std::shared_ptr<const cluster::View> view) {
+Task<Status> FormerKeys::move_all(std::shared_ptr<const cluster::View> view,
+                                  cluster::ArcBitmap arcs) {
   Status all;
   rejecting_.clear();
+  const bool has_all_arcs = cluster::replicated_arcs(*view, parts_.with.self).without(arcs).empty();
   for (const auto& bucket : view->parts().buckets) {
     if (bucket.second.former == 0) continue;
-    parts_.progress.synced = std::max(parts_.progress.synced.load(), bucket.second.generation);
-    const Status moved = co_await move_bucket(view, bucket.first);
+    if (has_all_arcs)
+      parts_.progress.synced = std::max(parts_.progress.synced.load(), bucket.second.generation);
+    const Status moved = co_await move_bucket(view, arcs, bucket.first);
     if (!moved) all = moved;
   }
   if (all || !rejecting_.empty()) retaining_ = rejecting_;
@@ -191,7 +195,7 @@ Task<Status> FormerKeys::move_all(std::shared_ptr<const cluster::View> view) {
 }
 
 Task<Status> FormerKeys::move_bucket(std::shared_ptr<const cluster::View> view,
-                                     std::string bucket) {
+                                     const cluster::ArcBitmap& arcs, std::string bucket) {
   const std::string prefix = names_prefix(bucket, view->bucket(bucket).former);
   engine::Range names{prefix, prefix_end(prefix)};
   Status all;
@@ -207,6 +211,7 @@ Task<Status> FormerKeys::move_bucket(std::shared_ptr<const cluster::View> view,
       if (parts_.with.metadata.view()->epoch() != view->epoch())
         co_return Error{ErrorCode::stale_epoch, "the owners of the keys may have changed"};
       const FormerKey key(view, {bucket, row.substr(prefix.size())});
+      if (!arcs.contains(key.arc.arc)) continue;
       const std::vector<NodeId> owners = key.owners();
       if (owners.empty() || owners.front() != parts_.with.self) continue;
       if (key.is_tombstone() && !is_drained(view->bucket(bucket))) continue;

@@ -66,10 +66,10 @@ class FormerKeys {
   /// Has some bucket a former generation?
   static bool may_exist(const cluster::View& view);
 
-  /// Moves those of which this node is the first owner in `view`, at the governor's pace. Since
-  /// that view it must have got all that members had.
-  /// Error: not all could be moved now; to call it again is safe.
-  Task<Status> move_all(std::shared_ptr<const cluster::View> view);
+  /// Moves those in `arcs` of which this node is the first owner in `view`, at the governor's pace.
+  /// Since that view it must have got all that their holders had. Error: not all could be moved
+  /// now; to call it again is safe.
+  Task<Status> move_all(std::shared_ptr<const cluster::View> view, cluster::ArcBitmap arcs);
   /// Asks all members which buckets are drained. No arc may be moving.
   Task<Status> find_drained(std::shared_ptr<const cluster::View> view);
   /// A bucket that rejected a key in the last move_all(); empty if none did.
@@ -89,7 +89,8 @@ class FormerKeys {
   Task<Status> for_each(std::span<GuardedWrite> writes, WriteStep action, Instant deadline);
   Task<Status> prepare_one(GuardedWrite& write, Instant deadline);
   Task<Status> complete_one(GuardedWrite& write, Instant deadline);
-  Task<Status> move_bucket(std::shared_ptr<const cluster::View> view, std::string bucket);
+  Task<Status> move_bucket(std::shared_ptr<const cluster::View> view,
+                           const cluster::ArcBitmap& arcs, std::string bucket);
   Task<Status> move_own_key(const FormerKey& key);
   Task<Result<Remainder>> move_key(const FormerKey& key, Instant deadline);
   Task<Result<WallTime>> last_written(const FormerKey& key, Instant deadline);

@@ -1,5 +1,7 @@
 #include "kv/maintenance/sync_barrier.hpp"
 
+#include "base/feature.hpp"
+#include "cluster/state/holder_sets.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/repair/region_backlog.hpp"
 #include "kv/repair/repair_limits.hpp"
@@ -8,7 +10,9 @@
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -29,9 +33,10 @@ int rounds_to_answer(const cluster::View& view) {
          static_cast<int>(2 * clocks / RepairLimits().marks);
 }
 
-bool has_counters(const cluster::View& view) {
+bool has_counters_or_documents(const cluster::View& view) {
   return std::ranges::any_of(view.bucket_classes(), [](const auto& bucket) {
-    return bucket.second.type == cluster::BucketType::counter;
+    return bucket.second.type == cluster::BucketType::counter ||
+           bucket.second.type == cluster::BucketType::document;
   });
 }
 
@@ -39,7 +44,7 @@ bool has_counters(const cluster::View& view) {
 bool misses_region(const cluster::View& view, NodeId self, const Peers& peers) {
   std::map<cluster::RegionId, bool> reached;
   for (const cluster::Node& node : view.nodes())
-    if (view.may_hold(node) && !view.same_region(node.id, self))
+    if (view.is_in_ring(node) && !view.same_region(node.id, self))
       reached[node.region] = reached[node.region] || peers.reachable(node.id);
   return std::ranges::any_of(reached, [](const auto& region) { return !region.second; });
 }
@@ -76,27 +81,45 @@ Task<WorkerStep> SyncBarrier::step() {
   const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
   co_await measure_backlog(view);
   if (closing()) co_return WorkerStep::idle(pause_);
-  if (!is_due(*view)) {
+  const bool stays = view->stays(parts_.with.self);
+  if (stays) begin_pass_if_due(*view);
+  if (!stays || !in_pass_) {
     Status surveyed;
-    if (FormerKeys::may_exist(*view) && check_possible(*view))
+    if (FormerKeys::may_exist(*view) && check_whole_node_can_sync(*view))
       surveyed = co_await parts_.former_keys.find_drained(view);
     co_return WorkerStep::of(surveyed, pause_);
   }
-  if (const Status possible = check_possible(*view); !possible)
-    co_return WorkerStep::of(possible, pause_);
-  const Status called = co_await call(view);
-  if (!called) {
-    // Each try has all hints for this node offered again, also those that it refuses.
-    pause_ = std::min(2 * pause_, between_calls * parts_.round);
-    // A timeout says which writes are still missing, and is no fault of this worker.
-    if (called.error().code == ErrorCode::timeout)
-      co_return WorkerStep::waiting(called.error().message, pause_);
-    co_return WorkerStep::of(called, pause_);
-  }
-  pause_ = between_looks * parts_.round;
-  called_at_ = view->epoch();
-  due_ = parts_.with.loop.clock().now() + between_calls * parts_.round;
-  co_return WorkerStep::idle(pause_);
+  if (!view->supports(Feature::arc_holders))
+    if (const Status possible = check_whole_node_can_sync(*view); !possible)
+      co_return WorkerStep::of(possible, pause_);
+  co_return co_await continue_pass(view);
+}
+
+Task<WorkerStep> SyncBarrier::continue_pass(std::shared_ptr<const cluster::View> view) {
+  const NodeId self = parts_.with.self;
+  const cluster::ArcBitmap own = cluster::replicated_arcs(*view, self);
+  ArcSync sync(parts_.with.hints.parts(), view, {view->epoch(), own.without(synced_), self});
+  const cluster::ArcBitmap tried = sync.passed();
+  const WallTime then = parts_.horizon.time();
+  const PendingArcs pending = co_await sync_arcs(*view, sync);
+  if (closing()) co_return WorkerStep::idle(pause_);
+  cluster::ArcBitmap done = tried.without(pending.arcs);
+  parts_.horizon.heard_all(then, done, view->ring().arc_count(), own);
+  const bool has_failed = done != tried;
+  done.insert(synced_);
+  Status moved;
+  // The epoch that ends a change begins another pass.
+  if ((done != synced_ || pending.arcs.empty()) && !view->target())
+    moved = co_await parts_.former_keys.move_all(view, done);
+  // Each try is work for all holders.
+  pause_ = has_failed || !moved ? std::min(2 * pause_, between_calls * parts_.round)
+                                : between_looks * parts_.round;
+  if (!moved) co_return WorkerStep::of(moved, pause_);
+  synced_ = std::move(done);
+  in_pass_ = !pending.arcs.empty();
+  if (!in_pass_) co_return WorkerStep::idle(pause_);
+  co_return WorkerStep::waiting(pending.reason + (synced_.empty() ? "" : "; other arcs are synced"),
+                                pause_);
 }
 
 Task<void> SyncBarrier::measure_backlog(std::shared_ptr<const cluster::View> view) {
@@ -123,52 +146,70 @@ RegionBacklog SyncBarrier::backlog() const {
   return backlog.get() != nullptr ? *backlog : RegionBacklog();
 }
 
-bool SyncBarrier::is_due(const cluster::View& view) const {
-  if (!view.stays(parts_.with.self)) return false;
-  return parts_.with.loop.clock().now() >= due_ ||
-         (view.epoch() != called_at_ && FormerKeys::may_exist(view));
+void SyncBarrier::begin_pass_if_due(const cluster::View& view) {
+  const Instant now = parts_.with.loop.clock().now();
+  const bool is_outdated = in_pass_ && view.parts().holders.changed_at > pass_epoch_;
+  const bool has_former_keys =
+      view.epoch() != pass_epoch_ && !view.target() && FormerKeys::may_exist(view);
+  // The horizon leaps when the clocks were set forward.
+  const WallTime horizon = parts_.horizon.time();
+  if (pass_horizon_ == 0) pass_horizon_ = horizon;
+  const auto period =
+      static_cast<WallTime>(between_calls * parts_.round / std::chrono::microseconds(1));
+  const bool is_due = now >= due_ || horizon > pass_horizon_ + period;
+  if (!is_due && !is_outdated && !has_former_keys) return;
+  pass_horizon_ = horizon;
+  due_ = now + between_calls * parts_.round;
+  in_pass_ = true;
+  pass_epoch_ = view.epoch();
+  synced_ = {};
 }
 
-Status SyncBarrier::check_possible(const cluster::View& view) const {
-  const HintCollaborators& with = parts_.with;
+Instant SyncBarrier::round_deadline(const cluster::View& view) const {
+  return parts_.with.loop.clock().now() + rounds_to_answer(view) * parts_.round;
+}
+
+Task<PendingArcs> SyncBarrier::sync_arcs(const cluster::View& view, ArcSync& sync) {
+  std::vector<ArcSync::Round> rounds(ArcSync::usual_rounds.begin(), ArcSync::usual_rounds.end());
+  // An owner that lacks the delete of a counter may still continue its share, which needs the
+  // floor. The same goes for the records of a document.
+  if (has_counters_or_documents(view))
+    rounds.insert(rounds.begin(), {ArcSync::Round::holders, ArcSync::Round::push});
+  for (const ArcSync::Round round : rounds) {
+    if (closing() || sync.passed().empty()) break;
+    if (view.supports(Feature::arc_holders)) {
+      co_await sync.run(round, round_deadline(view));
+      continue;
+    }
+    const Status synced = co_await sync_whole_node(view, round);
+    if (!synced) co_return PendingArcs{sync.passed(), synced.error().message};
+  }
+  co_return sync.pending();
+}
+
+Status SyncBarrier::check_whole_node_can_sync(const cluster::View& view) const {
   if (view.target()) return Error{ErrorCode::busy, "a topology change is running"};
-  if (parts_.arrivals.suffice(with.loop.clock().now()))
+  if (parts_.arrivals.suffice(parts_.with.loop.clock().now()))
     return Error{ErrorCode::busy, "hints are being delivered to this node"};
   for (const cluster::Node& node : view.nodes())
-    if (node.id != with.self && view.may_hold(node) && !with.loop.peers().reachable(node.id))
+    if (node.id != parts_.with.self && view.may_hold(node) &&
+        !parts_.with.loop.peers().reachable(node.id))
       return Error{ErrorCode::unreachable, node.name + " is unreachable"};
   return {};
 }
 
-/// Waits until `target` has all that this node has or, if it is this node, all that any member has.
-Task<Status> SyncBarrier::level(const cluster::View& view, NodeId target) {
+/// A round with the messages of older releases, which succeeds or fails for all arcs together.
+Task<Status> SyncBarrier::sync_whole_node(const cluster::View& view, ArcSync::Round round) {
   const HintCollaborators& with = parts_.with;
-  if (closing()) co_return Error{ErrorCode::closed, "this node is shutting down"};
-  const Instant deadline = with.loop.clock().now() + rounds_to_answer(view) * parts_.round;
-  if (target == with.self) co_return co_await with.hints.sync(target, deadline);
-  co_return co_await with.hints.bring_level(target, deadline);
-}
-
-Task<Status> SyncBarrier::call(std::shared_ptr<const cluster::View> view) {
-  const NodeId self = parts_.with.self;
-  const WallTime then = parts_.horizon.time();
-  std::vector<NodeId> targets;
-  // An owner that lacks the delete of a counter may still continue its share, which needs the
-  // floor.
-  if (has_counters(*view)) {
-    targets.push_back(self);
-    for (const cluster::Node& node : view->nodes())
-      if (node.id != self && view->may_hold(node)) targets.push_back(node.id);
+  if (round == ArcSync::Round::former_holders) co_return Status();  // a part of Hints::sync()
+  if (round == ArcSync::Round::holders)
+    co_return co_await with.hints.sync(with.self, SyncMode::all, round_deadline(view));
+  for (const cluster::Node& node : view.nodes()) {
+    if (node.id == with.self || !view.is_in_ring(node) || closing()) continue;
+    const Status pushed = co_await with.hints.bring_level(node.id, round_deadline(view));
+    if (!pushed) co_return pushed;
   }
-  // Twice: a hint, or a left arc, may have gone to an owner that had answered already.
-  targets.insert(targets.end(), 2, self);
-  for (const NodeId target : targets) {
-    const Status reached = co_await level(*view, target);
-    if (!reached) co_return reached;
-  }
-  if (closing()) co_return Error{ErrorCode::closed, "this node is shutting down"};
-  parts_.horizon.heard_all(then);
-  co_return co_await parts_.former_keys.move_all(std::move(view));
+  co_return Status();
 }
 
 }  // namespace ouro::kv

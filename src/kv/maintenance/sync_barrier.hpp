@@ -1,7 +1,7 @@
-// A cluster-wide barrier after which no earlier write can still arrive at this node.
+// A barrier after which no earlier write of an arc can still arrive at this node (rule R22).
 //
 // No timeout can establish that: a node may be down for a month with a write that no other has. So
-// when all members are up, a node periodically waits for its own sync point (Hints::sync()). It
+// a node periodically syncs each of its arcs whose holders are all up (kv/hints/arc_sync.hpp). It
 // then releases the records kept after deletes (kv/storage/expiry.hpp), and moves keys out of
 // former generations (kv/maintenance/former_keys.hpp).
 #pragma once
@@ -9,6 +9,7 @@
 #include "base/lane.hpp"
 #include "base/published.hpp"
 #include "engine/db.hpp"
+#include "kv/hints/arc_sync.hpp"
 #include "kv/hints/hint_arrivals.hpp"
 #include "kv/hints/hint_collaborators.hpp"
 #include "kv/maintenance/former_keys.hpp"
@@ -42,15 +43,21 @@ class SyncBarrier final : public Worker {
  private:
   Task<WorkerStep> step() override;
   Task<void> measure_backlog(std::shared_ptr<const cluster::View> view);
-  bool is_due(const cluster::View& view) const;
-  Status check_possible(const cluster::View& view) const;
-  Task<Status> level(const cluster::View& view, NodeId target);
-  Task<Status> call(std::shared_ptr<const cluster::View> view);
+  void begin_pass_if_due(const cluster::View& view);
+  Task<WorkerStep> continue_pass(std::shared_ptr<const cluster::View> view);
+  Instant round_deadline(const cluster::View& view) const;
+  Task<PendingArcs> sync_arcs(const cluster::View& view, ArcSync& sync);
+  Status check_whole_node_can_sync(const cluster::View& view) const;
+  Task<Status> sync_whole_node(const cluster::View& view, ArcSync::Round round);
 
   Parts parts_;
-  Instant due_;
+  Instant due_;  // of the next pass
   Duration pause_;
-  Epoch called_at_ = 0;  // the last time that all went well
+  // A pass goes on until all arcs are synced, or the next one begins.
+  bool in_pass_ = false;
+  Epoch pass_epoch_ = 0;
+  WallTime pass_horizon_ = 0;
+  cluster::ArcBitmap synced_;
   Instant backlog_due_{};
   Published<RegionBacklog> backlog_;
 };

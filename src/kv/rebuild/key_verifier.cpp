@@ -25,7 +25,7 @@ constexpr Duration verifier_call_timeout = std::chrono::seconds(5);
 /// Longer than the longest timeout of a write, after which its frames are merged or kept as hints.
 constexpr Duration frame_lifetime = std::chrono::seconds(65);
 
-/// One key, gathered from all members and written back to its owners.
+/// One key, gathered from all holders of its arc and written back to its owners.
 class KeyReconciliation {
  public:
   KeyReconciliation(HintCollaborators with, const DataKey& key, std::string data_key)
@@ -38,13 +38,13 @@ class KeyReconciliation {
     order_.as_of = with.time();
   }
 
-  /// Does what it can. Returns whether every member has done its part.
+  /// Does what it can. Returns whether every holder has done its part.
   Task<bool> run() {
     Clock& clock = with_.loop.clock();
     const cluster::Replicas replicas = view_->replicas(arc_.arc, arc_.n);
     std::vector<Task<void>> hints, copies, repairs;
     for (const cluster::Node& node : view_->nodes()) {
-      if (!view_->may_hold(node)) continue;
+      if (!view_->is_holder(node.id, arc_.arc, arc_.n)) continue;
       hints.push_back(gather(node.id, true));
       if (replicas.contains(node.id)) copies.push_back(gather(node.id, false));
     }

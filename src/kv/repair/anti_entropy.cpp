@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <utility>
 
 namespace ouro::kv {
@@ -469,12 +470,13 @@ void AntiEntropy::hurry(std::optional<ring::Arc> arc) {
   wake();
 }
 
-Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline, std::stop_token stop) {
+Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline, std::stop_token stop,
+                                          cluster::ArcBitmap only) {
   Clock& clock = parts_.loop.clock();
   const Instant since = clock.now();
   std::shared_ptr<const cluster::View> at;
   std::vector<ArcClock> had;
-  std::size_t busy = 0;  // arcs that `had` omits, for example while they are being split
+  std::vector<ArcId> busy;  // arcs that `had` omits, for example while they are being split
   const auto is_busy = [this](ArcId arc) {
     const Result<DotSet> mine = parts_.home.streams().visible_clock(arc);
     return !mine && mine.error().code == ErrorCode::busy;
@@ -482,23 +484,26 @@ Task<Lacking> AntiEntropy::wait_for_level(NodeId peer, Instant deadline, std::st
   while (true) {
     look_at_ring();
     // Other arcs, or other owners.
-    if (at != arcs_.view() || busy > 0) {
+    if (at != arcs_.view() || !busy.empty()) {
       had = clocks_shared_with(peer);
       const auto shared = arcs_.by_peer().find(peer);
-      busy = shared == arcs_.by_peer().end()
-                 ? 0
-                 : static_cast<std::size_t>(std::ranges::count_if(shared->second, is_busy));
+      busy.clear();
+      if (shared != arcs_.by_peer().end())
+        std::ranges::copy_if(shared->second, std::back_inserter(busy), is_busy);
     }
     at = arcs_.view();
     Lacking now = lacking(peer, had, since);
-    now.unknown += busy;
-    if (now == Lacking() || closing() || stop.stop_requested() || clock.now() >= deadline)
-      co_return now;
+    now.unknown += busy.size();
+    for (const ArcId arc : busy) now.arcs.insert(arc.arc);
+    const bool is_level = only.empty() ? now == Lacking() : only.without(now.arcs) == only;
+    if (is_level || closing() || stop.stop_requested() || clock.now() >= deadline) co_return now;
     if (!now.away && arcs_.by_peer().contains(peer) && comparing_.insert(peer).second)
       spawn(compare(peer, next_arcs(peer)));
     co_await sleep_until(clock, std::min(deadline, clock.now() + level_poll_interval));
   }
 }
+
+Task<bool> AntiEntropy::has_left_arcs() { co_return !arcs_.left(*parts_.metadata.view()).empty(); }
 
 std::vector<ArcClock> AntiEntropy::clocks_shared_with(NodeId peer) const {
   std::vector<ArcClock> clocks;
@@ -519,11 +524,16 @@ Lacking AntiEntropy::lacking(NodeId peer, const std::vector<ArcClock>& had, Inst
     if (owned == arcs_.all().end()) continue;
     const auto record = owned->second.ledger.peers.find(peer);
     const bool compared = record != owned->second.ledger.peers.end();
+    const std::uint64_t before = lacking.writes + lacking.unknown;
     if (compared) lacking.writes += record->second.lacks(clock);
     if (!compared || record->second.asked < since) ++lacking.unknown;
+    if (lacking.writes + lacking.unknown != before) lacking.arcs.insert(arc.arc);
   }
   for (const ArcId arc : arcs_.left(*arcs_.view()))
-    if (arcs_.view()->replicas(arc.arc, arc.n).contains(peer)) ++lacking.unknown;
+    if (arcs_.view()->replicas(arc.arc, arc.n).contains(peer)) {
+      ++lacking.unknown;
+      lacking.arcs.insert(arc.arc);
+    }
   return lacking;
 }
 

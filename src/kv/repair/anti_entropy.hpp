@@ -52,8 +52,12 @@ class AntiEntropy final : public Worker, public RemoteOwners {
   void hurry(std::optional<ring::Arc> arc);
 
   /// Completes when `peer` durably has every write that this node has now, or at the deadline; then
-  /// it tells what is in the way. Compares for it also while paused.
-  Task<Lacking> wait_for_level(NodeId peer, Instant deadline, std::stop_token stop = {});
+  /// it tells what is in the way. Compares for it also while paused. Unless `only` is empty, it
+  /// completes as soon as none of those arcs is in the way.
+  Task<Lacking> wait_for_level(NodeId peer, Instant deadline, std::stop_token stop = {},
+                               cluster::ArcBitmap only = {});
+  /// Whether this loop stores an arc that it has yet to hand over.
+  Task<bool> has_left_arcs();
 
   /// What is known here of a key besides its object and the hints for it.
   Task<Result<KeyNotes>> notes(NotesOrder order);

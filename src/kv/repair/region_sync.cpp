@@ -9,8 +9,8 @@
 namespace ouro::kv {
 namespace {
 
-Task<void> sync_member(Hints& hints, const cluster::Node& node, Instant deadline, Status& first) {
-  const Status synced = co_await hints.sync(node.id, deadline);
+Task<void> sync_member(Task<Status> syncing, const cluster::Node& node, Status& first) {
+  const Status synced = co_await std::move(syncing);
   if (!synced && first)
     first = Error{synced.error().code, node.name + ": " + synced.error().message};
 }
@@ -18,12 +18,12 @@ Task<void> sync_member(Hints& hints, const cluster::Node& node, Instant deadline
 }  // namespace
 
 Task<Status> sync_region(Hints& hints, Clock& clock, std::shared_ptr<const cluster::View> view,
-                         cluster::RegionId region, Instant deadline) {
+                         cluster::RegionId region, SyncMode mode, Instant deadline) {
   Status first;
   std::vector<Task<void>> syncs;
   for (const cluster::Node& node : view->nodes())
-    if (node.region == region && view->may_hold(node))
-      syncs.push_back(sync_member(hints, node, deadline, first));
+    if (node.region == region && view->is_in_ring(node))
+      syncs.push_back(sync_member(hints.sync(node.id, mode, deadline), node, first));
   co_await when_all(clock, std::move(syncs));
   co_return first;
 }

@@ -14,6 +14,6 @@ namespace ouro::kv {
 /// for it at the time of the call. The errors are those of Hints::sync(), and name a node that is
 /// behind. `clock` is that of the calling loop.
 Task<Status> sync_region(Hints& hints, Clock& clock, std::shared_ptr<const cluster::View> view,
-                         cluster::RegionId region, Instant deadline);
+                         cluster::RegionId region, SyncMode mode, Instant deadline);
 
 }  // namespace ouro::kv

@@ -165,7 +165,8 @@ Result<std::optional<Dot>> HomeState::reconcile_retries(ArcState& arc, const std
                                                         const Change& merged) {
   const WallTime now = parts.clock.wall();
   std::optional<LateRecords> late;
-  if (!merged.replaced.empty()) late = late_records(object.live, merged.replaced, retention(now));
+  if (!merged.replaced.empty())
+    late = late_records(object.live, merged.replaced, retention(key, now));
   DotSet replaced = replaced_attempts(object.live, now);
   if (!late && replaced.empty()) return std::optional<Dot>();
   if (parts.fence != nullptr && !parts.fence->may_mint()) {
@@ -183,7 +184,7 @@ Result<std::optional<Dot>> HomeState::reconcile_retries(ArcState& arc, const std
   } else {
     coordinate_remove(object, seen, dot, DotSet());
   }
-  cancel_attempts(object.live, replaced, dot, retention(now));
+  cancel_attempts(object.live, replaced, dot, retention(key, now));
   note_minted(arc, dot, key);
   return std::optional(dot);
 }

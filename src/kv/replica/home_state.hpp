@@ -144,8 +144,9 @@ struct HomeState {
   /// The counter after which this run continues in an arc whose clock is `seen`.
   std::uint64_t last_counter(const ArcState& arc, const DotSet& seen) const;
   static void note_minted(ArcState& arc, Dot dot, const std::string& key);
-  Retention retention(WallTime now) const {
-    return {now, parts.expiry != nullptr ? parts.expiry->synced() : 0};
+  /// `place` is an ArcId or a data key.
+  Retention retention(const auto& place, WallTime now) const {
+    return {now, parts.expiry != nullptr ? parts.expiry->synced(place) : 0};
   }
   /// After a merge, stores late_records() and takes away what replaced_attempts() names
   /// (kv/model/retries.hpp). Returns the dot of that change, if there was one. Error busy: the

@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "base/published.hpp"
+#include "cluster/state/arc_bitmap.hpp"
 #include "cluster/state/regions.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/replica/ledger.hpp"
@@ -18,9 +19,10 @@ namespace ouro::kv {
 
 /// What keeps another node from having all that this one has.
 struct Lacking {
-  bool away = false;         ///< It cannot be reached.
-  std::uint64_t writes = 0;  ///< That it lacked when it was last compared.
-  std::size_t unknown = 0;   ///< Arcs that were not compared since, or not handed over yet.
+  bool away = false;          ///< It cannot be reached.
+  std::uint64_t writes = 0;   ///< That it lacked when it was last compared.
+  std::size_t unknown = 0;    ///< Arcs that were not compared since, or not handed over yet.
+  cluster::ArcBitmap arcs{};  ///< Those that `writes` and `unknown` are about.
   bool operator==(const Lacking&) const = default;
 };
 

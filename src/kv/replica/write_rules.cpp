@@ -325,8 +325,9 @@ Status WriteRules::change_typed(LocalWrite& write, const KeyState& key, Draft& d
   if (key.on_its_way.size() > pending_dots_max) return state_.too_busy();
   date(*write.value, draft.object, write);
   const auto view = parts_.metadata != nullptr ? parts_.metadata->view() : nullptr;
-  Result<Replacement> change = writer.apply(
-      {result.dot, draft.seen, slot_in(view.get(), parts_.self), state_.retention(0).synced});
+  Result<Replacement> change =
+      writer.apply({result.dot, draft.seen, slot_in(view.get(), parts_.self),
+                    state_.retention(write.arc, 0).synced});
   if (!change) return change.error();
   draft.minted = std::max<std::size_t>(1, change->entries.size());
   coordinate_remove(draft.object, draft.seen, result.dot, change->replaced);
@@ -380,7 +381,7 @@ void WriteRules::date(Sibling& value, const Object& object, const LocalWrite& wr
 /// this may extend the write's context.
 Inherited WriteRules::inherit_records(const Object& object, LocalWrite& write) const {
   if (std::ranges::none_of(object.live, has_idempotency_records)) return {};
-  const Retention retention = state_.retention(write.time->steady);
+  const Retention retention = state_.retention(write.arc, write.time->steady);
   if (!write.context) return inherit(object.live, live_dots(object), retention);
   DotSet& context = *write.context;
   Inherited inherited = inherit(object.live, context, retention);

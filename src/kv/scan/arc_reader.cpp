@@ -176,7 +176,7 @@ Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const clus
   for (Window::Wanted& arc : window.arcs) {
     if (coverage_.survey().is_clear()) break;
     const auto responded = [&arc](NodeId node) { return !arc.is_open(node); };
-    const Completeness verdict = coverage_.judge(quorums(arc.arc), responded);
+    const Completeness verdict = coverage_.judge(arc.arc, quorums(arc.arc), responded);
     if (verdict == Completeness::lacking && !terms_.make_do)
       co_return coverage_.survey().catching_up(*view);
     arc.short_of = arc.short_of || verdict == Completeness::lacking;
@@ -213,7 +213,7 @@ Task<bool> ArcReader::add_kept(Window& window, const cluster::View& view, PageOr
     for (const ScanQuorum& quorum : quorums)
       for (const NodeId replica : quorum.replicas) regions.insert(view.region_of(replica));
     for (const cluster::RegionId region : regions) {
-      for (const NodeId node : fallbacks_of(view, id, region))
+      for (const NodeId node : hint_sources(view, id, region))
         if (node == parts_.with.self || parts_.with.loop.peers().reachable(node))
           plan[node].push_back(arc.arc);
     }

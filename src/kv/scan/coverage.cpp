@@ -56,14 +56,15 @@ std::vector<NodeId> Coverage::choose(const ScanQuorums& quorums, const Reachable
   return nodes;
 }
 
-Completeness Coverage::judge(const ScanQuorums& quorums, const Reachable& reachable) const {
+Completeness Coverage::judge(ring::Arc arc, const ScanQuorums& quorums,
+                             const Reachable& reachable) const {
   Completeness worst = Completeness::complete;
   if (survey_.is_clear()) return worst;
   check(view_ != nullptr);
   const auto was_read = [&](NodeId node) { return responds(node, reachable) && !has_failed(node); };
   for (const auto& [replicas, needed] : quorums)
-    worst = std::max(worst,
-                     survey_.judge(*view_, {replicas.data(), replicas.size()}, needed, was_read));
+    worst = std::max(
+        worst, survey_.judge(*view_, arc, {replicas.data(), replicas.size()}, needed, was_read));
   return worst;
 }
 

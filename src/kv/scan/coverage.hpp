@@ -54,7 +54,7 @@ class Coverage {
   }
 
   /// What the replicas that choose() selects, less those that have failed, are worth.
-  Completeness judge(const ScanQuorums& quorums, const Reachable& reachable) const;
+  Completeness judge(ring::Arc arc, const ScanQuorums& quorums, const Reachable& reachable) const;
   const ReplicaSurvey& survey() const { return survey_; }
 
   /// Is not chosen any more.

@@ -213,7 +213,7 @@ Task<ReplicaSurvey> ListPath::survey_replicas(const List& request, const cluster
   const Instant now = parts_.with.loop.clock().now();
   const Instant until = now + std::min(survey_time_max, (request.deadline - now) / 3);
   BacklogQuery query{request.bucket, bucket.generation, partition};
-  co_return co_await surveyor_.survey(std::move(nodes), std::move(query), until);
+  co_return co_await surveyor_.survey(view, std::move(nodes), std::move(query), until);
 }
 
 Task<Outcome<Listing>> ListPath::read_page(Run& run, bool in_one_partition) {

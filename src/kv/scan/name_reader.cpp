@@ -49,7 +49,7 @@ Outcome<NameReader::PlanPointer> NameReader::make_plan(std::shared_ptr<const clu
       failure.detail = silent_arcs(*view, quorums_of, answers);
       return failure;
     }
-    const Completeness verdict = coverage.judge(quorums, reachable);
+    const Completeness verdict = coverage.judge(arc, quorums, reachable);
     if (verdict == Completeness::lacking) return coverage.survey().catching_up(*view);
     plan->may_have_missed = plan->may_have_missed || verdict == Completeness::unknown;
     const std::vector<NodeId> nodes = coverage.choose(quorums, reachable);

@@ -20,8 +20,9 @@ void ReplicaSurvey::add(NodeId node, const Result<Backlog>& backlog) {
   doubtful_ = doubtful_ || backlog->misplaced || backlog->lagging;
 }
 
-Completeness ReplicaSurvey::judge(const cluster::View& view, std::span<const NodeId> replicas,
-                                  std::size_t needed, const Reachable& was_read) const {
+Completeness ReplicaSurvey::judge(const cluster::View& view, ring::Arc arc,
+                                  std::span<const NodeId> replicas, std::size_t needed,
+                                  const Reachable& was_read) const {
   if (is_clear()) return Completeness::complete;
   const auto lacks_hints = [this](NodeId node) { return is_incomplete(node); };
   const auto complete = static_cast<std::size_t>(std::ranges::count_if(replicas, [&](NodeId node) {
@@ -30,7 +31,8 @@ Completeness ReplicaSurvey::judge(const cluster::View& view, std::span<const Nod
   if (complete < needed && std::ranges::any_of(replicas, lacks_hints)) return Completeness::lacking;
   const auto may_hide = [&](NodeId node) {
     const auto is_near = [&](NodeId replica) { return view.same_region(node, replica); };
-    return std::ranges::any_of(replicas, is_near);
+    return !is_strict_ && view.is_holder(node, arc, family_) &&
+           std::ranges::any_of(replicas, is_near);
   };
   const auto is_fallback = [&](NodeId node) {
     return may_hide(node) && std::ranges::count(replicas, node) == 0;
@@ -43,9 +45,18 @@ Completeness ReplicaSurvey::judge(const cluster::View& view, std::span<const Nod
 }
 
 std::vector<std::string> ReplicaSurvey::missed(const cluster::View& view) const {
+  std::set<NodeId> hiding = silent_;
+  hiding.insert(misplacing_.begin(), misplacing_.end());
+  // A node that shares no arc with another such node is not the cause, unless none does.
+  std::set<NodeId> sharing;
+  for (ring::Arc arc = 0; arc < view.ring().arc_count() && incomplete_.empty(); ++arc) {
+    std::set<NodeId> holders = hiding;
+    std::erase_if(holders, [&](NodeId node) { return !view.is_holder(node, arc, family_); });
+    if (holders.size() > 1) sharing.merge(holders);
+  }
   std::vector<std::string> names;
   for (const cluster::Node& node : view.nodes())
-    if (is_silent(node.id) || misplacing_.contains(node.id)) names.push_back(node.name);
+    if ((sharing.empty() ? hiding : sharing).contains(node.id)) names.push_back(node.name);
   return names;
 }
 
@@ -72,10 +83,11 @@ std::vector<NodeId> nodes_to_survey(const cluster::View& view, unsigned family,
   // A partition is read often, so only the nodes to which its hints can go are asked.
   std::set<NodeId> holders = replicas;
   if (partition)
-    for (const cluster::RegionId region : regions)
-      for (const NodeId node :
-           holders_of(view, {*partition, family, view.ring().arc_count()}, region))
-        holders.insert(node);
+    for (const cluster::RegionId region : regions) {
+      const ArcId arc{*partition, family, view.ring().arc_count()};
+      for (const NodeId node : holders_of(view, arc, region)) holders.insert(node);
+      for (const NodeId node : hint_sources(view, arc, region)) holders.insert(node);
+    }
   std::vector<NodeId> nodes;
   for (const cluster::Node& node : view.nodes()) {
     const bool is_candidate = !partition || holders.contains(node.id) || view.leaves(node.id);

@@ -1,7 +1,7 @@
 // Which replicas a scan may count as complete. Pure.
 //
 // A replica is complete if no node holds hints for it. R complete replicas then have every
-// acknowledged write, as they would without sloppy quorums. A node that did not report its hints
+// acknowledged write, as they would without sloppy quorums. A holder that did not report its hints
 // can hide one vote of a write, so each such node takes one more complete replica to make up for.
 #pragma once
 
@@ -16,6 +16,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ouro::kv {
@@ -31,6 +32,10 @@ enum class Completeness : std::uint8_t {
 /// replica has it, so no write can slip between the two. The default value trusts every replica.
 class ReplicaSurvey {
  public:
+  ReplicaSurvey() = default;
+  ReplicaSurvey(const cluster::View& view, std::string_view bucket)
+      : family_(view.bucket(bucket).family()), is_strict_(view.was_always_strict(bucket)) {}
+
   /// An error stands for a node that did not respond, or with `unsupported` for an older release.
   void add(NodeId node, const Result<Backlog>& backlog);
 
@@ -41,7 +46,7 @@ class ReplicaSurvey {
   bool is_silent(NodeId node) const { return silent_.contains(node); }
 
   /// For a scan that needs `needed` of `replicas`, and has read those for which `was_read` is true.
-  Completeness judge(const cluster::View& view, std::span<const NodeId> replicas,
+  Completeness judge(const cluster::View& view, ring::Arc arc, std::span<const NodeId> replicas,
                      std::size_t needed, const Reachable& was_read) const;
 
   /// The names of the nodes that make a scan Completeness::unknown.
@@ -50,6 +55,8 @@ class ReplicaSurvey {
   Failure catching_up(const cluster::View& view) const;
 
  private:
+  unsigned family_ = 0;
+  bool is_strict_ = false;  // no write depends on a hint
   std::set<NodeId> incomplete_;
   std::set<NodeId> silent_;
   std::set<NodeId> misplacing_;  // see Backlog::misplaced

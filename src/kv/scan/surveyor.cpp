@@ -22,11 +22,11 @@ Task<void> request_backlog(Peers& peers, NodeId node, Message request, Instant d
 
 }  // namespace
 
-Task<ReplicaSurvey> Surveyor::survey(std::vector<NodeId> nodes, BacklogQuery query,
-                                     Instant deadline) {
+Task<ReplicaSurvey> Surveyor::survey(const cluster::View& view, std::vector<NodeId> nodes,
+                                     BacklogQuery query, Instant deadline) {
   const Collaborators& with = parts_.with;
   const Error silence{ErrorCode::unreachable, "the node did not respond"};
-  ReplicaSurvey found;
+  ReplicaSurvey found(view, query.bucket);
   std::set<NodeId> outstanding;
   for (const NodeId node : nodes) {
     if (node == with.self || (with.loop.peers().reachable(node) && !with.watch.mute(node))) {

@@ -25,7 +25,8 @@ class Surveyor {
   explicit Surveyor(Parts parts) : parts_(parts) {}
 
   /// Sets `query.ignored`. Nodes that have not responded by the deadline are silent.
-  Task<ReplicaSurvey> survey(std::vector<NodeId> nodes, BacklogQuery query, Instant deadline);
+  Task<ReplicaSurvey> survey(const cluster::View& view, std::vector<NodeId> nodes,
+                             BacklogQuery query, Instant deadline);
 
   static bool is_request(std::uint16_t kind);
   Task<Message> answer(Message request, Instant deadline);

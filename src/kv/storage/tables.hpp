@@ -23,8 +23,8 @@ constexpr engine::TableId names_table =
 inline std::vector<engine::TableSpec> data_tables(const ExpiryHorizon* horizon = nullptr) {
   engine::TableSpec data{"data", true}, names{"names", false};
   if (horizon != nullptr) {
-    data.may_drop = [horizon](std::string_view, std::string_view record) {
-      return horizon->passed(record);
+    data.may_drop = [horizon](std::string_view key, std::string_view record) {
+      return horizon->passed(key, record);
     };
     data.shrink = [horizon](std::string_view, std::string_view record) {
       return horizon->without_values(record);

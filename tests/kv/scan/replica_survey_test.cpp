@@ -23,7 +23,7 @@ Result<Backlog> silence() { return Error{ErrorCode::timeout, "silent"}; }
 
 Completeness verdict_of(const ReplicaSurvey& survey) {
   const ScanQuorums quorums{{{first, second, third}, 2}};
-  return Coverage(first, view_with(5), survey).judge(quorums, [](NodeId) { return true; });
+  return Coverage(first, view_with(5), survey).judge(0, quorums, [](NodeId) { return true; });
 }
 
 TEST_CASE("a scan needs R replicas for which no node has hints") {

@@ -123,6 +123,8 @@ struct Situation {
   std::vector<ShardOutage> shard_outages{};
   std::map<std::string, std::vector<std::string>> restores{};  ///< Locked buckets, by restore.
   std::vector<cluster::Exposure> exposures{};
+  std::size_t arcs_with_holder_down = 0;
+  bool too_many_fallback_nodes = false;  ///< See cluster::would_gain_from_fewer_fallbacks().
 };
 
 /// The most urgent first.

@@ -47,7 +47,7 @@ class Availability {
   }
 
   /// For requests with the bucket's own quorums, received in any of `origins`.
-  [[nodiscard]] Health of(const cluster::ArcPlacement& arc,
+  [[nodiscard]] Health of(ring::Arc number, const cluster::ArcPlacement& arc,
                           std::span<const cluster::RegionId> origins,
                           std::optional<cluster::Scope> scope) const {
     const cluster::Replicas& all = arc.replicas;
@@ -59,22 +59,27 @@ class Availability {
         const cluster::Quorums quorums =
             cluster::resolve_quorums(view_, arc, {access, {}, {}, scope, origin});
         for (const cluster::QuorumList& list : quorums.lists)
-          if (!can_meet(list, sloppy)) return Health::unavailable;
+          if (!can_meet(list, sloppy, number, arc.bucket->family())) return Health::unavailable;
       }
     return Health::quorum;
   }
 
  private:
   /// Fallback nodes take writes, but cannot answer for keys that they do not have.
-  [[nodiscard]] bool can_meet(const cluster::QuorumList& list, bool sloppy) const {
+  [[nodiscard]] bool can_meet(const cluster::QuorumList& list, bool sloppy, ring::Arc arc,
+                              unsigned family) const {
     const std::size_t primaries = up_in(list.replicas);
     if (primaries >= list.votes) return true;
     if (!sloppy || primaries < list.primaries) return false;
     std::size_t holders = 0;
-    for (const std::span<const NodeId> part : view_.by_region(list.replicas))
-      if (const auto owners = owners_up_.find(view_.region_of(part.front()));
-          owners != owners_up_.end())
-        holders += std::min(part.size(), owners->second);
+    for (const std::span<const NodeId> part : view_.by_region(list.replicas)) {
+      const auto can_vote = [&](const cluster::Node& node) {
+        return !node.lost && !down_.contains(node.id) && view_.same_region(node.id, part.front()) &&
+               view_.is_assigned(node.id, arc, family);
+      };
+      holders += std::min(part.size(),
+                          static_cast<std::size_t>(std::ranges::count_if(view_.nodes(), can_vote)));
+    }
     return holders >= list.votes;
   }
 
@@ -116,7 +121,7 @@ ArcHealth arc_health(const cluster::View& view, const std::function<bool(NodeId)
     const std::span<const NodeId> list = placement.replicas.reads;
     if (bucket.empty() && availability.up_in(list) < cluster::majority_of(list.size()))
       majority_lost = true;
-    return availability.of(placement, origins, std::nullopt);
+    return availability.of(arc, placement, origins, std::nullopt);
   };
   ArcHealth health = count_arcs(view, buckets_to_check(view, availability), health_of);
   health.majority_lost = majority_lost && health.unavailable > 0;
@@ -140,7 +145,7 @@ ArcHealth region_arc_health(const cluster::View& view, cluster::RegionId region,
       return is_here ? serving : std::span<const NodeId>();
     };
     part = {in_region(part.reads), in_region(part.writes), in_region(part.joint)};
-    return availability.of(placement, std::span(&region, 1), cluster::Scope::local);
+    return availability.of(arc, placement, std::span(&region, 1), cluster::Scope::local);
   };
   return count_arcs(view, buckets, health_of);
 }

@@ -12,6 +12,7 @@
 #include "base/shell_words.hpp"
 #include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/state/holder_sets.hpp"
 #include "cluster/swim/serving.hpp"
 
 #include <algorithm>
@@ -114,6 +115,7 @@ class Overview {
       now_.last_backup = LastBackup{backup->destination, backup_age(*backup, parts_.wall)};
     now_.restores = buckets_by_restore(state);
     now_.exposures = cluster::exposures(state);
+    look_at_holders();
 
     const std::vector<Advice> advice = advise(now_);
     const Verdict verdict = judge(now_, advice);
@@ -149,6 +151,19 @@ class Overview {
     const cluster::MemberLiveness* const liveness = seen(node);
     return parts_.reachable(node) &&
            (liveness == nullptr || liveness->state != cluster::swim::State::dead);
+  }
+
+  void look_at_holders() {
+    const cluster::View& view = *parts_.view;
+    now_.too_many_fallback_nodes = cluster::would_gain_from_fewer_fallbacks(view);
+    cluster::ArcBitmap held;
+    for (const cluster::Node& node : view.nodes()) {
+      if (is_up(node.id)) continue;
+      for (const unsigned family : view.eventual_families())
+        for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc)
+          if (view.is_holder(node.id, arc, family)) held.insert(arc);
+    }
+    now_.arcs_with_holder_down = held.arcs().size();
   }
 
   void look_at_change() {

@@ -41,8 +41,10 @@ class Bucket {
   [[nodiscard]] Outcome<Written> put(std::string_view key, std::string value,
                                      const WriteOptions& options = {}) const;
   /// Also succeeds if the key does not exist. For a set, a retry also removes the members added
-  /// meanwhile.
-  [[nodiscard]] Outcome<void> remove(std::string_view key, const WriteOptions& options = {}) const;
+  /// meanwhile. `may_return` receives whether the delete had no context and reached no majority of
+  /// the primary replicas, so that an earlier value can come back.
+  [[nodiscard]] Outcome<void> remove(std::string_view key, const WriteOptions& options = {},
+                                     bool* may_return = nullptr) const;
   /// Adds to a counter, or to a decimal number in a strong bucket, and returns the sum. A TTL
   /// applies to a new key. Only a strong bucket's sum is atomic: two clients of a counter can get
   /// the same one. If concurrent adds took a counter beyond 64 bits, the returned sum is clamped.

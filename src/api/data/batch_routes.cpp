@@ -97,10 +97,12 @@ std::optional<Problem> problem_with_value_headers(const Call& call,
   return problem_with_headers(call.request.head, narrowed);
 }
 
-bool has_idempotency_key(const BatchItem& item) {
+bool has_header(const BatchItem& item, std::string_view header) {
   return std::ranges::any_of(item.fields,
-                             [](const auto& field) { return field.first == "Idempotency-Key"; });
+                             [header](const auto& field) { return field.first == header; });
 }
+
+bool has_idempotency_key(const BatchItem& item) { return has_header(item, "Idempotency-Key"); }
 
 /// A typed key remembers kv::receipts_max requests, so a resent batch with more would be applied
 /// twice. `all_keyed`: the batch has an idempotency key for all of its writes.
@@ -224,10 +226,14 @@ Task<void> write_together(const Call& batch, WriteGroup group) {
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const Place& place = group.places[i];
     timer.record(operation_of(*place.item), place.item->name, operation_status(outcomes[i]));
-    if (outcomes[i] && (outcomes[i]->existed || place.item->method != HttpMethod::del))
+    const bool deletes = place.item->method == HttpMethod::del;
+    const bool may_return = deletes && outcomes[i] &&
+                            value_may_return(*outcomes[i], has_header(*place.item, "Ouro-Context"));
+    if (outcomes[i] && (outcomes[i]->existed || !deletes) && !may_return)
       place.result->written = std::move(*outcomes[i]);
     else
       place.result->response = response_of(outcomes[i], asked_of(batch, *place.item));
+    if (may_return) set_may_return(place.result->response);
   }
 }
 

@@ -152,10 +152,12 @@ Task<HttpResponse> delete_value(Call call) {
   kv::Journey journey = journey_of(call);
   kv::Remove remove = std::get<kv::Remove>(std::move(order->operation));
   const kv::KeyName name = remove.name;
+  const bool has_context = remove.context.has_value();
   const kv::Outcome<kv::Written> written =
       co_await call.services.coordinator.remove(std::move(remove), &journey);
   record_key_operation(call.services, kv::Operation::remove, name, journey, written);
   HttpResponse response = response_of(written, call.asked);
+  if (written && value_may_return(*written, has_context)) set_may_return(response);
   tell_timing(response, journey, call);
   co_return response;
 }

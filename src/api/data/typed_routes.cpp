@@ -200,16 +200,32 @@ Task<HttpResponse> update_set(TypedRequest& request, kv::Put put) {
   co_return typed_write_response(written, kv::Update::patch, call.asked);
 }
 
+/// The delete of a set that seems empty writes nothing, so its quorum decides.
+bool typed_value_may_return(kv::Written deleted, const Call& call,
+                            const cluster::QuorumRequest& wanted) {
+  if (deleted.replicas == 0) {
+    const auto view = call.services.metadata.view();
+    const cluster::QuorumList quorum = set_quorum(call, wanted, view);
+    deleted.replicas = static_cast<unsigned>(quorum.replicas.size());
+    deleted.primaries = static_cast<unsigned>(quorum.votes);
+  }
+  return value_may_return(deleted, false);
+}
+
 Task<HttpResponse> delete_typed(TypedRequest& request, kv::Remove remove) {
   const bool is_set = request.type == cluster::BucketType::set;
-  const std::optional<cluster::Scope> scope = remove.terms.scope;
+  const cluster::QuorumRequest wanted{cluster::Access::write, remove.w, remove.terms.pw,
+                                      remove.terms.scope};
   Task<kv::Outcome<kv::Written>> removal =
       is_set ? request.sets.remove(std::move(remove))
              : request.call.services.coordinator.remove(std::move(remove), &request.journey);
   kv::Outcome<kv::Written> written = co_await std::move(removal);
   request.record(kv::Operation::remove, written);
-  complete_set_outcome(written, request.call, scope);
-  co_return response_of(written, request.call.asked);
+  const bool may_return = written && typed_value_may_return(*written, request.call, wanted);
+  complete_set_outcome(written, request.call, wanted.scope);
+  HttpResponse response = response_of(written, request.call.asked);
+  if (may_return) set_may_return(response);
+  co_return response;
 }
 
 Task<HttpResponse> run_typed(TypedRequest& request) {

@@ -214,6 +214,12 @@ HttpResponse written_response(const kv::Written& written, const Asked& asked) {
   return response;
 }
 
+bool value_may_return(const kv::Written& deleted, bool had_context) {
+  return !had_context && deleted.primaries <= deleted.replicas / 2;
+}
+
+void set_may_return(HttpResponse& response) { response.set("Ouro-May-Return", "true"); }
+
 void set_sum(HttpResponse& response, SharedBytes sum) {
   response.status = 200;
   response.set("Content-Type", "text/plain");

@@ -20,6 +20,12 @@ HttpResponse absent_response(const kv::Found& found, std::string_view detail, co
 /// PUT and POST: 201 created, 204 replaced. DELETE: 204, or 404 when there was nothing to delete.
 HttpResponse written_response(const kv::Written& written, const Asked& asked);
 
+/// Whether a value that was acknowledged before a delete can outlive it: the delete had no context,
+/// and reached no majority of the primaries.
+bool value_may_return(const kv::Written& deleted, bool had_context);
+/// Adds the header that reports this.
+void set_may_return(HttpResponse& response);
+
 /// Turns the response to a write into that to an increment: 200 with the decimal sum.
 void set_sum(HttpResponse& response, SharedBytes sum);
 

@@ -41,6 +41,7 @@ class KeyDeleter {
   }
 
   std::uint64_t deleted() const { return deleted_; }
+  std::uint64_t may_return() const { return may_return_; }
   int exit_code() const { return exit_code_; }
 
  private:
@@ -66,6 +67,7 @@ class KeyDeleter {
     if (!results) return false;
     for (std::size_t i = 0; i < keys.size(); ++i) {
       const client::Answer answer = answer_of_result((*results)[i]);
+      if ((*results)[i].contains("may_return")) ++may_return_;
       if (answer.ok())
         ++deleted_;
       else if (answer.code == "context_required" && needing_context != nullptr)
@@ -88,6 +90,7 @@ class KeyDeleter {
   Progress progress_{"deleting keys", 0};
   std::vector<Json> queued_;
   std::uint64_t deleted_ = 0;
+  std::uint64_t may_return_ = 0;
   int exit_code_ = done;
 };
 
@@ -105,6 +108,7 @@ int delete_prefix(const KeyCommand& command) {
   scan.offers_partial = false;
   check(!scan.prefix.empty());
   std::uint64_t deleted = 0;
+  std::uint64_t may_return = 0;
   int code = done;
   {
     KeyDeleter deleter(command, *client);
@@ -112,9 +116,16 @@ int delete_prefix(const KeyCommand& command) {
     if (code == done) deleter.flush();
     if (deleter.exit_code() != done) code = deleter.exit_code();
     deleted = deleter.deleted();
+    may_return = deleter.may_return();
   }
+  Json summary{{"deleted", deleted}, {"complete", code == done}};
+  if (may_return > 0) summary["may_return"] = may_return;
+  if (may_return > 0 && !command.reach.json)
+    say("warning: " + with_noun(may_return, "delete") +
+        " reached no majority of the primary replicas, so values can return; repeat the command "
+        "with --consistency strict");
   if (command.reach.json)
-    print_text(Json{{"deleted", deleted}, {"complete", code == done}}.dump() + "\n");
+    print_text(summary.dump() + "\n");
   else if (code == done)
     say("deleted " + with_noun(deleted, "key"));
   else

@@ -100,6 +100,10 @@ bool write_value(const std::string& bytes) {
   return write_out(bytes) && (ends || write_out("\n"));
 }
 
+bool reports_may_return(const client::Answer& answer) {
+  return answer.field("Ouro-May-Return") == "true";
+}
+
 /// Whatever the node said, for programs: members that it did not say are left out.
 std::string answer_json(const client::Answer& answer, bool reads) {
   Json document{{"status", answer.status}};
@@ -110,6 +114,7 @@ std::string answer_json(const client::Answer& answer, bool reads) {
   tell("bucket_type", std::string(answer.field("Ouro-Type")));
   tell("context", answer.context);
   tell("replicas", answer.replicas);
+  if (reports_may_return(answer)) document["may_return"] = true;
   if (answer.status >= 300) {
     if (const Json body = parse_response(answer.body); body.is_object()) document.update(body);
   } else if (reads && answer.ok()) {
@@ -272,6 +277,9 @@ int report_key_response(const Result<client::Answer>& answer, const KeyCommand& 
   const bool writes = command.what != KeyCommand::What::get;
   const int code = exit_code_of(answer, writes);
   if (command.reach.json) return write_out(answer_json(*answer, !writes)) ? code : failed;
+  if (reports_may_return(*answer))
+    say("warning: the delete reached no majority of the primary replicas, so the value can return; "
+        "repeat it with --consistency strict");
   if (command.verbose) tell_details(*answer);
   const bool shows = answer->ok() || (answer->status == 300 && command.siblings);
   if (!shows) return report_key_failure(answer, command);

@@ -168,13 +168,16 @@ Outcome<Written> Bucket::put(std::string_view key, std::string value,
   return Written{etag_of(*response), std::string(response->field("Ouro-Context"))};
 }
 
-Outcome<void> Bucket::remove(std::string_view key, const WriteOptions& options) const {
+Outcome<void> Bucket::remove(std::string_view key, const WriteOptions& options,
+                             bool* may_return) const {
+  if (may_return != nullptr) *may_return = false;
   Outcome<Request> request =
       write_request("DELETE", key_path("kv", name_, key), options, fence_header());
   if (!request) return request.error();
   request->accepted_code = "not_found";
   const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
+  if (may_return != nullptr) *may_return = response->field("Ouro-May-Return") == "true";
   return {};
 }
 

@@ -132,6 +132,7 @@ OperationResult read_result(const Json& object) {
       for (const Json& item : array_of(object, "items")) result.items.push_back(read_item(item));
     return result;
   }
+  result.may_return = text_of(object, "may_return") == "true";
   if (result.status == 200) result.values.push_back(read_value(object));
   if (result.status == 300) result.values = read_siblings(object).values;
   return result;

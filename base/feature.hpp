@@ -121,6 +121,8 @@ enum class Feature : std::uint16_t {
   decimals,
   /// Nodes report which watched buckets were written, and one read serves all idle watches.
   idle_watches,
+  /// A role can grant the verb `route`.
+  route_verb,
   /// The metadata and the responses to probes list the recent declarations of lost nodes.
   loss_records,
   /// A request to take the metadata over names the nodes that it declares lost.

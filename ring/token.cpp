@@ -10,7 +10,11 @@ namespace ouro::ring {
 Token token_of(std::uint64_t cluster_seed, std::string_view bucket,
                std::string_view placement_part) {
   // The bucket's hash seeds the key's: "a"+"bc" and "ab"+"c" differ, and nothing is copied.
-  return hash64(placement_part, hash64(bucket, cluster_seed));
+  return hash64(placement_part, bucket_seed(cluster_seed, bucket));
+}
+
+std::uint64_t bucket_seed(std::uint64_t cluster_seed, std::string_view bucket) {
+  return hash64(bucket, cluster_seed);
 }
 
 std::string_view placement_part(std::string_view key, std::string_view delimiter) {

@@ -22,6 +22,9 @@ constexpr std::uint32_t arc_count_default = 256;
 Token token_of(std::uint64_t cluster_seed, std::string_view bucket,
                std::string_view placement_part);
 
+/// The seed with which token_of() hashes the keys of `bucket`.
+std::uint64_t bucket_seed(std::uint64_t cluster_seed, std::string_view bucket);
+
 /// What of `key` decides where it lies. `delimiter` empty: all of it. Otherwise the part before the
 /// first delimiter, so that "user42/cart" and "user42/name" lie together (all of it if there is
 /// none).

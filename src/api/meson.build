@@ -103,6 +103,7 @@ api_units = {
     'admin/repair_json.cpp',
     'admin/repair_routes.cpp',
     'admin/ring_routes.cpp',
+    'admin/routing_json.cpp',
     'admin/risks_json.cpp',
     'backup/backup_json.cpp',
     'backup/backup_routes.cpp',

@@ -129,6 +129,7 @@ constexpr std::array table{
 
     Route{get, "/v1/ring", allow::any_grant, get_ring},
     Route{get, "/v1/ring/locate/{bucket}/{key}", allow::bucket_member, get_place},
+    Route{get, "/v1/ring/routes/{bucket}", allow::cluster(Verb::route), get_routing_table},
 
     Route{get, "/v1/cluster", monitors, get_cluster},
     Route{get, "/v1/transfers", monitors, get_transfers},

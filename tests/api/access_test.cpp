@@ -125,6 +125,7 @@ Users expected_users(const Route& route, const Users& everybody) {
   if (path.starts_with("/v1/watch")) return {"admin", "watcher"};
   if (path == "/v1/buckets") return reads ? granted : Users{"admin", "operator"};
   if (path == "/v1/ring") return granted;
+  if (path.starts_with("/v1/ring/routes/")) return {"admin"};
   const bool defines_bucket = path == "/v1/buckets/{bucket}" || path.starts_with("/v1/indexes/");
   if (defines_bucket && !reads) return {"admin", "operator", "owner"};
   if (defines_bucket || path == "/v1/shards/{bucket}" || path == "/v1/buckets/{bucket}/size" ||

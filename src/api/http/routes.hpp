@@ -92,6 +92,7 @@ Task<HttpResponse> recover_shards(Call call);
 // ring_routes.cpp
 HttpResponse get_ring(const Call& call);
 HttpResponse get_place(const Call& call);
+HttpResponse get_routing_table(const Call& call);
 
 // cluster_routes.cpp
 Task<HttpResponse> get_cluster(Call call);

@@ -358,7 +358,7 @@ void add_role_commands(CLI::App& app, Chosen& chosen) {
            "  ouro role set tenant1 read,write,delete,list:orders/t1/ read:prices\n"
            "  ouro role set scraper metrics\n"
            "Verbs on keys: read write delete list watch lock; on buckets: bucket_admin;\n"
-           "  without a bucket: monitor metrics cluster backup auth",
+           "  without a bucket: monitor metrics cluster backup auth route",
            run_role_set)
       .add_option("GRANT", group.arguments->words,
                   "VERB,...[:BUCKET[/PREFIX]]; the bucket * stands for all buckets")

@@ -33,8 +33,9 @@ enum class Verb : std::uint8_t {
   cluster,
   backup,
   auth,
+  route,  ///< Reads the hash seed, with which a client finds the replicas of a key.
 };
-inline constexpr unsigned verb_count = 12;
+inline constexpr unsigned verb_count = 13;
 
 /// A set of verbs.
 struct Verbs {

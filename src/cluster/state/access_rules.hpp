@@ -13,8 +13,8 @@ namespace ouro::cluster {
 
 inline constexpr Verbs key_verbs{Verb::read, Verb::write, Verb::remove,
                                  Verb::list, Verb::watch, Verb::lock};
-inline constexpr Verbs cluster_verbs{Verb::monitor, Verb::metrics, Verb::cluster, Verb::backup,
-                                     Verb::auth};
+inline constexpr Verbs cluster_verbs{Verb::monitor, Verb::metrics, Verb::cluster,
+                                     Verb::backup,  Verb::auth,    Verb::route};
 inline constexpr std::string_view all_buckets = "*";
 /// The built-in role that may do everything, and the user of enrolled tokens.
 inline constexpr std::string_view admin_name = "admin";

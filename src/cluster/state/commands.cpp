@@ -87,6 +87,15 @@ bool uses_default_regions(const CommandBody& body) {
   return set != nullptr && !set->properties.regions.empty();
 }
 
+bool grants_route(const ChangeAccess& change) {
+  for (const auto& [role_name, role] : change.roles) {
+    if (!role) continue;
+    for (const Grant& grant : role->grants)
+      if (grant.verbs.has_any(Verb::route)) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 std::string_view name(const Command& command) { return kinds[command.body.index()].name; }
@@ -103,6 +112,7 @@ Status check_level(const Command& command, std::uint32_t level) {
   if (sets != nullptr && sets->properties.type != BucketType::value) needed = Feature::bucket_types;
   const auto* const access = std::get_if<ChangeAccess>(&command.body);
   if (access != nullptr && !access->revocations.empty()) needed = Feature::key_revocation;
+  if (access != nullptr && grants_route(*access)) needed = Feature::route_verb;
   if (uses_regions(command.body)) needed = Feature::regions;
   if (uses_default_regions(command.body)) needed = Feature::default_regions;
   const auto* const create = std::get_if<CreateStrong>(&command.body);

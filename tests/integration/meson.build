@@ -112,9 +112,10 @@ test('kill_test', find_program('python3'), args: ['-B', files('kill_test.py')],
   depends: engine_writer, suite: 'integration', timeout: 600)
 
 # The client libraries. client_packaging_test.py is slow, and is the stage `clients` of scripts/test.
+routing_driver = executable('routing_driver', 'routing_driver.cpp', dependencies: ouro_client_dep)
 sdk_cases = executable('sdk_cases', 'sdk_cases.cpp', 'sdk_failover_cases.cpp', 'sdk_feature_cases.cpp',
   'sdk_token_cases.cpp', 'sdk_application_cases.cpp', 'sdk_type_cases.cpp', 'sdk_connection_cases.cpp',
-  'sdk_session_cases.cpp',
+  'sdk_session_cases.cpp', 'sdk_routing_cases.cpp',
   link_with: catch_main,
   dependencies: [catch2, ouro_client_dep], override_options: ['optimization=0'])
 foreach name : ['cpp_client', 'python_client', 'python_token', 'python_asyncio', 'python_application', 'python_http',
@@ -126,4 +127,4 @@ foreach name : ['cpp_client', 'python_client', 'python_token', 'python_asyncio',
 endforeach
 
 # Everything that the tests above run or install.
-alias_target('integration_programs', ouro, process_campaign, engine_writer, sdk_cases, engine_library)
+alias_target('integration_programs', ouro, process_campaign, engine_writer, sdk_cases, routing_driver, engine_library)

@@ -26,7 +26,7 @@ struct ClientOptions {
   std::string ca_file{};    ///< PEM; the only CAs to trust. Empty: the system's.
   std::string cert_file{};  ///< PEM; a client certificate and its chain.
   std::string key_file{};   ///< Its private key. Empty: the key is in `cert_file`.
-  /// Learn the other members, and fail over to them. Turn it off behind a load balancer.
+  /// Learn the other members, and use them too. Turn it off behind a load balancer.
   bool discover = true;
   /// A call starts no attempt after this time. At most one day.
   std::chrono::milliseconds timeout = std::chrono::seconds(30);
@@ -36,11 +36,15 @@ struct ClientOptions {
   /// program runs.
   std::string token_file{};
   Logger log{};  ///< Empty: nothing is logged.
-  /// Once the nodes are discovered, use those of this region unless all fail. Needs `discover`.
+  /// Use the nodes of this region unless all fail. Needs `discover`. Empty: the nearest of the
+  /// regions of `nodes`.
   std::string region{};
   /// At most so many requests run at once, besides watches, lock waits and lease renewals. Further
   /// calls wait for their turn, within their timeout.
   std::size_t max_connections = 100;
+  /// With `discover`, send each request to a node that has its key, or to the members in turn if
+  /// the user lacks the verb `route`. Otherwise, stay with one node until it fails.
+  bool routing = true;
 };
 
 /// As in the REST API: {{"conflict", "strong"}, {"shards", 4}, {"watch", true}}, or

@@ -299,6 +299,10 @@ Outcome<TransactionResult> Bucket::transact(const Transaction& transaction) cons
                   .target = bucket_path("txn", name_),
                   .headers = {{"Content-Type", "application/json"}},
                   .body = *std::move(body)};
+  if (!transaction.compare.empty())
+    request.body_key = transaction.compare.front().key;
+  else if (!transaction.then.empty())
+    request.body_key = transaction.then.front().key;
   const auto only_reads = [](const std::vector<Operation>& branch) {
     return std::ranges::all_of(
         branch, [](const Operation& each) { return each.kind == Operation::Kind::get; });

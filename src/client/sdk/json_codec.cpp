@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <stdexcept>
 #include <utility>
 
@@ -241,17 +242,30 @@ ErrorDocument decode_error(unsigned status, std::string_view body) {
   return document ? *std::move(document) : ErrorDocument{status};
 }
 
-Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body,
-                                                      std::string_view region) {
-  return decode<std::vector<client::Endpoint>>(body, [region](const Json& object) {
-    std::vector<client::Endpoint> members;
-    for (const Json& node : array_of(object, "nodes")) {
-      if (!region.empty() && node.value("region", "default") != region) continue;
-      if (!region.empty() && !node.value("reachable", true)) continue;
+Outcome<Topology> decode_topology(std::string_view body) {
+  return decode<Topology>(body, [](const Json& object) {
+    Topology topology{text_of(object, "cluster")};
+    for (const Json& node : array_of(object, "nodes"))
       if (const auto parsed = client::parse_endpoints(text_of(node, "http")))
-        members.push_back(parsed->front());
-    }
-    return members;
+        topology.members.push_back({parsed->front(), text_of(node, "name"),
+                                    node.value("region", "default"), node.value("reachable", true),
+                                    node.value("arcs", 0) > 0});
+    return topology;
+  });
+}
+
+Outcome<RoutingTable> decode_routing_table(std::string_view body) {
+  return decode<RoutingTable>(body, [](const Json& object) {
+    const auto seed = parse_integer<std::uint64_t>(text_of(object, "seed"), 16);
+    RoutingTable table{object.at("epoch").get<std::uint64_t>(), seed.value_or(0),
+                       text_of(object, "placement"), text_of(object, "reads") == "any"};
+    object.at("nodes").get_to(table.nodes);
+    object.at("ranges").get_to(table.ranges);
+    bool valid = seed && std::has_single_bit(table.ranges.size());
+    for (const std::vector<std::size_t>& range : table.ranges)
+      for (const std::size_t node : range) valid = valid && node < table.nodes.size();
+    if (!valid) throw std::invalid_argument("the routing table is malformed");
+    return table;
   });
 }
 

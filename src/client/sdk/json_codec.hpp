@@ -4,6 +4,8 @@
 
 #include "client/endpoint.hpp"
 #include "client/sdk/retry.hpp"
+#include "client/sdk/routing_table.hpp"
+#include "client/sdk/topology.hpp"
 
 #include <ouro/sdk/client.hpp>
 #include <ouro/sdk/operation.hpp>
@@ -65,9 +67,9 @@ Outcome<std::string> encode_transaction(const Transaction& transaction, const st
                                         const std::string& token);
 
 ErrorDocument decode_error(unsigned status, std::string_view body);
-/// The reachable members of `region`, or all members if that is empty.
-Outcome<std::vector<client::Endpoint>> decode_members(std::string_view body,
-                                                      std::string_view region = {});
+/// Only the cluster and its members, which are what the body states.
+Outcome<Topology> decode_topology(std::string_view body);
+Outcome<RoutingTable> decode_routing_table(std::string_view body);
 Outcome<BucketState> decode_bucket(std::string_view body);
 Outcome<Entry> decode_siblings(std::string_view body);
 Outcome<ScanPage> decode_scan_page(std::string_view body);

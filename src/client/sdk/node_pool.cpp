@@ -1,5 +1,7 @@
 #include "client/sdk/node_pool.hpp"
 
+#include "net/os/system_random.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -8,6 +10,17 @@ namespace ouro::sdk {
 bool is_loopback_host(std::string_view host) {
   return host == "localhost" || host == "::1" ||
          (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
+}
+
+bool is_safe_member(const client::Endpoint& source, const client::Endpoint& member) {
+  return (member.tls || !source.tls) &&
+         (is_loopback_host(source.host) || !is_loopback_host(member.host));
+}
+
+std::vector<client::Endpoint> shuffled(std::vector<client::Endpoint> nodes) {
+  net::SystemRandom random;
+  for (std::size_t i = nodes.size(); i > 1; --i) std::swap(nodes[i - 1], nodes[random.below(i)]);
+  return nodes;
 }
 
 NodePool::NodePool(std::vector<client::Endpoint> seeds, std::size_t idle_per_node_max)
@@ -33,7 +46,7 @@ void NodePool::report_failure(const client::Endpoint& node) {
 void NodePool::report_success() {
   const std::lock_guard guard(mutex_);
   // A success elsewhere does not show that the preferred nodes are back.
-  if (preferred_.contains(nodes_.front().url())) failed_.clear();
+  if (!failed_.empty() && preferred_.contains(nodes_.front().url())) failed_.clear();
 }
 
 void NodePool::prefer(const std::vector<client::Endpoint>& nodes) {
@@ -42,6 +55,11 @@ void NodePool::prefer(const std::vector<client::Endpoint>& nodes) {
   failed_.clear();
   for (const client::Endpoint& node : nodes) preferred_.insert(node.url());
   order_by_preference();
+}
+
+bool NodePool::has_left_preferred() const {
+  const std::lock_guard guard(mutex_);
+  return !preferred_.empty() && !preferred_.contains(nodes_.front().url());
 }
 
 void NodePool::order_by_preference() {
@@ -82,8 +100,7 @@ void NodePool::set_members(const client::Endpoint& source,
   for (const client::Endpoint& node : nodes_) listed.insert(node.url());
   std::set<std::string> urls = seed_urls_;
   for (const client::Endpoint& member : members) {
-    if (source.tls && !member.tls) continue;
-    if (is_loopback_host(member.host) && !is_loopback_host(source.host)) continue;
+    if (!is_safe_member(source, member)) continue;
     if (urls.insert(member.url()).second && !listed.contains(member.url()))
       nodes_.push_back(member);
   }
@@ -120,6 +137,13 @@ void NodePool::return_connection(const client::Endpoint& node, Connection connec
   if (connection.generation == connections.generation &&
       connections.idle.size() < idle_per_node_max_)
     connections.idle.push_back(std::move(connection));
+  std::size_t total = 0;
+  std::vector<Connection>* largest = &connections.idle;
+  for (auto& [url, each] : connections_) {
+    total += each.idle.size();
+    if (each.idle.size() > largest->size()) largest = &each.idle;
+  }
+  if ((total + 1) / 2 > idle_per_node_max_ && largest->size() > 1) largest->erase(largest->begin());
 }
 
 void NodePool::drop_connections(const client::Endpoint& node, TimePoint now) {

@@ -20,10 +20,14 @@
 namespace ouro::sdk {
 
 bool is_loopback_host(std::string_view host);
+/// False for a member that would downgrade TLS, and for the loopback address of another machine.
+bool is_safe_member(const client::Endpoint& source, const client::Endpoint& member);
+/// Spreads clients over the nodes.
+std::vector<client::Endpoint> shuffled(std::vector<client::Endpoint> nodes);
 
-/// Requests stay with one node until it fails, and then move to the next. They leave the preferred
-/// nodes only after all of these have failed in a row, and return once a discovery finds one
-/// reachable. Thread-safe.
+/// Retries and requests that are not routed stay with one node until it fails, and then move to the
+/// next. They leave the preferred nodes only after all of these have failed in a row, and return
+/// once a discovery finds one reachable. Thread-safe.
 class NodePool {
  public:
   struct Connection {
@@ -31,7 +35,8 @@ class NodePool {
     std::uint64_t generation = 0;
   };
 
-  /// `seeds` is not empty. Its first node is used first.
+  /// `seeds` is not empty. Its first node is used first. All nodes together keep at most twice
+  /// `idle_per_node_max` idle connections, or one each if that is more.
   explicit NodePool(std::vector<client::Endpoint> seeds, std::size_t idle_per_node_max = 32);
 
   /// The node in use, or the next one whose URL is not in `excluded`.
@@ -45,11 +50,12 @@ class NodePool {
   /// nodes() with the unresponsive ones last, and the others rotated to begin at index `first`.
   std::vector<client::Endpoint> failover_order(std::size_t first) const;
 
-  /// Replaces the discovered nodes with the `members` that `source` named. Drops those that would
-  /// downgrade TLS, and the loopback addresses of another machine.
+  /// Replaces the discovered nodes with the safe ones of the `members` that `source` named.
   void set_members(const client::Endpoint& source, const std::vector<client::Endpoint>& members);
   /// Replaces the preferred nodes, and moves them to the front.
   void prefer(const std::vector<client::Endpoint>& nodes);
+  /// Whether there are preferred nodes, and the node in use is not one of them.
+  bool has_left_preferred() const;
   /// True for one caller per `interval`.
   bool claim_discovery(TimePoint now, Milliseconds interval);
   void schedule_discovery(TimePoint when);

@@ -49,6 +49,11 @@ bool needs_reconnect(const Failure& failure, bool long_poll) {
   return suggests_cut_off(failure) || (long_poll && failure.code == "overloaded");
 }
 
+bool suspends_node(const Failure& failure, bool long_poll) {
+  if (failure.code == "overloaded") return long_poll;
+  return failure.status != 409 && failure.status != 429;
+}
+
 Milliseconds backoff_limit(unsigned failures) {
   return std::min(Milliseconds(10 << std::min(failures, 7U)), Milliseconds(1000));
 }

@@ -47,6 +47,10 @@ bool suggests_cut_off(const Failure& failure);
 /// passes, and handshakes would add to it. But a node can stay at its limit of long polls.
 bool needs_reconnect(const Failure& failure, bool long_poll);
 
+/// Whether requests should be routed around the node for a while. Not after contention or overload,
+/// because another node would only forward them to the same replicas.
+bool suspends_node(const Failure& failure, bool long_poll);
+
 /// The upper bound of the pause after `failures` failures in a row: 20 ms, doubling up to 1 s.
 Milliseconds backoff_limit(unsigned failures);
 

@@ -17,18 +17,8 @@
 namespace ouro::sdk {
 namespace {
 
-constexpr Milliseconds discovery_interval = std::chrono::seconds(60);
-constexpr Milliseconds discovery_retry_interval = std::chrono::seconds(5);
-constexpr Milliseconds discovery_timeout = std::chrono::seconds(2);
 // A key's siblings can have 48 MiB, and JSON escapes a byte with up to six.
 constexpr std::uint64_t response_size_max = std::uint64_t{512} << 20;
-
-/// Spreads clients over the nodes.
-std::vector<client::Endpoint> shuffled(std::vector<client::Endpoint> nodes) {
-  net::SystemRandom random;
-  for (std::size_t i = nodes.size(); i > 1; --i) std::swap(nodes[i - 1], nodes[random.below(i)]);
-  return nodes;
-}
 
 Milliseconds retry_after(const net::HttpClientResponse& response) {
   return std::chrono::seconds(parse_integer<unsigned>(response.field("Retry-After")).value_or(0));
@@ -37,14 +27,6 @@ Milliseconds retry_after(const net::HttpClientResponse& response) {
 /// Without the query, which can hold keys.
 std::string path_of(const Request& request) {
   return request.target.substr(0, request.target.find('?'));
-}
-
-std::string sorted_urls(const std::vector<client::Endpoint>& nodes) {
-  std::set<std::string> urls;
-  for (const client::Endpoint& node : nodes) urls.insert(node.url());
-  std::string text;
-  for (const std::string& url : urls) text.append(text.empty() ? "" : ", ").append(url);
-  return text;
 }
 
 /// Why the attempt failed, or nothing if its response is the result of the call.
@@ -137,21 +119,22 @@ bool back_off(unsigned failures, TimePoint deadline, Milliseconds least,
   return true;
 }
 
-Transport::Shared::Shared(ClientOptions given, std::vector<client::Endpoint> seeds,
+Transport::Shared::Shared(ClientOptions given, std::vector<client::Endpoint> seeds, bool shuffles,
                           std::function<std::string()> token_provider)
     : options(std::move(given)),
       tokens(options.token, options.token_file, options.log, std::move(token_provider)),
-      pool(std::move(seeds), options.max_connections),
+      pool(shuffles ? shuffled(seeds) : seeds, options.max_connections),
+      discovery(options, std::move(seeds), pool),
       limiter(options.max_connections),
       urgent_limiter(options.max_connections) {}
 
 Transport::Transport(ClientOptions options, std::vector<client::Endpoint> seeds)
-    : shared_(std::make_shared<Shared>(std::move(options), shuffled(std::move(seeds)), nullptr)),
+    : shared_(std::make_shared<Shared>(std::move(options), std::move(seeds), true, nullptr)),
       timeout_(shared_->options.timeout) {}
 
 Transport::Transport(std::vector<client::Endpoint> nodes, const client::Credentials& credentials)
     : shared_(std::make_shared<Shared>(options_without_discovery(credentials), std::move(nodes),
-                                       credentials.current_token)),
+                                       false, credentials.current_token)),
       timeout_(shared_->options.timeout) {}
 
 std::shared_ptr<Transport> Transport::with_timeout(Milliseconds timeout) const {
@@ -180,16 +163,20 @@ Outcome<Response> Transport::send(Request request) {
   std::optional<Failure> last;
   unsigned failures = 0;
   RequestKey key(request, shared_->sessions);
+  const Discovery::Call call = discovery_call(request, deadline);
+  shared_->discovery.bootstrap(call);
   while (std::optional<Limiter::Permit> permit = admit(request, deadline)) {
     // Picked only now: while the request waited, another one may have found that a node hangs.
-    const std::optional<client::Endpoint> node = shared_->pool.pick(excluded);
+    std::optional<client::Endpoint> node;
+    if (failures == 0) node = shared_->discovery.route(call);
+    if (!node) node = shared_->pool.pick(excluded);
     if (!node) break;
     key.prepare();
     const TimePoint sent = std::chrono::steady_clock::now();
     auto [response, failed] = attempt(*node, request, each_timeout, reconnect);
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
-      if (!options().region.empty()) shared_->pool.report_success();
-      if (response && options().discover && !request.timeout) discover(*node);
+      shared_->pool.report_success();
+      if (response) shared_->discovery.report_response(call, *node, *response);
     }
     if (!failed) {
       key.finish();
@@ -203,7 +190,7 @@ Outcome<Response> Transport::send(Request request) {
     if (request.cancelled && request.cancelled()) break;
     log(LogLevel::warning,
         request.method + " " + path_of(request) + " failed on " + node->url() + ": " + last->code);
-    report_failure(*node, *last);
+    report_failure(*node, *last, request.long_poll);
     permit.reset();
     reconnect = needs_reconnect(*last, request.long_poll);
     if (failed->retry == FailedAttempt::Retry::elsewhere) excluded.insert(node->url());
@@ -278,8 +265,10 @@ Transport::Liveness Transport::probe(const client::Endpoint& node, Milliseconds 
   return timed_out ? Liveness::hangs : Liveness::fails;
 }
 
-void Transport::report_failure(const client::Endpoint& node, const Failure& failure) {
+void Transport::report_failure(const client::Endpoint& node, const Failure& failure,
+                               bool long_poll) {
   shared_->pool.report_failure(node);
+  if (suspends_node(failure, long_poll)) shared_->discovery.report_failure(node);
   if (suggests_cut_off(failure))
     shared_->pool.drop_connections(node, std::chrono::steady_clock::now());
 }
@@ -341,25 +330,15 @@ Result<net::HttpClientResponse> Transport::send_with_token(net::HttpClient& conn
   return response;
 }
 
-void Transport::discover(const client::Endpoint& source) {
-  const TimePoint now = std::chrono::steady_clock::now();
-  if (!shared_->pool.claim_discovery(now, discovery_retry_interval)) return;
-  const Request request{.target = "/v1/ring", .sends_timeout = false};
-  const Result<net::HttpClientResponse> response =
-      attempt(source, request, std::min(discovery_timeout, attempt_timeout()), false).response;
-  if (!response || response->status != 200) return;
-  const Outcome<std::vector<client::Endpoint>> members = decode_members(response->body);
-  if (!members) return;
-  const std::string before = sorted_urls(nodes());
-  shared_->pool.set_members(source, shuffled(*members));
-  if (const std::string& region = options().region; !region.empty()) {
-    const Outcome<std::vector<client::Endpoint>> near = decode_members(response->body, region);
-    if (near) shared_->pool.prefer(*near);
-    if (near && near->empty()) log(LogLevel::warning, "no reachable node is in region " + region);
-  }
-  if (const std::string after = sorted_urls(nodes()); after != before)
-    log(LogLevel::info, "the nodes are now " + after);
-  shared_->pool.schedule_discovery(now + discovery_interval);
+Discovery::Call Transport::discovery_call(const Request& request, TimePoint deadline) {
+  const auto get = [this, &request](const client::Endpoint& node, std::string target,
+                                    Milliseconds limit) {
+    const Request lookup{
+        .target = std::move(target), .sends_timeout = false, .cancelled = request.cancelled};
+    return attempt(node, lookup, std::min(limit, attempt_timeout()), false).response;
+  };
+  return {get, route_of(request.method, request.target, request.body_key), deadline,
+          request.timeout.has_value()};
 }
 
 }  // namespace ouro::sdk

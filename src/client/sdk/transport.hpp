@@ -1,8 +1,9 @@
-// Sends a request to the cluster: retries, failover and node discovery.
+// Sends a request to the cluster: routing, retries and failover.
 #pragma once
 
 #include "client/client.hpp"
 #include "client/credentials.hpp"
+#include "client/sdk/discovery.hpp"
 #include "client/sdk/limiter.hpp"
 #include "client/sdk/node_pool.hpp"
 #include "client/sdk/retry.hpp"
@@ -58,6 +59,7 @@ struct Request {
   std::optional<Milliseconds> timeout{};
   /// Once it returns true, the call ends within about a second, with any outcome. May be empty.
   std::function<bool()> cancelled{};
+  std::string body_key{};  ///< The key by which a transaction is routed.
 
   /// Makes this a write under `key`, or under a session's key if that is empty.
   void make_idempotent(const std::string& key);
@@ -115,7 +117,7 @@ class Transport {
                  const std::function<bool()>& cancelled = {});
 
   /// Moves later requests to the next node, and to new connections if this one may be cut off.
-  void report_failure(const client::Endpoint& node, const Failure& failure);
+  void report_failure(const client::Endpoint& node, const Failure& failure, bool long_poll = false);
 
   /// Closes the idle connections, and counts in closes().
   void close();
@@ -132,12 +134,13 @@ class Transport {
 
  private:
   struct Shared {
-    Shared(ClientOptions given, std::vector<client::Endpoint> seeds,
+    Shared(ClientOptions given, std::vector<client::Endpoint> seeds, bool shuffles,
            std::function<std::string()> token_provider);
 
     const ClientOptions options;
     TokenSource tokens;
     NodePool pool;
+    Discovery discovery;
     SessionSource sessions;
     Limiter limiter;
     Limiter urgent_limiter;
@@ -159,7 +162,8 @@ class Transport {
   /// one.
   Result<net::HttpClientResponse> send_with_token(net::HttpClient& connection,
                                                   net::HttpClientRequest http);
-  void discover(const client::Endpoint& source);
+  /// Borrows this transport and `request`.
+  Discovery::Call discovery_call(const Request& request, TimePoint deadline);
 
   std::shared_ptr<Shared> shared_;
   Milliseconds timeout_;

@@ -1,0 +1,75 @@
+// Learns the cluster's members, the nearest region and the routing tables.
+#pragma once
+
+#include "client/endpoint.hpp"
+#include "client/sdk/limiter.hpp"
+#include "client/sdk/node_pool.hpp"
+#include "client/sdk/retry.hpp"
+#include "client/sdk/router.hpp"
+#include "client/sdk/routing_table.hpp"
+#include "client/sdk/target.hpp"
+#include "client/sdk/topology.hpp"
+#include "net/http/http_client.hpp"
+
+#include <ouro/sdk/client.hpp>
+
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ouro::sdk {
+
+/// Feeds the NodePool and the Router. It has no thread, which a fork would lose: its requests are
+/// made within the client's calls. Thread-safe.
+class Discovery {
+ public:
+  /// The call within which discovery runs.
+  struct Call {
+    /// One attempt of a GET, within the given time.
+    std::function<Result<net::HttpClientResponse>(const client::Endpoint&, std::string,
+                                                  Milliseconds)>
+        get{};
+    Route route{};
+    TimePoint deadline{};
+    bool urgent = false;  ///< It must not wait for any request but its own.
+  };
+
+  /// `options` and `pool` outlive it.
+  Discovery(const ClientOptions& options, std::vector<client::Endpoint> seeds, NodePool& pool);
+
+  /// Chooses the home region before the client's first request, if there can be a choice. A write
+  /// that went to another region first could outlive a later delete.
+  void bootstrap(const Call& call);
+  /// The node for the call's first attempt. Nothing leaves the choice to the pool.
+  std::optional<client::Endpoint> route(const Call& call);
+  /// After the call's final response. Refreshes the members or the bucket's table if that is due.
+  void report_response(const Call& call, const client::Endpoint& node,
+                       const net::HttpClientResponse& response);
+  void report_failure(const client::Endpoint& node);
+
+ private:
+  struct Sample {
+    Topology topology{};
+    Milliseconds time{};
+  };
+
+  /// The error is `denied` if the node responded, but not with a topology.
+  static Result<Sample> sample(const Call& call, const client::Endpoint& node,
+                               Milliseconds timeout);
+  Sample nearest_seed(const Call& call, const Sample& first) const;
+  void adopt(const Sample& latest);
+  void refresh_table(const Call& call, const client::Endpoint& node,
+                     const net::HttpClientResponse& response);
+
+  const ClientOptions& options_;
+  NodePool& pool_;
+  Router router_;
+  RoutingTables tables_;
+  Limiter bootstrap_turn_{1};
+  std::atomic<bool> bootstrapped_;
+  std::atomic<Milliseconds> round_trip_{Milliseconds()};  // of the last discovery
+};
+
+}  // namespace ouro::sdk

@@ -129,10 +129,10 @@ void EtcdSession::ask(const Operation& operation, std::string& out) {
     return call("/etcdserverpb.KV/Range", std::move(request), out);
   }
   if (form_.batch == 1)
-    return call("/etcdserverpb.KV/Put", put_request(operation.key, next_value()), out);
+    return call("/etcdserverpb.KV/Put", put_request(operation.key, next_value(form_.size)), out);
   for (unsigned i = 0; i < form_.batch; ++i) {
     std::string step;
-    put_bytes(step, 2, put_request(operation.key + i, next_value()));
+    put_bytes(step, 2, put_request(operation.key + i, next_value(form_.size)));
     put_bytes(request, 2, step);
   }
   call("/etcdserverpb.KV/Txn", std::move(request), out);

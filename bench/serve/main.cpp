@@ -53,6 +53,33 @@ void select_production(const CLI::App& app, Settings& settings) {
   settings.read_seconds = std::min(settings.seconds, 10.0);
 }
 
+/// Options that were given take precedence.
+void select_peers(const CLI::App& app, Settings& settings) {
+  if (settings.servers.empty())
+    settings.servers = {"ouro_3",    "ouro_production_3", "garage_k2v_3", "garage_s3_3",
+                        "mongodb_3", "valkey_3",          "kvrocks_3",    "etcd_3"};
+  if (settings.workloads.empty())
+    settings.workloads = {"get", "get_six", "get_r1", "put", "put_six", "get_large", "put_large"};
+  if (app.count("--keys") == 0) settings.keys = 10'000;
+  if (app.count("--seconds") == 0) settings.seconds = 4;
+  settings.deferred_work = true;
+}
+
+void add_size_options(CLI::App& app, Settings& settings) {
+  app.add_option("--shards", settings.shards, "Of the strong bucket")->check(CLI::Range(1, 64));
+  app.add_option("--small-memory-mib", settings.small_memory_mib,
+                 "memory_mib of ouro_large, which holds ten times as much data")
+      ->check(CLI::PositiveNumber);
+  app.add_option("--keys", settings.keys, "Of 1 KiB each")->check(CLI::PositiveNumber);
+  app.add_option("--connections", settings.connections)->check(CLI::PositiveNumber);
+  app.add_option("--rounds", settings.rounds)->check(CLI::PositiveNumber);
+  app.add_option("--seconds", settings.seconds, "Of each measurement")->check(CLI::PositiveNumber);
+  app.add_option("--memory-mib", settings.memory_mib, "memory_mib of Ouro's secured clusters")
+      ->check(CLI::PositiveNumber);
+  app.add_option("--large-values", settings.large_values, "Keys of get_large and put_large")
+      ->check(CLI::PositiveNumber);
+}
+
 void add_types_options(CLI::App& app, Settings& settings, bool& types) {
   app.add_flag(
          "--types", types,
@@ -70,6 +97,7 @@ void add_types_options(CLI::App& app, Settings& settings, bool& types) {
 int run(int count, char** words) {
   Settings settings;
   bool guard = false, profile = false, security = false, types = false, production = false;
+  bool peers = false;
   std::uint16_t beast_port = 0;
   CLI::App app("Ouro's server next to those that this machine has, see bench/README.md.");
   app.add_flag("--quick", settings.quick, "A reduced form, within 50 seconds");
@@ -83,18 +111,13 @@ int run(int count, char** words) {
   app.add_flag("--production", production,
                "A secured cluster with a million keys and idempotency keys, beside a secured etcd")
       ->excludes("--quick", "--profile", "--security", "--strong");
+  app.add_flag("--peers", peers, "Three nodes beside Garage, MongoDB, Valkey, Kvrocks and etcd")
+      ->excludes("--quick", "--profile", "--security", "--strong", "--production");
   app.add_flag("--load-once", settings.load_once, "Keep each server running through all rounds")
       ->excludes("--strong");
   app.add_flag("--guard", guard, "Fail if a request takes too many instructions; needs valgrind");
   add_types_options(app, settings, types);
-  app.add_option("--shards", settings.shards, "Of the strong bucket")->check(CLI::Range(1, 64));
-  app.add_option("--small-memory-mib", settings.small_memory_mib,
-                 "memory_mib of ouro_large, which holds ten times as much data")
-      ->check(CLI::PositiveNumber);
-  app.add_option("--keys", settings.keys, "Of 1 KiB each")->check(CLI::PositiveNumber);
-  app.add_option("--connections", settings.connections)->check(CLI::PositiveNumber);
-  app.add_option("--rounds", settings.rounds)->check(CLI::PositiveNumber);
-  app.add_option("--seconds", settings.seconds, "Of each measurement")->check(CLI::PositiveNumber);
+  add_size_options(app, settings);
   app.add_option("--servers", settings.servers, "Only these")->delimiter(',');
   app.add_option("--workloads", settings.workloads, "Only these")->delimiter(',');
   app.add_option("--ouro", settings.ouro, "The program to measure");
@@ -106,6 +129,7 @@ int run(int count, char** words) {
   if (settings.quick) make_quick(settings);
   if (security && !profile) select_security(settings);
   if (production) select_production(app, settings);
+  if (peers) select_peers(app, settings);
   if (settings.ouro.empty())
     settings.ouro = (fs::read_symlink("/proc/self/exe").parent_path() / "../ouro").string();
   if (!fs::exists(settings.ouro)) {
@@ -118,9 +142,13 @@ int run(int count, char** words) {
   if (profile) return run_profile(settings, scratch.path());
   if (guard) return run_guard(settings, scratch.path());
   if (types) return run_types(settings, scratch.path());
-  const std::vector<Server> all =
-      settings.strong ? strong_servers(settings.ouro, settings.shards)
-                      : servers(settings.ouro, settings.baseline, settings.small_memory_mib);
+  const std::vector<Server> all = settings.strong
+                                      ? strong_servers(settings.ouro, settings.shards)
+                                      : servers(settings.ouro, settings.baseline,
+                                                settings.small_memory_mib, settings.memory_mib);
+  for (const std::string& name : settings.servers)
+    if (std::ranges::count(all, name, &Server::name) == 0)
+      std::fprintf(stderr, "%s is unknown or not on the PATH, and is left out\n", name.c_str());
   const Results results = run_all(settings, all, scratch.path());
   const std::string tables = to_tables(settings, all, results);
   std::fputs(tables.c_str(), settings.json ? stderr : stdout);

@@ -100,11 +100,12 @@ bool Process::running() const {
 }
 
 double cpu_seconds_of(pid_t root) {
-  constexpr std::size_t user = 11, system = 12;
+  constexpr std::size_t user = 11, system_of_children = 14;
   const std::vector<std::string> fields = stat_of(root);
-  if (fields.size() <= system) return 0;
-  double seconds = (std::stod(fields[user]) + std::stod(fields[system])) /
-                   static_cast<double>(::sysconf(_SC_CLK_TCK));
+  if (fields.size() <= system_of_children) return 0;
+  double ticks = 0;
+  for (std::size_t i = user; i <= system_of_children; ++i) ticks += std::stod(fields[i]);
+  double seconds = ticks / static_cast<double>(::sysconf(_SC_CLK_TCK));
   for (const pid_t child : children_of(root)) seconds += cpu_seconds_of(child);
   return seconds;
 }

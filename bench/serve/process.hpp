@@ -25,7 +25,7 @@ class Process {
   pid_t pid_ = -1;
 };
 
-/// CPU time that a process and its living descendants have used so far, in seconds.
+/// CPU time that a process and its descendants have used so far, in seconds.
 double cpu_seconds_of(pid_t root);
 
 /// The highest peak of resident memory among a process and its living descendants.

@@ -22,13 +22,20 @@ std::string machine() {
   return std::to_string(std::thread::hardware_concurrency()) + " x " + model + ", " + system;
 }
 
+/// The server of Ouro with which `peer` is compared.
+std::string counterpart_of(const std::string& peer) {
+  if (peer.ends_with("_12") || peer.ends_with("_unrouted_3") ||
+      (peer.ends_with("_production_3") && !peer.starts_with("ouro")))
+    return "ouro_production_3";
+  return peer.ends_with("_3") ? "ouro_3" : "ouro";
+}
+
 /// Ouro to each peer that keeps as many replicas; one that keeps but a file counts beside one node.
 /// A variant of Ouro is set against the plain node.
 nlohmann::ordered_json ratios_of(const std::map<std::string, Figures>& by_server) {
   nlohmann::ordered_json ratios = nlohmann::ordered_json::object();
   for (const auto& [peer, figures] : by_server) {
-    std::string own = peer.ends_with("_3") ? "ouro_3" : "ouro";
-    if (peer.ends_with("_production_3") && !peer.starts_with("ouro")) own = "ouro_production_3";
+    const std::string own = counterpart_of(peer);
     const auto ours = by_server.find(own);
     if (peer == own || ours == by_server.end()) continue;
     if (peer.starts_with("ouro"))
@@ -39,8 +46,25 @@ nlohmann::ordered_json ratios_of(const std::map<std::string, Figures>& by_server
   return ratios;
 }
 
-std::string ratios_text(const std::map<std::string, Figures>& by_server) {
-  const nlohmann::ordered_json ratios = ratios_of(by_server);
+/// Each server's CPU time against that of Ouro's cluster, and for a cold workload against its own
+/// warm one.
+nlohmann::ordered_json cpu_ratios_of(const Results& results, const Asked& asked) {
+  const std::string workload = asked.name;
+  const std::map<std::string, Figures>& by_server = results.at(workload);
+  const auto warm =
+      asked.cold ? results.find(workload.substr(0, workload.find('_'))) : results.end();
+  nlohmann::ordered_json ratios = nlohmann::ordered_json::object();
+  for (const auto& [peer, figures] : by_server) {
+    const double cpu = figures.at("cpu_us");
+    if (const std::string own = counterpart_of(peer); peer != own && by_server.contains(own))
+      ratios[peer + "/" + own] = cpu / by_server.at(own).at("cpu_us");
+    if (warm != results.end() && warm->second.contains(peer))
+      ratios[peer + " cold/warm"] = cpu / warm->second.at(peer).at("cpu_us");
+  }
+  return ratios;
+}
+
+std::string ratios_text(const nlohmann::ordered_json& ratios) {
   std::string text;
   for (const auto& ratio : ratios.items()) {
     char number[32];
@@ -64,18 +88,21 @@ std::string to_tables(const Settings& settings, const std::vector<Server>& serve
     if (found == results.end()) continue;
     text += "\n### " + std::string(asked.title) + "\n\n" + asked.what +
             ".\n\n| server | writes | reads | requests/s | p50 us | p99 us | p99.9 us | CPU us | "
-            "failed | peak MiB | compacted MiB |\n|---|---|---|---|---|---|---|---|---|---|---|\n";
+            "failed | peak MiB | compacted MiB | disk read KiB | disk written KiB |\n"
+            "|---|---|---|---|---|---|---|---|---|---|---|---|---|\n";
     for (const Server& server : servers) {
       const auto figures = found->second.find(server.name);
       if (figures == found->second.end()) continue;
       text += "| " + server.version + (server.name.ends_with("_3") ? ", three nodes" : "") + " | " +
               server.durability + " | " + server.consistency;
-      for (const char* const name : {"ops_per_s", "p50_us", "p99_us", "p999_us", "cpu_us", "failed",
-                                     "peak_mib", "compacted_mib"})
+      for (const char* const name :
+           {"ops_per_s", "p50_us", "p99_us", "p999_us", "cpu_us", "failed", "peak_mib",
+            "compacted_mib", "disk_read_kib", "disk_written_kib"})
         text += " | " + cell(figures->second.at(name));
       text += " |\n";
     }
-    text += "\nRatios of requests/s: " + ratios_text(found->second) + "\n";
+    text += "\nRatios of requests/s: " + ratios_text(ratios_of(found->second)) + "\n";
+    text += "\nRatios of CPU: " + ratios_text(cpu_ratios_of(results, asked)) + "\n";
   }
   if (const auto found = results.find(failover); found != results.end()) {
     text += "\n### A leader is killed\n\n| server | ms until writes resume |\n|---|---|\n";
@@ -93,6 +120,7 @@ std::string to_json(const Settings& settings, const std::vector<Server>& servers
     if (found == results.end()) continue;
     document[asked.name] = found->second;
     document[asked.name]["ratios"] = ratios_of(found->second);
+    document[asked.name]["cpu_ratios"] = cpu_ratios_of(results, asked);
   }
   if (const auto found = results.find(failover); found != results.end())
     document[failover] = found->second;

@@ -1,5 +1,8 @@
 #include "bench/serve/runner.hpp"
 
+#include "base/hash.hpp"
+#include "bench/serve/disk.hpp"
+#include "bench/serve/routing.hpp"
 #include "client/load/load.hpp"
 
 #include <algorithm>
@@ -55,16 +58,17 @@ class Trial {
         running_(running),
         keys_(server.large_keys != 0 ? server.large_keys : settings.keys) {}
 
-  bool load() const {
-    constexpr unsigned batch = 100;
-    const Form form{.batch = batch};
+  /// Writes the keys whose values have this size.
+  bool load(std::size_t size = value_bytes) const {
+    const Form form{.batch = server_.batches && size == value_bytes ? 100U : 1U, .size = size};
+    const auto [begin, end] = key_range(size);
     client::LoadOptions options = load_options(0, 300);
-    options.connections = 6;
+    options.connections = form.batch > 1 ? 6 : 16;
     // Writes are rejected while a new cluster forms, and while compaction is behind.
-    constexpr std::uint64_t chunk = 30 * batch;
+    constexpr std::uint64_t chunk = 3000;
     constexpr int attempts_max = 120;
-    for (std::uint64_t first = 0; first < keys_; first += chunk) {
-      const std::uint64_t count = std::min(chunk, keys_ - first);
+    for (std::uint64_t first = begin; first < end; first += chunk) {
+      const std::uint64_t count = std::min(chunk, end - first);
       for (int attempt = 1; !write_all(options, form, first, count); ++attempt) {
         if (attempt == attempts_max) return false;
         std::this_thread::sleep_for(std::chrono::milliseconds(500));
@@ -76,21 +80,21 @@ class Trial {
   /// Waits until background work such as compaction has ended, and with `warm` reads every key for
   /// up to 20 seconds, so that a workload does not pay for the one before it.
   void settle(bool warm) const {
-    constexpr double interval = 0.25, idle_share = 0.15;
-    const int intervals_max = settings_.quick ? 2 : 240;
-    for (int i = 0; i < intervals_max; ++i) {
-      const double before = cpu();
-      std::this_thread::sleep_for(seconds(interval));
-      if (cpu() - before < idle_share * interval) break;
-    }
+    await_idle(settings_.quick ? 0.5 : 60);
     if (warm && server_.writes && server_.large_keys == 0)
       run(load_options(0, 20), {}, each_key(client::Action::read, 0, keys_, 1));
   }
 
   /// `rate`: of an open loop, or 0.
-  std::optional<Figures> measure(const Asked& asked, std::uint64_t seed, double rate) const {
-    client::Workload workload(asked.mix, keys_, seed);
-    const auto next = [&]() -> std::optional<client::Operation> { return workload.next(); };
+  std::optional<Figures> measure(const Asked& asked, std::uint64_t seed, double rate,
+                                 const std::string& directory) const {
+    const auto range = key_range(asked.size);
+    client::Workload workload(asked.mix, range.second - range.first, seed);
+    const auto next = [&]() -> std::optional<client::Operation> {
+      client::Operation operation = workload.next();
+      operation.key += range.first;
+      return operation;
+    };
     // Where one operation is many there must be time for more than one of each client.
     const bool many = (asked.batch > 1 && asked.pattern == Pattern::plain) || asked.mix.scan > 0;
     const bool is_short = asked.mix.read == 100 && settings_.read_seconds > 0;
@@ -100,14 +104,27 @@ class Trial {
     client::LoadOptions options = load_options(warm_up, time);
     options.rate = rate;
     if (asked.connections != 0) options.connections = asked.connections;
-    const Form form{.batch = asked.batch, .pattern = asked.pattern};
+    if (options.connections > 1) options.connections *= server_.scale;
+    if (server_.routed && !many) {
+      options.route = fetch_routes(running_);
+      if (!options.route) std::fprintf(stderr, "%s has no routing table\n", server_.name.c_str());
+    }
+    const Form form{
+        .batch = asked.batch, .pattern = asked.pattern, .size = asked.size, .query = asked.query};
+    const std::jthread evictor = asked.cold ? keep_uncached(directory) : std::jthread();
+    const DiskTraffic disk_before = disk_traffic(directory);
     const double compacted_before = compacted_mib();
     const double before = cpu();
     const auto result = run(options, form, next);
     if (!result) return std::nullopt;
+    if (settings_.deferred_work && asked.mix.update > 0) await_idle(2);
     // What warming up took is in the difference, so it is taken out by its share of the time.
     const double counted = time / (time + warm_up);
     Figures figures = figures_of(*result, (cpu() - before) * counted);
+    const DiskTraffic disk = disk_traffic(directory);
+    const double share = counted / std::max(1.0, static_cast<double>(result->operations()));
+    figures["disk_read_kib"] = (disk.read_kib - disk_before.read_kib) * share;
+    figures["disk_written_kib"] = (disk.written_kib - disk_before.written_kib) * share;
     figures["compacted_mib"] = compacted_mib() - compacted_before;
     for (const Process& process : running_.processes)
       figures["peak_mib"] = std::max(figures["peak_mib"], peak_mib_of(process.pid()));
@@ -136,6 +153,21 @@ class Trial {
   }
 
  private:
+  /// From the first key to one past the last. Large values follow the last batch of small ones.
+  std::pair<std::uint64_t, std::uint64_t> key_range(std::size_t size) const {
+    if (size == value_bytes) return {0, keys_};
+    return {keys_ + 100, keys_ + 100 + settings_.large_values};
+  }
+
+  void await_idle(double seconds_max) const {
+    constexpr double interval = 0.25, idle_share = 0.15;
+    for (int i = 0; i * interval < seconds_max; ++i) {
+      const double before = cpu();
+      std::this_thread::sleep_for(seconds(interval));
+      if (cpu() - before < idle_share * interval * server_.scale) break;
+    }
+  }
+
   double cpu() const {
     double seconds = 0;
     for (const Process& process : running_.processes) seconds += cpu_seconds_of(process.pid());
@@ -144,7 +176,7 @@ class Trial {
 
   /// 0 for a peer.
   double compacted_mib() const {
-    if (!server_.version.starts_with("ouro")) return 0;
+    if (!server_.is_ouro()) return 0;
     std::string command = "curl -sf --noproxy '*' --max-time 10";
     const client::Credentials& credentials = running_.credentials;
     if (!credentials.token.empty())
@@ -190,9 +222,12 @@ class Trial {
 };
 
 bool suits(const Server& server, const Asked& asked) {
-  if (server.large_keys != 0)
+  if ((asked.cold && !server.evictable) || (asked.batch > 1 && !server.batches) ||
+      (*asked.query != 0 && !server.is_ouro()))
+    return false;
+  if (server.large_keys != 0 || server.scale > 1)
     return std::string_view(asked.name) == "get" || std::string_view(asked.name) == "put";
-  if (!server.writes) return asked.mix.read == 100;
+  if (!server.writes) return asked.mix.read == 100 && asked.size == value_bytes;
   return asked.mix.scan == 0 || server.scans;
 }
 
@@ -222,24 +257,34 @@ std::optional<Running> start_loaded(const Settings& settings, const Server& serv
   return running;
 }
 
+/// An optional workload must not draw the keys that the one before it has left in the caches.
+std::uint64_t seed_of(const Asked& asked, unsigned round) {
+  return asked.optional ? hash64(asked.name, round) : round;
+}
+
 /// By workload. What fails is reported on stderr and left out.
 std::map<std::string, Figures> run_server(const Settings& settings, const Server& server,
                                           const Running& running, const std::string& place,
                                           unsigned round) {
   std::map<std::string, Figures> found;
   const Trial trial(settings, server, running);
+  std::size_t loaded_size = value_bytes;
   for (const Asked& asked : workloads(settings)) {
     if (!suits(server, asked) || !wanted(settings.workloads, asked.name)) continue;
     const bool of_latency = asked.half_of != nullptr || asked.connections == 1;
-    if (of_latency && settings.quick && settings.workloads.empty()) continue;
+    if ((asked.optional || (of_latency && settings.quick)) && settings.workloads.empty()) continue;
+    if (std::exchange(loaded_size, asked.size) != asked.size && !trial.load(asked.size)) {
+      std::fprintf(stderr, "%s: the large values could not be loaded\n", server.name.c_str());
+      break;
+    }
     if (asked.half_of != nullptr && !found.contains(asked.half_of)) {
       std::fprintf(stderr, "%s needs the workload %s\n", asked.name, asked.half_of);
       continue;
     }
     const double rate = asked.half_of != nullptr ? found.at(asked.half_of).at("ops_per_s") / 2 : 0;
     // The workloads of latency follow one of the same kind.
-    trial.settle(asked.mix.read > 0 && !of_latency);
-    const auto figures = trial.measure(asked, round, rate);
+    trial.settle(asked.mix.read > 0 && !of_latency && !asked.optional);
+    const auto figures = trial.measure(asked, seed_of(asked, round), rate, place);
     if (!figures) continue;
     std::fprintf(stderr, "round %u, %s, %s: %.0f/s, %.0f us of CPU each, p99.9 %.1f ms\n", round,
                  asked.name, server.name.c_str(), figures->at("ops_per_s"), figures->at("cpu_us"),
@@ -263,17 +308,30 @@ const std::vector<Asked>& workloads(const Settings& settings) {
   constexpr Mix updates{.read = 0, .update = 100, .keys = KeyChoice::uniform};
   constexpr const char* any_key = "One key, any of them";
   constexpr const char* open_loop = "Open loop, at half the rate that the same server reached";
+  constexpr const char* uncached = "The server's files are kept out of the page cache";
+  constexpr const char* large = "Keys of their own, on 16 connections";
+  constexpr std::size_t large_bytes = 256 << 10;
   static const std::vector<Asked> usual{
       {"get", "GET", any_key, reads},
       {"get_half", "GET at half load", open_loop, reads, 1, Pattern::plain, 0, "get"},
       {"get_one", "GET on one connection", any_key, reads, 1, Pattern::plain, 1},
+      {"get_six", "GET on six connections", any_key, reads, 1, Pattern::plain, 6, nullptr, true},
+      {"get_r1", "GET with r=1", any_key, reads, 1, Pattern::plain, 0, nullptr, true, false,
+       value_bytes, "r=1"},
       {"put", "PUT", any_key, updates},
       {"put_half", "PUT at half load", open_loop, updates, 1, Pattern::plain, 0, "put"},
       {"put_one", "PUT on one connection", any_key, updates, 1, Pattern::plain, 1},
+      {"put_six", "PUT on six connections", any_key, updates, 1, Pattern::plain, 6, nullptr, true},
       {"mixed", "95 GETs to 5 PUTs", "A few keys are hot (zipfian)", Mix{.read = 95, .update = 5}},
       {"batch", "Batches", "100 PUTs in one request, which counts as one", updates, 100},
       {"scan", "Scans", "Up to 100 keys from one on, in order, with their values",
-       Mix{.read = 0, .scan = 100, .keys = KeyChoice::uniform}}};
+       Mix{.read = 0, .scan = 100, .keys = KeyChoice::uniform}},
+      {"get_cold", "Cold GET", uncached, reads, 1, Pattern::plain, 0, nullptr, true, true},
+      {"put_cold", "Cold PUT", uncached, updates, 1, Pattern::plain, 0, nullptr, true, true},
+      {"get_large", "GET of 256 KiB", large, reads, 1, Pattern::plain, 16, nullptr, true, false,
+       large_bytes},
+      {"put_large", "PUT of 256 KiB", large, updates, 1, Pattern::plain, 16, nullptr, true, false,
+       large_bytes}};
   static const std::vector<Asked> strong{
       {"get", "GET", any_key, reads},
       {"put", "PUT", any_key, updates},

@@ -23,6 +23,10 @@ struct Settings {
   std::string ouro;                    ///< The program; empty: the one built beside this.
   std::string baseline;                ///< Another build of it, or empty.
   unsigned small_memory_mib = 64;      ///< Of the node whose data is ten times as large.
+  unsigned memory_mib = 512;           ///< Of each node of a secured cluster.
+  std::uint64_t large_values = 400;    ///< The keys of the workloads with large values.
+  /// The CPU time of writes includes what the server does in up to two seconds after them.
+  bool deferred_work = false;
   unsigned shards = 8;
   std::uint64_t members = 1'000'000;  ///< Of the large set of --types.
   unsigned restarts = 100;
@@ -45,6 +49,10 @@ struct Asked {
   std::size_t connections = 0;  ///< 0: as in the settings.
   /// If set: an open loop at half the rate that the same server reached in that workload.
   const char* half_of = nullptr;
+  bool optional = false;           ///< It runs only if it is named.
+  bool cold = false;               ///< The server's files are kept out of the page cache.
+  std::size_t size = value_bytes;  ///< Any other size has Settings::large_values keys of its own.
+  const char* query = "";          ///< Only Ouro runs a workload that has one.
 };
 const std::vector<Asked>& workloads(const Settings& settings);
 
@@ -54,8 +62,8 @@ inline constexpr const char* failover = "failover";
 
 /// "ops_per_s", "p50_us", "p99_us", "p999_us", "cpu_us" (of all the server's processes, for each
 /// operation), "failed", "peak_mib" (of its largest process, so far), "compacted_mib" (that Ouro's
-/// merges wrote on all nodes). Batches count as one
-/// operation.
+/// merges wrote on all nodes), "disk_read_kib" and "disk_written_kib" (of the device, for each
+/// operation). Batches count as one operation.
 using Figures = std::map<std::string, double>;
 
 /// By workload and server: the medians of all rounds.

@@ -1,5 +1,7 @@
 #include "bench/serve/servers.hpp"
 
+#include "bench/serve/replicated_peers.hpp"
+
 #include <signal.h>
 
 #include <chrono>
@@ -215,7 +217,8 @@ client::SessionMaker make_numbered(const Form& form) {
 client::SessionMaker make_ouro(const Form& form) {
   client::HttpSessionOptions options;
   options.host = "localhost";
-  options.value.assign(value_bytes, ' ');
+  options.value.assign(form.size, ' ');
+  options.query = form.query;
   options.token = form.token;
   return [options, form] { return std::make_unique<OuroSession>(options, form); };
 }
@@ -244,27 +247,43 @@ Server demo_server(const std::string& name, const std::string& version, const st
           start,       make_ouro};
 }
 
-/// Three nodes as `ouro demo` starts them, with or without --secure.
-Server cluster_server(const std::string& name, const std::string& title, const std::string& program,
-                      bool secure, bool keyed) {
-  Server server = demo_server(name, version_of(program) + ", " + title, program, 3);
-  if (secure)
-    server.start = [program](const std::string& place) {
-      return start_secure({program, "demo"}, place, 3);
-    };
-  if (keyed) server.sessions = make_keyed;
-  server.is_production = secure && keyed;
-  server.is_variant = !server.is_production;
-  return server;
+/// `ouro demo` with this much memory for each node, of which the memtable has an eighth.
+std::vector<std::string> demo_with_memory(const std::string& program, unsigned memory_mib) {
+  return {"env", "OURO_MEMORY_MIB=" + std::to_string(memory_mib),
+          "OURO_MEMTABLE_MIB=" + std::to_string((memory_mib + 7) / 8), program, "demo"};
+}
+
+/// The clusters of one build with security or idempotency keys. `build` begins their names.
+void add_clusters(std::vector<Server>& all, const std::string& build, const std::string& program,
+                  unsigned memory_mib) {
+  const std::string version = version_of(program) + (build == "ouro" ? ", " : ", " + build + ", ");
+  const auto add = [&](const char* name, const char* title, unsigned secured_nodes) -> Server& {
+    Server& server = all.emplace_back(demo_server(build, version + title, program, 3));
+    server.name = build + name;
+    server.sessions = make_keyed;
+    server.is_variant = true;
+    if (secured_nodes != 0)
+      server.start = [program, memory_mib, secured_nodes](const std::string& place) {
+        return start_secure(demo_with_memory(program, memory_mib), place, secured_nodes);
+      };
+    return server;
+  };
+  add("_keyed_3", "idempotency keys", 0);
+  add("_secure_3", "secured", 3).sessions = make_ouro;
+  add("_unrouted_3", "secured, idempotency keys, not routed", 3);
+  Server& production = add("_production_3", "secured, idempotency keys", 3);
+  production.is_variant = false;
+  production.is_production = production.routed = true;
+  Server& wide = add("_production_12", "secured, idempotency keys, twelve nodes", 12);
+  wide.routed = true;
+  wide.scale = 4;
 }
 
 Server large_server(const std::string& program, unsigned memory_mib) {
   const std::string memory = std::to_string(memory_mib);
   Server server = demo_server(
       "ouro_large", version_of(program) + ", data ten times memory_mib=" + memory, program, 1);
-  const std::vector<std::string> command{
-      "env", "OURO_MEMORY_MIB=" + memory,
-      "OURO_MEMTABLE_MIB=" + std::to_string((memory_mib + 7) / 8), program, "demo"};
+  const std::vector<std::string> command = demo_with_memory(program, memory_mib);
   server.start = [command](const std::string& place) { return start_demo(command, place, 1); };
   server.large_keys = (std::uint64_t{10} * memory_mib << 20) / value_bytes;
   return server;
@@ -378,7 +397,7 @@ std::vector<Server> strong_servers(const std::string& ouro, unsigned shards) {
 }
 
 std::vector<Server> servers(const std::string& ouro, const std::string& baseline,
-                            unsigned small_memory_mib) {
+                            unsigned small_memory_mib, unsigned memory_mib) {
   std::vector<Server> all;
   const std::string own = version_of(ouro);
   const auto add_nodes = [&](unsigned nodes) {
@@ -401,15 +420,8 @@ std::vector<Server> servers(const std::string& ouro, const std::string& baseline
                  [ouro](const std::string& place) { return start_encrypted(ouro, place); },
                  make_ouro, true});
   add_nodes(3);
-  all.push_back(cluster_server("ouro_keyed", "idempotency keys", ouro, false, true));
-  all.push_back(cluster_server("ouro_secure", "secured", ouro, true, false));
-  all.push_back(cluster_server("ouro_production", "secured, idempotency keys", ouro, true, true));
-  if (!baseline.empty()) {
-    all.push_back(
-        cluster_server("baseline_keyed", "baseline, idempotency keys", baseline, false, true));
-    all.push_back(cluster_server("baseline_production", "baseline, secured, idempotency keys",
-                                 baseline, true, true));
-  }
+  add_clusters(all, "ouro", ouro, memory_mib);
+  if (!baseline.empty()) add_clusters(all, "baseline", baseline, memory_mib);
   if (const std::string version = first_line(output_of("etcd --version")); !version.empty()) {
     all.push_back({"etcd", version, "synced on 1 node", "linearizable", true, true,
                    [](const std::string& place) { return start_etcd(place, 1); },
@@ -425,6 +437,8 @@ std::vector<Server> servers(const std::string& ouro, const std::string& baseline
   all.push_back({"beast", "Boost.Beast, one thread", "none: memory", "none", false, false,
                  start_beast, make_file});
   all.push_back(large_server(ouro, small_memory_mib));
+  for (Server& server : all) server.evictable = server.is_ouro();
+  for (Server& server : replicated_peers()) all.push_back(std::move(server));
   return all;
 }
 

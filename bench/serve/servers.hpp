@@ -34,7 +34,7 @@ struct Server {
   /// Starts it with its data in a directory. Nothing: it did not come up, see its log there.
   std::function<std::optional<Running>(const std::string& directory)> start;
   std::function<client::SessionMaker(const Form& form)> sessions;
-  /// Ouro with a security feature or another setting. It runs only if it is named.
+  /// It runs only if it is named.
   bool is_variant = false;
   /// If not 0, it holds so many keys instead of the usual number.
   std::uint64_t large_keys = 0;
@@ -43,12 +43,20 @@ struct Server {
   /// Kills a Raft leader with SIGKILL, and returns its index in Running::nodes.
   std::function<std::optional<std::size_t>(const Running& running, const std::string& directory)>
       kill_leader = {};
+  bool batches = true;     ///< One request can write several keys.
+  bool evictable = false;  ///< It neither maps its files nor keeps all data in memory.
+  bool routed = false;     ///< Requests for one key go where the client libraries would send them.
+  unsigned scale =
+      1;  ///< It has so many times three nodes, and gets as many times the connections.
+
+  bool is_ouro() const { return version.starts_with("ouro"); }
 };
 
 /// Ouro's, and those peers that this machine has. `ouro` is the program, and `baseline` another
-/// build of it or empty. `small_memory_mib` is for the node whose data is ten times as large.
+/// build of it or empty. `small_memory_mib` is for the node whose data is ten times as large, and
+/// `memory_mib` for those of secured clusters.
 std::vector<Server> servers(const std::string& ouro, const std::string& baseline,
-                            unsigned small_memory_mib);
+                            unsigned small_memory_mib, unsigned memory_mib);
 
 /// Three nodes of Ouro with a strong bucket, and of etcd if this machine has it.
 std::vector<Server> strong_servers(const std::string& ouro, unsigned shards);

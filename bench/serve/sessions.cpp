@@ -39,10 +39,10 @@ std::string make_noise() {
 
 }  // namespace
 
-std::string_view next_value() {
+std::string_view next_value(std::size_t size) {
   static const std::string noise = make_noise();
-  static std::atomic<std::size_t> calls = 0;
-  return std::string_view(noise).substr(calls++ * value_bytes % noise.size(), value_bytes);
+  static std::atomic<std::size_t> used = 0;
+  return std::string_view(noise).substr(used.fetch_add(size) % (noise.size() - size), size);
 }
 
 std::string OuroSession::next_idempotency_key() {
@@ -61,7 +61,7 @@ void OuroSession::ask(const Operation& operation, std::string& out) {
   if (form_.batch == 1) {
     const std::size_t begin = out.size();
     http_.ask(operation, out);  // which ends with a placeholder for the value
-    out.replace(out.size() - value_bytes, value_bytes, next_value());
+    out.replace(out.size() - form_.size, form_.size, next_value(form_.size));
     if (form_.keyed) out.insert(out.find("\r\n", begin), "\r\nIdempotency-Key: " + once);
     return;
   }
@@ -70,7 +70,7 @@ void OuroSession::ask(const Operation& operation, std::string& out) {
     body += i == 0 ? "" : ",";
     body += R"({"op":"put","bucket":")" + options_.bucket + R"(","key":")" +
             load_key(operation.key + i) + R"(","value":")";
-    body.append(next_value());
+    body.append(next_value(form_.size));
     if (form_.keyed) body.append(R"(","idempotency_key":")").append(once);
     body.append("\"}");
   }
@@ -117,6 +117,8 @@ void put_word(std::string& out, std::string_view word) {
 }  // namespace
 
 void RedisSession::ask(const Operation& operation, std::string& out) {
+  replies_left_ = 1;
+  ok_ = true;
   if (!writes(operation)) {
     out += "*2\r\n";
     put_word(out, "GET");
@@ -126,20 +128,36 @@ void RedisSession::ask(const Operation& operation, std::string& out) {
   put_word(out, form_.batch == 1 ? "SET" : "MSET");
   for (unsigned i = 0; i < form_.batch; ++i) {
     put_word(out, load_key(operation.key + i));
-    put_word(out, next_value());
+    put_word(out, next_value(form_.size));
   }
+  if (wait_ == RedisWait::nothing) return;
+  // Loading waits for both replicas, so that neither is still synchronizing afterwards.
+  const char* const replicas = operation.action == Action::insert ? "2" : "1";
+  // A replica reports a sync only when it is asked, so WAITAOF alone could last a second.
+  out += "*3\r\n";
+  for (const char* const word : {"WAIT", replicas, "9000"}) put_word(out, word);
+  ++replies_left_;
+  if (wait_ != RedisWait::replica_aof) return;
+  out += "*4\r\n";
+  for (const char* const word : {"WAITAOF", "1", "1", "9000"}) put_word(out, word);
+  ++replies_left_;
 }
 
 client::Session::Taken RedisSession::take(std::string_view in, std::string&) {
   const std::size_t line = in.find("\r\n");
   if (line == in.npos) return {};
-  Taken taken{.bytes = line + 2, .answered = true, .ok = in.front() != '-'};
-  if (in.front() != '$') return taken;
-  long size = -1;
-  std::from_chars(in.data() + 1, in.data() + line, size);
-  if (size >= 0) taken.bytes += static_cast<std::size_t>(size) + 2;
-  if (taken.bytes > in.size()) return {};
-  return taken;
+  const char type = in.front();
+  long number = -1;
+  std::from_chars(in.data() + 1, in.data() + line, number);
+  std::size_t bytes = line + 2;
+  if (type == '$' && number >= 0) bytes += static_cast<std::size_t>(number) + 2;
+  if (bytes > in.size()) return {};
+  if (type == '*') replies_left_ += number;
+  // An integer is the count of the servers that have a write.
+  if (type == '-' || (type == ':' && number == 0) ||
+      (type == '$' && number != static_cast<long>(form_.size)))
+    ok_ = false;
+  return {.bytes = bytes, .answered = --replies_left_ == 0, .ok = ok_};
 }
 
 }  // namespace ouro::bench

@@ -25,12 +25,12 @@ enum class LockStep : std::uint8_t { lease, acquire, release };
 /// Leases are not renewed, so this bounds the length of a measurement of locks.
 constexpr unsigned lease_seconds = 600;
 
-/// Of every value that is written and read.
+/// Of every value, unless the workload says otherwise.
 constexpr std::size_t value_bytes = 1024;
 
-/// Letters that LZ4 cannot compress, neither by themselves nor beside the values of the latest
-/// thousand calls. Any thread.
-std::string_view next_value();
+/// Letters that LZ4 cannot compress, neither by themselves nor beside the latest 15 MiB of
+/// values. Any thread.
+std::string_view next_value(std::size_t size = value_bytes);
 
 /// What a workload makes of one operation.
 struct Form {
@@ -38,6 +38,8 @@ struct Form {
   std::string token = {};  ///< For a server that requires one.
   Pattern pattern = Pattern::plain;
   bool keyed = false;  ///< Ouro's writes have idempotency keys, as the client libraries send them.
+  std::size_t size = value_bytes;  ///< Of each value.
+  std::string query = {};          ///< Of Ouro's requests for one key.
 };
 
 /// Ouro's writes, singly or by POST /v1/batch; other operations as HttpSession.
@@ -80,15 +82,26 @@ class FileSession final : public client::Session {
   Taken take(std::string_view in, std::string& out) override;
 };
 
+/// What a Redis write waits for besides the primary.
+enum class RedisWait : std::uint8_t {
+  nothing,
+  replica,      ///< WAIT, for a server whose replicas sync before they acknowledge.
+  replica_aof,  ///< WAIT and WAITAOF.
+};
+
 /// Redis: GET, SET, MSET.
 class RedisSession final : public client::Session {
  public:
-  explicit RedisSession(Form form) : form_(std::move(form)) {}
+  explicit RedisSession(Form form, RedisWait wait = RedisWait::nothing)
+      : form_(std::move(form)), wait_(wait) {}
   void ask(const client::Operation& operation, std::string& out) override;
   Taken take(std::string_view in, std::string& out) override;
 
  private:
   Form form_;
+  RedisWait wait_;
+  long replies_left_ = 0;
+  bool ok_ = true;
 };
 
 /// etcd's KV, Lease and Lock services over gRPC. As much of HTTP/2 (RFC 9113) as one request at a

@@ -172,10 +172,13 @@ class Load {
  public:
   Load(const LoadOptions& options, const SessionMaker& make_session, const OperationSource& next,
        const TlsClientContext& tls)
-      : options_(options), next_(next), poll_(::epoll_create1(EPOLL_CLOEXEC)) {
-    for (std::size_t i = 0; i < options.connections; ++i)
-      connections_.push_back(
-          std::make_unique<Connection>(options.nodes[i % options.nodes.size()], make_session, tls));
+      : options_(options),
+        next_(next),
+        make_session_(make_session),
+        tls_(tls),
+        poll_(::epoll_create1(EPOLL_CLOEXEC)),
+        by_node_(options.nodes.size()) {
+    for (std::size_t i = 0; i < options.connections; ++i) add_connection(i % options.nodes.size());
   }
   ~Load() { ::close(poll_); }
   Load(const Load&) = delete;
@@ -200,6 +203,20 @@ class Load {
   }
 
  private:
+  Connection& add_connection(std::size_t node) {
+    connections_.push_back(std::make_unique<Connection>(options_.nodes[node], make_session_, tls_));
+    return *by_node_[node].emplace_back(connections_.back().get());
+  }
+
+  /// An idle connection to the operation's node, or `otherwise` if none can be opened.
+  Connection& connection_for(const Operation& operation, Connection& otherwise) {
+    if (!options_.route) return otherwise;
+    const std::size_t node = options_.route(operation);
+    const auto idle = std::ranges::find_if_not(by_node_.at(node), &Connection::busy);
+    Connection& routed = idle != by_node_[node].end() ? **idle : add_connection(node);
+    return routed.is_open() || routed.open(poll_) ? routed : otherwise;
+  }
+
   std::size_t busy() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(connections_, [](const auto& each) { return each->busy(); }));
@@ -220,20 +237,23 @@ class Load {
     if (options_.rate > 0 && due() <= started_) return;
     // Another node each time: else at a low rate the first would be asked nearly all.
     const std::size_t first = started_ % options_.nodes.size();
-    for (std::size_t i = 0; i < connections_.size(); ++i) {
+    std::size_t room = options_.connections - busy();
+    for (std::size_t i = 0; i < connections_.size() && room > 0; ++i) {
       Connection& connection = *connections_[(first + i) % connections_.size()];
       if (connection.busy()) continue;
       if (!connection.is_open() && !connection.open(poll_)) continue;
       if (!ask(connection)) return;
+      --room;
     }
   }
 
   /// False if there is nothing to ask just now.
-  bool ask(Connection& connection) {
+  bool ask(Connection& idle) {
     if (ended_ || (options_.rate > 0 && due() <= started_)) return false;
     const std::optional<Operation> operation = next_();
     ended_ = !operation;
     if (ended_) return false;
+    Connection& connection = connection_for(*operation, idle);
     connection.ask(*operation, options_.rate > 0 ? due_at(started_) : now_);
     ++started_;
     if (!connection.flush()) lose(connection);
@@ -244,7 +264,7 @@ class Load {
     constexpr int events_max = 128;
     constexpr std::chrono::nanoseconds longest = std::chrono::milliseconds(100);
     std::chrono::nanoseconds time = std::min<std::chrono::nanoseconds>(longest, end - now_);
-    if (options_.rate > 0 && busy() < connections_.size())
+    if (options_.rate > 0 && busy() < options_.connections)
       time = std::min<std::chrono::nanoseconds>(time, due_at(started_) - now_);
     time = std::max(time, std::chrono::nanoseconds(0));
     const timespec timeout{time / std::chrono::seconds(1),
@@ -297,7 +317,10 @@ class Load {
 
   const LoadOptions& options_;
   const OperationSource& next_;
+  const SessionMaker& make_session_;
+  const TlsClientContext& tls_;
   const int poll_;
+  std::vector<std::vector<Connection*>> by_node_;
   std::vector<std::unique_ptr<Connection>> connections_;
   Moment began_, now_, counted_from_, report_at_;
   std::uint64_t started_ = 0;

@@ -1,0 +1,15 @@
+// Routes the generator's requests as the client libraries do.
+#pragma once
+
+#include "bench/serve/servers.hpp"
+#include "client/load/workload.hpp"
+
+#include <cstddef>
+#include <functional>
+
+namespace ouro::bench {
+
+/// For LoadOptions::route, on a cluster of `ouro demo`. Empty if it serves no routing table.
+std::function<std::size_t(const client::Operation&)> fetch_routes(const Running& running);
+
+}  // namespace ouro::bench

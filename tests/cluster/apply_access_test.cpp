@@ -66,6 +66,12 @@ TEST_CASE("changes of access need feature level 2") {
   CHECK(check_level(command(role_change("r", reader())), 2).has_value());
 }
 
+TEST_CASE("a role with the verb route needs feature level 5") {
+  const Command grant = command(role_change("r", Role{{Grant{"", "", Verb::route}}}));
+  CHECK(check_level(grant, 4).has_error());
+  CHECK(check_level(grant, 5).has_value());
+}
+
 TEST_CASE("a role or user that is created again does not bring back earlier access") {
   State state = with_one_token();
   done(state, role_change("r", std::nullopt));

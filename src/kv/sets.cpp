@@ -1,6 +1,7 @@
 #include "kv/sets.hpp"
 
 #include "base/text.hpp"
+#include "cluster/state/quotas.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
@@ -177,7 +178,12 @@ std::vector<std::string> members_in(Listing& page) {
 Task<Outcome<Written>> Sets::update(SetUpdate request, Journey* journey) {
   if (auto wrong = check_and_sort(request)) return rejected<Written>(*std::move(wrong));
   if (request.add.size() + request.remove.size() != 1) {
-    const unsigned pw = request.terms.pw.value_or(metadata_.view()->bucket(request.name.bucket).pw);
+    const auto view = metadata_.view();
+    const cluster::BucketProperties& bucket = view->bucket(request.name.bucket);
+    // A request that is partly applied is indeterminate, and clients would keep repeating it.
+    if (!request.add.empty() && metadata_.is_over_quota(request.name.bucket, bucket))
+      return rejected<Written>({FailureCode::quota_exceeded, cluster::quota_exceeded_text});
+    const unsigned pw = request.terms.pw.value_or(bucket.pw);
     return write_members(coordinator_, together_, std::move(request), pw, journey);
   }
   if (request.add.empty())

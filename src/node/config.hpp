@@ -87,7 +87,7 @@ struct NodeConfig {
   std::vector<std::string> http_names;
   /// Outlives the node. Null: pages of other origins may not call it.
   const api::CorsPolicy* cors = nullptr;
-  bool fair_pacing = true;          ///< Heavy tenants are paced while they delay light ones.
+  bool no_fair_pacing = false;      ///< Heavy tenants are never slowed down.
   bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.
 
   /// Differs for each boot of the machine, within which the monotonic clock runs on. 0: unknown.

@@ -71,7 +71,7 @@ class Node::Impl {
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
     log_worker_events(world_);
-    usage_.paces = config_.fair_pacing;
+    usage_.paces = !config_.no_fair_pacing;
   }
 
   // The databases and lanes go first: with them goes whatever waits for them, while what it refers
@@ -255,7 +255,7 @@ class Node::Impl {
                               config.region_bytes_per_second);
     world_.region_links().set_bulk_rate(config.region_bytes_per_second);
     scrub_->change(config);
-    usage_.paces = config.fair_pacing;
+    usage_.paces = !config.no_fair_pacing;
     co_await access_->change(config);
     const LoopServices::Terms terms{config.http_names, pace_limits(config), config.slow_request,
                                     config.query_plus_literal};

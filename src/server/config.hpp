@@ -79,7 +79,7 @@ struct Config {
   std::size_t audit_max_mib = 256;
   std::vector<std::string> audit_buckets;
   bool audit_key_names = false;
-  bool fair_pacing = true;           ///< Heavy tenants are paced while they delay light ones.
+  bool no_fair_pacing = false;       ///< Heavy tenants are never slowed down.
   bool query_plus_literal = false;   ///< "+" in a query is a plus sign, not a space.
   bool read_only = false;            ///< Clients may look, and change nothing.
   std::optional<std::size_t> loops;  ///< Event loops; default: one per core.

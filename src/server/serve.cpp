@@ -79,7 +79,7 @@ node::NodeConfig node_config(const Config& config) {
   made.http_port = self.http_port;
   made.https = http_tls_mode(config) != TlsMode::off;
   made.http_names = config.http_names;
-  made.fair_pacing = config.fair_pacing;
+  made.no_fair_pacing = config.no_fair_pacing;
   made.query_plus_literal = config.query_plus_literal;
   made.peer_port = self.peer_port;
   made.memory_bytes = config.memory_mib << 20;

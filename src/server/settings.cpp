@@ -205,10 +205,10 @@ constexpr std::array table{
          .kind = Kind::truth,
          .help = "Decode \"+\" in a query string as a plus sign instead of a space.",
          .live = true}),
-    plain<&Config::fair_pacing>(
-        {.name = "fair_pacing",
+    plain<&Config::no_fair_pacing>(
+        {.name = "no_fair_pacing",
          .kind = Kind::truth,
-         .help = "Slow down a heavy user or bucket while its requests delay lighter ones.",
+         .help = "Do not slow down a heavy user or bucket whose requests delay lighter ones.",
          .live = true}),
     plain<&Config::read_only>({.name = "read_only",
                                .kind = Kind::truth,

@@ -15,6 +15,7 @@ suites += {'api': [
     'events_test.cpp',
     'exposition_test.cpp',
     'guard_test.cpp',
+    'tenants_test.cpp',
     'handler_test.cpp',
     'health_test.cpp',
     'hints_json_test.cpp',

@@ -4,6 +4,7 @@
 #include "tests/node/hot_key_clients.hpp"
 #include "tests/node/outage.hpp"
 #include "tests/node/query_clients.hpp"
+#include "tests/node/quota_clients.hpp"
 #include "tests/node/security_workload.hpp"
 #include "tests/node/sequential_clients.hpp"
 #include "tests/node/sim_cluster.hpp"
@@ -46,6 +47,15 @@ std::string shape_text(const SimClusterOptions& options) {
   return std::to_string(options.nodes) + " nodes, " + std::to_string(options.loops) + " loops";
 }
 
+void add_results(Run& run, SimCluster& cluster, const Workload& workload, const CheckLog& log) {
+  run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
+  run.checks = log.counts();
+  run.trace = cluster.scheduler().trace();
+  run.events = cluster.scheduler().events();
+  run.operations = workload.operations();
+  run.acknowledged = workload.acknowledged();
+}
+
 // Everything about the run, the shape of the cluster too, follows from the seed.
 Run simulate(std::uint64_t seed) {
   SeededRandom shape(seed);
@@ -63,6 +73,9 @@ Run simulate(std::uint64_t seed) {
   HotKeyClients hot(cluster, seed * 31, log);
   QueryClients queries(cluster, seed * 37, log);
   const bool has_queries = seed % 5 == 2;  // tests/indexes/ has runs of their own
+  QuotaClients quotas(cluster, seed * 41, seed / 5 % QuotaClients::kinds, log);
+  const bool has_quota = seed % 5 == 4;
+  if (has_quota) quotas.create();
   if (seed % 20 == 3 && seed % 7 != 0) hot.run_long_pause();
   const auto work = [&](Duration time) {
     typed.start(time);
@@ -77,11 +90,13 @@ Run simulate(std::uint64_t seed) {
   BackupWorkload backups(cluster, shape.next(), seed % 4 == 0 ? 15s : 0s);
   hot.start(15s);
   if (has_queries) queries.start(15s);
+  if (has_quota) quotas.start(15s);
   work(15s);
   nemesis.heal();
   typed.finish();
   hot.finish();
   queries.finish();
+  quotas.finish();
   outage.finish();
   cluster.scheduler().run_for(5s);
   Run run;
@@ -94,14 +109,10 @@ Run simulate(std::uint64_t seed) {
   if (run.wrong.empty()) typed.verify();
   if (run.wrong.empty()) hot.verify();
   if (run.wrong.empty() && has_queries) queries.verify();
+  if (run.wrong.empty() && has_quota) quotas.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
   if (run.wrong.empty()) queries.verify_disks();
-  run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
-  run.checks = log.counts();
-  run.trace = cluster.scheduler().trace();
-  run.events = cluster.scheduler().events();
-  run.operations = workload.operations();
-  run.acknowledged = workload.acknowledged();
+  add_results(run, cluster, workload, log);
   run.troubles = outage.faults();
   run.troubles.insert(run.troubles.end(), nemesis.log().begin(), nemesis.log().end());
   run.troubles.push_back(shape_text(options));
@@ -134,6 +145,7 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
     CHECK(checks.missing(TypedClients::checks()) == "");
     CHECK(checks.missing(HotKeyClients::checks()) == "");
     CHECK(checks.missing(QueryClients::checks()) == "");
+    CHECK(checks.missing(QuotaClients::checks()) == "");
   }
   if (seeds.suffice_for("cluster: every kind of outage is probed", 200))
     CHECK(Outage::shortcomings(checks, false) == "");

@@ -13,7 +13,7 @@ sim_cluster = declare_dependency(
 # Clients of the random runs that check the order of writes, and availability during a fault.
 sim_clients = declare_dependency(
   link_with: static_library('sim_clients', 'hot_key_clients.cpp', 'key_history.cpp', 'outage.cpp', 'quorum_probes.cpp',
-    'index_audit.cpp', 'query_clients.cpp', 'query_oracle.cpp',
+    'index_audit.cpp', 'query_clients.cpp', 'query_oracle.cpp', 'quota_clients.cpp',
     'region_audit.cpp', 'region_disasters.cpp', 'region_operator.cpp', 'region_stage.cpp',
     'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
     dependencies: [sim_cluster, catch2, json],
@@ -36,6 +36,7 @@ suites += {'node': [
     'list_sim_test.cpp',
     'message_bytes_test.cpp',
     'quorum_test.cpp',
+    'quota_test.cpp',
     'readiness_test.cpp',
     'registration_test.cpp',
     'observe_test.cpp',

@@ -24,6 +24,18 @@ TEST_CASE("a limiter admits one second's worth at once, and then its rate") {
   CHECK(admitted(limiter, start + 1h) == 10);
 }
 
+TEST_CASE("bytes beyond the burst are a debt, also at more than a byte per nanosecond") {
+  const Instant start(1h);
+  for (const std::uint64_t rate : {1000ULL, 3'000'000'000ULL}) {
+    RateLimiter limiter(rate);
+    limiter.charge(start, rate);
+    CHECK((limiter.debt(start) == 0s));
+    limiter.charge(start, 2 * rate);
+    CHECK((limiter.debt(start + 500ms) == 1500ms));
+    CHECK((limiter.debt(start + 2s) == 0s));
+  }
+}
+
 TEST_CASE("charged operations delay later requests") {
   RateLimiter limiter(10);
   const Instant start(1h);

@@ -41,7 +41,7 @@ class NodeUsage {
   Sizes sizes() const;
   void set_sizes(Sizes sizes);
 
-  std::atomic<bool> paces{true};  ///< The setting fair_pacing.
+  std::atomic<bool> paces{true};  ///< False with the setting no_fair_pacing.
   /// Set when the metrics are read. Buckets without a quota are measured only on demand.
   std::atomic<bool> sizes_wanted{false};
 

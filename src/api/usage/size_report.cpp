@@ -134,8 +134,8 @@ std::vector<NodeFault> quota_faults(const cluster::StoredSizes& sizes, const clu
              "{}bucket {} has used {} of its quota of {} bytes{}: delete keys, or raise the quota",
              about_another_node, use.bucket, full ? "all" : "over 80 %", use.quota,
              full ? ", and rejects writes that add data" : ""),
-         .fix =
-             shell_command(with_operands({"ouro", "bucket", "set"}, {use.bucket, "quota=SIZE"}))});
+         .fix = shell_command(with_operands({"ouro", "bucket", "set"}, {use.bucket, "quota=SIZE"})),
+         .advisory = true});
   }
   return faults;
 }

@@ -103,7 +103,7 @@ FOLDERS = {
         "service": ("", "model", "leader"),
     },
     "net": in_order("os", "disk", "tls", "peer", "http"),
-    "src/api": in_order("http", "data", "admin", "strong", "monitoring", "backup", "access"),
+    "src/api": in_order("usage", "http", "data", "admin", "strong", "monitoring", "backup", "access"),
     "src/cluster": in_order("state", "swim", "relay", "apply", "planning"),
 }
 # Public headers keep their released paths and count as part of a folder.

@@ -1,7 +1,7 @@
 #include "node/bucket_sizes.hpp"
 
 #include "api/monitoring/documents/bucket_size_json.hpp"
-#include "api/usage/size_report.hpp"
+#include "api/monitoring/usage/size_report.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/bucket_size.hpp"
 #include "node/strong/strong_loops.hpp"

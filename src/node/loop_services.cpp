@@ -171,12 +171,6 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   documents.provide("slow", [this](api::DocumentRequest) { return tell_slow(); });
   documents.provide("hints", [this](api::DocumentRequest) { return tell_hints(); });
   documents.provide("hot-keys", [this](api::DocumentRequest) { return tell_hot_keys(); });
-  if (index == 0) {
-    documents.provide("liveness", [this](api::DocumentRequest) { return tell_liveness(); });
-    documents.provide("used-buckets", [this](const api::DocumentRequest& request) {
-      return tell_used_buckets(request.parameter("cursor"));
-    });
-  }
   parts_.strong->set_governor(index, governor);
   build_former_keys(core, loops.front()->former_progress);
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
@@ -271,6 +265,10 @@ void LoopServices::build_background(const kv::HintCollaborators& with) {
                                       parts_.self.node,      parts_.repair.closer};
   lost_dots = std::make_unique<kv::LostDotCloser>(leading, home, parts_.reader.rebuilding());
   if (index != 0) return;  // a node needs the rest once
+  documents.provide("liveness", [this](api::DocumentRequest) { return tell_liveness(); });
+  documents.provide("used-buckets", [this](const api::DocumentRequest& request) {
+    return tell_used_buckets(request.parameter("cursor"));
+  });
   bucket_sizes =
       provide_bucket_sizes(documents, {parts_.db, parts_.transfer_lane, loop, parts_.metadata,
                                        parts_.self.node, *parts_.strong, hints->reader()});

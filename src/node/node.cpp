@@ -2,8 +2,8 @@
 
 #include "api/http/text.hpp"
 #include "api/monitoring/documents/workers_json.hpp"
+#include "api/monitoring/usage/size_report.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
-#include "api/usage/size_report.hpp"
 #include "cluster/relay/relay_world.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"

@@ -1,7 +1,7 @@
 #include "node/usage_monitor.hpp"
 
-#include "api/usage/size_report.hpp"
-#include "api/usage/usage_json.hpp"
+#include "api/monitoring/usage/size_report.hpp"
+#include "api/monitoring/usage/usage_json.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // Usage by bucket and user, and fair shares.
 #include "api/http/guard.hpp"
-#include "api/usage/meter.hpp"
-#include "api/usage/size_report.hpp"
+#include "api/http/meter.hpp"
+#include "api/monitoring/usage/size_report.hpp"
 #include "cluster/state/command_codec.hpp"
 #include "runtime/http_deferral.hpp"
 #include "tests/api/bench.hpp"

@@ -62,7 +62,6 @@ Run simulate(std::uint64_t seed) {
   SimClusterOptions options = draw_options(seed, shape);
   sim::NemesisOptions trouble;
   trouble.max_down = 1 + shape.below(options.nodes);
-
   SecurityWorkload security(seed, options);
   SimCluster cluster(seed, options);
   Workload workload(cluster, shape.next());

@@ -1,8 +1,8 @@
 #include "api/http/guard.hpp"
 
 #include "api/http/body_admission.hpp"
+#include "api/http/meter.hpp"
 #include "api/http/unsent.hpp"
-#include "api/usage/meter.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
 

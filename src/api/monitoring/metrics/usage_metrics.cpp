@@ -1,6 +1,6 @@
 #include "api/monitoring/metrics/metrics_parts.hpp"
+#include "api/monitoring/usage/size_report.hpp"
 #include "api/usage/node_usage.hpp"
-#include "api/usage/size_report.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,8 +1,8 @@
 // GET /v1/usage
 #include "api/http/routes.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
-#include "api/usage/size_report.hpp"
-#include "api/usage/usage_json.hpp"
+#include "api/monitoring/usage/size_report.hpp"
+#include "api/monitoring/usage/usage_json.hpp"
 #include "base/text.hpp"
 #include "runtime/coroutine.hpp"
 

@@ -1,4 +1,4 @@
-#include "api/usage/usage_json.hpp"
+#include "api/monitoring/usage/usage_json.hpp"
 
 #include "api/http/json_parts.hpp"
 

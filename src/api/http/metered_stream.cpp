@@ -1,4 +1,4 @@
-#include "api/usage/metered_stream.hpp"
+#include "api/http/metered_stream.hpp"
 
 #include "api/http/guard.hpp"
 #include "runtime/coroutine.hpp"

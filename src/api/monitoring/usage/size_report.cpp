@@ -1,4 +1,4 @@
-#include "api/usage/size_report.hpp"
+#include "api/monitoring/usage/size_report.hpp"
 
 #include "api/http/json_parts.hpp"
 #include "api/monitoring/overview/reported_fault.hpp"

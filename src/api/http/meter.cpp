@@ -1,4 +1,4 @@
-#include "api/usage/meter.hpp"
+#include "api/http/meter.hpp"
 
 #include "api/http/router.hpp"
 #include "cluster/state/rules.hpp"

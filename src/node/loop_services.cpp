@@ -48,6 +48,16 @@ void tell_refused(const security::AccessControl* access, const kv::KeyName& name
       name.bucket, hidden ? "(hidden)" : name.key, why.detail);
 }
 
+std::vector<kv::HintDesk::Shelf> shelves_of(
+    const std::vector<std::unique_ptr<LoopServices>>& loops) {
+  std::vector<kv::HintDesk::Shelf> shelves;
+  for (const auto& services : loops)
+    shelves.push_back({&services->loop, &services->hint_shelf, services->hint_sender.get(),
+                       std::bind_front(&kv::AntiEntropy::wait_for_level, &services->repair),
+                       std::bind_front(&kv::AntiEntropy::has_left_arcs, &services->repair)});
+  return shelves;
+}
+
 }  // namespace
 
 LoopServices::LoopServices(Loop& on, std::size_t at, Parts parts)
@@ -139,14 +149,9 @@ void LoopServices::connect(const std::vector<std::unique_ptr<LoopServices>>& loo
 
 void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>& loops,
                                kv::RepairDesk& node_repair, api::Observatory& observatory) {
-  std::vector<kv::HintDesk::Shelf> shelves;
-  for (const auto& services : loops)
-    shelves.push_back({&services->loop, &services->hint_shelf, services->hint_sender.get(),
-                       std::bind_front(&kv::AntiEntropy::wait_for_level, &services->repair),
-                       std::bind_front(&kv::AntiEntropy::has_left_arcs, &services->repair)});
   hints = std::make_unique<kv::HintDesk>(
-      kv::HintDesk::Parts{std::move(shelves), parts_.hint_reader, *hint_taker, parts_.metadata,
-                          loop, nursery, parts_.self.node, shutdown_.get_token()});
+      kv::HintDesk::Parts{shelves_of(loops), parts_.hint_reader, *hint_taker, parts_.metadata, loop,
+                          nursery, parts_.self.node, shutdown_.get_token()});
   const kv::Collaborators core{parts_.self.node,
                                parts_.metadata,
                                loop,

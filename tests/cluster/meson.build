@@ -9,6 +9,7 @@ suites += {'cluster': [
     'apply_staging_test.cpp',
     'cluster_wire_test.cpp',
     'departures_test.cpp',
+    'holders_test.cpp',
     'identity_test.cpp',
     'liveness_test.cpp',
     'metadata_codec_test.cpp',

@@ -63,6 +63,10 @@ TEST_CASE("hint messages keep their bytes") {
           "42 2c0100000000000002016101016202/78797a 0 0");
   request(HintControl{HintControl::Verb::sync, NodeId(4)}, decode_hint_control,
           "44 0304000000/ 0 1");
+  request(ArcSyncOrder{300, cluster::ArcBitmap::full(9), NodeId(4), true}, decode_arc_sync,
+          "46 ac0202ff010401/ 0 1");
+  check_message(Result<PendingArcs>(PendingArcs{cluster::ArcBitmap::full(2), "x"}),
+                encode_arc_sync_reply, decode_arc_sync_reply, "47 0001030178/ 0 1");
   const auto encode_kept = [](const Status& s) {
     return encode_hint_reply(HintKind::keep_reply, s);
   };

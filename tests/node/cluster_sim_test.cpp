@@ -1,6 +1,7 @@
 // The whole database in the simulator: nodes crash, disks lose power, networks part, and no
 // acknowledged write is lost. One seed in seven begins with an outage (tests/node/outage.hpp).
 #include "tests/node/backup_workload.hpp"
+#include "tests/node/dead_member.hpp"
 #include "tests/node/hot_key_clients.hpp"
 #include "tests/node/outage.hpp"
 #include "tests/node/query_clients.hpp"
@@ -14,6 +15,7 @@
 #include "tests/support/seeds.hpp"
 
 #include <iostream>
+#include <optional>
 
 namespace ouro::node::cluster_sim_test {
 namespace {
@@ -32,10 +34,11 @@ struct Run {
   std::vector<std::string> troubles;
 };
 
-SimClusterOptions draw_options(std::uint64_t seed, Random& shape) {
+SimClusterOptions draw_options(std::uint64_t seed, Random& shape, bool has_dead_member) {
   SimClusterOptions options;
   constexpr unsigned sizes[] = {1, 2, 3, 3, 3, 5};
   options.nodes = sizes[shape.below(std::size(sizes))];
+  if (has_dead_member) options.nodes = 12 + static_cast<unsigned>(seed % 3);
   options.loops = 1 + shape.below(4);
   options.random_encryption = true;
   vary_background_work(options, seed);
@@ -45,6 +48,23 @@ SimClusterOptions draw_options(std::uint64_t seed, Random& shape) {
 
 std::string shape_text(const SimClusterOptions& options) {
   return std::to_string(options.nodes) + " nodes, " + std::to_string(options.loops) + " loops";
+}
+
+std::vector<std::string> troubles_of(const Outage& outage, const sim::Nemesis& nemesis,
+                                     const SimClusterOptions& options) {
+  std::vector<std::string> troubles = outage.faults();
+  troubles.insert(troubles.end(), nemesis.log().begin(), nemesis.log().end());
+  troubles.push_back(shape_text(options));
+  return troubles;
+}
+
+Run first_results(BackupWorkload& backups, SecurityWorkload& security) {
+  Run run;
+  run.wrong = backups.finish();
+  run.backed_up = backups.checked();
+  for (std::string& wrong : security.verify()) run.wrong.push_back(std::move(wrong));
+  run.security = security.counts();
+  return run;
 }
 
 void add_results(Run& run, SimCluster& cluster, const Workload& workload, const CheckLog& log) {
@@ -57,11 +77,10 @@ void add_results(Run& run, SimCluster& cluster, const Workload& workload, const 
 }
 
 // Everything about the run, the shape of the cluster too, follows from the seed.
-Run simulate(std::uint64_t seed) {
+Run simulate(std::uint64_t seed, bool has_dead_member = false) {
   SeededRandom shape(seed);
-  SimClusterOptions options = draw_options(seed, shape);
-  sim::NemesisOptions trouble;
-  trouble.max_down = 1 + shape.below(options.nodes);
+  SimClusterOptions options = draw_options(seed, shape, has_dead_member);
+  const sim::NemesisOptions trouble{.max_down = 1 + shape.below(options.nodes), .never = {}};
   SecurityWorkload security(seed, options);
   SimCluster cluster(seed, options);
   Workload workload(cluster, shape.next());
@@ -83,26 +102,26 @@ Run simulate(std::uint64_t seed) {
   };
   Outage outage(cluster, shape.next(), log);
   if (seed % 7 == 0) outage.run(work);
+  std::optional<DeadMember> dead;
+  if (has_dead_member) dead.emplace(cluster, seed);
   security.start(cluster, 15s);
   sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(),
                        shape.next(), trouble);
+  if (dead) nemesis.spare(dead->id());
   BackupWorkload backups(cluster, shape.next(), seed % 4 == 0 ? 15s : 0s);
   hot.start(15s);
   if (has_queries) queries.start(15s);
   if (has_quota) quotas.start(15s);
   work(15s);
   nemesis.heal();
+  if (dead) dead->check_progress();
   typed.finish();
   hot.finish();
   queries.finish();
   quotas.finish();
   outage.finish();
   cluster.scheduler().run_for(5s);
-  Run run;
-  run.wrong = backups.finish();
-  run.backed_up = backups.checked();
-  for (std::string& wrong : security.verify()) run.wrong.push_back(std::move(wrong));
-  run.security = security.counts();
+  Run run = first_results(backups, security);
   if (run.wrong.empty()) run.wrong = workload.verify();
   if (run.wrong.empty()) sequential.verify();
   if (run.wrong.empty()) typed.verify();
@@ -111,10 +130,9 @@ Run simulate(std::uint64_t seed) {
   if (run.wrong.empty() && has_quota) quotas.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
   if (run.wrong.empty()) queries.verify_disks();
+  if (run.wrong.empty() && dead) run.wrong = dead->finish();
   add_results(run, cluster, workload, log);
-  run.troubles = outage.faults();
-  run.troubles.insert(run.troubles.end(), nemesis.log().begin(), nemesis.log().end());
-  run.troubles.push_back(shape_text(options));
+  run.troubles = troubles_of(outage, nemesis, options);
   return run;
 }
 
@@ -152,6 +170,16 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
   for (const std::size_t each :
        {security.renewals, security.served, security.unauthenticated, security.forbidden})
     CHECK(each > 0);
+}
+
+TEST_CASE("a member that stays dead holds up only its own arcs", "[dead-member]") {
+  Seeds seeds(10, 1);
+  for (const std::uint64_t seed : seeds) {
+    CAPTURE(seed);
+    const Run run = simulate(seed, true);
+    seeds.report(seed, run.wrong, run.troubles);
+    CHECK(run.acknowledged > 0);
+  }
 }
 
 // If nothing were lost here, the test above and those of tests/scenarios would be blind.

@@ -30,6 +30,8 @@ suites += {'node': [
     'cluster_sim_test.cpp',
     'cluster_test.cpp',
     'hint_test.cpp',
+    'dead_member.cpp',
+    'holders_test.cpp',
     'key_report_test.cpp',
     'late_write_test.cpp',
     'list_test.cpp',

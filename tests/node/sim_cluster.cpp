@@ -386,8 +386,9 @@ Task<std::optional<Status>> SimCluster::pause_hints(NodeId at, std::optional<Nod
   return ask(at, node(at).hints(0).pause(target, paused, deadline(at, 5s)), 5s);
 }
 
-Task<std::optional<Status>> SimCluster::sync_hints(NodeId at, NodeId target, Duration time) {
-  return ask(at, node(at).hints(0).sync(target, kv::SyncMode::all, deadline(at, time)), time);
+Task<std::optional<Status>> SimCluster::sync_hints(NodeId at, NodeId target, Duration time,
+                                                   kv::SyncMode mode) {
+  return ask(at, node(at).hints(0).sync(target, mode, deadline(at, time)), time);
 }
 
 Task<std::optional<kv::Outcome<kv::Written>>> SimCluster::remove(NodeId at, kv::KeyName name,

@@ -147,7 +147,8 @@ class SimCluster final : public sim::Victims {
                                                              Duration time);
   Task<std::optional<kv::HintReport>> hints(NodeId at);
   Task<std::optional<Status>> pause_hints(NodeId at, std::optional<NodeId> target, bool paused);
-  Task<std::optional<Status>> sync_hints(NodeId at, NodeId target, Duration time);
+  Task<std::optional<Status>> sync_hints(NodeId at, NodeId target, Duration time,
+                                         kv::SyncMode mode = kv::SyncMode::all);
   /// The request's deadline is `time` from now.
   Task<std::optional<kv::Outcome<kv::Listing>>> list(NodeId at, kv::List request, Duration time);
   Task<std::optional<kv::Outcome<RecordPage>>> read_range(NodeId at, kv::RangeRead request,

@@ -1,7 +1,6 @@
 // Keeps track of the nodes that may have writes of each arc (rules R20 and R21).
 #include "base/feature.hpp"
 #include "cluster/apply/apply_parts.hpp"
-#include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/state_view.hpp"
 
 #include <string>
@@ -55,8 +54,10 @@ void track_strictness(State& state, const std::string& name, const BucketPropert
                       bool is_empty) {
   if (!tracks_holders(state)) return;
   HolderState& holders = state.holders;
+  const auto at = state.buckets.find(name);
+  const bool configured = at != state.buckets.end() && !at->second.dropped;
   const bool was_strict =
-      is_configured(state, name) ? holders.strict_buckets.contains(name) : holders.strict_defaults;
+      configured ? holders.strict_buckets.contains(name) : holders.strict_defaults;
   const bool is_strict = has_strict_writes(wanted) && (was_strict || is_empty);
   if (name.empty())
     holders.strict_defaults = is_strict;

@@ -60,6 +60,9 @@ void fields(auto& io, Welcome& v) {
   if (io.trailing(v.founding != 0)) io(fixed_width(v.founding));
 }
 void fields(auto& io, LogEnd& v) { io(v.epoch, v.term, v.index, v.has_leader); }
+void fields(auto& io, SurveyRequest& v) {
+  if (io.trailing(!v.survivors.empty())) io(at_most(v.survivors, members_max));
+}
 void fields(auto& io, TakeoverRequest& v) {
   io(v.surveyed);
   if (io.trailing(!v.lost.empty())) io(at_most(v.lost, members_max));
@@ -114,6 +117,17 @@ Result<LogEnd> decode_log_end(const Message& message) {
   if (!has_kind(message, MessageKind::log_end) || !decode_fields(message.meta, end))
     return damaged();
   return end;
+}
+
+Message encode_survey(const SurveyRequest& request) {
+  return make_message(MessageKind::survey_log, encode_fields(request));
+}
+
+Result<SurveyRequest> decode_survey(const Message& message) {
+  SurveyRequest request;
+  if (!has_kind(message, MessageKind::survey_log) || !decode_fields(message.meta, request))
+    return damaged();
+  return request;
 }
 
 Message encode_takeover(const TakeoverRequest& request) {

@@ -47,6 +47,15 @@ struct LogEnd {
 Message encode_log_end(const LogEnd& end);
 Result<LogEnd> decode_log_end(const Message& message);
 
+struct SurveyRequest {
+  /// If there are any, a member without a leader follows only these from now on; see
+  /// ReplicatedMetadata::follow_only(). Needs feature level 5.
+  std::vector<NodeId> survivors{};
+};
+
+Message encode_survey(const SurveyRequest& request);
+Result<SurveyRequest> decode_survey(const Message& message);
+
 struct TakeoverRequest {
   LogEnd surveyed;
   std::vector<NodeId> lost;  ///< Ascending. Needs feature level 5 unless it is empty.

@@ -161,12 +161,22 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     current = next;
     for (const auto& [id, member] : next->members)
       if (member.lost) lost.insert(id);
+    const auto is_decided = [this](const auto& entry) {
+      return entry.second.lost || survivors.contains(entry.first);
+    };
+    if (std::ranges::all_of(next->members, is_decided)) survivors.clear();
     // A region that restarts without a leader has only its own disks to go by.
     group.set_durable_commit(has_regions(*next));
     view.publish(std::make_shared<const StripedView>(
         std::make_shared<const View>(view_of(*next, before.get()))));
     state.publish(std::move(next));
     if (changed) changed();
+  }
+
+  // During and after a takeover, lost voters that run again can have a leader of their own.
+  bool ignores(NodeId node) const {
+    return lost.contains(node) || (!survivors.empty() && !survivors.contains(node) &&
+                                   parts.loop.clock().now() < survivors_until);
   }
 
   Result<Applied> outcome_at(raft::Index index) const {
@@ -350,7 +360,9 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
   std::deque<std::pair<raft::Index, Result<Applied>>> outcomes;
   std::function<void()> changed;
   Status health;
-  std::set<NodeId> lost;  // in this run; they stay connected for a moment after their removal
+  std::set<NodeId> lost;       // in this run; they stay connected for a moment after their removal
+  std::set<NodeId> survivors;  // see follow_only()
+  Instant survivors_until{};
   bool closing = false;
   raft::Group group;
 };
@@ -427,8 +439,13 @@ Task<Status> ReplicatedMetadata::fetch_from(NodeId node, Instant deadline) {
                       [this] { return impl_->closing; }};
   const auto reply = co_await call_bulk(loop.peers(), loop.clock(), call, std::move(request));
   if (!reply) co_return reply.error();
-  impl_->group.take_from_peer(node, *reply);
+  if (!impl_->ignores(node)) impl_->group.take_from_peer(node, *reply);
   co_return Status();
+}
+
+void ReplicatedMetadata::follow_only(std::set<NodeId> survivors, Instant end) {
+  impl_->survivors = std::move(survivors);
+  impl_->survivors_until = end;
 }
 
 Task<Result<Applied>> ReplicatedMetadata::propose(Command command, Instant deadline) {
@@ -443,8 +460,7 @@ Task<Status> ReplicatedMetadata::catch_up(Instant deadline) {
 
 Task<Message> ReplicatedMetadata::answer(NodeId from, Message request, Instant deadline) {
   const bool stranger = from == NodeId{};
-  // After a takeover, lost voters that run again can have a leader of their own.
-  if (is_raft(request) && impl_->lost.contains(from)) co_return refused_message();
+  if (is_raft(request) && impl_->ignores(from)) co_return refused_message();
   if (is_raft(request) && !stranger)
     co_return co_await impl_->group.answer(from, std::move(request), deadline);
   const auto kind = static_cast<MessageKind>(request.kind);

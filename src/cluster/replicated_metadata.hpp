@@ -23,6 +23,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -71,6 +72,10 @@ class ReplicatedMetadata final : public Metadata {
   /// Asks `node`, which need not lead, for committed entries that this node lacks. They are applied
   /// once they are durable. Errors as those of Peers::call.
   Task<Status> fetch_from(NodeId node, Instant deadline);
+
+  /// Takes no Raft messages and no entries from nodes other than `survivors`, until `end` or until
+  /// all other members are declared lost.
+  void follow_only(std::set<NodeId> survivors, Instant end);
 
   /// An error if the log has an entry that this build cannot carry out: the node must stop.
   Status health() const;

@@ -16,6 +16,8 @@ namespace {
 /// Longer than an election.
 constexpr Duration leader_timeout = std::chrono::seconds(4);
 constexpr Duration survey_timeout = std::chrono::seconds(3);
+/// How long a surveyed member ignores the lost nodes if no takeover follows.
+constexpr Duration promise_time = std::chrono::seconds(40);
 
 /// The commands that declare `nodes` lost; none if they are lost or removed. A change that would
 /// leave only them is aborted first.
@@ -55,9 +57,29 @@ Task<Result<Applied>> Takeover::run(std::set<NodeId> lost, Instant deadline) {
     co_return Error{ErrorCode::denied,
                     "the remaining voters are a majority of the metadata group, and can elect a "
                     "leader: start those that are down, and check their links"};
+  auto best = co_await choose(survivors, SurveyRequest(), deadline);
+  // If the link returned now, a survivor could commit entries that the chosen node lacks. A second
+  // survey prevents that; the first one keeps an attempt that must fail from binding anyone.
+  if (best && supports(state->feature_level, Feature::atomic_takeover)) {
+    deadline = std::min(deadline, loop_.clock().now() + promise_time / 2);
+    const SurveyRequest binding{{survivors.begin(), survivors.end()}};
+    best = co_await choose(survivors, binding, deadline);
+  }
+  if (!best) co_return best.error();
+  const TakeoverRequest request{best->first, {lost.begin(), lost.end()}};
+  const Result<Applied> applied = co_await appoint(best->second, request, deadline);
+  if (!applied) co_return applied;
+  const Status declared = co_await confirm_loss(request.lost, deadline);
+  if (!declared) co_return declared.error();
+  co_return applied;
+}
+
+Task<Result<std::pair<LogEnd, NodeId>>> Takeover::choose(std::set<NodeId> survivors,
+                                                         SurveyRequest request, Instant deadline) {
+  const std::shared_ptr<const State> state = metadata_.state();
   std::pair<LogEnd, NodeId> best;
   for (const NodeId node : survivors) {
-    const Result<LogEnd> end = co_await survey(node, deadline);
+    const Result<LogEnd> end = co_await survey(node, request, deadline);
     if (!end)
       co_return Error{ErrorCode::busy,
                       title(*state, node) +
@@ -69,12 +91,7 @@ Task<Result<Applied>> Takeover::run(std::set<NodeId> lost, Instant deadline) {
                                            "nodes are stopped, and try again"};
     best = std::max(best, std::pair(*end, node));
   }
-  const TakeoverRequest request{best.first, {lost.begin(), lost.end()}};
-  const Result<Applied> applied = co_await appoint(best.second, request, deadline);
-  if (!applied) co_return applied;
-  const Status declared = co_await confirm_loss(request.lost, deadline);
-  if (!declared) co_return declared.error();
-  co_return applied;
+  co_return best;
 }
 
 // Usually there is nothing to do. But below feature level 5 the request names no nodes, and entries
@@ -107,7 +124,11 @@ bool Takeover::takes(const Message& request) {
 
 Task<Message> Takeover::answer(Message request, Instant deadline) {
   if (!metadata_.state()) co_return refused_message();
-  if (has_kind(request, MessageKind::survey_log)) co_return encode_log_end(log_end());
+  if (has_kind(request, MessageKind::survey_log)) {
+    const Result<SurveyRequest> asked = decode_survey(request);
+    if (!asked) co_return refused_message();
+    co_return encode_log_end(answer_survey(*asked));
+  }
   const Result<TakeoverRequest> takeover = decode_takeover(request);
   if (!takeover) co_return refused_message();
   const Result<Applied> applied = co_await lead(*takeover, deadline);
@@ -119,11 +140,19 @@ LogEnd Takeover::log_end() const {
   return {metadata_.state()->epoch, group.last_term, group.last, group.leader != raft::no_node};
 }
 
-Task<Result<LogEnd>> Takeover::survey(NodeId node, Instant deadline) {
-  if (node == self_) co_return log_end();
-  Message request = make_message(MessageKind::survey_log, std::string());
+LogEnd Takeover::answer_survey(const SurveyRequest& request) {
+  const LogEnd end = log_end();
+  if (!request.survivors.empty() && !end.has_leader)
+    metadata_.follow_only({request.survivors.begin(), request.survivors.end()},
+                          loop_.clock().now() + promise_time);
+  return end;
+}
+
+Task<Result<LogEnd>> Takeover::survey(NodeId node, SurveyRequest request, Instant deadline) {
+  if (node == self_) co_return answer_survey(request);
+  Message message = encode_survey(request);
   const Instant soon = std::min(deadline, loop_.clock().now() + survey_timeout);
-  const auto reply = co_await loop_.peers().call(node, PeerLane::control, std::move(request), soon);
+  const auto reply = co_await loop_.peers().call(node, PeerLane::control, std::move(message), soon);
   if (!reply) co_return reply.error();
   co_return decode_log_end(*reply);
 }

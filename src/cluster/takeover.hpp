@@ -9,6 +9,7 @@
 
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::cluster {
@@ -29,7 +30,11 @@ class Takeover {
 
  private:
   LogEnd log_end() const;
-  Task<Result<LogEnd>> survey(NodeId node, Instant deadline);
+  LogEnd answer_survey(const SurveyRequest& request);
+  Task<Result<LogEnd>> survey(NodeId node, SurveyRequest request, Instant deadline);
+  /// The survivor with the most recent log.
+  Task<Result<std::pair<LogEnd, NodeId>>> choose(std::set<NodeId> survivors, SurveyRequest request,
+                                                 Instant deadline);
   Task<Result<Applied>> appoint(NodeId node, TakeoverRequest request, Instant deadline);
   Task<Result<Applied>> lead(TakeoverRequest request, Instant deadline);
   Task<Status> confirm_loss(std::vector<NodeId> lost, Instant deadline);

@@ -135,6 +135,31 @@ TEST_CASE("the old side stops if the link returns right after a takeover",
   CHECK(s.put(us1, "k", "v", {.scope = cluster::Scope::each}));
 }
 
+TEST_CASE("a survivor does not follow the old leader between a survey and the takeover",
+          "[regions][r-recovery]") {
+  RegionStage s(in_regions("eu:3,us:2"), "eu:3,us:2");
+  const std::set<NodeId> founders = s.world.machines_in("eu"), us = s.world.machines_in("us");
+  const NodeId follower = *us.begin(), chosen = *us.rbegin();
+  s.pass(2s);
+  s.cut("us");
+  s.pass(10s);
+  required(s.world.carry_out(eu1, cluster::TruncateBucket{"b"}, 20s));
+  // The survey needs no disk, so it ends long before the new log can be replicated.
+  s.world.machine(chosen).lane_timing().stalled_until = s.world.scheduler().now() + 14s;
+  sim::SimWorld& world = s.world.machine(chosen).world();
+  const auto taken = sim::start(s.world.scheduler(), world.life(),
+                                s.world.node(chosen).administration().take_over(
+                                    founders, world.control().clock().now() + 30s));
+  s.pass(5s);
+  s.world.network().heal();
+  REQUIRE(s.soon([&] { return taken->has_value(); }));
+  REQUIRE(required(**taken).changed);
+  s.pass(15s);
+  CHECK_FALSE(s.world.group(follower).stopped);
+  CHECK(s.world.state(follower)->members.at(eu1).lost);
+  CHECK(std::ranges::equal(s.world.serving(), us));
+}
+
 void create_bank(RegionStage& s, const std::string& layout) {
   const std::string properties = R"({"conflict":"strong","shards":2,"regions":")" + layout + "\"}";
   REQUIRE(s.rest(eu1, "PUT", "/v1/buckets/bank", properties).status == 201);

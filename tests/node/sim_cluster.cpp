@@ -560,11 +560,18 @@ std::vector<std::string> SimCluster::failing_workers() {
   std::vector<std::string> failing;
   wait(11min, [&] {
     failing.clear();
-    for (const NodeId at : serving()) {
-      if (failure(at)) continue;
+    std::map<NodeId, NodeId> machines;  // by node
+    for (const NodeId at : serving())
+      if (!failure(at)) machines[id_of(at)] = at;
+    const auto runs = [&machines](const auto& member) { return machines.contains(member.first); };
+    for (const auto& [id, at] : machines) {
+      const auto known = state(at);
+      const bool may_wait =
+          !known->members.contains(id) || !std::ranges::all_of(known->members, runs);
       for (const WorkerStatus& worker : worker_statuses(machine(at).world()))
-        if (worker.state == WorkerState::failing)
-          failing.push_back(worker.name + " still fails on machine " +
+        if (worker.state >= (may_wait ? WorkerState::failing : WorkerState::waiting))
+          failing.push_back(worker.name + " is still " +
+                            std::string(worker_state_name(worker.state)) + " on machine " +
                             std::to_string(to_integer(at)) + ": " + worker.reason);
     }
     return failing.empty();

@@ -194,7 +194,7 @@ class SimCluster final : public sim::Victims {
   /// What keeps it from that, of one node; empty: nothing.
   std::string unsettled();
   /// After all faults have healed: waits until no background worker fails, and describes those
-  /// that still do after their longest backoff.
+  /// that still do after their longest backoff. While all members run, waiting counts as failing.
   std::vector<std::string> failing_workers();
   /// While a bucket is watched, whole() must not wait for the dot logs to be trimmed.
   void expect_retained_logs(bool retained) { retains_logs_ = retained; }

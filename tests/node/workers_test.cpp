@@ -1,5 +1,6 @@
 // How a node reports its background workers.
 #include "tests/node/disk_probe.hpp"
+#include "tests/node/region_stage.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 
@@ -41,6 +42,27 @@ TEST_CASE("a sweep that keeps failing is reported until it succeeds", "[workers]
   cluster.scheduler().run_for(5s);
   CHECK_FALSE(probe.says("/v1/overview", "worker_stuck"));
   CHECK(worker_of(probe, "bucket_sweep").at("last_error_at").is_string());
+}
+
+TEST_CASE("the simulator reports a worker that waits although all members run", "[workers]") {
+  SimCluster cluster(1, {.nodes = 2, .n = 2, .arcs = 4});
+  REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == 2; }));
+  cluster.network().isolate(n2);
+  cluster.scheduler().run_for(11min);  // until a sync barrier is due
+  CHECK_FALSE(cluster.failing_workers().empty());
+  cluster.network().heal();
+  CHECK(cluster.failing_workers().empty());
+}
+
+TEST_CASE("a region's lag that cannot be saved is reported", "[workers]") {
+  RegionStage s(in_regions("eu:1,us:1"), "eu:1,us:1");
+  const DiskProbe probe{s.world, n1};
+  probe.leave_free(0);
+  s.pass(1min);
+  CHECK(worker_of(probe, "region_lag").at("state") == "failing");
+  probe.disk().set_capacity(UINT64_MAX);
+  s.pass(1min);
+  CHECK(worker_of(probe, "region_lag").at("state") == "idle");
 }
 
 TEST_CASE("the coordinator of a stalled change is waiting", "[workers]") {

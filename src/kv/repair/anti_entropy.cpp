@@ -421,7 +421,8 @@ bool AntiEntropy::region_covers(ArcId arc, cluster::RegionId region, const DotSe
 }
 
 Task<WorkerStep> AntiEntropy::watch_regions() {
-  if (!std::exchange(has_loaded_lag_, true)) co_await meter_.load();
+  Status stored = meter_.saved();
+  if (!std::exchange(has_loaded_lag_, true)) stored = co_await meter_.load();
   note_arrivals();
   meter_.measure(comparison_period() + 3 * parts_.limits.interval / 2);
   begin_pulls();
@@ -430,7 +431,7 @@ Task<WorkerStep> AntiEntropy::watch_regions() {
     co_return WorkerStep::finished();
   }
   if (!std::exchange(saves_lag_, true)) spawn(save_lag());
-  co_return WorkerStep::idle(parts_.limits.interval / region_ticks);
+  co_return WorkerStep::of(stored, parts_.limits.interval / region_ticks);
 }
 
 // Apart from the measurements, which must not wait for the disk.

@@ -57,7 +57,7 @@ LagSample arc_lag(const ArcLedger& ledger, std::span<const NodeId> owners, Insta
   return worst;
 }
 
-Task<void> RegionLagMeter::load() {
+Task<Status> RegionLagMeter::load() {
   auto work = [&db = parts_.db,
                key = lag_row_key(parts_.home.state().parts.loop)]() -> Result<std::string> {
     const auto row = db.get(clocks_table, key);
@@ -67,7 +67,7 @@ Task<void> RegionLagMeter::load() {
   };
   auto reading = on_lane<std::string>(parts_.lane, std::move(work));
   const Result<std::string> row = co_await std::move(reading);
-  if (!row) co_return;  // the lag then counts from now
+  if (!row) co_return row.error();
   const Instant now = parts_.loop.clock().now();
   const WallTime wall = parts_.loop.clock().wall();
   Reader reader(*row);
@@ -78,6 +78,7 @@ Task<void> RegionLagMeter::load() {
     const WallTime age = std::min(wall - std::min(wall, covered), saved_lag_max);
     covered_[region] = now - std::chrono::microseconds(static_cast<std::int64_t>(age));
   }
+  co_return Status();
 }
 
 void RegionLagMeter::measure(Duration overdue) {
@@ -115,7 +116,7 @@ Task<void> RegionLagMeter::save() {
   }
   engine::Batch batch;
   batch.put(clocks_table, lag_row_key(parts_.home.state().parts.loop), std::move(row));
-  static_cast<void>(co_await committed(parts_.db, std::move(batch), engine::Durability::os));
+  saved_ = co_await committed(parts_.db, std::move(batch), engine::Durability::os);
 }
 
 RegionLags RegionLagMeter::lags() const {

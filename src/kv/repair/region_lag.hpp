@@ -33,11 +33,14 @@ class RegionLagMeter {
   RegionLagMeter(const RepairParts& parts, const OwnedArcs& arcs) : parts_(parts), arcs_(arcs) {}
 
   /// Continues from what an earlier run saved, so that a restart does not hide a long outage.
-  Task<void> load();
+  /// After an error the lag counts from now.
+  Task<Status> load();
   /// Publishes the maximum over the arcs.
   void measure(Duration overdue);
   /// Saves the last measurement, if that is due.
   Task<void> save();
+  /// The result of the last attempt to save.
+  [[nodiscard]] const Status& saved() const { return saved_; }
 
   /// As of the last measure(). On any thread.
   [[nodiscard]] RegionLags lags() const;
@@ -47,6 +50,7 @@ class RegionLagMeter {
   const OwnedArcs& arcs_;
   std::map<cluster::RegionId, Instant> covered_;
   Instant save_due_{};
+  Status saved_;
   Published<RegionLags> published_;
 };
 

@@ -244,8 +244,9 @@ std::unique_ptr<Iterator> DbImpl::scan(TableId table, Range range, ReadOptions o
     return make_failed_iterator(valid.error());
   const Sequence at_most =
       options.snapshot != nullptr ? options.snapshot->sequence() : state_.visible();
-  auto sources =
-      sources_of(*present, table, range, {.mode = options.mode, .fill_cache = options.fill_cache});
+  IterateOptions iterate{.mode = options.mode, .fill_cache = options.fill_cache};
+  if (!range.end.empty()) iterate.last_prefix = key_prefix(range.end);
+  auto sources = sources_of(*present, table, range, iterate);
   ScanView view{.range = std::move(range), .at_most = at_most, .pin = present};
   if (config_.managed.load(std::memory_order_relaxed))
     view.dead = std::make_unique<DeadEntryCounter>(scan_waste_, *present, table,

@@ -1,9 +1,11 @@
 #include "engine/table/table_iterator.hpp"
 
 #include "base/check.hpp"
+#include "base/coding.hpp"
 
 #include <algorithm>
 #include <bit>
+#include <string>
 #include <utility>
 
 namespace ouro::engine {
@@ -92,11 +94,28 @@ Result<std::shared_ptr<const Block>> TableIterator::fetch(std::size_t number) {
   return block;
 }
 
+/// The end of the last block that may be needed. A bounded scan stays within the partition, because
+/// only its index is at hand.
+std::uint64_t TableIterator::read_ahead_limit() const {
+  if (options_.last_prefix == UINT64_MAX) return table_->map_.ranges().offset(table_->map_.count());
+  std::string beyond;
+  put_big64(beyond, options_.last_prefix + 1);
+  const std::size_t last = partition_->index.find(options_.last_prefix + 1, beyond, 0);
+  return partition_->index.offset(last) + partition_->index.stored_size(last);
+}
+
 Status TableIterator::read_ahead(std::uint64_t offset, std::uint64_t size) {
-  const std::uint64_t data_end = table_->map_.ranges().offset(table_->map_.count());
   // In proportion to what was read so far, so that a short scan reads little that it does not use.
   const std::uint64_t ahead = std::min<std::uint64_t>(read_bytes_ / 4, options_.read_ahead_bytes);
-  const std::uint64_t end = std::min(data_end, offset + (ahead < 2 * size ? size : ahead));
+  std::uint64_t end = offset + size;
+  if (ahead >= 2 * size) {
+    end = std::min(read_ahead_limit(), offset + ahead);
+    // A block that is read in part would be read again.
+    const std::size_t last = partition_->index.block_at(end);
+    const std::uint64_t begin = partition_->index.offset(last);
+    if (end < begin + partition_->index.stored_size(last)) end = begin;
+    end = std::max(end, offset + size);
+  }
   read_bytes_ += end - offset;
   ahead_begin_ = ahead_end_ = 0;
   if (end - offset > ahead_capacity_) {

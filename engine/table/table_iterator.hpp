@@ -35,6 +35,7 @@ class TableIterator final : public EntryIterator {
   void enter(BlockId id);
   BlockId following() const;
   Result<std::shared_ptr<const Block>> fetch(std::size_t number);
+  std::uint64_t read_ahead_limit() const;
   Status read_ahead(std::uint64_t offset, std::uint64_t size);
 
   std::shared_ptr<const TableReader> table_;

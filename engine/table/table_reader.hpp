@@ -35,6 +35,8 @@ struct IterateOptions {
   /// pieces and leaves the cache to those who come back.
   bool fill_cache = true;
   std::uint32_t read_ahead_bytes = 256 << 10;  ///< The largest of those pieces.
+  /// Blocks whose keys all have a greater key_prefix() are not read ahead.
+  std::uint64_t last_prefix = UINT64_MAX;
 };
 
 /// True for the errors that a bad block causes: a failed check or a device error.

@@ -20,6 +20,7 @@ constexpr unsigned tries_max = 5;
 /// The most tries that get past the comparison of clocks and read keys.
 constexpr unsigned reads_max = 2;
 constexpr std::size_t findings_max = 20;
+constexpr std::size_t spares_max = 256;  // of 2 KiB each
 /// In one comparison: a disk that lost much would fill the log with the names of its keys.
 constexpr std::size_t keys_named = 100;
 
@@ -44,6 +45,24 @@ Result<Sums> begin_sums(const ArcSnapshot& at) {
   sums.clock = clock->hash();
   sums.settled = passed->covered_by(*clock);
   return sums;
+}
+
+/// With `all_families`, also prepares the sums of the families that ReplicaScrub visits next.
+Result<SumsStep> begin_step(ArcSnapshot at, NodeId self, bool all_families) {
+  const ArcId arc = at.arc;
+  SumsStep step;
+  Result<Sums> sums = begin_sums(at);
+  if (!sums) return sums.error();
+  step.sums = std::move(*sums);
+  if (!all_families || arc.arc_count() != at.view->ring().arc_count()) return step;
+  for (const unsigned family : at.view->families()) {
+    if (family <= arc.n || !at.view->replicas(arc.arc, family).contains(self)) continue;
+    at.arc = {arc.arc, family, arc.arc_count()};
+    sums = begin_sums(at);
+    if (!sums) return sums.error();
+    step.others.emplace(family, std::move(*sums));
+  }
+  return step;
 }
 
 // As while an arc is cut in two, and where a node gave its clock up.
@@ -279,12 +298,14 @@ Task<Result<Sums>> ArcScrub::sums(SumsOrder order) {
 Task<Result<Sums>> ArcScrub::look(SumsOrder order, std::shared_ptr<const engine::Snapshot> snapshot,
                                   const Sums* theirs) {
   const ArcSnapshot at{&parts_.db, std::move(snapshot), parts_.metadata.view(), order.arc};
-  SumsStep step;
-  auto beginning = [at] { return begin_sums(at); };
-  auto reading = on_lane<Sums>(parts_.lane, std::move(beginning));
-  Result<Sums> begun = co_await std::move(reading);
+  const bool whole = !order.keys && order.spoilt.empty();
+  auto beginning = [at, self = parts_.self, whole] { return begin_step(at, self, whole); };
+  auto reading = on_lane<SumsStep>(parts_.lane, std::move(beginning));
+  Result<SumsStep> begun = co_await std::move(reading);
   if (!begun) co_return begun.error();
-  step.sums = std::move(*begun);
+  SumsStep step = std::move(*begun);
+  if (whole)
+    if (std::optional<Sums> spare = take_spare(at, step.sums)) co_return std::move(*spare);
   do {
     if (theirs != nullptr && !step.sums.comparable(*theirs)) break;
     if (!order.keys && !step.sums.settled) break;  // the sums of such an arc are never used
@@ -297,9 +318,33 @@ Task<Result<Sums>> ArcScrub::look(SumsOrder order, std::shared_ptr<const engine:
     if (closing()) co_return Error{ErrorCode::closed, "this node is shutting down"};
     if (next->bytes > 0) co_await admit_in_pieces(parts_.governor, next->bytes);
     step = std::move(*next);
+    if (step.next.empty()) keep_spares(at, std::exchange(step.others, {}));
   } while (!step.next.empty());
   if (lacks_clock(step.sums)) step.sums.settled = false;
   co_return std::move(step.sums);
+}
+
+// Values may have expired since. That only causes a comparison of keys, which reads them again.
+std::optional<Sums> ArcScrub::take_spare(const ArcSnapshot& at, const Sums& begun) {
+  const auto spare = std::ranges::find(spares_, at.arc, &Spare::arc);
+  if (spare == spares_.end()) return std::nullopt;
+  std::optional<Sums> sums;
+  if (spare->epoch == at.view->epoch() && parts_.loop.clock().now() < spare->expires &&
+      spare->sums.comparable(begun))
+    sums = std::move(spare->sums);
+  spares_.erase(spare);
+  return sums;
+}
+
+void ArcScrub::keep_spares(const ArcSnapshot& at, std::map<unsigned, Sums> families) {
+  for (auto& [family, sums] : families) {
+    const ArcId arc{at.arc.arc, family, at.arc.arc_count()};
+    std::erase_if(spares_, [arc](const Spare& spare) { return spare.arc == arc; });
+    if (lacks_clock(sums)) continue;
+    if (spares_.size() == spares_max) spares_.pop_front();
+    spares_.push_back(
+        {arc, at.view->epoch(), parts_.loop.clock().now() + sums_within, std::move(sums)});
+  }
 }
 
 void ArcScrub::report(ArcId arc, NodeId other, const Differences& differences) {

@@ -22,6 +22,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -101,6 +102,13 @@ class ArcScrub final : public Worker {
   struct Pair {
     Sums mine, theirs;
   };
+  /// Sums that were computed with those of another family, for the comparison that follows.
+  struct Spare {
+    ArcId arc;
+    Epoch epoch = 0;
+    Instant expires;
+    Sums sums;
+  };
   struct Planted {
     std::string data_key;
     ArcId arc;
@@ -132,6 +140,9 @@ class ArcScrub final : public Worker {
   /// Stops reading as soon as the result cannot be compared with `theirs`, if that is given.
   Task<Result<Sums>> look(SumsOrder order, std::shared_ptr<const engine::Snapshot> snapshot,
                           const Sums* theirs = nullptr);
+  /// Removes the arc's spare sums, and returns them if they describe the same state as `begun`.
+  std::optional<Sums> take_spare(const ArcSnapshot& at, const Sums& begun);
+  void keep_spares(const ArcSnapshot& at, std::map<unsigned, Sums> families);
   Task<Result<Sums>> ask(NodeId other, SumsOrder order);
   void report(ArcId arc, NodeId other, const Differences& differences);
   void tell(std::string finding);
@@ -147,6 +158,7 @@ class ArcScrub final : public Worker {
   std::set<Copy> differing_;                // until a complete comparison finds them equal
   std::uint64_t arcs_at_proof_ = 0;         // report_.arcs, at the last verdict on a canary
   unsigned last_name_ = 0;                  // of a canary
+  std::deque<Spare> spares_;
   Instant canary_due_{};
   ScrubReport report_;
   CanaryReport canary_;

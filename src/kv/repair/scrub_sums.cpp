@@ -77,14 +77,17 @@ Result<SumsStep> add_sums(const ArcSnapshot& at, const SumsOrder& order, SumsSte
     if (!key) return key.error();
     const cluster::BucketProperties& bucket = at.view->bucket(key->bucket);
     // What a dropped bucket left is removed at each node's own pace.
-    if (bucket.family() != at.arc.n || bucket.generation != key->generation) continue;
+    if (bucket.generation != key->generation) continue;
+    const auto other = step.others.find(bucket.family());
+    if (other == step.others.end() && bucket.family() != at.arc.n) continue;
+    Sums& sums = other == step.others.end() ? step.sums : other->second;
     Result<Object> object = decode_record(SharedBytes(nullptr, rows->value()));
     if (!object) return object.error();
-    if (!object->rest.empty()) step.sums.settled = false;
+    if (!object->rest.empty()) sums.settled = false;
     if (rows->key() == order.spoilt) spoil(*object);
     const std::uint64_t hash =
         hash_of(rows->key(), std::move(*object), bucket.conflicts, order.as_of);
-    step.sums.leaves[leaf_of(key->token, order.arc)] += hash;
+    sums.leaves[leaf_of(key->token, order.arc)] += hash;
     if (!order.keys || hash == 0) continue;
     step.sums.keys.emplace(rows->key(), hash);
     step.listed += rows->key().size() + sizeof hash;

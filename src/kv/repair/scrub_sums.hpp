@@ -54,6 +54,8 @@ struct SumsStep {
   std::string next;
   std::size_t bytes = 0;   ///< Of what was read in this step.
   std::size_t listed = 0;  ///< Bytes of `sums.keys`.
+  /// The sums of further families, whose keys lie between those of the arc. Not with `keys`.
+  std::map<unsigned, Sums> others{};
 };
 Result<SumsStep> add_sums(const ArcSnapshot& at, const SumsOrder& order, SumsStep step,
                           const ScanLimits& limits);

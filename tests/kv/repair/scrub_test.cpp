@@ -317,6 +317,27 @@ TEST_CASE("a copy with a rest is compared with nobody, also if the rest is over 
   CHECK_FALSE(then->sums.settled);
 }
 
+TEST_CASE("one pass over an arc serves its next family once, unless that is written", "[repair]") {
+  Transfer t;
+  t.part_bucket();
+  TransferHost& host = t.a();
+  const auto leaves = [&host](ArcId arc) {
+    const Result<Sums> sums = host.run(host.scrub().sums({arc, 1}));
+    REQUIRE(sums);
+    return sums->leaves;
+  };
+  host.put(0, "v");
+  const auto sound = leaves(own_arc1);
+  REQUIRE(sound != Sums().leaves);
+  CHECK(leaves(arc1) == Sums().leaves);
+  SECTION("the data is read again only for a second request") {
+    Scrubbed::spoil(host, 0);
+    CHECK(leaves(own_arc1) == sound);
+  }
+  SECTION("a write outdates the sums") { host.put(1, "v"); }
+  CHECK(leaves(own_arc1) != sound);
+}
+
 TEST_CASE("the daily canary proves that anti-entropy and scrub work", "[repair]") {
   Scrubbed t;
   t.scheduler.run_for(20min);

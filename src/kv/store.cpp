@@ -2,7 +2,6 @@
 
 #include "base/check.hpp"
 #include "base/feature.hpp"
-#include "kv/maintenance/former_keys.hpp"
 #include "kv/model/failure.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"

@@ -7,6 +7,7 @@
 #include "kv/coordinator/replica_service.hpp"
 #include "kv/coordinator/together.hpp"
 #include "kv/coordinator/write_dispatcher.hpp"
+#include "kv/coordinator/write_guard.hpp"
 #include "kv/coordinator/write_pipeline.hpp"
 #include "kv/flow/arc_load.hpp"
 #include "kv/hints/hint_collaborators.hpp"
@@ -17,8 +18,6 @@
 #include <vector>
 
 namespace ouro::kv {
-
-class FormerKeys;
 
 class Store final : public Coordinator, public EagerReader, public Together {
  public:
@@ -36,7 +35,7 @@ class Store final : public Coordinator, public EagerReader, public Together {
   /// The stores of all loops, by index. Before the first request.
   void connect(const std::vector<Store*>& loops);
   /// Before the first request. `former` outlives all requests.
-  void set_former_keys(FormerKeys& former) { former_ = &former; }
+  void set_former_keys(WriteGuard& former) { former_ = &former; }
 
   Task<Outcome<Found>> get(Get request, Journey* journey) override;
   Continuation start_get(const Get& request, Journey& journey, Outcome<Found>& outcome) override;
@@ -76,7 +75,7 @@ class Store final : public Coordinator, public EagerReader, public Together {
   WritePipeline pipeline_;
   WriteDispatcher writes_;
   ReplicaService replica_;
-  FormerKeys* former_ = nullptr;
+  WriteGuard* former_ = nullptr;
 };
 
 }  // namespace ouro::kv

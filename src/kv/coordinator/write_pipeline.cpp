@@ -69,6 +69,12 @@ bool needs_convergence(const writing::PendingWrite& write) {
          (quorums.lists.size() > 1 || quorums.largest().replicas.size() > 1);
 }
 
+/// What the votes reported holds only for one generation of the bucket. And a delete that began in
+/// the former generation has bypassed the WriteGuard.
+bool is_tied_to_generation(const writing::PendingWrite& write) {
+  return write.repeats || (write.order.removes && write.placed.bucket->former != 0);
+}
+
 /// A majority of primaries would promise that queries see the write.
 void deny_majority(Written& written) {
   written.primaries = std::min(written.primaries, written.replicas / 2);
@@ -232,13 +238,8 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   if (auto view = with_.metadata.view(); view != placed.view) {
     const std::string key_before = std::move(write->placed.data_key);
     write->placed = place(std::move(view), order.name);
-    // What the votes reported holds only for the same generation of the bucket.
-    if (write->repeats && placed.data_key != key_before)
-      return write->finish(writing::stale_epoch(order.epoch, true));
-    // A delete that began in the former generation has bypassed Store::write_guarded().
-    if (order.removes && placed.bucket->former != 0 && !key_before.empty() &&
-        placed.data_key != key_before)
-      return write->finish(writing::stale_epoch(order.epoch, false));
+    if (!key_before.empty() && placed.data_key != key_before && is_tied_to_generation(*write))
+      return write->finish(writing::stale_epoch(order.epoch, write->repeats));
   }
   if (first && !placed.replicas.writes.empty() && placed.replicas.writes.front() == with_.self)
     load_.write(placed.arc);

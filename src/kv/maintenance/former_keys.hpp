@@ -9,6 +9,7 @@
 #pragma once
 
 #include "kv/coordinator.hpp"
+#include "kv/coordinator/write_guard.hpp"
 #include "kv/maintenance/former_replicas.hpp"
 
 #include <functional>
@@ -21,17 +22,8 @@
 
 namespace ouro::kv {
 
-/// A client's write to a bucket for which FormerKeys::is_draining() holds.
-struct GuardedWrite {
-  KeyName name;
-  bool replaces = false;  ///< It supersedes values that its client has not read.
-  bool local = false;     ///< It should not wait for other regions.
-  /// Set by the caller for a delete that replaces, and by prepare() if values could not be moved.
-  bool needs_tombstone = false;
-};
-
 /// For use on one data loop. Borrows its parts.
-class FormerKeys {
+class FormerKeys final : public WriteGuard {
  public:
   struct Parts {
     Collaborators with;
@@ -50,12 +42,10 @@ class FormerKeys {
 
   FormerReplicas& replicas() { return replicas_; }
 
-  /// Whether writes to the bucket need prepare() before them, and complete() if they succeed.
-  [[nodiscard]] bool is_draining(const cluster::View& view, const std::string& bucket) const;
-  /// Moves the keys whose owners all respond. After an error the writes must not be executed.
-  Task<Status> prepare(std::span<GuardedWrite> writes, Instant deadline);
-  /// Writes the tombstones. After an error the writes must be reported as indeterminate.
-  Task<Status> complete(std::span<GuardedWrite> writes, Instant deadline);
+  [[nodiscard]] bool is_draining(const cluster::View& view,
+                                 const std::string& bucket) const override;
+  Task<Status> prepare(std::span<GuardedWrite> writes, Instant deadline) override;
+  Task<Status> complete(std::span<GuardedWrite> writes, Instant deadline) override;
   /// The keys in [start, end) that reachable members have yet to move. Error busy if there are
   /// more than FormerList::keys_max.
   Task<Result<std::set<std::string>>> keys_in(std::string bucket, engine::Range range,

@@ -151,12 +151,11 @@ void SyncBarrier::begin_pass_if_due(const cluster::View& view) {
   const bool is_outdated = in_pass_ && view.parts().holders.changed_at > pass_epoch_;
   const bool has_former_keys =
       view.epoch() != pass_epoch_ && !view.target() && FormerKeys::may_exist(view);
-  // The horizon leaps when the clocks were set forward.
+  // A pass without a steady time has released nothing, so it is repeated once there is one.
   const WallTime horizon = parts_.horizon.time();
-  if (pass_horizon_ == 0) pass_horizon_ = horizon;
   const auto period =
       static_cast<WallTime>(between_calls * parts_.round / std::chrono::microseconds(1));
-  const bool is_due = now >= due_ || horizon > pass_horizon_ + period;
+  const bool is_due = now >= due_ || horizon > pass_horizon_.value_or(horizon) + period;
   if (!is_due && !is_outdated && !has_former_keys) return;
   pass_horizon_ = horizon;
   due_ = now + between_calls * parts_.round;

@@ -18,6 +18,7 @@
 #include "runtime/worker.hpp"
 
 #include <memory>
+#include <optional>
 
 namespace ouro::kv {
 
@@ -56,7 +57,7 @@ class SyncBarrier final : public Worker {
   // A pass goes on until all arcs are synced, or the next one begins.
   bool in_pass_ = false;
   Epoch pass_epoch_ = 0;
-  WallTime pass_horizon_ = 0;
+  std::optional<WallTime> pass_horizon_;  // empty before the first pass
   cluster::ArcBitmap synced_;
   Instant backlog_due_{};
   Published<RegionBacklog> backlog_;

@@ -129,9 +129,8 @@ struct NodeConfig {
   std::function<Task<std::string>()> reload{};
   /// Called by open() and reload_keys(). Not set: the node's files are not encrypted.
   MasterKeyLoader load_master_keys{};
-  /// Called on the control loop while ready() waits for the arcs of a repaired database, with the
-  /// share of them that remains.
-  std::function<void(double)> refilling{};
+  /// Called on the control loop while ready() waits for a repaired database to accept writes.
+  std::function<void()> repair_waits{};
 };
 
 }  // namespace ouro::node

@@ -315,11 +315,6 @@ Task<void> LoopServices::change(Terms terms) {
   co_return;
 }
 
-Task<void> LoopServices::serve_repaired() {
-  loop.peers().serve(*refill_door);
-  co_return;
-}
-
 Task<void> LoopServices::start() {
   loop.peers().serve(*dispatcher);
   if (index == 0) parts_.time.start();

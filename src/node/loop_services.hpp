@@ -122,8 +122,6 @@ class LoopServices {
   };
   Task<void> change(Terms terms);
 
-  /// Until start() peers get something only if they were repaired, too. On its loop.
-  Task<void> serve_repaired();
   /// Answers peers and begins the background work. On its loop.
   Task<void> start();
   /// Ends the requests that may wait for long. On its loop.

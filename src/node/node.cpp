@@ -199,11 +199,8 @@ class Node::Impl {
                           closing_};
     kv::IndexBuilder& indexes = *loops_.front()->indexes;
     const Status loaded =
-        supervisor_.load(node, reader_.rebuilding(), indexes, identity_->instance);
+        co_await supervisor_.load(node, reader_.rebuilding(), indexes, identity_->instance);
     if (!loaded) co_return loaded;
-    co_await on_loops(&LoopServices::serve_repaired);
-    const Status whole = co_await kv::refill_after_repair(std::move(node), config_.refilling);
-    if (!whole) co_return whole.error();
     co_await on_loops(&LoopServices::start);
     control_->serve(*transfer_homes_, reader_.rebuilding(), indexes);
     Task<void> observing = on_executor(world_.loop(0).executor(), observe());
@@ -398,6 +395,7 @@ class Node::Impl {
     for (api::NodeFault& fault :
          api::quota_faults(*usage_.sizes().with_quota, *control_->metadata().view()))
       signs.conditions.push_back({std::move(fault)});
+    signs.refilling = supervisor_.is_refilling();
     if (group.stopped) signs.metadata_stopped = group.problem;
     signs.foreign_peer = control_->monitor().foreign_peer().value_or("");
     signs.forgot = group.forgot;
@@ -455,8 +453,6 @@ class Node::Impl {
   Task<void> close_here() {
     closing_ = true;
     supervisor_.retire();
-    // A refill at startup would otherwise wait for the sources of every remaining arc.
-    if (!begun_ && transfer_homes_) co_await transfer_homes_->end_transfers();
     co_await nursery_.close();
     if (self_check_) co_await self_check_->close();
     co_await supervisor_.close();

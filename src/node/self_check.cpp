@@ -66,6 +66,13 @@ std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant 
         {.code = "foreign_founding",
          .text = "has contacted a node of a separately bootstrapped cluster: " + signs.foreign_peer,
          .fix = "ouro node logs"});
+  // A rolling restart must not go on while all replicas of this node are missing.
+  if (signs.refilling)
+    faults.push_back({.code = "database_repaired",
+                      .text = "has a repaired database, and is fetching its arcs from the other "
+                              "replicas: keep them running, or start them",
+                      .fix = "ouro node workers",
+                      .blocks_serving = true});
   if (signs.catching_up)
     faults.push_back({.code = "catching_up",
                       .text = "is catching up with the other replicas after its start",

@@ -43,6 +43,7 @@ struct SelfSigns {
   bool expects_requests = false;  ///< It reaches another member, and is not the metadata leader.
   bool repair_paused = false;
   std::uint64_t requests = 0;  ///< That members have sent to its control loop so far.
+  bool refilling = false;      ///< See StorageSupervisor::is_refilling().
 };
 
 /// Turns successive signs into faults. Most signs are faults only if they last. Pure.

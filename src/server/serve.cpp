@@ -434,8 +434,8 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   const StorageThreads threads = storage_threads(config, world.loop_count());
   told.read_threads = threads.reads;
   told.compaction_threads = threads.compaction;
-  told.refilling = [&startup, &world](double remaining) {
-    post_to(world.loop(0).executor(), [&startup, remaining] { startup.report_refill(remaining); });
+  told.repair_waits = [&startup, &world] {
+    post_to(world.loop(0).executor(), [&startup] { startup.report_repair(); });
   };
   told.spans = &spans;
   told.cors = &cors;

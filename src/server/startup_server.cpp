@@ -6,7 +6,6 @@
 #include "server/access_config.hpp"
 #include "server/browser_filters.hpp"
 
-#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -61,14 +60,13 @@ StartupServer::StartupServer(Loop& loop, const Config& config, net::TlsEndpoint*
   options_.connections_max = probe_connections_max;
 }
 
-void StartupServer::report_refill(double remaining) {
-  if (closed_ || !failure_) return;
-  if (!reported_)
-    spdlog::warn(R"(msg="the node serves once it has fetched its arcs from the other replicas")");
-  report({fmt::format("the node's database was repaired, and it is fetching its arcs from the "
-                      "other replicas ({:.0f} % remain): keep them running, or start them",
-                      remaining * 100),
-          remaining});
+void StartupServer::report_repair() {
+  if (closed_ || reported_) return;
+  const std::string problem =
+      "the node's database was repaired, and accepts no writes yet: check that the disk has free "
+      "space";
+  spdlog::warn("msg={:?}", problem);
+  report({problem, 1});
 }
 
 bool StartupServer::report_failure(const Error& why) {

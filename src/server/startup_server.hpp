@@ -27,15 +27,15 @@ class StartupServer {
   StartupServer(Loop& loop, const Config& config, net::TlsEndpoint* tls, ServiceManager& manager,
                 const api::CorsPolicy& cors);
 
-  /// `remaining`: see NodeConfig::refilling.
-  void report_refill(double remaining);
+  /// See NodeConfig::repair_waits.
+  void report_repair();
   /// Returns false if the process should exit with `why`. A disk error at a restart is reported
   /// instead, because exiting again would make the supervisor restart the node forever.
   bool report_failure(const Error& why);
   /// Set once report_failure() has returned true.
   const Status& failure() const { return failure_; }
 
-  /// Frees the port, and ignores later reports of a refill.
+  /// Frees the port, and ignores later reports of a repair.
   Task<void> close();
 
  private:

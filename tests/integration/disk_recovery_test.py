@@ -134,14 +134,17 @@ class RefillTest(ThreeNodes):
         first = self.start_refill()
         self.assertEqual([probe(first, path)[0] for path in ("/startupz", "/livez", "/readyz")], [200, 200, 503])
         self.assertIn("ouro_storage_rebuilding_ratio 1\n", probe(first, "/metrics")[1])
-        problem = first.node.put("k", "other").json()
-        self.assertEqual((problem["code"], problem["retryable"], problem["indeterminate"]), ("starting", True, False))
+        # It forwards requests, and its own replica counts for none of them.
+        self.assertEqual([first.node.get("k", query=f"?r={r}").status for r in (1, 2)], [200, 503])
+        self.assertEqual(first.stop(), 0)
+        first.launch()
+        wait_for_reason(first, "fetching its arcs")
         self.start_all()
         self.assertEqual(first.node.get("k", query="?r=3").body, b"v")
 
     def test_a_refilling_node_shows_no_metrics_that_need_credentials_and_can_be_stopped(self):
         first = self.start_refill("--auth", "required")
-        self.assertEqual([probe(first, path)[0] for path in ("/livez", "/metrics")], [200, 503])
+        self.assertEqual([probe(first, path)[0] for path in ("/livez", "/metrics")], [200, 401])
         self.assertEqual(first.stop(), 0)
 
 

@@ -20,6 +20,8 @@ namespace ouro::kv {
 namespace {
 
 constexpr TokenRange whole_ring{0, std::numeric_limits<ring::Token>::max()};
+/// Half of the sessions of a source (TransferSourceLimits).
+constexpr std::size_t rebuilt_at_once = 8;
 constexpr std::size_t completed_at_once = 16;
 /// Then the caller looks for new corruption.
 constexpr Duration completion_time = std::chrono::seconds(5);
@@ -37,6 +39,15 @@ TokenRange affected_tokens(const engine::Damage& damage, const cluster::View& vi
   const std::uint32_t count = view.ring().arc_count();
   return {tokens_of({view.arc_of(first), 0, count}).first,
           tokens_of({view.arc_of(last), 0, count}).last};
+}
+
+bool shares_an_arc(const cluster::View& view, NodeId self) {
+  for (const unsigned family : view.families())
+    for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
+      const cluster::Replicas replicas = view.replicas(arc, family);
+      if (replicas.contains(self) && sources_needed(replicas.reads, self) > 0) return true;
+    }
+  return false;
 }
 
 /// Removes the rows below `prefix` for which `is_stale` holds.
@@ -69,16 +80,26 @@ Result<engine::Batch> without_stale_arcs(engine::Db& db, const std::set<ArcId>& 
 
 }  // namespace
 
-Status RangeRebuild::load() {
+Task<Status> RangeRebuild::load(std::function<void()> waiting) {
   Result<RebuildMarker> marker = read_rebuild_marker(parts_.node.files, parts_.node.directory);
-  if (!marker) return marker.error();
+  if (!marker) co_return marker.error();
+  const Result<bool> repaired = co_await begin_refill(parts_.node, std::move(waiting));
+  if (!repaired) co_return repaired.error();
   marker_ = std::move(*marker);
+  refilling_ = *repaired;
+  if (refilling_) marker_.ranges.add(whole_ring);
   parts_.gate.set(marker_.ranges, marker_.clocks_suspect);
   saved_regional_ = is_regional(parts_.node);
   TokenRanges regional;
   if (saved_regional_) regional.add(whole_ring);
   parts_.gate.set_regional(std::move(regional));
-  return {};
+  // Without other replicas there is nothing to fetch, and no node to serve the arcs meanwhile.
+  if (refilling_ && !marker_.clocks_suspect &&
+      !shares_an_arc(*parts_.node.metadata.view(), parts_.node.self)) {
+    marker_.ranges = TokenRanges();
+    parts_.gate.set(marker_.ranges, false);
+  }
+  co_return Status();
 }
 
 Task<Status> RangeRebuild::quarantine(engine::Damage damage) {
@@ -168,7 +189,7 @@ Task<Status> RangeRebuild::advance() {
 }
 
 Task<Status> RangeRebuild::rebuild_pending() {
-  if (marker_.ranges.empty()) co_return Status();
+  if (marker_.ranges.empty() && !refilling_) co_return Status();
   if (marker_.clocks_suspect) {
     const Status reset = co_await reset_clocks_table();
     if (!reset) co_return reset;
@@ -182,19 +203,35 @@ Task<Status> RangeRebuild::rebuild_pending() {
     }
   }
   const std::uint32_t count = parts_.node.metadata.view()->ring().arc_count();
+  std::vector<ArcId> queue;
+  for (ring::Arc arc = count; arc-- > 0;)
+    if (marker_.ranges.overlaps(tokens_of({arc, 0, count}))) queue.emplace_back(arc, 0, count);
   const Instant end = parts_.node.clock.now() + rebuild_slice;
-  for (ring::Arc arc = 0; arc < count && !parts_.node.closing; ++arc) {
-    const TokenRange tokens = tokens_of({arc, 0, count});
-    if (!marker_.ranges.overlaps(tokens)) continue;
-    const bool rebuilt = co_await rebuild(arc, count);
-    if (!rebuilt) continue;
-    marker_.ranges.remove(tokens);
-    parts_.gate.set(marker_.ranges, false);
-    if (!marker_.ranges.empty() && parts_.node.clock.now() >= end) co_return Status();
+  std::vector<Task<void>> rebuilds;
+  while (rebuilds.size() < rebuilt_at_once) rebuilds.push_back(rebuild_queued(queue, end));
+  co_await when_all(parts_.node.clock, std::move(rebuilds));
+  if (!queue.empty()) co_return Status();
+  if (!marker_.ranges.empty())
+    co_return Error{ErrorCode::unreachable, "too few other replicas have delivered their copies"};
+  // If a marker stays, the next run only compares these arcs once more.
+  if (refilling_) {
+    const Status ended = co_await end_refill(parts_.node);
+    if (!ended) co_return ended;
+    refilling_ = false;
   }
-  // If the marker stays, the next run only compares these arcs once more.
-  if (marker_.ranges.empty()) co_return co_await save(marker_);
-  co_return Error{ErrorCode::unreachable, "too few other replicas have delivered their copies"};
+  co_return co_await save(marker_);
+}
+
+Task<void> RangeRebuild::rebuild_queued(std::vector<ArcId>& queue, Instant end) {
+  while (!queue.empty() && !parts_.node.closing) {
+    const ArcId arc = queue.back();
+    queue.pop_back();
+    const bool rebuilt = co_await rebuild(arc.arc, arc.arc_count());
+    if (!rebuilt) continue;
+    marker_.ranges.remove(tokens_of(arc));
+    parts_.gate.set(marker_.ranges, false);
+    if (parts_.node.clock.now() >= end) break;
+  }
 }
 
 Task<void> RangeRebuild::complete_regional() {

@@ -9,9 +9,12 @@
 //   3. Replace the file with its readable entries.
 //   4. Stream each arc from its other owners, then open the gate for it.
 //   5. With regions, step 4 uses one region. Fetch the differences from the others, after which the
-//      arc also counts for reads with Scope::global. This step follows a refill too (refill.hpp).
+//      arc also counts for reads with Scope::global.
 //
 // A crash after any step is safe: the marker closes the gate again before the node serves.
+//
+// After a repair of the whole database, the range is the whole ring, and begin_refill() takes the
+// place of steps 1 to 3.
 #pragma once
 
 #include "base/lane.hpp"
@@ -23,6 +26,7 @@
 #include "runtime/peers.hpp"
 #include "runtime/task.hpp"
 
+#include <functional>
 #include <memory>
 #include <set>
 #include <vector>
@@ -41,8 +45,9 @@ class RangeRebuild {
   };
   explicit RangeRebuild(Parts parts) : parts_(std::move(parts)) {}
 
-  /// Closes the gate for what an earlier run left unfinished. Call before the node serves.
-  Status load();
+  /// Closes the gate for what an earlier run left unfinished, or a repair has made necessary. Call
+  /// before the node answers any peer. `waiting`: see begin_refill().
+  Task<Status> load(std::function<void()> waiting = {});
 
   /// Steps 1 to 3. Tables that hold only derived data or hints need step 3 alone. Discards nothing
   /// and returns not_found if an affected arc has no other replica, or unreachable if too few of
@@ -55,6 +60,8 @@ class RangeRebuild {
 
   /// What remains to be rebuilt.
   const TokenRanges& pending() const { return marker_.ranges; }
+  /// Whether that follows a repair of the whole database.
+  bool is_refilling() const { return refilling_; }
 
  private:
   Task<Status> quarantine_replicated(engine::Damage damage);
@@ -63,6 +70,7 @@ class RangeRebuild {
   Task<Status> discard(engine::Damage damage);
   Task<Status> reset_clocks_table();
   Task<Status> rebuild_pending();
+  Task<void> rebuild_queued(std::vector<ArcId>& queue, Instant end);
   Task<void> complete_regional();
   Task<void> complete(ring::Arc arc, std::shared_ptr<const cluster::View> view);
   Task<bool> rebuild(ring::Arc arc, std::uint32_t arc_count);
@@ -71,8 +79,9 @@ class RangeRebuild {
   Status check_sources(ArcId arc) const;
 
   Parts parts_;
-  RebuildMarker marker_;         // the one on disk covers at least this
+  RebuildMarker marker_;         // unless refilling, the one on disk covers at least this
   ring::Arc next_regional_ = 0;  // where step 5 continues
+  bool refilling_ = false;
   bool saved_regional_ = false;  // see mark_regional()
 };
 

@@ -10,7 +10,6 @@
 #include "kv/storage/tables.hpp"
 #include "kv/transfer/regional_mark.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -26,8 +25,6 @@ using namespace std::chrono_literals;
 
 constexpr Duration try_again = 500ms;
 constexpr std::string_view refill_key = "lost";  // docs/formats.md
-/// With regions, where a transfer may spend most of its time waiting for the link.
-constexpr std::size_t refilled_at_once = 8;
 
 /// The row that says up to which repair this node has dealt with.
 struct Dealt {
@@ -59,8 +56,6 @@ Task<Status> write_row(RepairedNode& node, Dealt dealt) {
   engine::Batch batch;
   batch.put(clocks_table, refill_key, std::move(value));
   if (dealt.refilling) forget_index(batch);
-  if (node.metadata.view()->has_regions())
-    batch.put(clocks_table, regional_mark_key, std::string());
   return committed(node.db, std::move(batch), engine::Durability::disk);
 }
 
@@ -69,34 +64,12 @@ bool may_pass(const Status& status) {
          (status.error().code == ErrorCode::busy || status.error().code == ErrorCode::no_space);
 }
 
-// A repaired database often starts with a full level 0 and refuses writes until it has compacted.
-Task<Status> write_row_patiently(RepairedNode& node, Dealt dealt) {
-  Status written = co_await write_row(node, dealt);
-  while (may_pass(written) && !node.closing) {
-    co_await sleep_until(node.clock, node.clock.now() + try_again);
-    written = co_await write_row(node, dealt);
-  }
-  co_return written;
-}
-
-Task<Status> give_up_all_clocks(RepairedNode& node) {
-  while (true) {
-    std::vector<ArcId> arcs = co_await node.homes.homes().arcs();
-    const Status given_up = co_await give_up_clocks(node, std::move(arcs));
-    if (!may_pass(given_up) || node.closing) co_return given_up;
-    co_await sleep_until(node.clock, node.clock.now() + try_again);
-  }
-}
-
-/// The arcs that this node answers for.
-std::vector<ArcId> arcs_of(const cluster::View& view, NodeId self) {
-  std::vector<ArcId> arcs;
-  const std::uint32_t count = view.ring().arc_count();
-  for (ring::Arc arc = 0; arc < count; ++arc)
-    for (const unsigned n : view.families())
-      if (std::ranges::count(view.replicas(arc, n).reads, self) > 0)
-        arcs.push_back({arc, n, count});
-  return arcs;
+Task<Status> reset_after_repair(RepairedNode& node, std::uint64_t repairs) {
+  std::vector<ArcId> arcs = co_await node.homes.homes().arcs();
+  const Status given_up = co_await give_up_clocks(node, std::move(arcs));
+  if (!given_up) co_return given_up;
+  const Dealt begun{repairs, true};
+  co_return co_await write_row(node, begun);
 }
 
 /// `differences`: the arc is streamed only if the source's dot log does not suffice. The key
@@ -117,14 +90,6 @@ Task<Status> pull_from(RepairedNode& node, const cluster::View& view, ArcId arc,
   if (!pulled) co_return pulled.error();
   check(!pulled->stream_needed);  // R17: a source counts only once its clock is covered
   co_return Status();
-}
-
-Task<void> refill_patiently(RepairedNode& node, ArcId arc) {
-  bool fetched = co_await refill_arc(node, arc);
-  while (!fetched && !node.closing) {
-    co_await sleep_until(node.clock, node.clock.now() + try_again);
-    fetched = co_await refill_arc(node, arc);
-  }
 }
 
 }  // namespace
@@ -225,9 +190,7 @@ Task<bool> complete_across_regions(RepairedNode& node, ArcId arc, const Peers& p
 bool is_regional(const RepairedNode& node) {
   if (!node.metadata.view()->has_regions()) return false;
   const auto row = node.db.get(clocks_table, regional_mark_key);
-  const Result<Dealt> dealt = read_row(node.db);
-  const Result<std::uint64_t> lost = hash_of_lost(node.files, node.directory);
-  return !row || row->has_value() || !dealt || !lost || needs_refill(*dealt, *lost);
+  return !row || row->has_value();
 }
 
 // Every repair that changes anything leaves there what it replaced.
@@ -242,33 +205,29 @@ Result<std::uint64_t> hash_of_lost(FileSystem& files, const std::string& databas
   return hash;
 }
 
-Task<Status> refill_after_repair(RepairedNode node, std::function<void(double)> progress) {
-  Result<Dealt> dealt = read_row(node.db);
+Task<Result<bool>> begin_refill(RepairedNode& node, std::function<void()> waiting) {
+  const Result<Dealt> dealt = read_row(node.db);
   if (!dealt) co_return dealt.error();
   const Result<std::uint64_t> lost = hash_of_lost(node.files, node.directory);
   if (!lost) co_return lost.error();
-  if (!needs_refill(*dealt, *lost)) co_return Status();
-  if (progress) progress(1);
-  if (*lost != dealt->repairs) {
-    const Status given_up = co_await give_up_all_clocks(node);
-    if (!given_up) co_return given_up;
-    *dealt = {*lost, true};
-    const Status noted = co_await write_row_patiently(node, *dealt);
-    if (!noted) co_return noted;
+  if (!needs_refill(*dealt, *lost)) co_return false;
+  if (*lost == dealt->repairs) co_return true;
+  // A repaired database often starts with a full level 0 and refuses writes until it has compacted.
+  while (!node.closing) {
+    const Status reset = co_await reset_after_repair(node, *lost);
+    if (reset) co_return true;
+    if (!may_pass(reset)) co_return reset.error();
+    if (waiting) waiting();
+    co_await sleep_until(node.clock, node.clock.now() + try_again);
   }
-  const std::vector<ArcId> arcs = arcs_of(*node.metadata.view(), node.self);
-  const std::size_t at_once = node.metadata.view()->has_regions() ? refilled_at_once : 1;
-  for (std::size_t left = arcs.size(); left > 0;) {
-    std::vector<Task<void>> refills;
-    for (; left > 0 && refills.size() < at_once; --left)
-      refills.push_back(refill_patiently(node, arcs[arcs.size() - left]));
-    co_await when_all(node.clock, std::move(refills));
-    if (progress) progress(static_cast<double>(left) / static_cast<double>(arcs.size()));
-  }
-  if (node.closing)
-    co_return Error{ErrorCode::closed, "the node shut down before its data was rebuilt"};
-  dealt->refilling = false;
-  co_return co_await write_row_patiently(node, *dealt);
+  co_return Error{ErrorCode::closed, "the node shut down during startup"};
+}
+
+Task<Status> end_refill(RepairedNode& node) {
+  const Result<std::uint64_t> lost = hash_of_lost(node.files, node.directory);
+  if (!lost) co_return lost.error();
+  const Dealt ended{*lost, false};
+  co_return co_await write_row(node, ended);
 }
 
 }  // namespace ouro::kv

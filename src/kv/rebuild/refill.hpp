@@ -1,9 +1,9 @@
-// What must a node do whose database was repaired?
+// The steps of a rebuild (range_rebuild.hpp) that choose sources and fetch arcs, and the record of
+// a repaired database.
 //
-// `ouro engine repair` keeps what can still be read. What it could not the clocks of the arcs claim
-// to have seen all the same, and what was seen and is not there counts as deleted: reads would then
-// delete it everywhere. So the node gives up its clocks and gets all of its arcs from their other
-// owners (rule R17) before it serves anybody.
+// `ouro engine repair` keeps what is readable, but the arc clocks still claim the rest. A write
+// that was seen and is missing counts as deleted, so reads would delete it everywhere. The node
+// therefore gives up all its clocks, and rebuilds all its arcs (rule R17).
 #pragma once
 
 #include "base/file_system.hpp"
@@ -61,14 +61,15 @@ bool covers_all_regions(const cluster::View& view, std::span<const NodeId> owner
 /// Scope::global. True if covers_all_regions() holds, or if all its owners are in one region.
 Task<bool> complete_across_regions(RepairedNode& node, ArcId arc, const Peers& peers);
 
-/// Whether some arcs await that (kv/transfer/regional_mark.hpp), or will after
-/// refill_after_repair(). Also true if it cannot be read.
+/// Whether some arcs await that (kv/transfer/regional_mark.hpp). Also true if it cannot be read.
 bool is_regional(const RepairedNode& node);
 
-/// Looks whether the database was repaired since this was asked last; if so it returns when every
-/// arc has been brought by so many of its owners that one of them has whatever a majority
-/// acknowledged. What a crash cuts off is done again at the next start. On the control loop.
-/// `progress`, if set, is given the share of the arcs that remains: first 1, then after each arc.
-Task<Status> refill_after_repair(RepairedNode node, std::function<void(double)> progress);
+/// Whether the database was repaired, and its arcs have not all been rebuilt since. After a new
+/// repair it gives up all clocks, so call it before the node answers any peer. `waiting`, if set,
+/// is called while the database rejects writes. All releases use the same record, so each resumes
+/// what another has begun.
+Task<Result<bool>> begin_refill(RepairedNode& node, std::function<void()> waiting);
+/// Durably records that all arcs were rebuilt.
+Task<Status> end_refill(RepairedNode& node);
 
 }  // namespace ouro::kv

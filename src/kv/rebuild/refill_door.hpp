@@ -21,8 +21,7 @@ class RefillDoor final : public PeerHandler {
 
   Task<Message> answer(NodeId from, Message request, Instant deadline) override;
 
-  /// Whether a running node must pass `request` to answer(): the same rules hold for the arcs that
-  /// it is rebuilding (range_rebuild.hpp).
+  /// Whether `request` is for answer(): it concerns an arc that is being rebuilt.
   static bool takes(const Message& request, const RebuildGate& rebuilding);
 
  private:

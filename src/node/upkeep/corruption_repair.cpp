@@ -41,6 +41,10 @@ CorruptionRepair::CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts,
       parts_(parts),
       rebuild_(std::move(parts)) {}
 
+Task<Status> CorruptionRepair::load(std::function<void()> waiting) {
+  return rebuild_.load(std::move(waiting));
+}
+
 Task<void> CorruptionRepair::close() {
   stop();
   co_await parts_.node.homes.end_transfers();

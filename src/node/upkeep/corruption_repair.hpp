@@ -8,6 +8,7 @@
 #include "runtime/world.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -19,14 +20,15 @@ class CorruptionRepair final : public Worker {
   /// `instance` is that of the node's identity.
   CorruptionRepair(Loop& loop, kv::RangeRebuild::Parts parts, std::uint64_t instance);
 
-  /// Call before the node serves.
-  Status load() { return rebuild_.load(); }
+  /// See kv::RangeRebuild::load().
+  Task<Status> load(std::function<void()> waiting);
   /// The `closing` flag of the parts must be set first.
   Task<void> close() override;
 
   /// What is damaged or being rebuilt; empty if nothing is.
   api::StorageIssue issue() const;
   double rebuilding() const { return rebuild_.pending().share(); }
+  bool is_refilling() const { return rebuild_.is_refilling() && !rebuild_.pending().empty(); }
 
  private:
   Task<WorkerStep> step() override;

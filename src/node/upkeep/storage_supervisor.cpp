@@ -64,6 +64,7 @@ StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const N
       storage_(storage),
       directory_(config.directory),
       // The engine limits the memtable to an eighth of its memory.
+      repair_waits_(config.repair_waits),
       reclaimer_({*storage.data, *storage.upkeep_lane, loop,
                   std::min(config.memtable_bytes, config.memory_bytes / 8)}),
       encryption_(loop, storage, config) {
@@ -75,18 +76,20 @@ StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const N
 void StorageSupervisor::monitor(Control& control, NodeId self, std::function<void(Error)> exit) {
   const auto is_incomplete = [this] { return !serving_ || (repair_ && repair_->rebuilding() > 0); };
   monitor_.emplace(DiskMonitor::Parts{loop_, storage_, control, self, directory_, is_incomplete,
-                                      [this] { return serving_; }, std::move(exit),
-                                      [this] { publish(); }});
+                                      [this] { return serving_ && !is_refilling(); },
+                                      std::move(exit), [this] { publish(); }});
   monitor_->start();
 }
 
-Status StorageSupervisor::load(kv::RepairedNode node, kv::RebuildGate& gate,
-                               kv::IndexBuilder& indexes, std::uint64_t instance) {
+Task<Status> StorageSupervisor::load(kv::RepairedNode node, kv::RebuildGate& gate,
+                                     kv::IndexBuilder& indexes, std::uint64_t instance) {
   repair_.emplace(
       loop_,
       kv::RangeRebuild::Parts{std::move(node), gate, loop_.peers(), *storage_.upkeep_lane, indexes},
       instance);
-  return repair_->load();
+  const Status loaded = co_await repair_->load(repair_waits_);
+  publish();
+  co_return loaded;
 }
 
 void StorageSupervisor::start_upkeep() {

@@ -29,9 +29,11 @@ class StorageSupervisor final : public Worker {
 
   /// Starts a DiskMonitor. Call once `control` has begun.
   void monitor(Control& control, NodeId self, std::function<void(Error)> exit);
-  /// Restores an unfinished rebuild. Call before the node serves.
-  Status load(kv::RepairedNode node, kv::RebuildGate& gate, kv::IndexBuilder& indexes,
-              std::uint64_t instance);
+  /// See kv::RangeRebuild::load().
+  Task<Status> load(kv::RepairedNode node, kv::RebuildGate& gate, kv::IndexBuilder& indexes,
+                    std::uint64_t instance);
+  /// Whether the node is rebuilding all its arcs after a repair of its database.
+  bool is_refilling() const { return repair_ && repair_->is_refilling(); }
   /// Begins to reclaim space and to repair corruption. Call once the node answers its peers.
   void start_upkeep();
   /// Serves the documents "compact", "compaction", "encryption" and "rewrite".
@@ -55,6 +57,7 @@ class StorageSupervisor final : public Worker {
   Loop& loop_;
   const Storage& storage_;
   const std::string directory_;
+  const std::function<void()> repair_waits_;
   SpaceReclaimer reclaimer_;
   EncryptionManager encryption_;
   std::optional<CorruptionRepair> repair_;

@@ -354,7 +354,7 @@ TEST_CASE("a rebuild needs only its own region, and counts globally once the lin
   IndexBuilder indexes({eu_node.node.db, t.at(eu2).lane(), eu_node.loop, eu_node.node.metadata,
                         eu_node.stores, governor});
   RangeRebuild rebuild({eu_node.node, gate, eu_node.loop.peers(), t.at(eu2).lane(), indexes});
-  REQUIRE(rebuild.load());
+  REQUIRE(t.at(eu2).run(rebuild.load()));
   CHECK_FALSE(is_regional(eu_node.node));
   CHECK(t.at(eu2).run(rebuild.advance()));
   CHECK_FALSE(gate.covers(arc1));

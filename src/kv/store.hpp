@@ -7,10 +7,10 @@
 #include "kv/coordinator/replica_service.hpp"
 #include "kv/coordinator/together.hpp"
 #include "kv/coordinator/write_dispatcher.hpp"
-#include "kv/coordinator/write_guard.hpp"
 #include "kv/coordinator/write_pipeline.hpp"
 #include "kv/flow/arc_load.hpp"
 #include "kv/hints/hint_collaborators.hpp"
+#include "kv/model/write_guard.hpp"
 #include "runtime/semaphore.hpp"
 #include "runtime/tracer.hpp"
 

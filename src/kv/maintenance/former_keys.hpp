@@ -9,8 +9,8 @@
 #pragma once
 
 #include "kv/coordinator.hpp"
-#include "kv/coordinator/write_guard.hpp"
 #include "kv/maintenance/former_replicas.hpp"
+#include "kv/model/write_guard.hpp"
 
 #include <functional>
 #include <memory>

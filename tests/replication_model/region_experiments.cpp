@@ -9,7 +9,7 @@ const Experiments& all_experiments() {
     Experiments joined;
     for (const auto model :
          {change_experiments, mark_experiments, quorum_experiments, boot_experiments,
-          relay_experiments, repair_experiments, metadata_experiments})
+          relay_experiments, repair_experiments, metadata_experiments, former_experiments})
       for (Experiment& experiment : model()) joined.push_back(std::move(experiment));
     return joined;
   }();

@@ -10,6 +10,7 @@ Experiments change_experiments();
 Experiments mark_experiments();
 Experiments quorum_experiments();
 Experiments boot_experiments();
+Experiments former_experiments();
 Experiments relay_experiments();
 Experiments repair_experiments();
 Experiments metadata_experiments();

@@ -16,13 +16,14 @@ ARCS = 4
 STEP = 2  # a node that misses five seconds no longer trusts its clock to drop data
 SETTLE_SECONDS = 30
 SERVING_SECONDS, SERVING_STEP = 1320, 0.25  # of a strong bucket in each night
-# The last third of the days against the middle one. Steady growth from nothing gives 1.6.
+# The last third of the days against the middle one. Steady growth from nothing gives at least 1.5.
 GROWTH_MAX = 1.2
 CACHE_RATIO_MAX = 2
 KIB, MIB = 2**10, 2**20
 # Growth that is allowed in addition, because sizes change in steps.
 SLACK = {"table bytes": 4 * KIB, "disk bytes": 256 * KIB, "resident bytes": 4 * MIB,
          "context bytes": 8, "new epochs": 2}
+PEAK_SLACK = SLACK | {"disk bytes": MIB}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -90,10 +91,10 @@ class AgingCluster:
         server, database = self.server, "strong" if self.is_strong else "data"
         if self.plan.quick:
             server.command("node", "compact", server.name)
-            sizes = {"table bytes": server.metric(f'ouro_storage_table_bytes{{db="{database}"}}')}
-        else:  # without a compaction, a varying part of the data is only in the write-ahead log
-            sizes = {"disk bytes": directory_bytes(server),
-                     "resident bytes": server.metric("process_resident_memory_bytes")}
+        sizes = {"table bytes": server.metric(f'ouro_storage_table_bytes{{db="{database}"}}')}  # with value files
+        if not self.plan.quick:  # without a compaction, a varying part of the data is only in the write-ahead log
+            sizes["disk bytes"] = directory_bytes(server)
+            sizes["resident bytes"] = server.metric("process_resident_memory_bytes")
         with connect(server) as client:  # the context of an absent key is the clock of its arc
             sizes["context bytes"] = len(client.bucket("unused").get("absent").context)
         epoch = server.document("/v1/cluster")["epoch"]
@@ -110,29 +111,35 @@ def directory_bytes(server: Server) -> int:
 
 
 def check_level(name: str, size: str, daily: Sequence[float]) -> bool:
-    """Prints the median of each third of the days, and returns whether the last is level with the middle one."""
-    first, middle, last = (statistics.median(daily[len(daily) * i // 3:len(daily) * (i + 1) // 3]) for i in range(3))
-    level = last <= middle * GROWTH_MAX + SLACK[size]
-    print(f"{name:11} {'level' if level else 'RISING':7} {size:15} {first:12,.0f} {middle:12,.0f} {last:12,.0f}",
-          flush=True)
-    return level
+    """Prints the peak and the median of each third of the days, and returns whether both level off."""
+    thirds = [daily[len(daily) * i // 3:len(daily) * (i + 1) // 3] for i in range(3)]
+    passed = True
+    for statistic, (first, middle, last), slack in (
+            ("peak", [max(third) for third in thirds], PEAK_SLACK),
+            ("median", [statistics.median(third) for third in thirds], SLACK)):
+        level = last <= middle * GROWTH_MAX + slack[size]
+        print(f"{name:11} {'level' if level else 'RISING':7} {size:15} {statistic:7} "
+              f"{first:12,.0f} {middle:12,.0f} {last:12,.0f}", flush=True)
+        passed &= level
+    return passed
 
 
 def run(names: Sequence[str], plan: Plan) -> bool:
     """Returns whether every size levels off, and the cache meets its target."""
-    passed, stored, unit = True, {}, "table bytes" if plan.quick else "disk bytes"
-    print(f"{f'Median in each third of {plan.days} days':35} {'first':>12} {'middle':>12} {'last':>12}")
+    passed, stored = True, {}
+    print(f"{f'Each third of {plan.days} days':43} {'first':>12} {'middle':>12} {'last':>12}")
     for name in names:
         with temporary_cluster(["--loops", "1", "--memory-mib", "16", *plan.flags]) as cluster:
             aging = AgingCluster(cluster, WORKLOADS[name], plan)
             days = [aging.run_day(day) for day in range(plan.days)]
         for size in days[0]:
             passed &= check_level(name, size, [day[size] for day in days])
-        stored[name] = statistics.median(day[unit] for day in days[plan.days // 3:])
-    if {"cache", "bare-cache"} <= stored.keys():
-        ratio = stored["cache"] / max(stored["bare-cache"], 1)
-        met = ratio <= CACHE_RATIO_MAX
-        print(f"{'cache':11} {'met' if met else 'MISSED':7} {unit} against bare-cache: {ratio:.2f} "
-              f"(at most {CACHE_RATIO_MAX})")
-        passed &= met
+            stored[name, size] = statistics.median(day[size] for day in days[plan.days // 3:])
+    for size in "table bytes", "disk bytes":
+        if {("cache", size), ("bare-cache", size)} <= stored.keys():
+            ratio = stored["cache", size] / max(stored["bare-cache", size], 1)
+            met = ratio <= CACHE_RATIO_MAX
+            print(f"{'cache':11} {'met' if met else 'MISSED':7} {size} against bare-cache: {ratio:.2f} "
+                  f"(at most {CACHE_RATIO_MAX})")
+            passed &= met
     return passed

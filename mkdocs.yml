@@ -44,6 +44,7 @@ nav:
       - operating/regions.md
       - security.md
       - operating/access-control.md
+      - operating/tenants.md
       - operating/identity.md
       - operating/encryption.md
       - operating/proxies.md

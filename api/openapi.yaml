@@ -687,7 +687,7 @@ paths:
         effect arc by arc after the replicas have caught up; see the change field of the response. Only one change runs at a time (409).
         placement and type can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
         bucket that appears empty cannot change n or placement (409, naming the node), because that node may hold keys.
-        A bucket becomes strong only while it has no keys (409); afterwards only n, ttl and value_max can change, and watch can be turned on.
+        A bucket becomes strong only while it has no keys (409); afterwards only n, quota, ttl and value_max can change, and watch can be turned on.
       parameters:
         - *plan_or_warnings
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
@@ -1336,6 +1336,39 @@ paths:
     post: { operationId: pause_scrub, tags: [node], summary: "Pause the scrubs, also across restarts", parameters: *scrub_parameters, responses: *nodes }
   /v1/scrub/resume:
     post: { operationId: resume_scrub, tags: [node], summary: "Resume the scrubs where they were paused", parameters: *scrub_parameters, responses: *nodes }
+  /v1/usage:
+    get:
+      operationId: get_usage
+      tags: [cluster]
+      summary: Get the sizes and the traffic of the busiest buckets and users
+      parameters:
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 20 }, description: 'The rest is summed in an entry named "(other)".' }
+      responses:
+        "200":
+          description: Rates over about two seconds, summed over the nodes.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [buckets, users, partial]
+                properties:
+                  buckets: &usage
+                    type: array
+                    items:
+                      type: object
+                      required: [name, requests_per_second, errors_per_second, received_bytes_per_second, sent_bytes_per_second, delayed_per_second]
+                      properties:
+                        name: { type: string }
+                        requests_per_second: { type: number }
+                        errors_per_second: { type: number }
+                        received_bytes_per_second: { type: number }
+                        sent_bytes_per_second: { type: number }
+                        delayed_per_second: { type: number, description: Requests that waited for their fair share. }
+                        stored_bytes: { type: integer, description: Of a bucket that has been measured. }
+                        quota: { type: integer }
+                  users: *usage
+                  partial: { type: boolean, description: A node did not report. }
+        4XX: { $ref: "#/components/responses/Problem" }
   /v1/workers:
     get: { operationId: get_workers, tags: [node], summary: "The background workers: state, reason for waiting, last success and last error", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/encryption:
@@ -1720,6 +1753,7 @@ components:
         name: { type: string }
         roles: { type: array, items: { type: string } }
         rate_limit: { type: integer, minimum: 0, description: "Requests per second on each node; 0 or absent for no limit." }
+        byte_rate_limit: { type: integer, minimum: 0, description: "Bytes of request and response bodies per second on each node; 0 or absent for no limit. Needs feature level 5." }
         pending: { $ref: "#/components/schemas/Pending" }
     TokenRequest:
       type: object
@@ -1784,6 +1818,7 @@ components:
         grants: { type: array, items: { $ref: "#/components/schemas/Grant" } }
         verbs: { type: array, items: { $ref: "#/components/schemas/Verb" }, description: Every verb that is granted on anything. }
         rate_limit: { type: integer }
+        byte_rate_limit: { type: integer }
     Health:
       type: object
       required: [status]
@@ -2106,6 +2141,7 @@ components:
         ttl: { type: integer, minimum: 0, description: "The TTL in seconds of writes without Ouro-TTL; 0 means no expiry." }
         siblings_max: { type: integer, minimum: 1 }
         value_max: { type: integer, minimum: 1 }
+        quota: { type: integer, minimum: 0, description: "Bytes of keys and values, beyond which writes that add data get 409 quota_exceeded; 0 for no limit. Reported only if the bucket or the defaults have one. Needs feature level 5." }
         placement: { type: string, description: "A delimiter, such as /. Keys that are equal up to it are stored together, in order. Can change only while the bucket is empty. Responses omit it below feature level 3." }
         regions: { type: [string, "null"], description: "Replicas by region, such as eu:3,us:3; n is their sum. Empty or null: the default regions if n is the default, and otherwise n replicas in the first region. Responses have regions, scope and home only in a cluster with regions." }
         default_regions: { type: string, description: "Where a bucket without regions is stored, if the defaults have regions. Ignored in a request." }

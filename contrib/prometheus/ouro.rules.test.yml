@@ -319,3 +319,20 @@ tests:
             exp_annotations:
               summary: The last successful backup is 8d 1h 0m 0s old
               fix: Check the backup job. If backups ended on purpose, run ouro api DELETE /v1/backup/last
+
+  - name: a bucket alerts before it reaches its quota
+    interval: 1m
+    input_series:
+      - {series: 'ouro_bucket_stored_bytes{job="ouro",instance="n1",bucket="photos"}', values: "700x9 900x9"}
+      - {series: 'ouro_bucket_quota_bytes{job="ouro",instance="n1",bucket="photos"}', values: "1000x19"}
+      - {series: 'ouro_bucket_stored_bytes{job="ouro",instance="n1",bucket="(other)"}', values: "5000x19"}
+      - {series: 'ouro_bucket_quota_bytes{job="ouro",instance="n1",bucket="(other)"}', values: "0x19"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: OuroBucketNearQuota}
+      - eval_time: 15m
+        alertname: OuroBucketNearQuota
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, bucket: photos}
+            exp_annotations:
+              summary: Bucket photos has used 90% of its quota
+              fix: Delete keys, or raise the quota with ouro bucket set

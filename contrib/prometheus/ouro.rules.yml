@@ -148,14 +148,24 @@ groups:
 
   - name: ouro-faults
     rules:
-      # Certificates and shards have more specific alerts.
+      # Certificates, quotas and shards have more specific alerts.
       - alert: OuroNodeFault
-        expr: ouro_node_fault{code!~"certificate_.*|shard_(unavailable|stopped|large)"}
+        expr: ouro_node_fault{code!~"certificate_.*|quota_.*|shard_(unavailable|stopped|large)"}
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} reports the fault {{ $labels.code }}"
           fix: "Run ouro doctor for the cause and the remedy"
+
+  - name: ouro-quotas
+    rules:
+      - alert: OuroBucketNearQuota
+        expr: max by (job, bucket) (ouro_bucket_stored_bytes / (ouro_bucket_quota_bytes > 0)) >= 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Bucket {{ $labels.bucket }} has used {{ $value | humanizePercentage }} of its quota"
+          fix: "Delete keys, or raise the quota with ouro bucket set"
 
   - name: ouro-tls
     rules:

@@ -36,6 +36,7 @@ const properties: Property[] = [
   { name: 'ttl', help: 'Default TTL, such as 90s, 15m, 1h or 7d; 0 for none' },
   { name: 'siblings_max', help: 'Most concurrent values of a key', only: ['eventual'] },
   { name: 'value_max', help: 'Largest value, in bytes' },
+  { name: 'quota', help: 'Most bytes of keys and values, such as 500MB or 20GiB; empty for no limit' },
   { name: 'placement', help: 'Key delimiter for partitions. Needs an empty bucket', text: true },
 ];
 
@@ -54,9 +55,15 @@ export function effectiveEdits(bucket: Bucket, edits: Edits): Edits {
   return Object.fromEntries(propertiesOf(bucket, edits).filter(({ name }) => name in edits && edits[name] !== fieldText(bucket, name)).map(({ name }) => [name, edits[name]]));
 }
 
+function byteSize(text: string): number | string {
+  const [, digits, prefix, binary] = /^(\d+) ?(?:([kKMGTP])(i?)B)?$/.exec(text.trim() || '0') ?? [];
+  return digits ? Number(digits) * (binary ? 1024 : 1000) ** (prefix ? 'KMGTP'.indexOf(prefix.toUpperCase()) + 1 : 0) : text;
+}
+
 /** Text that does not parse is sent as it is, for the node to reject. */
 function valueOf({ name, text: isText }: Property, text: string): string | number | boolean {
   if (isText) return text;
+  if (name === 'quota') return byteSize(text);
   if (flag.includes(text)) return text === 'true';
   const [, digits, unit] = (name === 'ttl' ? /^(\d+)([smhd]?)$/ : /^(\d+)$/).exec(text.trim()) ?? [];
   return digits ? Number(digits) * ({ m: 60, h: 3600, d: 86_400 }[unit] ?? 1) : text;

@@ -10,6 +10,7 @@ import { adjust, href, place } from '../router';
 import { mayKey } from '../session';
 import { cluster, live } from '../state';
 import { Log } from './Log';
+import { Usage } from './Usage';
 
 // A node leaves out the keys that the user may not list.
 const isHidden = ({ key, key_base64 }: KeyName) => key === undefined && key_base64 === undefined;
@@ -90,8 +91,8 @@ function Hot() {
   );
 }
 
-const parts = { events: Events, slow: SlowRequests, hot: Hot, logs: Log };
-const names = { events: 'Events', slow: 'Slow requests', hot: 'Hot keys', logs: 'Logs' };
+const parts = { events: Events, usage: Usage, slow: SlowRequests, hot: Hot, logs: Log };
+const names = { events: 'Events', usage: 'Usage', slow: 'Slow requests', hot: 'Hot keys', logs: 'Logs' };
 type Part = keyof typeof parts;
 
 export function Activity() {

@@ -16,6 +16,8 @@ export interface BucketProperties {
   shards?: number;
   /** In seconds. */
   ttl?: number;
+  /** In bytes. */
+  quota?: number;
   [property: string]: string | number | boolean | Record<string, number> | undefined;
 }
 

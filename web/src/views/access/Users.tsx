@@ -2,6 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import { del, put } from '../../api/client';
+import { bytes } from '../../model/format';
 import { Act, Panel, Sign, Table } from '../../parts/basic';
 import { mayWrite } from '../../state';
 import { Checks } from './Checks';
@@ -11,14 +12,16 @@ function UserForm({ user, users, roles, apply, onEnd }: { user: User; users: Use
   const [name, setName] = useState(user.name);
   const [chosen, setChosen] = useState(user.roles);
   const [limit, setLimit] = useState(String(user.rate_limit ?? ''));
+  const [byteLimit, setByteLimit] = useState(String(user.byte_rate_limit ?? ''));
   const taken = !user.name && users.some((other) => other.name === name);
-  const badLimit = !/^\d*$/.test(limit);
-  const save = () => apply(put(authPath('users', name), { roles: chosen, ...(limit && { rate_limit: Number(limit) }) })).then(onEnd);
+  const badLimit = !/^\d*$/.test(limit + byteLimit);
+  const save = () => apply(put(authPath('users', name), { roles: chosen, ...(limit && { rate_limit: Number(limit) }), ...(byteLimit && { byte_rate_limit: Number(byteLimit) }) })).then(onEnd);
   return (
     <div class="form" role="group" aria-label={user.name ? `User ${user.name}` : 'New user'}>
       <div class="tools">
         <label class="field"><span>Name</span><input value={name} disabled={!!user.name} onInput={(event) => setName(event.currentTarget.value)} /></label>
         <label class="field"><span>Requests per second</span><input value={limit} size={9} inputMode="numeric" placeholder="unlimited" onInput={(event) => setLimit(event.currentTarget.value)} /></label>
+        <label class="field"><span>Bytes per second</span><input value={byteLimit} size={12} inputMode="numeric" placeholder="unlimited" onInput={(event) => setByteLimit(event.currentTarget.value)} /></label>
       </div>
       <Checks label="Roles" all={[...new Set([...roles.map((role) => role.name), ...user.roles])]} chosen={chosen} onChange={setChosen} />
       {taken && <Sign mood="warning">A user of this name exists.</Sign>}
@@ -29,6 +32,11 @@ function UserForm({ user, users, roles, apply, onEnd }: { user: User; users: Use
       </div>
     </div>
   );
+}
+
+function limitsText(user: User): string {
+  const limits = [user.rate_limit, user.byte_rate_limit && bytes(user.byte_rate_limit)].filter(Boolean);
+  return limits.length ? `${limits.map((limit) => `${limit}/s`).join(' and ')} per node` : 'none';
 }
 
 export function Users({ users, roles, apply }: { users: User[]; roles: Role[]; apply: Apply }) {
@@ -50,7 +58,7 @@ export function Users({ users, roles, apply }: { users: User[]; roles: Role[]; a
         columns={[
           { name: 'User', by: (user) => user.name, cell: (user) => user.name },
           { name: 'Roles', cell: (user) => user.roles.join(', ') || 'none' },
-          { name: 'Rate limit', cell: (user) => (user.rate_limit ? `${user.rate_limit}/s per node` : 'none') },
+          { name: 'Rate limit', cell: limitsText },
           { name: 'Actions', number: true, cell: actions },
         ]}
       />

@@ -12,6 +12,7 @@ export interface User {
   name: string;
   roles: string[];
   rate_limit?: number;
+  byte_rate_limit?: number;
 }
 
 export interface Token {

@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""Usage, quotas and rate limits in bytes on real nodes."""
+import json
+import pathlib
+import re
+import sys
+import time
+
+import cluster
+from access_test import Users, send
+from cluster import ClusterTest, run_ouro, wait_until
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients" / "python" / "src"))
+import ouro  # noqa: E402
+
+
+class Tenants(Users, ClusterTest):
+    secure = True
+
+    def setUp(self):
+        self.admin = self.cluster.nodes[0]
+
+    def command(self, *arguments):
+        done = run_ouro(*arguments, *self.cluster.cli_flags())
+        return (done.stdout + done.stderr).decode()
+
+    def metric(self, series):
+        found = re.search(rf"^{re.escape(series)} (\S+)$", self.admin.ask("GET", "/metrics").body.decode(), re.M)
+        return float(found[1]) if found else 0
+
+    def await_metric(self, series, value):
+        wait_until(lambda: self.metric(series) >= value, 30, series)
+        self.assertEqual(self.metric(series), value)
+
+    def test_usage_names_the_bucket_and_the_user(self):
+        shop = self.as_user(self.add_tenant("shop", "goods")["token"])
+        self.expect(201, shop.put("shop/a", b"x" * 5000, bucket="goods"))
+        self.expect(200, shop.ask("GET", "/v1/kv/goods/shop/a", headers={"Accept-Encoding": "gzip"}))
+        self.await_metric('ouro_user_sent_bytes_total{user="shop"}', 5000)
+        self.expect(403, shop.get("foreign", bucket="goods"))
+        self.expect(404, shop.get("shop/none", bucket="goods"))
+        puts = [{"op": "put", "bucket": "goods", "key": f"shop/{i}", "value": "1234"} for i in range(3)]
+        self.expect(200, send(shop, "POST", "/v1/batch", {"ops": puts}))
+        self.await_metric('ouro_user_requests_total{user="shop"}', 5)
+        self.await_metric('ouro_bucket_requests_total{bucket="goods"}', 7)
+        self.await_metric('ouro_bucket_received_bytes_total{bucket="goods"}', 5012)
+        self.await_metric('ouro_bucket_errors_total{bucket="goods"}', 1)
+
+        def shown():
+            shop.get("shop/a", bucket="goods")
+            usage = self.expect(200, self.cluster.nodes[1].ask("GET", "/v1/usage")).json()
+            return (any(row["name"] == "goods" and row.get("stored_bytes") == 5036 for row in usage["buckets"])
+                    and re.search(r"NODE.*\ngoods +4.9 KiB.*\nshop +\d", self.command("top", "--count", "1"), re.S))
+        wait_until(shown, 60, "the usage")
+        self.assertRegex(self.command("bucket", "list"), r"goods +uses the defaults +- +4.9 KiB")
+        self.assertLessEqual({"nodes", "usage"}, json.loads(self.command("top", "--count", "1", "--json")).keys())
+        self.expect(403, shop.ask("GET", "/v1/usage"))
+        self.assert_problem(self.admin.ask("GET", "/v1/usage?limit=0"), 400, "bad_parameter")
+
+    def test_a_full_bucket_rejects_a_write_once(self):
+        self.assertRegex(self.command("bucket", "set", "full", "quota=1KiB"), r"quota +1024")
+        self.assertIn("quota", self.command("bucket", "set", "full", "quota=1XB"))
+        self.expect(201, self.admin.put("k", b"x" * 2000, bucket="full"))
+        for node in self.cluster.nodes:
+            wait_until(lambda: b'code="quota_exceeded"' in node.ask("GET", "/metrics").body, 60, "the fault")
+        self.assertIn("bucket full has used all of its quota", self.command("doctor"))
+        self.assertEqual(self.metric('ouro_bucket_quota_bytes{bucket="full"}'), 1024)
+
+        problem = self.assert_problem(self.admin.put("new", b"x", bucket="full"), 409, "quota_exceeded")
+        self.assertFalse(problem["retryable"] or problem["indeterminate"])
+        self.assertIn("quota", self.command("put", "full", "new", "x"))
+        with ouro.Client([f"https://127.0.0.1:{self.admin.port}"], token=self.admin.token,
+                         ca_file=self.cluster.ca_file) as client:
+            with self.assertRaises(ouro.NotApplied) as raised:
+                client.bucket("full").put("new", b"x")
+        self.assertEqual(raised.exception.code, "quota_exceeded")
+
+        def errors():
+            texts = b"".join(node.ask("GET", "/metrics").body for node in self.cluster.nodes)
+            return sum(map(int, re.findall(rb'ouro_bucket_errors_total{bucket="full"} (\d+)', texts)))
+        wait_until(lambda: errors() >= 3, 30, "the errors")
+        self.assertEqual(errors(), 3)
+
+        ops = [{"op": "put", "bucket": "full", "key": "new", "value": "x"},
+               {"op": "delete", "bucket": "full", "key": "k"}]
+        results = send(self.admin, "POST", "/v1/batch", {"ops": ops}).json()["results"]
+        self.assertEqual([result["status"] for result in results], [409, 204])
+
+    def test_a_limit_in_bytes_counts_both_directions(self):
+        self.expect(201, self.admin.put("down/k", b"x" * 100_000, bucket="shared"))
+        for name, method, body in (("down", "GET", None), ("up", "PUT", b"x" * 100_000)):
+            user = self.as_user(self.add_tenant(name)["token"])
+            self.command("user", "set", name, "--byte-rate-limit", "1kB")
+            self.command("user", "set", name, "--rate-limit", "500")
+            self.assertLess(user.ask(method, f"/v1/kv/shared/{name}/k", body).status, 300)
+            limited = user.head(f"{name}/k", bucket="shared")
+            self.assertEqual(limited.status, 429)
+            self.assertGreater(int(limited.headers["retry-after"]), 30)
+        self.assertIn("must be a size", self.command("user", "set", "up", "--byte-rate-limit", "fast"))
+
+    def test_a_streamed_scan_keeps_to_the_limit_in_bytes(self):
+        for i in range(30):
+            self.expect(201, self.admin.put(f"scan/{i}", b"x" * 10_000, bucket="shared"))
+        user = self.as_user(self.add_tenant("scan", byte_rate_limit=100_000)["token"])
+        began = time.monotonic()
+        lines = user.ask("GET", "/v1/kv/shared?prefix=scan/&values=1", headers={"Accept": "application/x-ndjson"})
+        self.assertGreater(time.monotonic() - began, 1.9)
+        self.assertEqual(sum("key" in json.loads(line) for line in lines.body.splitlines()), 30)
+
+
+if __name__ == "__main__":
+    cluster.main()

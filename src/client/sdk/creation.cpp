@@ -14,9 +14,10 @@ Outcome<bool> is_configured(Transport& transport, const std::string& bucket,
   const Outcome<Response> response =
       transport.send({.target = bucket_path("buckets", bucket), .sends_timeout = false});
   if (!response) return response.error();
-  const Outcome<BucketState> state = decode_bucket(response->body);
+  Outcome<BucketState> state = decode_bucket(response->body);
   if (!state) return state.error();
   if (!state->configured) return false;
+  state->properties.insert({"quota", 0});  // a node omits it
   std::string others;
   for (const auto& [property, value] : properties) {
     const auto present = state->properties.find(property);

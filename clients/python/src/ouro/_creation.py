@@ -11,7 +11,7 @@ async def _is_configured(transport: Transport, name: str, properties: Json, time
     request = Request("GET", bucket_path("buckets", name), sends_timeout=False, timeout=timeout)
     response = await transport.send(request)
     with request.decoding():
-        present = response.json()
+        present = {"quota": 0, **response.json()}  # a node omits a quota of 0
         if not present["configured"]:
             return False
     if others := [each for each, value in properties.items() if present.get(each) != value]:

@@ -37,6 +37,7 @@ export async function createBucket(
     const reply = await transport.send({ method: 'GET', path, options, omitTimeout: true });
     const present = decodeJson(reply, (json: BucketProperties) => (required(json.configured) ? json : undefined));
     if (!present) return false;
+    present.quota ??= 0; // a node omits it
     const others = Object.keys(properties).filter(
       (each) => properties[each] !== undefined && canonical(properties[each]) !== canonical(present[each]),
     );

@@ -143,6 +143,10 @@ enum class Feature : std::uint16_t {
   stored_scrubs,
   /// Buckets have quotas, and users have rate limits in bytes.
   quotas,
+  /// Documents record what their writes removed, and which write set each field.
+  document_history,
+  /// Replicas archive the idempotency records that a key evicts.
+  request_archive,
   /// Each arc has a bounded set of holders, and nodes sync arc by arc.
   arc_holders,
 };

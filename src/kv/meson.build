@@ -42,11 +42,15 @@ kv_units = {
     'hints/hint_desk.cpp',
   ),
   'kv_types': files(
+    'model/archived_request.cpp',
+    'model/corrections.cpp',
     'model/types/counter.cpp',
     'model/types/document.cpp',
+    'model/types/document_history.cpp',
     'model/types/json_value.cpp',
     'model/types/member_key.cpp',
     'model/types/rendered.cpp',
+    'model/types/replaced_fields.cpp',
     'model/types/share.cpp',
     'model/types/typed_write.cpp',
   ),
@@ -98,6 +102,7 @@ kv_units = {
     'storage/range_bisection.cpp',
     'storage/range_reconciler.cpp',
     'storage/rebuild_gate.cpp',
+    'storage/request_archive.cpp',
     'storage/sweep_mark.cpp',
     'storage/transfer_scan.cpp',
     # Apart from their folder, where a file-local name clashes.

@@ -4,6 +4,7 @@
 #include "api/http/node_fault.hpp"
 #include "base/published.hpp"
 #include "kv/repair/desk.hpp"
+#include "kv/storage/request_archive.hpp"
 
 #include <memory>
 #include <string>
@@ -17,7 +18,8 @@ namespace ouro::node {
 class DataFaults {
  public:
   /// `retaining` is a bucket that rejects keys of its former generation, or empty.
-  void look(const kv::ScrubReport& scrub, const std::string& retaining) {
+  void look(const kv::ScrubReport& scrub, const std::string& retaining,
+            kv::ArchivePressure archive = {}) {
     std::vector<api::NodeFault> faults;
     if (scrub.replicas_differ)
       faults.push_back({.code = "replicas_differ",
@@ -31,6 +33,19 @@ class DataFaults {
                                 " was configured and that it now rejects, so they cannot be read: "
                                 "the log names the limit or type that must change",
                         .fix = "ouro node logs --level warn"});
+    if (archive.retries)
+      faults.push_back({.code = "idempotency_keys_high",
+                        .text = "is running out of room for the idempotency keys of the last ten "
+                                "minutes, after which a retry on a busy key can be applied twice: "
+                                "raise memory_mib, or send session keys as the client libraries do",
+                        .fix = "ouro node config"});
+    if (archive.unsynced)
+      faults.push_back(
+          {.code = "unsynced_records_high",
+           .text = "is running out of room for the records that it keeps while a member is "
+                   "unreachable, after which a retry or a renewal on that member can undo a "
+                   "change: bring the member back, or declare it lost",
+           .fix = "ouro cluster status"});
     if (faults != current())
       faults_.publish(std::make_shared<const std::vector<api::NodeFault>>(std::move(faults)));
   }

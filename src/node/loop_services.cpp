@@ -58,6 +58,18 @@ std::vector<kv::HintDesk::Shelf> shelves_of(
   return shelves;
 }
 
+/// While all members are reachable, concurrent writes meet long before their records are dropped.
+kv::ArchivePressure archive_pressure(const LoopServices::Parts& parts, Loop& loop) {
+  kv::ArchivePressure pressure =
+      parts.reader.archive().pressure({loop.clock().wall(), parts.horizon.synced()});
+  if (!pressure.unsynced) return pressure;
+  const std::shared_ptr<const cluster::View> view = parts.metadata.view();
+  pressure.unsynced = std::ranges::any_of(view->nodes(), [&](const cluster::Node& node) {
+    return node.id != parts.self.node && view->is_in_ring(node) && !loop.peers().reachable(node.id);
+  });
+  return pressure;
+}
+
 }  // namespace
 
 LoopServices::LoopServices(Loop& on, std::size_t at, Parts parts)
@@ -364,7 +376,7 @@ Task<WorkerStep> LoopServices::beat() {
   const Instant now = loop.clock().now();
   statistics.loop_lag.record(now - (pulse.load() + second));
   source.expire();
-  data_faults.look(scrub.scrubbed(), former_keys->retaining());
+  data_faults.look(scrub.scrubbed(), former_keys->retaining(), archive_pressure(parts_, loop));
   store->load().turn(now);
   if (now >= next_minute_) {
     next_minute_ += minute;

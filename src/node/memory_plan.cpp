@@ -26,6 +26,7 @@ MemoryPlan plan_memory(std::size_t engine_bytes, std::size_t loops) {
   // A body exists up to three times: as received, in a log frame, and as received from a peer.
   plan.process = engine_bytes + 3 * plan.request_bodies + plan.reads +
                  loops * (plan.responses_per_loop + largest_response) + fixed_overhead;
+  plan.request_archive = std::max(engine_bytes / 8, 4 * mebibyte);
   return plan;
 }
 

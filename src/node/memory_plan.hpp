@@ -16,6 +16,7 @@ struct MemoryPlan {
   /// The bound on resident memory, without the allowances per connection, per stalled peer and for
   /// the engine's working buffers on values over 512 KiB (docs/operating/resources.md).
   std::size_t process = 0;
+  std::size_t request_archive = 0;  ///< Evicted idempotency records; not part of `process`.
 };
 
 /// `engine_bytes` is the setting memory_mib; `loops` is at least 1.

@@ -266,6 +266,8 @@ class Node::Impl {
   }
 
   Status build_loops(kv::HomeMap map) {
+    if (Status loaded = reader_.archive().load(*storage_.data, memory_.request_archive); !loaded)
+      return loaded;
     time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
     access_.emplace(NodeAccess::Parts{world_, time_->loop(0), *control_, *administration_, storage_,
                                       identity_->node, time_->clock(0)},

@@ -6,7 +6,7 @@ suites += {'wire_schema': [
   [kv, protobuf]]}
 
 suites += {'types': [files('types/counter_test.cpp', 'types/document_expiry_test.cpp',
-  'types/document_test.cpp'), [kv, json]]}
+  'types/document_history_test.cpp', 'types/document_test.cpp'), [kv, json]]}
 
 suites += {'kv': [
   files(
@@ -94,6 +94,7 @@ suites += {'kv': [
     'sessions_test.cpp',
     'home_many_test.cpp',
     'home_retries_test.cpp',
+    'request_archive_test.cpp',
     'home_traces_test.cpp',
     'clock_survey_test.cpp',
     'write_quorum_test.cpp',

@@ -24,6 +24,7 @@ constexpr const char* hot_counts = "a busy counter has each acknowledged add, an
 constexpr const char* hot_served = "a whole cluster serves busy keys";
 // Counted only.
 constexpr const char* late_found = "a late attempt found its record";
+constexpr const char* opaque_found = "a late attempt with an opaque key found its record";
 constexpr const char* late_rejected = "a late attempt was too old";
 constexpr const char* late_after_crowd = "a late attempt followed more writes than a key remembers";
 constexpr const char* late_by_minutes = "a late attempt was minutes old";
@@ -92,6 +93,7 @@ class HotKeyClients::Clients {
     std::vector<Effect> writes{};  ///< In sequence; the first is the probe.
     kv::WriteTerms held{};         ///< Of the attempt that is held back.
     Instant began{};
+    bool opaque = false;  ///< Its writes have idempotency keys without sessions.
   };
 
   Instant now() { return cluster_.clock().now(); }
@@ -137,10 +139,19 @@ class HotKeyClients::Clients {
     return cluster_.node(at).metadata().view()->bucket(name_of({type}).bucket).type == type;
   }
 
+  /// An opaque key is remembered for ten minutes from the date that its write got.
+  bool clocks_are_right() {
+    constexpr WallTime tolerance = 60'000'000;
+    return std::ranges::all_of(cluster_.serving(), [this](NodeId node) {
+      return cluster_.machine(node).wall().now() + tolerance > cluster_.clock().wall();
+    });
+  }
+
   Task<void> use_key(Type type, sdk::SessionPool& sessions, WallTime skew) {
     Key& key = keys_.emplace_back(Key{type, "k" + std::to_string(keys_.size())});
     key.probe_deletes = type != Type::counter && random_.one_in(3);
     key.began = now();
+    key.opaque = random_.one_in(3) && clocks_are_right();
     co_await write(key, sessions, skew);
     const bool crowded = crowds_left_ > 0 && key.writes.front().on_majority && random_.one_in(2);
     crowds_left_ -= crowded ? 1 : 0;
@@ -167,6 +178,7 @@ class HotKeyClients::Clients {
     key.writes.front().note(response);
     if (!was_exact || !key.writes.front().is_exact() || !response) co_return;
     if (*response) log_.count(late_found);
+    if (*response && key.opaque) log_.count(opaque_found);
     if (!*response && response->error().code == kv::FailureCode::attempt_too_old)
       log_.count(late_rejected);
     if (key.writes.size() > kv::receipts_max + 1) log_.count(late_after_crowd);
@@ -184,9 +196,9 @@ class HotKeyClients::Clients {
       const std::optional<NodeId> at = some_node();
       if (!at || !knows_bucket(*at, key.type)) continue;
       kv::WriteTerms terms;
-      terms.idempotency_key = attempts.key();
+      terms.idempotency_key = key.opaque ? key.name + "-" + std::to_string(index) : attempts.key();
       if (index == 0) key.held = terms;
-      if (attempts.is_retry()) terms.attempt = kv::Attempt::retry;
+      if (attempts.is_retry() && !key.opaque) terms.attempt = kv::Attempt::retry;
       const WallTime sent = cluster_.clock().wall() + skew;
       const WallTime node_time = cluster_.machine(*at).wall().now();
       const Response response = co_await send(key, index, terms, *at);

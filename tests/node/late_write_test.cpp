@@ -234,6 +234,68 @@ TEST_CASE("a first attempt that waited on a paused node for minutes changes no b
   CHECK(t.settled(first.name) == expected(kind, last));
 }
 
+kv::Put opaque(kv::Put put, unsigned number) {
+  put.terms.idempotency_key = "request-" + std::to_string(number);
+  return put;
+}
+
+TEST_CASE("a busy key remembers an opaque key, also through a replica that missed it",
+          "[archive]") {
+  const Kind kind = GENERATE(Kind::value, Kind::deleted, Kind::document, Kind::counter);
+  CAPTURE(static_cast<int>(kind));
+  Cluster t;
+  const kv::Put first = opaque(write_of(kind, 0), 0);
+  const std::vector<NodeId> replicas = t.replicas(first.name);
+  t.world.kill(replicas[0]);
+  t.pass(5s);
+  // Hints would show the returning replica every record.
+  for (const NodeId at : {replicas[1], replicas[2]})
+    REQUIRE(sim::run(t.world.scheduler(), sim::outside, t.world.pause_hints(at, {}, true), 10s));
+  constexpr unsigned last = kv::receipts_max + 20;
+  for (unsigned number = 0; number <= last; ++number)
+    REQUIRE(succeeded(t.put(replicas[1], opaque(write_of(kind, number), number))));
+  t.world.start(replicas[0]);
+  t.pass(30s);
+  REQUIRE(t.coordinate(replicas[1], replicas[0], opaque(write_of(kind, 1), 1)));
+  for (const NodeId node : replicas) {
+    t.world.kill(node);
+    t.world.start(node);
+  }
+  t.pass(kind == Kind::counter ? 9min : 1min);
+  CHECK(succeeded(t.put(replicas[2], first)));
+  kv::Put other = first;
+  other.value = SharedBytes(std::string(kind == Kind::document ? "{}" : "7"));
+  const Response reused = t.put(replicas[2], other);
+  CHECK((reused && !*reused && reused->error().code == kv::FailureCode::key_reused));
+  for (const NodeId at : replicas)
+    REQUIRE(sim::run(t.world.scheduler(), sim::outside, t.world.pause_hints(at, {}, false), 10s));
+  CHECK(t.settled(first.name) == expected(kind, last));
+}
+
+TEST_CASE("an archived record cancels an attempt that was cut off", "[archive]") {
+  const Kind kind = GENERATE(Kind::value, Kind::document, Kind::counter);
+  CAPTURE(static_cast<int>(kind));
+  Cluster t;
+  kv::Put first = opaque(write_of(kind, 0), 0);
+  const std::vector<NodeId> replicas = t.replicas(first.name);
+  t.world.network().isolate(replicas[0]);
+  t.pass(5s);
+  first.w = 1;
+  REQUIRE(succeeded(t.put(replicas[0], first)));
+  constexpr unsigned last = kv::receipts_max + 20;
+  for (const NodeId at : {replicas[1], replicas[2]})
+    REQUIRE(sim::run(t.world.scheduler(), sim::outside, t.world.pause_hints(at, {}, true), 10s));
+  for (unsigned number = 0; number <= last; ++number)
+    REQUIRE(succeeded(t.put(replicas[1], opaque(write_of(kind, number), number))));
+  first.value = SharedBytes();
+  if (kind != Kind::counter) REQUIRE(succeeded(t.put(replicas[1], opaque(first, last + 1))));
+  t.world.network().heal();
+  t.pass(30s);
+  for (const NodeId at : replicas)
+    REQUIRE(sim::run(t.world.scheduler(), sim::outside, t.world.pause_hints(at, {}, false), 10s));
+  CHECK(t.settled(first.name) == (kind == Kind::counter ? expected(kind, last) : "absent"));
+}
+
 TEST_CASE("the record of a retry cancels a first attempt that returns after minutes", "[late]") {
   const Kind kind = GENERATE(Kind::value, Kind::counter);
   CAPTURE(static_cast<int>(kind));

@@ -97,6 +97,10 @@ TEST_CASE("replicas that differ and retained keys are faults while they last") {
   scrub.replicas_differ = false;
   faults.look(scrub, "carts");
   CHECK(codes_of(faults.current()) == "keys_retained");
+  faults.look(scrub, "", {.retries = true});
+  CHECK(codes_of(faults.current()) == "idempotency_keys_high");
+  faults.look(scrub, "", {.unsynced = true});
+  CHECK(codes_of(faults.current()) == "unsynced_records_high");
 }
 
 TEST_CASE("a node whose cache cannot hold what lookups need advises enough memory") {

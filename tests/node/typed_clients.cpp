@@ -227,6 +227,29 @@ class TypedClients::Clients {
     }
     if (type == Type::counter && key.history.writes[index].removes_all)
       co_await increment_everywhere(key);
+    if (type == Type::document && random_.one_in(4)) co_await race_everywhere(key, index);
+  }
+
+  /// Repeats a write, or renews its document, with w=1. A node that is cut off then stores a second
+  /// attempt, or copies the fields that the write has replaced.
+  Task<void> race_everywhere(Key& key, std::size_t written) {
+    const std::vector<NodeId> nodes = cluster_.serving();
+    for (const NodeId at : nodes) {
+      if (std::ranges::count(cluster_.serving(), at) == 0) continue;
+      if (!knows_typed_bucket(cluster_, at, Type::document) || random_.one_in(2)) continue;
+      std::size_t index = written;
+      if (key.renewable) {
+        index = key.sent.size();
+        key.history.writes.push_back({.stores = {{"w" + std::to_string(index), "renewed"}},
+                                      .renews = true,
+                                      .permanent = random_.one_in(2)});
+        key.sent.emplace_back();
+      } else if (!can_retry(key, index) || key.sent[index].strict) {
+        break;
+      }
+      key.sent[index].w = 1;
+      co_await write(key, index, at);
+    }
   }
 
   /// With w=1, so that a node which is cut off continues the share that a delete has just removed.

@@ -291,21 +291,12 @@ class TypedReadVerifier {
     });
   }
 
-  /// Whether a write of `part` stays in place of the older copies that renewals have made.
-  bool hides_copies(const std::string& part) const {
-    return history_.ttl == Duration::zero() && read_.clocks_right &&
-           std::ranges::none_of(effects_, [&](const WriteEffect& e) {
-             return e.removes(part) || (e.applied_max > 0 && e.write->removes_all);
-           });
-  }
-
   /// The guarantee by which the read cannot return what `effect` stored in `part`; null if none.
   const char* promise_of_absence(const WriteEffect& effect, const std::string& part) const {
     if (effect.applied_max == 0) return rejected_absent;
     if (has_expired(effect)) return parts_expired;
-    // Removing one attempt removes all, except those of a patch.
-    const bool records_suppress =
-        read_.converged && read_.clocks_right && history_.type != Type::document;
+    // Removing one attempt removes all.
+    const bool records_suppress = read_.converged && read_.clocks_right;
     const Attempt* const earlier = records_suppress ? effect.majority : effect.sole();
     if (earlier == nullptr) return nullptr;
     for (const WriteEffect& other : effects_) {
@@ -315,10 +306,7 @@ class TypedReadVerifier {
       const bool overwrites =
           history_.type == Type::document && &other != &effect && other.stores(part);
       if ((!overwrites && !other.removes(part)) || !later->meets(*earlier)) continue;
-      if (overlaps_renewal(other)) {
-        if (read_.converged && hides_copies(part)) return renewal_loses;
-        continue;
-      }
+      if (read_.converged && overlaps_renewal(other)) return renewal_loses;
       if (read_.converged) return parts_finally_removed;
       if (!later->meets(read_.attempt)) continue;
       const bool strict = std::min({earlier->ack, later->ack, read_.attempt.ack}) == Ack::strict;

@@ -19,11 +19,11 @@ namespace ouro::node {
 ///
 ///  - An acknowledged part stays, unless a removal can have followed it or it can have expired.
 ///  - A write removes or replaces the parts that were acknowledged before it began, if majorities
-///    acknowledged both. A patch that can have been applied twice is exempt.
+///    acknowledged both. That covers all attempts of the earlier write.
 ///  - An increment counts at most once, a patch is atomic, and a rejected write has no effect.
 ///  - A strict read returns the parts that an earlier strict read returned.
 ///  - A field has the expiry of the document's latest PUT or renewal, in a backup too.
-///  - A renewal brings a field back only if it is concurrent with the field's removal.
+///  - A renewal brings back no field that a concurrent write has removed or replaced.
 ///
 /// A key must have fewer writes with idempotency keys than it remembers.
 struct TypedHistory {

@@ -146,12 +146,13 @@ TEST_CASE("a document's history rejects a lost, a stale and a revived field") {
   CHECK_FALSE(allows(history, final_parts({{"a", "v9"}, {"c", "v4"}})));
 }
 
-TEST_CASE("a document's history lets only a patch that was applied twice restore a field") {
+TEST_CASE("a document's history lets no second attempt of a patch restore a field") {
   auto history = history_of(Type::document, {stores({{"a", "v0"}}, {during(1, 2), during(5, 6)}),
                                              removes("a", {during(3, 4)})});
   CHECK_FALSE(allows(history, final_parts({{"a", "v0"}})));
   history.writes[0].attempts[1].ack = Ack::minority;
-  CHECK(allows(history, final_parts({{"a", "v0"}})));
+  CHECK_FALSE(allows(history, final_parts({{"a", "v0"}})));
+  CHECK(allows(history, final_parts({})));
 }
 
 TEST_CASE("a document's history rejects half of a patch") {
@@ -210,13 +211,14 @@ TEST_CASE("a document's history requires the expiry of the latest renewal") {
   CHECK_FALSE(allows(history, backup));
 }
 
-TEST_CASE("a document's history lets a renewal undo only a concurrent removal") {
+TEST_CASE("a document's history lets a renewal undo no concurrent write") {
   const auto after = [](Write change, int renewal) {
     return history_of(Type::document, {stores({{"a", "v0"}}, {during(1, 2)}), std::move(change),
                                        renews({}, false, {during(renewal, renewal + 2)})});
   };
   const Read old = final_parts({{"a", "v0"}});
-  CHECK(allows(after(removes("a", {during(3, 5)}), 4), old));
+  CHECK_FALSE(allows(after(removes("a", {during(3, 5)}), 4), old));
+  CHECK(allows(after(removes("a", {during(3, 5)}), 4), final_parts({})));
   CHECK_FALSE(allows(after(removes("a", {during(3, 5)}), 6), old));
   CHECK_FALSE(allows(after(stores({{"a", "v1"}}, {during(3, 5)}), 4), old));
 }

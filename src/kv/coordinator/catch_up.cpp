@@ -133,7 +133,8 @@ Failure not_begun(const WriteDemands& demands) {
 }
 
 Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDemands demands,
-                                     Lookup lookup, Instant deadline, FirstFetch first) {
+                                     Lookup lookup, Instant deadline, FirstFetch first,
+                                     std::uint64_t request_key) {
   const Instant began = with.loop.clock().now();
   const WallTime as_of = with.time();
   const Result<LocalObject> here =
@@ -147,6 +148,7 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
                    first == FirstFetch::digest,
                    false,
                    as_of};
+  order.request_key = request_key;
   Asked asked = ask_others(with, placed, demands.quorums, std::move(order), digest(here->object),
                            deadline, answers);
   // What only those have that are away cannot be learnt now; two attempts are then shown as one.
@@ -154,6 +156,7 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
     for (ListCount& list : asked.lists)
       list.enough = std::min(list.enough, list.responded + list.open);
   DotSet contexts;
+  std::shared_ptr<const ArchivedRequest> archived;
   Instant until = deadline;
   while (asked.awaits_more(lookup)) {
     const Instant now = with.loop.clock().now();
@@ -168,6 +171,7 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
     if (!answer->fetched) continue;
     // Even with equal digests: it may know of a delete that other replicas lack.
     contexts.add(answer->fetched->context);
+    if (answer->fetched->archived) archived = answer->fetched->archived;
     if (std::optional<Object>& object = answer->fetched->object) {
       Frame frame{std::move(object->live), std::move(answer->fetched->context), {}};
       AddressedFrame news{placed.arc, placed.data_key, std::move(frame), placed.view->epoch()};
@@ -181,7 +185,7 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
   if (const ListCount* const unmet = asked.unmet())
     co_return naming_regions(quorum_not_met(unmet->responded, unmet->enough, false), *placed.view,
                              unmet->nodes);
-  co_return CaughtUp{std::move(contexts), asked.has_majorities()};
+  co_return CaughtUp{std::move(contexts), asked.has_majorities(), std::move(archived)};
 }
 
 using Outcomes = Inbox<Outcome<CaughtUp>>;
@@ -196,10 +200,12 @@ Task<void> tell(Task<Outcome<CaughtUp>> merging, std::shared_ptr<Outcomes> ended
 // What others tell is merged on this node's disk, which may stand still for longer than anybody
 // waits. So that goes on by itself.
 Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, WriteDemands demands,
-                                 Lookup lookup, Instant deadline, FirstFetch first) {
+                                 Lookup lookup, Instant deadline, FirstFetch first,
+                                 std::uint64_t request_key) {
   check(reads_first(lookup) && placed.replicas.contains(with.self));
   const auto ended = std::make_shared<Outcomes>(with.loop.clock());
-  with.nursery.spawn(tell(merge_others(with, placed, demands, lookup, deadline, first), ended));
+  with.nursery.spawn(
+      tell(merge_others(with, placed, demands, lookup, deadline, first, request_key), ended));
   std::optional<Outcome<CaughtUp>> outcome = co_await ended->next(deadline);
   if (!outcome) co_return not_begun(demands);
   co_return std::move(*outcome);

@@ -11,6 +11,7 @@ namespace ouro::kv {
 struct CaughtUp {
   DotSet contexts;        ///< Of the responses.
   bool majority = false;  ///< Whether a majority of the replicas responded.
+  std::shared_ptr<const ArchivedRequest> archived{};  ///< FetchAnswer::archived of any response.
 };
 
 /// What the replicas are asked for first. If one is known to differ, objects save a round trip.
@@ -25,6 +26,7 @@ enum class FirstFetch : std::uint8_t { digest, object };
 /// Failures quorum_not_met, timeout: too few answered; nothing was written by anybody's order.
 Task<Outcome<CaughtUp>> catch_up(Collaborators with, const Placed& placed, WriteDemands demands,
                                  Lookup lookup, Instant deadline,
-                                 FirstFetch first = FirstFetch::digest);
+                                 FirstFetch first = FirstFetch::digest,
+                                 std::uint64_t request_key = 0);
 
 }  // namespace ouro::kv

@@ -69,6 +69,7 @@ bool DigestLookup::add(const WritePtr& write) {
   for (const NodeId peer : *peers) {
     FetchOrder order{
         placed.view->changed_at(placed.arc.arc), placed.data_key, placed.arc.n, true, false, as_of};
+    order.request_key = archive_key_of(write->order.terms, *placed.view);
     fetcher_.start(
         peer, {std::move(order), write->deadline, next_.inbox, next_.began, next_.entries.size()},
         OpenSpan());
@@ -112,6 +113,7 @@ void DigestLookup::take(Round& round, const FetchResult& result) {
     return decide(round, entry, Verdict::differs);
   // Even with equal digests: it may know of a delete that other replicas lack.
   entry.contexts.add(result.fetched->context);
+  if (result.fetched->archived) entry.write->archived = result.fetched->archived;
   if (--entry.missing > 0) return;
   entry.write->also_replaces = std::move(entry.contexts);
   decide(round, entry, Verdict::agreed);

@@ -81,9 +81,10 @@ struct PendingWrite {
   Lookup lookup = Lookup::none;
   std::shared_ptr<const TypedWrite> typed;  ///< For LocalWrite::typed.
   CoordinatorChoice choice;
-  std::unique_ptr<LocalObject> elsewhere;  ///< For LocalWrite::elsewhere.
-  Stamp begun;                             ///< For LocalWrite::begun.
-  DotSet also_replaces;                    ///< For LocalWrite::also_replaces.
+  std::unique_ptr<LocalObject> elsewhere;           ///< For LocalWrite::elsewhere.
+  Stamp begun;                                      ///< For LocalWrite::begun.
+  DotSet also_replaces;                             ///< For LocalWrite::also_replaces.
+  std::shared_ptr<const ArchivedRequest> archived;  ///< For LocalWrite::archived.
   /// It has taken effect once, and missed a value. This node carries it out again, under a new dot.
   bool repeats = false;
   /// It was decided without a majority of the replicas, and their votes will not correct that.

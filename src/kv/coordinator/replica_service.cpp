@@ -38,6 +38,12 @@ struct HomeFrames {
   engine::Durability durability = engine::Durability::memory;
 };
 
+/// Call it after reading the key, so that a record which is evicted in between is not missed.
+std::shared_ptr<const ArchivedRequest> archived_for(LocalReader& reader, const FetchOrder& order) {
+  const auto found = reader.archive().find(order.data_key, order.request_key);
+  return found ? std::make_shared<const ArchivedRequest>(*found) : nullptr;
+}
+
 }  // namespace
 
 /// Forwarded writes or frames: a bundle of one kind, or a single message as a group of one.
@@ -289,6 +295,7 @@ std::optional<Message> ReplicaService::cached_reply(const MessageView& fetch) {
   if (!local) return std::nullopt;
   load_.read(*arc);
   answer.digest = digest(local->object);
+  answer.archived = archived_for(with_.reader, *order);
   answer.context = std::move(local->seen);
   answer.context.add(local->object.rest);
   if (!order->digest_only) answer.object = std::move(local->object);
@@ -326,10 +333,11 @@ Task<Message> ReplicaService::answer_fetch(Message request, Instant deadline) {
     co_return encode_fetch_reply(refilled_regionally(), epoch);
   const bool unconfirmed = is_unconfirmed(with_, *arc, order->global);
   Result<LocalObject> local =
-      co_await read_replica(with_, *arc, std::move(order->data_key), order->as_of, deadline);
+      co_await read_replica(with_, *arc, order->data_key, order->as_of, deadline);
   if (!local) co_return encode_fetch_reply(local.error(), epoch);
   FetchAnswer answer;
   answer.unconfirmed = unconfirmed;
+  answer.archived = archived_for(with_.reader, *order);
   answer.digest = digest(local->object);
   answer.context = filled_context(local->object, local->seen);
   if (!order->digest_only) answer.object = std::move(local->object);

@@ -477,12 +477,14 @@ Task<void> WritePipeline::prepare(WritePtr write, Lookup lookup, FirstFetch firs
     write->read_too_few = write->lookup != Lookup::votes;
   } else if (reads_first(write->lookup)) {
     Outcome<CaughtUp> found =
-        co_await catch_up(with_, placed, write->demands, lookup, deadline, first);
+        co_await catch_up(with_, placed, write->demands, lookup, deadline, first,
+                          archive_key_of(write->order.terms, *placed.view));
     if (!found) co_return reroute(write, found.error());
     // Its origin reaches another replica, which may have what this node cannot read.
     if (!found->majority && write->from_peer && !write->order.last_resort)
       co_return reroute(write, writing::left_to_next(quorum_not_met(0, write->demands.w, false)));
     write->also_replaces = std::move(found->contexts);
+    write->archived = std::move(found->archived);
     write->read_too_few = !found->majority;
   } else if (looks_first(*write)) {
     if (!write->order.last_resort) co_return reroute(write, writing::still_behind());
@@ -519,6 +521,7 @@ void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
     local->replicated = writing::has_others(write->placed.replicas, with_.self);
     local->also_replaces = write->also_replaces;
     local->typed = write->typed;
+    local->archived = write->archived;
     local->begun = write->begun;
     // Restores, replays and repetitions store what the bucket has accepted before.
     local->terms.over_quota =

@@ -1,9 +1,11 @@
 #include "kv/coordinator/write_terms.hpp"
 
 #include "base/feature.hpp"
+#include "base/hash.hpp"
 #include "cluster/state/names.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/sessions.hpp"
 
 #include <algorithm>
 #include <string>
@@ -95,6 +97,12 @@ Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDeman
   return repeatable && overlap.other_votes && placed.view->supports(Feature::vote_contexts)
              ? Lookup::votes
              : Lookup::none;
+}
+
+std::uint64_t archive_key_of(const WriteTerms& terms, const cluster::View& view) {
+  const std::string& key = terms.idempotency_key;
+  const bool is_opaque = !key.empty() && !parse_session_key(key);
+  return is_opaque && view.supports(Feature::request_archive) ? hash64(key) : 0;
 }
 
 engine::Durability on_disk(cluster::Durability durability) {

@@ -54,6 +54,9 @@ Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDeman
 inline bool reads_first(Lookup lookup) { return lookup >= Lookup::reachable; }
 inline bool needs_majority(Lookup lookup) { return lookup >= Lookup::majority; }
 
+/// FetchOrder::request_key for the lookup of a write. Only opaque keys need the archive.
+std::uint64_t archive_key_of(const WriteTerms& terms, const cluster::View& view);
+
 /// What the engine must do for it.
 engine::Durability on_disk(cluster::Durability durability);
 

@@ -22,7 +22,9 @@ std::size_t drop_renewed_copies(Object& object, std::size_t& size) {
   std::map<std::pair<Stamp, std::string_view>, const Sibling*> best;
   DotSet copies;
   for (const Sibling& entry : object.live) {
-    if (entry.kind != EntryKind::field || entry.removed || has_idempotency_records(entry)) continue;
+    if (entry.kind != EntryKind::field || entry.removed || has_idempotency_records(entry) ||
+        !entry.history.empty())
+      continue;
     const auto [at, is_first] = best.try_emplace({entry.stamp, entry.value.view()}, &entry);
     if (is_first) continue;
     const Sibling* loser = &entry;
@@ -56,9 +58,10 @@ std::uint64_t digest(const Object& object) {
 
 std::size_t size_of(const Sibling& sibling) {
   constexpr std::size_t fixed = 64;  // dot, stamps and lengths
-  constexpr std::size_t receipt = 28, tag = 20;
+  constexpr std::size_t receipt = 28, tag = 20, source = 32;
   std::size_t size = fixed + sibling.value.size() + sibling.content_type.size() +
-                     sibling.meta.size() + sibling.idempotency_key.size();
+                     sibling.meta.size() + sibling.idempotency_key.size() + sibling.history.size() +
+                     (sibling.source ? source : 0);
   for (const Receipt& each : sibling.receipts) size += each.tag ? receipt + tag : receipt;
   return size;
 }

@@ -7,6 +7,7 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/model/stamp.hpp"
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -24,6 +25,9 @@ constexpr std::size_t tagged_receipts_max = 2048;
 /// Bytes of all values of a record with what describes them: a frame between nodes takes no more.
 /// Client writes are capped lower; only merges of what was written apart can reach it.
 constexpr std::size_t record_size_max = std::size_t{48} << 20;
+
+/// Of Sibling::history, in bytes.
+constexpr std::size_t history_size_max = std::size_t{64} << 10;
 
 constexpr std::uint64_t birth_max = 9'999'999'999'999'999;
 
@@ -50,6 +54,24 @@ struct Receipt {
   static constexpr std::uint32_t lapsed = 0;
 
   bool operator==(const Receipt&) const = default;
+};
+
+/// What all attempts of a request share. Zero if it has no idempotency key.
+struct RequestId {
+  std::uint64_t key = 0;      ///< As Receipt::key.
+  std::uint64_t content = 0;  ///< As Receipt::content.
+
+  explicit operator bool() const { return key != 0; }
+  auto operator<=>(const RequestId&) const = default;
+};
+
+/// One applied attempt of a request.
+struct WriteId {
+  Dot dot{};
+  RequestId request{};
+
+  explicit operator bool() const { return dot.counter != 0; }
+  bool operator==(const WriteId&) const = default;
 };
 
 /// What the bytes of a Sibling are.
@@ -80,6 +102,10 @@ struct Sibling {
   SessionTag tag{};  ///< Of `idempotency_key`.
   /// The highest birth among the records that this entry or its predecessors have evicted.
   std::uint64_t horizon = 0;
+  /// Of a document's entry: the write that set the field. Empty if `dot` says all about that.
+  WriteId source{};
+  /// Of a document's root or hidden entry: see kv/model/types/document_history.hpp.
+  SharedBytes history{};
 };
 
 /// When the value was written, in microseconds since 1970. Only stamps order values.

@@ -4,6 +4,7 @@
 #include "kv/model/object.hpp"
 #include "kv/model/strict_reader.hpp"
 #include "kv/model/types/document.hpp"
+#include "kv/model/types/document_history.hpp"
 #include "kv/model/types/share.hpp"
 #include "kv/request.hpp"
 
@@ -22,6 +23,8 @@ constexpr char dated_record_version = 3;
 constexpr char typed_record_version = 4;
 /// The same with tags and horizons. Written only for a record that has one.
 constexpr char session_record_version = 5;
+/// The same with Sibling::source and Sibling::history. Written only for a record that has one.
+constexpr char history_record_version = 6;
 /// In the time at which a value expires: it is what a delete left.
 constexpr std::uint64_t removed_flag = std::uint64_t{1} << 63;
 constexpr std::uint64_t head_seed = 0x6f626a656374;  // sets heads apart from other hashed bytes
@@ -74,17 +77,18 @@ std::size_t receipts_limit(char version) {
 char version_for(const std::vector<Sibling>& live) {
   char version = record_version;
   for (const Sibling& sibling : live) {
-    if (sibling.tag || sibling.horizon != 0) return session_record_version;
-    for (const Receipt& receipt : sibling.receipts)
-      if (receipt.tag) return session_record_version;
-    if (sibling.kind != EntryKind::value) version = typed_record_version;
+    if (sibling.source || !sibling.history.empty()) return history_record_version;
+    const auto is_tagged = [](const Receipt& receipt) { return static_cast<bool>(receipt.tag); };
+    if (sibling.tag || sibling.horizon != 0 || std::ranges::any_of(sibling.receipts, is_tagged))
+      version = session_record_version;
+    if (sibling.kind != EntryKind::value) version = std::max(version, typed_record_version);
     if (sibling.stamp_lead != 0) version = std::max(version, dated_record_version);
   }
   return version;
 }
 
 bool is_supported(char version) {
-  return version >= record_version && version <= session_record_version;
+  return version >= record_version && version <= history_record_version;
 }
 
 bool has_valid_bytes(const Sibling& entry) {
@@ -114,6 +118,36 @@ void put_sibling(std::string& out, const Sibling& sibling, char version) {
   writer.sized(sibling.meta);
   writer.sized(sibling.idempotency_key);
   writer.varint(sibling.value.size());
+}
+
+/// The entries of one write are adjacent, so a source is stored only where it changes.
+void put_histories(std::string& out, const std::vector<Sibling>& live) {
+  WriteId last;
+  for (const Sibling& entry : live) {
+    check(entry.history.size() <= history_size_max);
+    const bool changes = std::exchange(last, entry.source) != entry.source;
+    put_varint(out, 2 * entry.history.size() + (changes ? 1 : 0));
+    out.append(entry.history.view());
+    if (!changes) continue;
+    Writer writer(out, write_id_size_max);
+    put_write_id(writer, entry.source);
+  }
+}
+
+/// False for what put_histories() does not write.
+bool read_histories(Reader& reader, Object& object) {
+  StrictReader strict(reader);
+  WriteId last;
+  for (Sibling& entry : object.live) {
+    const std::uint64_t form = strict.number(2 * history_size_max + 1);
+    if (form > 1) {
+      entry.history = SharedBytes(std::string(reader.bytes(form / 2)));
+      if (!decode_history(entry.history)) return false;
+    }
+    entry.source = form % 2 == 1 ? read_write_id(reader) : last;
+    if (form % 2 == 1 && std::exchange(last, entry.source) == entry.source) return false;
+  }
+  return strict.ok();
 }
 
 /// Behind everything else, and only where there are any: most records have none.
@@ -209,6 +243,8 @@ Status read_head(std::string_view head, const SharedBytes& record, std::size_t a
   if (!strict.ok()) return damaged("the number of values is malformed");
   Result<DotSet> rest = DotSet::decode(reader);
   if (!rest) return damaged(rest.error().message);
+  if (version >= history_record_version && !read_histories(reader, object))
+    return damaged("the history of a document is malformed");
   if (!read_receipts(reader, version, object))
     return damaged("the data after the dead dots is malformed");
   if (version != record_version && version != version_for(object.live))
@@ -264,6 +300,7 @@ SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& r
     put_sibling(bytes, live[i], version);
   }
   rest.encode(bytes);
+  if (version >= history_record_version) put_histories(bytes, live);
   put_receipts(bytes, live, version);
 
   const std::string_view head = std::string_view(bytes).substr(front_size);
@@ -307,7 +344,7 @@ Result<Object> decode_record(const SharedBytes& record) {
   if (!reader.ok()) return damaged("shorter than its fixed part");
   if (!is_supported(version))
     return Error{ErrorCode::unsupported, "object record: version " + std::to_string(int{version}) +
-                                             ", but this build supports only versions 2 to 5"};
+                                             ", but this build supports only versions 2 to 6"};
   const std::string_view head = strict.text(record.size());
   if (!strict.ok()) return damaged("the head is truncated");
   if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");

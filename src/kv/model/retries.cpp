@@ -202,7 +202,8 @@ bool has_lapsed(const Sibling& value, std::uint64_t now) {
 std::optional<Sibling> remains_of(const Sibling& value) {
   if (value.removed) return value;
   const bool is_share = value.kind == EntryKind::share;
-  if (is_share ? !has_counter_history(value) : !has_idempotency_records(value)) return std::nullopt;
+  const bool has_records = is_share ? has_counter_history(value) : has_idempotency_records(value);
+  if (!has_records && value.history.empty()) return std::nullopt;
   Sibling remains;
   if (is_share) {
     remains.kind = value.kind;
@@ -215,6 +216,7 @@ std::optional<Sibling> remains_of(const Sibling& value) {
   remains.removed = true;
   remains.receipts = value.receipts;
   remains.horizon = value.horizon;
+  remains.history = value.history;
   if (!value.idempotency_key.empty()) add_own_receipt(remains, receipt_of(value));
   return remains;
 }
@@ -289,7 +291,8 @@ std::optional<LateRecords> late_records(const std::vector<Sibling>& live,
   };
   for (const Sibling& value : replaced) take_over(value);
   for (const Sibling& other : live) {
-    const bool is_alike = other.removed && stands_beside_value(other) != deleted;
+    const bool is_alike =
+        other.removed && other.history.empty() && stands_beside_value(other) != deleted;
     if (!is_alike && !undoes_delete(other)) continue;
     take_over(other);
     take_records(other, other.removed, retention.now, records);

@@ -41,7 +41,8 @@ void add_own_receipt(Sibling& entry, const Receipt& own);
 bool has_lapsed(const Sibling& value, std::uint64_t now);
 
 /// What is left of a value that has ended, under its own dot and the same on every replica; of
-/// remains, these. Nothing if it knows of no idempotency key, and has no floors of a counter.
+/// remains, these. Nothing if it knows of no idempotency key, and has neither floors of a counter
+/// nor the history of a document.
 std::optional<Sibling> remains_of(const Sibling& value);
 
 /// What a delete that had `value` would have kept of it. `value` has idempotency records.

@@ -1,6 +1,8 @@
 #include "kv/model/shown.hpp"
 
 #include "kv/model/retries.hpp"
+#include "kv/model/types/document_history.hpp"
+#include "kv/model/types/replaced_fields.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -35,25 +37,34 @@ bool same_content(const Sibling& a, const Sibling& b) {
   return a.content_type == b.content_type && a.meta == b.meta && a.value.view() == b.value.view();
 }
 
+DotSet redundant_entries(const std::vector<Sibling>& live, std::uint64_t now) {
+  if (live.size() < 2) return {};
+  if (has_history(live)) return replaced_fields(live).entries;
+  DotSet redundant = replaced_attempts(live, now);
+  redundant.add(hidden_attempts(live, now));
+  // The first attempt at a write stands for all.
+  for (const Sibling& value : live) {
+    if (value.removed || value.idempotency_key.empty()) continue;
+    const auto stands_for_it = [&](const Sibling& first) {
+      return !first.removed && later(value, first) && same_write(value, first) &&
+             !redundant.contains(first.dot);
+    };
+    if (std::ranges::any_of(live, stands_for_it)) redundant.add(value.dot);
+  }
+  return redundant;
+}
+
 std::vector<const Sibling*> shown(const std::vector<Sibling>& live, cluster::Conflicts conflicts,
                                   std::uint64_t now) {
   if (live.size() == 1 && !has_idempotency_records(live.front())) {
     if (live.front().removed || expired(live.front(), now)) return {};
     return {&live.front()};
   }
-  DotSet replaced = replaced_attempts(live, now);
-  replaced.add(hidden_attempts(live, now));
+  const DotSet redundant = redundant_entries(live, now);
   std::vector<const Sibling*> values;
   for (const Sibling& sibling : live)
-    if (!sibling.removed && !replaced.contains(sibling.dot)) values.push_back(&sibling);
+    if (!sibling.removed && !redundant.contains(sibling.dot)) values.push_back(&sibling);
   std::ranges::sort(values, [](const Sibling* a, const Sibling* b) { return later(*a, *b); });
-  // The first attempt at a write stands for all.
-  for (auto value = values.begin(); value != values.end();) {
-    const auto again = [&](const Sibling* earlier) { return same_write(**value, *earlier); };
-    const bool repeats =
-        !(*value)->idempotency_key.empty() && std::any_of(value + 1, values.end(), again);
-    value = repeats ? values.erase(value) : value + 1;
-  }
   if (conflicts == cluster::Conflicts::lww && values.size() > 1) values.resize(1);
   std::erase_if(values, [now](const Sibling* value) { return expired(*value, now); });
   return values;

@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <vector>
 
 namespace ouro::kv {
@@ -18,6 +19,11 @@ namespace ouro::kv {
 /// The order of writes that did not know of each other: by (stamp, dot). Total, and the same on
 /// every replica.
 bool later(const Sibling& a, const Sibling& b);
+
+/// The entries that neither reads nor scans show, because another attempt or copy of their write
+/// stands for them or was replaced. `now` is as for replaced_attempts().
+DotSet redundant_entries(const std::vector<Sibling>& live,
+                         std::uint64_t now = std::numeric_limits<std::uint64_t>::max());
 
 /// The live values to be shown at `now` (microseconds since 1970), the latest first: none whose
 /// time is over; of a write that a retry carried out twice the first, and neither if one of them

@@ -226,6 +226,7 @@ void HomeCommitter::put_key(engine::Batch& batch, const Changed& change) const {
   const HeldKey key = change.key;
   const Object& object = change.draft.object;
   put_object(batch, change.arc, key, object, change.draft.record_head);
+  state_.archive_evicted(key, object, batch);
   if (change.draft.rows)
     change.draft.rows->write_to(batch);
   else if (state_.indexes)

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/hash.hpp"
+#include "kv/model/corrections.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/run_counters.hpp"
@@ -160,33 +161,69 @@ void HomeState::note_minted(ArcState& arc, Dot dot, const std::string& key) {
 /// Replicas may hear of the two in any order, and of the receipt after it was forgotten. So it is a
 /// delete like any other, with a dot of its own: who has that has its effect. Each replica may make
 /// one.
-Result<std::optional<Dot>> HomeState::reconcile_retries(ArcState& arc, const std::string& key,
-                                                        Object& object, DotSet& seen,
-                                                        const Change& merged) {
+Result<std::vector<Dot>> HomeState::reconcile_retries(ArcState& arc, HeldKey key, Object& object,
+                                                      DotSet& seen, const Change& merged) {
+  std::vector<Dot> minted;
+  if (merged.replaced.empty() && object.live.size() < 2) return minted;
   const WallTime now = parts.clock.wall();
+  const Retention kept = retention(key->first, now);
   std::optional<LateRecords> late;
-  if (!merged.replaced.empty())
-    late = late_records(object.live, merged.replaced, retention(key, now));
-  DotSet replaced = replaced_attempts(object.live, now);
-  if (!late && replaced.empty()) return std::optional<Dot>();
+  if (!merged.replaced.empty()) late = late_records(object.live, merged.replaced, kept);
+  if (!late && object.live.size() < 2) return minted;
   if (parts.fence != nullptr && !parts.fence->may_mint()) {
-    if (!late) return std::optional<Dot>();  // readers are not shown such values meanwhile
+    if (!late) return minted;  // readers are not shown such values meanwhile
     return Error{ErrorCode::busy, "this boot of the node is not registered yet: try again later"};
   }
   const std::uint64_t last = last_counter(arc, seen);
-  if (last == counter_max) return std::optional<Dot>();
-  arc.counter = last + 1;
-  const Dot dot{parts.self, arc.counter};
+  if (counter_max - last < 2 * sibling_count_max) return minted;
+  const auto mint = [&] {
+    arc.counter = last + minted.size() + 1;
+    note_minted(arc, minted.emplace_back(Dot{parts.self, arc.counter}), key->first);
+    return minted.back();
+  };
+  ArchiveLookup archive;
+  if (!parts.reader.archive().empty())
+    archive = [this, key](std::uint64_t request) {
+      return parts.reader.archive().find(key->first, request);
+    };
+  DotSet replaced = replaced_attempts(object.live, now);
+  replaced.add(archived_attempts(object.live, archive, now));
   if (late) {
-    late->entry.dot = dot;
+    late->entry.dot = mint();
     coordinate_put(object, seen, std::move(late->entry), late->replaces);
     replaced.add(replaced_attempts(object.live, now));
-  } else {
-    coordinate_remove(object, seen, dot, DotSet());
+  } else if (!replaced.empty()) {
+    coordinate_remove(object, seen, mint(), DotSet());
   }
-  cancel_attempts(object.live, replaced, dot, retention(key, now));
-  note_minted(arc, dot, key);
-  return std::optional(dot);
+  if (!minted.empty()) cancel_attempts(object.live, replaced, minted.front(), kept);
+  Replacement correction = typed_correction(key->second.object.live, object.live, archive, kept);
+  std::erase_if(object.live,
+                [&](const Sibling& old) { return correction.replaced.contains(old.dot); });
+  for (Sibling& entry : correction.entries) {
+    entry.dot = mint();
+    coordinate_put(object, seen, std::move(entry), DotSet());
+  }
+  const std::size_t cut = minted.empty() ? 0 : cut_to_record(object);
+  if (parts.statistics != nullptr) parts.statistics->cut_by_merge.add(cut);
+  return minted;
+}
+
+bool HomeState::supports(Feature feature) const {
+  return parts.metadata != nullptr && parts.metadata->view()->supports(feature);
+}
+
+void HomeState::archive_evicted(HeldKey key, const Object& object, engine::Batch& batch) const {
+  RequestArchive& archive = parts.reader.archive();
+  bool has_records = false;
+  for (const Sibling& entry : object.live) {
+    if (entry.history.size() > history_size_max / 4 * 3) archive.note_long_history(date_of(entry));
+    has_records = has_records || !entry.receipts.empty() || entry.kind == EntryKind::share;
+  }
+  if (!has_records || parts.expiry == nullptr) return;
+  const std::vector<ArchivedRequest> evicted =
+      evicted_requests(key->second.object.live, object.live);
+  if (evicted.empty() || !supports(Feature::request_archive)) return;
+  archive.add(key->first, evicted, {parts.expiry->time(), parts.expiry->synced()}, batch);
 }
 
 void HomeState::count(const std::string& data_key, const Object& before, const Object& after,

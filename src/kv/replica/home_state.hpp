@@ -1,6 +1,7 @@
 // The in-memory state of the arcs that are at home on one event loop.
 #pragma once
 
+#include "base/feature.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/flow/statistics.hpp"
@@ -148,11 +149,16 @@ struct HomeState {
   Retention retention(const auto& place, WallTime now) const {
     return {now, parts.expiry != nullptr ? parts.expiry->synced(place) : 0};
   }
-  /// After a merge, stores late_records() and takes away what replaced_attempts() names
-  /// (kv/model/retries.hpp). Returns the dot of that change, if there was one. Error busy: the
-  /// merge would lose records that this run may not write yet, and must be given up.
-  Result<std::optional<Dot>> reconcile_retries(ArcState& arc, const std::string& key,
-                                               Object& object, DotSet& seen, const Change& merged);
+  /// False without metadata.
+  bool supports(Feature feature) const;
+  /// After a merge has turned the key's object into `object`: stores late_records(), takes away
+  /// what replaced_attempts() names, and applies kv/model/corrections.hpp. Returns the dots of
+  /// these changes. Error busy: the merge would lose records that this run may not write yet, and
+  /// must be given up.
+  Result<std::vector<Dot>> reconcile_retries(ArcState& arc, HeldKey key, Object& object,
+                                             DotSet& seen, const Change& merged);
+  /// Moves the idempotency records that the key loses by becoming `object` to the archive (R25).
+  void archive_evicted(HeldKey key, const Object& object, engine::Batch& batch) const;
 
   /// Counts the values that a merge discarded.
   void count(const std::string& data_key, const Object& before, const Object& after,

@@ -4,6 +4,7 @@
 #include "base/function.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
+#include "kv/model/archived_request.hpp"
 #include "kv/model/merge.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/model/time_estimate.hpp"
@@ -85,6 +86,8 @@ struct LocalWrite {
   /// newer.
   Stamp begun{};
   Lateness lateness{};  ///< Set when the write is rejected, for WriteProgress.
+  /// What another replica has archived under the idempotency key; usually null.
+  std::shared_ptr<const ArchivedRequest> archived{};
 };
 
 /// A frame from another replica, and where it belongs.

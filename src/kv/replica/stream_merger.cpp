@@ -290,9 +290,9 @@ Status StreamMerger::merge_key(const StreamPart& part, HeldKey key, Frame frame,
   }
   state_.count(name, key->second.object, object, change);
   const auto minted =
-      state_.reconcile_retries(state_.arcs[part.arc], name, object, draft.seen, change);
+      state_.reconcile_retries(state_.arcs[part.arc], key, object, draft.seen, change);
   if (!minted) return minted.error();
-  if (*minted) draft.learned.emplace_back(**minted, name);
+  for (const Dot& dot : *minted) draft.learned.emplace_back(dot, name);
   draft.changed.push_back({key, std::move(object), {}});
   return {};
 }
@@ -326,6 +326,7 @@ engine::Batch StreamMerger::batch_of(const StreamPart& part, const PartDraft& dr
     for (const Sibling& value : object.live)
       check(draft.passed.knows(key->first, value.dot) || draft.seen.contains(value.dot));
     HomeCommitter::put_object(batch, part.arc, key, object, record_head);
+    state_.archive_evicted(key, object, batch);
     if (state_.indexes) {
       RowChanges rows = state_.indexes->changes(key->first, key->second.object.live, object.live);
       // split_by_rows() cannot foresee these. Rows that are left over only cost queries time.

@@ -1,10 +1,12 @@
 #include "kv/replica/write_rules.hpp"
 
 #include "base/feature.hpp"
+#include "base/hash.hpp"
 #include "cluster/state/quotas.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/types/document.hpp"
+#include "kv/model/types/document_history.hpp"
 #include "kv/model/types/typed_write.hpp"
 #include "kv/request.hpp"
 
@@ -227,8 +229,9 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
       indexed && write.elsewhere ? draft.object.live : std::vector<Sibling>();
   const bool limited = write.terms.over_quota && write.value && !write.value->removed;
   const std::size_t size = limited ? quota_size(draft.object, write.terms.type, now) : 0;
-  const Status changed =
-      write.typed ? change_typed(write, key, draft, result) : change_values(write, draft, result);
+  const std::optional<EarlierWrite> archived = find_archived(write, data_key, draft);
+  const Status changed = write.typed ? change_typed(write, key, archived, draft, result)
+                                     : change_values(write, archived, draft, result);
   if (!changed) return changed.error();
   if (limited && quota_size(draft.object, write.terms.type, now) > size)
     return Error{ErrorCode::quota_exceeded, cluster::quota_exceeded_text};
@@ -294,10 +297,38 @@ Status WriteRules::check_birth(const BirthFloor& floor, LocalWrite& write) const
   return Error{ErrorCode::timeout, "the key may have forgotten this request"};
 }
 
-Status WriteRules::change_values(LocalWrite& write, Draft& draft, Coordinated& result) {
-  if (write.value)
-    if (const auto earlier = find_earlier(draft.object.live, *write.value, write.time->steady))
-      return acknowledge_again(*earlier, write, result);
+/// R25: the earlier attempt of a request with an opaque key, if the key has evicted its record.
+std::optional<EarlierWrite> WriteRules::find_archived(const LocalWrite& write,
+                                                      const std::string& data_key,
+                                                      const Draft& draft) const {
+  if (!write.value || write.value->idempotency_key.empty() || write.value->tag) return std::nullopt;
+  const std::optional<ArchivedRequest> local =
+      parts_.reader.archive().find(data_key, hash64(write.value->idempotency_key));
+  for (const ArchivedRequest* const record : {local ? &*local : nullptr, write.archived.get()}) {
+    if (record == nullptr || !record->answers_retries(write.time->steady)) continue;
+    // The frame of a retry vouches for the attempt, which a rebuilt replica may have lost.
+    if (!draft.seen.contains(record->dot) && !draft.object.rest.contains(record->dot)) continue;
+    return EarlierWrite{
+        record->dot, record->request.content == request_content(write.typed.get(), *write.value)};
+  }
+  return std::nullopt;
+}
+
+/// HistoryUpdate::seen. Nothing unless the write is of a document that keeps a history.
+std::optional<DotSet> WriteRules::known_dots(const LocalWrite& write, const Object& object,
+                                             const DotSet& seen) const {
+  if (write.terms.type != cluster::BucketType::document) return std::nullopt;
+  if (!state_.supports(Feature::document_history) && !has_history(object.live)) return std::nullopt;
+  DotSet known = filled_context(object, seen);
+  known.add(write.context ? *write.context : write.also_replaces);
+  return known;
+}
+
+Status WriteRules::change_values(LocalWrite& write, std::optional<EarlierWrite> earlier,
+                                 Draft& draft, Coordinated& result) {
+  if (write.value && !earlier)
+    earlier = find_earlier(draft.object.live, *write.value, write.time->steady);
+  if (earlier) return acknowledge_again(*earlier, write, result);
   if (write.value && write.value->tag) {
     const BirthFloor floor = birth_floor(draft.object.live, write.value->tag.session);
     if (Status is_new = check_birth(floor, write); !is_new) return is_new;
@@ -311,12 +342,14 @@ Status WriteRules::change_values(LocalWrite& write, Draft& draft, Coordinated& r
 }
 
 /// Replaces only entries that are here: a context would cover fields and shares that must stay.
-Status WriteRules::change_typed(LocalWrite& write, const KeyState& key, Draft& draft,
+Status WriteRules::change_typed(LocalWrite& write, const KeyState& key,
+                                std::optional<EarlierWrite> earlier, Draft& draft,
                                 Coordinated& result) {
   check(write.value.has_value() && !write.context);
   std::vector<Sibling>& live = draft.object.live;
   TypedWriter writer(*write.typed, *write.value, live, *write.time);
-  if (const std::optional<EarlierWrite> earlier = writer.find_earlier()) {
+  if (!earlier) earlier = writer.find_earlier();
+  if (earlier) {
     result.typed = std::make_shared<TypedResult>(writer.result(live));
     return acknowledge_again(*earlier, write, result);
   }
@@ -327,7 +360,7 @@ Status WriteRules::change_typed(LocalWrite& write, const KeyState& key, Draft& d
   const auto view = parts_.metadata != nullptr ? parts_.metadata->view() : nullptr;
   Result<Replacement> change =
       writer.apply({result.dot, draft.seen, slot_in(view.get(), parts_.self),
-                    state_.retention(write.arc, 0).synced});
+                    state_.retention(write.arc, 0).synced, known_dots(write, draft.object, draft.seen)});
   if (!change) return change.error();
   draft.minted = std::max<std::size_t>(1, change->entries.size());
   coordinate_remove(draft.object, draft.seen, result.dot, change->replaced);
@@ -417,13 +450,16 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
     }
   }
   Inherited inherited = inherit_records(object, write);
-  if (!write.value && (!inherited.empty() || may_spare_attempt(object, seen, write)))
+  std::optional<DotSet> known = known_dots(write, object, seen);
+  if (!write.value && (known || !inherited.empty() || may_spare_attempt(object, seen, write)))
     write.value.emplace().removed = true;
   if (write.value) {
     Sibling& value = *write.value;
     value.dot = dot;
     value.receipts = std::move(inherited.receipts);
     value.horizon = inherited.horizon;
+    if (known)
+      value.history = history_of_delete(object.live, dot, *std::move(known), write.time->latest);
     date(value, object, write);
     coordinate_put(object, seen, std::move(value), write.context);
   } else {
@@ -485,10 +521,10 @@ Result<bool> WriteRules::merge_frame(const AddressedFrame& told, HeldKey key,
   const DotSet passed = state_.fold_passed(arc, key->first, draft.object);
   Change merged = merge(draft.object, draft.seen, frame);
   draft.learned = std::move(merged.learned);
-  const auto minted = state_.reconcile_retries(arc, key->first, draft.object, draft.seen, merged);
+  const auto minted = state_.reconcile_retries(arc, key, draft.object, draft.seen, merged);
   if (!minted) return minted.error();
-  draft.minted = *minted ? 1 : 0;
-  if (*minted) draft.learned.push_back(**minted);
+  draft.minted = minted->size();
+  draft.learned.insert(draft.learned.end(), minted->begin(), minted->end());
   draft.object.rest.subtract(passed);
   state_.count(key->first, state.object, draft.object, merged);
   // Nothing new, and what is known is durable. (While changes of the key are under way the commit

@@ -41,8 +41,14 @@ class WriteRules {
   Status acknowledge_again(const EarlierWrite& earlier, const LocalWrite& write,
                            Coordinated& result) const;
   Status check_birth(const BirthFloor& floor, LocalWrite& write) const;
-  Status change_values(LocalWrite& write, Draft& draft, Coordinated& result);
-  Status change_typed(LocalWrite& write, const KeyState& key, Draft& draft, Coordinated& result);
+  std::optional<EarlierWrite> find_archived(const LocalWrite& write, const std::string& data_key,
+                                            const Draft& draft) const;
+  std::optional<DotSet> known_dots(const LocalWrite& write, const Object& object,
+                                   const DotSet& seen) const;
+  Status change_values(LocalWrite& write, std::optional<EarlierWrite> earlier, Draft& draft,
+                       Coordinated& result);
+  Status change_typed(LocalWrite& write, const KeyState& key, std::optional<EarlierWrite> earlier,
+                      Draft& draft, Coordinated& result);
   Stamp stamp_for(const Object& object, const LocalWrite& write);
   Inherited inherit_records(const Object& object, LocalWrite& write) const;
   void date(Sibling& value, const Object& object, const LocalWrite& write);

@@ -35,7 +35,7 @@ std::optional<ListItem> list_item(MergedKey key, cluster::Conflicts conflicts, W
   if (!name) return std::nullopt;
   auto item = listed_of(std::string(name->key), std::move(key.live), conflicts, now);
   if (!item) return std::nullopt;
-  return ListItem{std::move(key.data_key), std::move(*item)};
+  return ListItem{std::move(key.data_key), std::move(*item), key.diverged};
 }
 
 Result<std::vector<Sibling>> entries_of(const std::vector<PageValue>& records) {

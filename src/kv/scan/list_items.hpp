@@ -17,6 +17,7 @@ namespace ouro::kv {
 struct ListItem {
   std::string data_key;
   Listed listed;
+  bool diverged = false;  ///< As MergedKey::diverged.
 };
 
 /// Nothing if the key does not exist: deleted, or expired at `now`. `live`: its values.

@@ -400,7 +400,16 @@ Task<Outcome<Listing>> ListPath::finish(Run& run, std::vector<ListItem> items, L
     cursor.position = issued_position(run.request, std::move(cursor.position));
   if (listing.more)
     listing.cursor = run.view->founding_mark().mark_cursor(encode_cursor(cursor, run.request));
-  for (std::size_t i = 0; i < count; ++i) listing.items.push_back(std::move(items[i].listed));
+  std::vector<Listed*> diverged;
+  for (std::size_t i = 0; i < count; ++i)
+    if (items[i].diverged) diverged.push_back(&items[i].listed);
+  if (!diverged.empty()) {
+    auto failure = co_await fetch_doubtful(run, diverged);
+    if (failure) co_return std::move(*failure);
+  }
+  for (std::size_t i = 0; i < count; ++i)
+    if (!items[i].diverged || items[i].listed.siblings > 0)
+      listing.items.push_back(std::move(items[i].listed));
   if (run.in_set_bucket()) {
     name_items(run.request, listing.items);
     listing.keys_only = run.lists_sets();

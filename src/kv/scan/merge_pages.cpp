@@ -49,6 +49,18 @@ void merge_live(const std::vector<PageCursor>& cursors, MergedKey& merged) {
   }
 }
 
+/// Whether a replica that lacks one of the merged values has another of them, or a hidden entry.
+bool has_diverged(const std::vector<PageCursor>& cursors, const MergedKey& merged) {
+  return std::ranges::any_of(cursors, [&merged](const PageCursor& cursor) {
+    const PageKey* const key = cursor.key_if(merged.data_key);
+    if (key == nullptr) return false;
+    const auto held = std::ranges::count_if(merged.live, [key](const PageValue& value) {
+      return value_of(*key, value.dot) != nullptr;
+    });
+    return held < std::ssize(merged.live) && (held > 0 || key->live.empty());
+  });
+}
+
 /// What all pages have told reaches from their beginning to here.
 std::string common_end(const std::vector<ArcPage>& pages, bool backwards) {
   std::string end;
@@ -88,6 +100,7 @@ MergedArc merge_pages(std::vector<ArcPage> pages, bool backwards) {
     MergedKey key;
     key.data_key = next->data_key;
     merge_live(cursors, key);
+    key.diverged = has_diverged(cursors, key);
     for (PageCursor& cursor : cursors) {
       if (!cursor.page->passed.empty()) key.rest.add(cursor.page->passed.dead_for(key.data_key));
       if (PageKey* const own = cursor.key_if(key.data_key)) {

@@ -12,6 +12,9 @@ struct MergedKey {
   std::string data_key;
   std::vector<PageValue> live;  ///< Empty: it was deleted.
   DotSet rest;                  ///< Dead for this key, beyond MergedArc::seen.
+  /// Replicas have concurrent writes that they have not merged yet. Only their idempotency records,
+  /// which pages lack, tell whether one is a second attempt.
+  bool diverged = false;
 };
 
 struct MergedArc {

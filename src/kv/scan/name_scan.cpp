@@ -2,7 +2,7 @@
 
 #include "kv/model/index/index_schema.hpp"
 #include "kv/model/object.hpp"
-#include "kv/model/retries.hpp"
+#include "kv/model/shown.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/page_scan.hpp"
 #include "kv/scan/set_rows.hpp"
@@ -88,7 +88,7 @@ NamedKey key_of(const NameOrder& order, Place place, Object object) {
     return key;
   }
   key.live.reserve(object.live.size());
-  const DotSet hidden = hidden_attempts(object.live);
+  const DotSet hidden = redundant_entries(object.live);
   for (Sibling& sibling : object.live) {
     if (sibling.removed || hidden.contains(sibling.dot)) continue;
     PageValue value{sibling.dot,

@@ -1,6 +1,6 @@
 #include "kv/scan/wanted_keys.hpp"
 
-#include "kv/model/retries.hpp"
+#include "kv/model/shown.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/transfer_scan.hpp"
 
@@ -60,7 +60,7 @@ PageKey page_key(std::string_view data_key, Object object, bool values, bool who
   PageKey key;
   key.data_key = data_key;
   key.rest = std::move(object.rest);
-  const DotSet hidden = hidden_attempts(object.live);
+  const DotSet hidden = redundant_entries(object.live);
   for (Sibling& sibling : object.live) {
     if (whole)
       key.live.push_back(whole_value(std::move(sibling), values));

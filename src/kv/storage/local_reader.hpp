@@ -8,6 +8,7 @@
 #include "kv/model/object.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/rebuild_gate.hpp"
+#include "kv/storage/request_archive.hpp"
 #include "runtime/deadline.hpp"
 #include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
@@ -53,6 +54,7 @@ class LocalReader {
 
   /// Reads do not consult it, because the rebuild itself must read. Quorum counting does.
   RebuildGate& rebuilding() { return rebuilding_; }
+  RequestArchive& archive() { return archive_; }
 
  private:
   struct Rows;
@@ -66,6 +68,7 @@ class LocalReader {
   Lane& lane_;
   Semaphore disk_queue_{lane_queue_max};
   RebuildGate rebuilding_;
+  RequestArchive archive_;
   std::atomic<int> stream_rows_ = 0;
   std::atomic<unsigned> newest_bits_ = 0;
   unsigned oldest_bits_ = 0;

@@ -62,13 +62,14 @@ constexpr std::uint32_t pass_on = 1, votes = 2, sloppy = 4;
 namespace fetch_tag {
 constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
                         digest_only = proto::number(18), as_of = proto::fixed64(19),
-                        kept = proto::number(20), global = proto::number(21);
+                        kept = proto::number(20), global = proto::number(21),
+                        request_key = proto::fixed64(30);
 }
 namespace reply_tag {  // of ApplyReply and FetchReply
 constexpr std::uint32_t error = proto::number(1), detail = proto::bytes(2),
                         epoch = proto::number(3), clock = proto::fixed64(4),
                         digest = proto::fixed64(4), context = proto::bytes(5),
-                        unconfirmed = proto::number(10);
+                        unconfirmed = proto::number(10), archived = proto::bytes(15);
 }
 
 // A durability of a later version is taken for the strongest.
@@ -103,12 +104,13 @@ struct ReplicaReply {
     if (field.tag == reply_tag::digest) digest = field.value;
     if (field.tag == reply_tag::context) context = field.text;
     if (field.tag == reply_tag::unconfirmed) unconfirmed = field.value != 0;
+    if (field.tag == reply_tag::archived) archived = field.text;
   }
 
   Error error() const { return {error_code_of(code), std::string(detail)}; }
 
   std::uint32_t code = 0;
-  std::string_view detail, context;
+  std::string_view detail, context, archived;
   std::uint64_t digest = 0;
   bool unconfirmed = false;
 };
@@ -318,7 +320,7 @@ Result<ApplyOrder> decode_apply(const MessageView& message) {
 }
 
 Message encode(const FetchOrder& order) {
-  return pack(MessageKind::fetch, 7, order.data_key.size(), [&order](proto::FieldWriter& out) {
+  return pack(MessageKind::fetch, 8, order.data_key.size(), [&order](proto::FieldWriter& out) {
     out.put(request_tag::epoch, order.epoch);
     out.put(fetch_tag::data_key, order.data_key);
     out.put(fetch_tag::n, order.n);
@@ -326,6 +328,7 @@ Message encode(const FetchOrder& order) {
     out.put(fetch_tag::as_of, order.as_of);
     out.put(fetch_tag::kept, order.kept);
     out.put(fetch_tag::global, order.global);
+    out.put(fetch_tag::request_key, order.request_key);
   });
 }
 
@@ -340,6 +343,7 @@ Result<FetchOrder> decode_fetch(const MessageView& message) {
     if (field.tag == fetch_tag::as_of) order.as_of = field.value;
     if (field.tag == fetch_tag::kept) order.kept = field.value != 0;
     if (field.tag == fetch_tag::global) order.global = field.value != 0;
+    if (field.tag == fetch_tag::request_key) order.request_key = field.value;
   });
   if (!read) return undecodable(message);
   return order;
@@ -449,11 +453,15 @@ Message encode_fetch_reply(const Result<FetchAnswer>& answer, Epoch epoch) {
     });
   }
   const std::string context = bytes_of(answer->context);
-  Message message = pack(MessageKind::fetch_reply, 4, context.size(), [&](proto::FieldWriter& out) {
+  const std::string archived =
+      answer->archived ? encode_archived(*answer->archived) : std::string();
+  const std::size_t size = context.size() + archived.size();
+  Message message = pack(MessageKind::fetch_reply, 5, size, [&](proto::FieldWriter& out) {
     out.put(reply_tag::epoch, epoch);
     out.put(reply_tag::digest, answer->digest);
     out.put(reply_tag::context, context);
     out.put(reply_tag::unconfirmed, answer->unconfirmed);
+    out.put(reply_tag::archived, archived);
   });
   if (answer->object && !answer->object->live.empty())
     message.attachment =
@@ -469,6 +477,11 @@ Result<FetchAnswer> decode_fetch_reply(const MessageView& message) {
   FetchAnswer answer;
   answer.digest = reply.digest;
   answer.unconfirmed = reply.unconfirmed;
+  if (!reply.archived.empty()) {
+    const Result<ArchivedRequest> archived = decode_archived(reply.archived);
+    if (!archived) return archived.error();
+    answer.archived = std::make_shared<const ArchivedRequest>(*archived);
+  }
   Result<DotSet> context = dots_of(reply.context);
   if (!context) return context.error();
   answer.context = std::move(*context);

@@ -4,6 +4,7 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "kv/journey.hpp"
+#include "kv/model/archived_request.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/merge.hpp"
 #include "kv/model/object.hpp"
@@ -13,6 +14,7 @@
 #include "runtime/message_kinds.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -85,14 +87,16 @@ struct FetchOrder {
   bool kept = false;   ///< Of a node that is no replica: what it keeps for those that are.
   WallTime as_of = 0;  ///< Values that expired before are absent, by the reader's clock.
   TraceContext trace{};
-  bool global = false;  ///< The response counts in a quorum over several regions.
+  bool global = false;            ///< The response counts in a quorum over several regions.
+  std::uint64_t request_key = 0;  ///< RequestId::key to look up in the archive; 0: none.
 };
 
 struct FetchAnswer {
   std::uint64_t digest = 0;
   DotSet context;
-  std::optional<Object> object;  ///< Absent if only the digest was asked for.
-  bool unconfirmed = false;      ///< See Homes::unconfirmed().
+  std::optional<Object> object;                       ///< Absent if only the digest was asked for.
+  bool unconfirmed = false;                           ///< See Homes::unconfirmed().
+  std::shared_ptr<const ArchivedRequest> archived{};  ///< For FetchOrder::request_key, or null.
 };
 
 /// `trace` of an order is not encoded: each replica is told of another span, by this.

@@ -1,8 +1,10 @@
 // One replica of one typed key, in memory: the writes of a coordinator and the ordinary merge.
 #pragma once
 
+#include "kv/model/corrections.hpp"
 #include "kv/model/merge.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/types/document_history.hpp"
 #include "kv/model/types/rendered.hpp"
 #include "kv/model/types/typed_write.hpp"
 #include "tests/support/catch.hpp"
@@ -39,7 +41,8 @@ struct TypedReplica {
     if (const auto earlier = writer.find_earlier())
       return earlier->same ? Status() : Error{ErrorCode::denied, "reused"};
     const Dot dot{self, counter + 1};
-    Result<Replacement> change = writer.apply({dot, seen, slot ? &*slot : nullptr});
+    Result<Replacement> change = writer.apply({dot, seen, slot ? &*slot : nullptr, synced,
+                                               keeps_history ? std::optional(seen) : std::nullopt});
     if (!change) return change.error();
     coordinate_remove(object, seen, dot, change->replaced);
     counter += std::max<std::size_t>(1, change->entries.size());
@@ -77,6 +80,27 @@ struct TypedReplica {
   Status reset(const Options& options) { return write({CounterUpdate{true, {}}}, {}, options); }
   Status reset() { return reset(Options()); }
 
+  /// The delete of a document that keeps a history.
+  void remove() {
+    Sibling hidden;
+    hidden.dot = {self, ++counter};
+    hidden.removed = true;
+    hidden.expires = end_of_delete(object.live, now);
+    hidden.receipts = inherit(object.live, live_dots(object), {now, synced}).receipts;
+    hidden.history = history_of_delete(object.live, hidden.dot, seen, now);
+    coordinate_put(object, seen, std::move(hidden), std::nullopt);
+  }
+
+  /// As a replica does after a merge. Returns whether anything had to change.
+  bool correct() {
+    Replacement correction = typed_correction({}, object.live, {}, {now, synced});
+    for (Sibling& entry : correction.entries) {
+      entry.dot = {self, ++counter};
+      coordinate_put(object, seen, entry, correction.replaced);
+    }
+    return !correction.entries.empty();
+  }
+
   /// As anti-entropy does, through the bytes of the record.
   void pull(const TypedReplica& from) {
     Result<Object> theirs = decode_record(SharedBytes(from.record()));
@@ -102,7 +126,9 @@ struct TypedReplica {
   std::optional<cluster::CounterSlot> slot;
   std::uint64_t counter = 0;
   WallTime now = 1'700'000'000 * one_second;
-  WallTime clock_error = 0;  ///< How far `now` is ahead of the steady time.
+  WallTime clock_error = 0;    ///< How far `now` is ahead of the steady time.
+  bool keeps_history = false;  ///< Feature::document_history.
+  WallTime synced = 0;
   HybridClock stamps;
   Object object;
   DotSet seen;

@@ -30,6 +30,8 @@ struct CounterWriter {
   const DotSet& seen;                          ///< The arc's clock, without `dot`.
   const cluster::CounterSlot* slot = nullptr;  ///< Of this boot; null if it has none.
   std::uint64_t synced = 0;                    ///< As Retention::synced.
+  /// Of a document that keeps a history: HistoryUpdate::seen.
+  std::optional<DotSet> known{};
 };
 
 /// A counter at one time. Borrows the entries.

@@ -3,8 +3,10 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/types/document_history.hpp"
 #include "kv/model/types/json_value.hpp"
 #include "kv/model/types/member_key.hpp"
+#include "kv/model/types/replaced_fields.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -71,14 +73,31 @@ void prefer_lasting_copy(DocumentFields& fields, std::size_t at) {
       leaf.entry = other.entry;
 }
 
-/// The visible entries that no other overrides, by path. A leaf conflicts with all entries at and
-/// below its path, and of each such pair the earlier one is overridden.
-DocumentFields effective_fields(const std::vector<Sibling>& live, std::uint64_t now) {
+/// The entries that have neither expired nor a dot in `replaced`.
+DocumentFields visible_fields(const std::vector<Sibling>& live, const DotSet& replaced,
+                              std::uint64_t now) {
   DocumentFields fields;
   fields.reserve(live.size());
   for (const Sibling& entry : live)
-    if (entry.kind == EntryKind::field && is_visible(entry, now))
+    if (entry.kind == EntryKind::field && is_visible(entry, now) &&
+        (replaced.empty() || !replaced.contains(entry.dot)))
       fields.push_back(field_of(entry.value, &entry));
+  return fields;
+}
+
+/// The entry that has the document's expiry, or null.
+const Sibling* expiry_entry(const DocumentFields& fields) {
+  const auto latest = std::ranges::max_element(fields, {}, [](const DocumentField& field) {
+    return std::pair(origin_of(*field.entry), lifetime_rank(field.entry->expires));
+  });
+  return latest != fields.end() ? latest->entry : nullptr;
+}
+
+/// The visible entries that no other overrides, by path. A leaf conflicts with all entries at and
+/// below its path, and of each such pair the earlier one is overridden.
+DocumentFields effective_fields(const std::vector<Sibling>& live, const DotSet& replaced,
+                                std::uint64_t now) {
+  DocumentFields fields = visible_fields(live, replaced, now);
   sort_by_path(fields);
   std::vector<bool> overridden(fields.size());
   std::vector<std::size_t> leaves_above;
@@ -231,6 +250,7 @@ void append_renewed(const DocumentFields& fields, WallTime expires, std::vector<
     for (++at; at < fields.size() && fields[at].path == first.path; ++at)
       if (later(*fields[at].entry, *latest)) latest = fields[at].entry;
     entries.push_back(field_entry(latest->value, latest->stamp, latest->stamp_lead, expires));
+    entries.back().source = source_of(*latest);
   }
 }
 
@@ -298,10 +318,12 @@ Result<Replacement> apply_patch(const std::vector<Sibling>& live, const Document
     after.push_back(steps.back());
     replacement.entries.push_back(field_entry(step.entry, times.stamp, times.stamp_lead,
                                               step.expires.value_or(times.expiry.expires)));
+    replacement.entries.back().source = times.source;
   }
   check(!after.empty() && after.front().path.empty());
   replacement.entries.front().value = root_marker(times.expiry.origin);
-  const DocumentFields before = effective_fields(live, now);
+  const DotSet gone = replaced_fields(live).entries;
+  const DocumentFields before = effective_fields(live, gone, now);
   std::vector<bool> stays(live.size());
   DocumentFields renewed;
   for (const DocumentField& field : before) {
@@ -318,27 +340,59 @@ Result<Replacement> apply_patch(const std::vector<Sibling>& live, const Document
   for (std::size_t i = 0; i < live.size(); ++i) {
     const Sibling& entry = live[i];
     const bool spared = entry.kind == EntryKind::field && may_reappear(entry, now, steady) &&
-                        !patch.replaces_all && !is_replaced_by(steps, field_of(entry.value).path);
+                        !gone.contains(entry.dot) && !patch.replaces_all &&
+                        !is_replaced_by(steps, field_of(entry.value).path);
     if (!stays[i] && !spared) replacement.replaced.add(entry.dot);
   }
   return replacement;
 }
 
+std::vector<std::uint64_t> changes_of(const DocumentPatch& patch) {
+  if (patch.replaces_all) return {change_hash("", PathChange::overwritten)};
+  std::vector<std::uint64_t> changes;
+  for (const DocumentPatch::Step& step : patch.steps) {
+    const DocumentField field = field_of(step.entry);
+    if (field.path.empty()) continue;
+    const PathChange stored = field.is_leaf() ? PathChange::overwritten : PathChange::made_object;
+    changes.push_back(change_hash(field.path, step.removes ? PathChange::erased : stored));
+  }
+  return changes;
+}
+
+Replacement renew_concurrent_fields(const std::vector<Sibling>& live, const DotSet& replaced,
+                                    std::uint64_t now) {
+  const Sibling* const renewal = expiry_entry(visible_fields(live, replaced, now));
+  if (renewal == nullptr || !history_of(*renewal).renewed) return {};
+  const WriteId base = base_of(*renewal);
+  std::vector<const Sibling*> outdated;
+  for (const Sibling& root : live) {
+    if (!is_root_marker(root) || lifetime_rank(root.expires) >= lifetime_rank(renewal->expires))
+      continue;
+    const WriteId other = base_of(root);
+    if (other == base || (base.request && other.request == base.request)) outdated.push_back(&root);
+  }
+  DocumentFields fields = effective_fields(live, replaced, now);
+  std::erase_if(fields, [&outdated](const DocumentField& field) {
+    const auto lent_expiry = [&field](const Sibling* root) {
+      return field.entry->expires == root->expires && field.entry->stamp > origin_of(*root);
+    };
+    return field.path.empty() || std::ranges::none_of(outdated, lent_expiry);
+  });
+  Replacement renewed;
+  for (const DocumentField& field : fields) renewed.replaced.add(field.entry->dot);
+  append_renewed(fields, renewal->expires, renewed.entries);
+  return renewed;
+}
+
 std::string document_text(const std::vector<Sibling>& live, std::uint64_t now) {
-  return text_of_fields(effective_fields(live, now));
+  return text_of_fields(effective_fields(live, replaced_fields(live).entries, now));
 }
 
 std::optional<DocumentExpiry> document_expiry(const std::vector<Sibling>& live, std::uint64_t now) {
-  const auto rank = [](const DocumentExpiry& expiry) {
-    return std::pair(expiry.origin, lifetime_rank(expiry.expires));
-  };
-  std::optional<DocumentExpiry> latest;
-  for (const Sibling& entry : live) {
-    if (entry.kind != EntryKind::field || !is_visible(entry, now)) continue;
-    const DocumentExpiry expiry{entry.expires, origin_of(entry)};
-    if (!latest || rank(expiry) > rank(*latest)) latest = expiry;
-  }
-  return latest;
+  const Sibling* const entry =
+      expiry_entry(visible_fields(live, replaced_fields(live).entries, now));
+  if (entry == nullptr) return std::nullopt;
+  return DocumentExpiry{entry->expires, origin_of(*entry), history_of(*entry).renewed};
 }
 
 std::vector<DocumentPart> document_parts(const std::vector<Sibling>& live, std::uint64_t now) {
@@ -346,7 +400,7 @@ std::vector<DocumentPart> document_parts(const std::vector<Sibling>& live, std::
   if (!expiry) return {};
   DocumentFields first = {DocumentField()};  // the root
   std::map<WallTime, DocumentFields, std::greater<>> others;
-  for (const DocumentField& field : effective_fields(live, now)) {
+  for (const DocumentField& field : effective_fields(live, replaced_fields(live).entries, now)) {
     if (field.path.empty()) continue;
     const WallTime expires = field.entry->expires;
     (expires == expiry->expires ? first : others[lifetime_rank(expires)]).push_back(field);
@@ -357,14 +411,21 @@ std::vector<DocumentPart> document_parts(const std::vector<Sibling>& live, std::
   return parts;
 }
 
-std::string_view document_meta(const std::vector<Sibling>& live, std::uint64_t now) {
+const Sibling* document_root(const std::vector<Sibling>& live, std::uint64_t now) {
+  const ReplacedFields replaced = replaced_fields(live);
   const Sibling* latest = nullptr;
   for (const Sibling& entry : live) {
-    if (entry.kind != EntryKind::field || !is_visible(entry, now)) continue;
-    if (field_of(entry.value).path.empty() && (latest == nullptr || later(entry, *latest)))
-      latest = &entry;
+    if (!is_root_marker(entry) || expired(entry, now) || replaced.entries.contains(entry.dot) ||
+        replaced.stale_roots.contains(entry.dot))
+      continue;
+    if (latest == nullptr || later(entry, *latest)) latest = &entry;
   }
-  return latest != nullptr ? std::string_view(latest->meta) : std::string_view();
+  return latest;
+}
+
+std::string_view document_meta(const std::vector<Sibling>& live, std::uint64_t now) {
+  const Sibling* const root = document_root(live, now);
+  return root != nullptr ? std::string_view(root->meta) : std::string_view();
 }
 
 std::vector<Sibling> entries_below(const std::vector<Sibling>& live,
@@ -375,11 +436,10 @@ std::vector<Sibling> entries_below(const std::vector<Sibling>& live,
     paths[i] += name_terminator;
   }
   std::vector<Sibling> entries;
-  for (const Sibling& entry : live) {
-    if (entry.kind != EntryKind::field || entry.removed) continue;
-    const std::string_view path = field_of(entry.value).path;
+  for (const DocumentField& field : visible_fields(live, replaced_fields(live).entries, 0)) {
+    const std::string_view path = field.path;
     const auto is_above = [path](const std::string& top) { return path.starts_with(top); };
-    if (std::ranges::any_of(paths, is_above)) entries.push_back(entry);
+    if (std::ranges::any_of(paths, is_above)) entries.push_back(*field.entry);
   }
   return entries;
 }

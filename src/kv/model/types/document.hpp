@@ -56,6 +56,7 @@ struct DocumentPart {
 struct DocumentExpiry {
   WallTime expires = 0;  ///< 0: never.
   Stamp origin{};        ///< Of the PUT or renewal that set it. Zero if that is not recorded.
+  bool renewed = false;  ///< As DocumentHistory::renewed.
 };
 
 /// With `replaces_all`, `json` is the whole document, in which null is a value. Failures: bad_body,
@@ -73,6 +74,7 @@ struct PatchTimes {
   Stamp stamp{};
   std::uint64_t stamp_lead = 0;
   DocumentExpiry expiry{};
+  WriteId source{};  ///< As Sibling::source.
 };
 
 /// Also replaces all entries that are hidden, expired or overridden at `now`, so that none of them
@@ -80,6 +82,14 @@ struct PatchTimes {
 /// invalid_argument if the document would grow beyond a limit.
 Result<Replacement> apply_patch(const std::vector<Sibling>& live, const DocumentPatch& patch,
                                 const PatchTimes& times, std::uint64_t now, std::uint64_t steady);
+
+/// HistoryUpdate::changes of the patch.
+std::vector<std::uint64_t> changes_of(const DocumentPatch& patch);
+
+/// Rule R24: gives the expiry of the latest renewal to the fields of concurrent patches, which have
+/// inherited a shorter one. Ignores the entries in `replaced`.
+Replacement renew_concurrent_fields(const std::vector<Sibling>& live, const DotSet& replaced,
+                                    std::uint64_t now);
 
 /// The text of the document at `now`, with sorted names; empty if it has no visible entry.
 std::string document_text(const std::vector<Sibling>& live, std::uint64_t now);
@@ -89,7 +99,9 @@ std::optional<DocumentExpiry> document_expiry(const std::vector<Sibling>& live, 
 /// The document at `now`, split by expiry. The first part has document_expiry(), and may have no
 /// fields. The others follow with the longest lasting first. Empty if no entry is visible.
 std::vector<DocumentPart> document_parts(const std::vector<Sibling>& live, std::uint64_t now);
-/// The metadata of the latest visible marker of the root.
+/// The latest visible marker of the root whose document was not replaced, or null.
+const Sibling* document_root(const std::vector<Sibling>& live, std::uint64_t now);
+/// The metadata of that marker.
 std::string_view document_meta(const std::vector<Sibling>& live, std::uint64_t now);
 
 /// The entries at and below the top-level fields with these names. They render those fields as the

@@ -6,6 +6,7 @@
 #include "kv/model/shown.hpp"
 #include "kv/model/types/counter.hpp"
 #include "kv/model/types/document.hpp"
+#include "kv/model/types/replaced_fields.hpp"
 
 #include <algorithm>
 
@@ -32,6 +33,7 @@ std::optional<FoundValue> rendered(const std::vector<Sibling>& live, WallTime no
   FoundValue value;
   if (first->kind == EntryKind::field) {
     value.value = SharedBytes(document_text(live, now));
+    if (value.value.empty()) return std::nullopt;
     value.content_type = "application/json";
     value.meta = document_meta(live, now);
     value.etag = composite_etag(live, now);
@@ -50,8 +52,9 @@ std::optional<FoundValue> rendered(const std::vector<Sibling>& live, WallTime no
 std::string composite_etag(const std::vector<Sibling>& live, WallTime now, std::string_view sum) {
   // Floors in hidden entries change a counter's value without changing its visible dots.
   std::string named(sum);
+  const DotSet replaced = replaced_fields(live).entries;
   for (const Sibling& entry : live) {
-    if (!is_visible(entry, now)) continue;
+    if (!is_visible(entry, now) || replaced.contains(entry.dot)) continue;
     put_fixed(named, to_integer(entry.dot.actor.node));
     put_fixed(named, entry.dot.actor.boot);
     put_fixed(named, entry.dot.counter);

@@ -1,6 +1,9 @@
 #include "kv/model/types/typed_write.hpp"
 
+#include "kv/model/archived_request.hpp"
+#include "kv/model/types/document_history.hpp"
 #include "kv/model/types/rendered.hpp"
+#include "kv/model/types/replaced_fields.hpp"
 
 #include <limits>
 #include <utility>
@@ -15,6 +18,12 @@ bool overflows(CounterValue sum, CounterValue amount) {
 }
 
 }  // namespace
+
+std::uint64_t request_content(const TypedWrite* write, const Sibling& request) {
+  const auto* const update =
+      write != nullptr ? std::get_if<CounterUpdate>(&write->change) : nullptr;
+  return update != nullptr ? counter_content(update->amount) : content_hash(request);
+}
 
 TypedWriter::TypedWriter(const TypedWrite& write, const Sibling& request,
                          const std::vector<Sibling>& live, const TimeSpan& time)
@@ -53,19 +62,40 @@ Result<Replacement> TypedWriter::write_document(const DocumentPatch& patch,
     times.expiry = document_expiry(live_, time_.earliest).value_or(times.expiry);
   else if (write_.records_origin)
     times.expiry.origin = request_.stamp;
+  std::optional<Receipt> own;
+  if (!request_.idempotency_key.empty()) {
+    own = receipt_of(request_);
+    own->dot = writer.dot;
+    times.source = {writer.dot, {own->key, own->content}};
+  }
   Result<Replacement> replacement = apply_patch(live_, patch, times, time_.earliest, time_.steady);
   if (!replacement) return replacement;
   Sibling& root = replacement->entries.front();
-  root.meta = patch.replaces_all ? request_.meta : document_meta(live_, time_.earliest);
+  const Sibling* const parent = patch.replaces_all ? nullptr : document_root(live_, time_.earliest);
+  if (patch.replaces_all) root.meta = request_.meta;
+  if (parent != nullptr) root.meta = parent->meta;
+  if (writer.known) {
+    const WriteId id{writer.dot, times.source.request};
+    root.history = next_history(live_, replacement->replaced,
+                                {.write = id,
+                                 .seen = *writer.known,
+                                 .changes = changes_of(patch),
+                                 .now = time_.latest,
+                                 .synced = writer.synced,
+                                 .base = parent != nullptr ? base_of(*parent) : id,
+                                 .renewed = patch.renews || times.expiry.renewed});
+  } else {
+    for (Sibling& entry : replacement->entries) entry.source = {};
+  }
   // The write's own record goes with the others. As the marker's idempotency key it would let a
   // replica delete the marker of a second attempt, but not that attempt's fields.
   Inherited inherited = inherit(live_, replacement->replaced, {time_.steady, writer.synced});
   root.receipts = std::move(inherited.receipts);
   root.horizon = inherited.horizon;
-  if (request_.idempotency_key.empty()) return replacement;
-  Receipt own = receipt_of(request_);
-  own.dot = writer.dot;
-  add_own_receipt(root, own);
+  if (!own) return replacement;
+  // A record with this key has lapsed, so the write is not another attempt of that one.
+  std::erase_if(root.receipts, [key = own->key](const Receipt& old) { return old.key == key; });
+  add_own_receipt(root, *own);
   return replacement;
 }
 

@@ -23,6 +23,9 @@ struct TypedWrite {
   bool records_origin = false;  ///< Feature::field_expiry: documents store DocumentExpiry::origin.
 };
 
+/// RequestId::content of any request. `write` is null unless it is a typed write.
+std::uint64_t request_content(const TypedWrite* write, const Sibling& request);
+
 /// What the response to a typed write says of the key.
 struct TypedResult {
   std::string etag;

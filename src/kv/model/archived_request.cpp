@@ -1,0 +1,136 @@
+#include "kv/model/archived_request.hpp"
+
+#include "base/coding.hpp"
+#include "base/hash.hpp"
+#include "kv/model/retries.hpp"
+#include "kv/model/types/document_history.hpp"
+
+#include <algorithm>
+
+namespace ouro::kv {
+namespace {
+
+/// An entry evicts nothing before it has receipts_least records.
+bool may_have_evicted(const Sibling& entry) {
+  constexpr std::size_t attempt_size_min = 18;
+  return entry.kind == EntryKind::share ? entry.value.size() >= receipts_least * attempt_size_min
+                                        : entry.receipts.size() >= receipts_least;
+}
+
+bool has_entry(const std::vector<Sibling>& live, const Sibling& entry) {
+  const auto at = std::ranges::lower_bound(live, entry.dot, {}, &Sibling::dot);
+  return at != live.end() && at->dot == entry.dot && at->removed == entry.removed;
+}
+
+CounterEntry counter_part_of(const Sibling& entry) {
+  if (entry.kind != EntryKind::share) return {};
+  return decode_counter_entry(entry.value).value_or(CounterEntry());
+}
+
+/// The requests of which some entries have records.
+class KeptRequests {
+ public:
+  void add(const Sibling& entry) {
+    const CounterEntry counter = counter_part_of(entry);
+    keys_.reserve(keys_.size() + entry.receipts.size() + counter.recent.size());
+    for (const Receipt& receipt : entry.receipts) keys_.push_back(receipt.key);
+    for (const CounterAttempt& attempt : counter.recent) keys_.push_back(attempt.request);
+    horizon_ = std::max({horizon_, entry.horizon, counter.horizon});
+  }
+
+  bool empty() const { return keys_.empty(); }
+
+  /// A record above the horizon can only have given way to its session's next request.
+  bool evicted(std::uint64_t key, const SessionTag& tag) {
+    if (tag.birth > horizon_) return false;
+    // Records keep their order, so the next one is usually the one that is asked for.
+    for (std::size_t left = keys_.size(); left > 0; --left) {
+      if (next_ == keys_.size()) next_ = 0;
+      if (keys_[next_++] == key) return false;
+    }
+    return true;
+  }
+
+ private:
+  std::vector<std::uint64_t> keys_;
+  std::size_t next_ = 0;
+  std::uint64_t horizon_ = 0;
+};
+
+}  // namespace
+
+bool ArchivedRequest::answers_retries(std::uint64_t now) const {
+  return opaque && now / 1'000'000 <= std::uint64_t{time} + retry_window_seconds;
+}
+
+bool ArchivedRequest::is_needed(const Retention& retention) const {
+  return answers_retries(retention.now) || time >= retention.synced / 1'000'000;
+}
+
+// After the window, an opaque key may name a new write.
+bool ArchivedRequest::matches(const RequestId& other, std::uint64_t seconds) const {
+  return request == other && (!opaque || seconds <= std::uint64_t{time} + retry_window_seconds);
+}
+
+std::string encode_archived(const ArchivedRequest& record) {
+  std::string bytes;
+  {
+    Writer out(bytes, write_id_size_max + 5 * varint_size_max);
+    put_write_id(out, {record.dot, record.request});
+    out.fixed(record.time);
+    out.varint(record.opaque ? 1 : 0);
+    out.varint(record.slot);
+    out.varint(record.sequence.epoch);
+    out.varint(record.sequence.counter);
+  }
+  return bytes;
+}
+
+Result<ArchivedRequest> decode_archived(std::string_view bytes) {
+  Reader reader(bytes);
+  const WriteId write = read_write_id(reader);
+  ArchivedRequest record{write.request, write.dot};
+  record.time = reader.fixed<std::uint32_t>();
+  record.opaque = reader.varint_up_to(1) == 1;
+  record.slot = reader.varint();
+  record.sequence.epoch = reader.varint();
+  record.sequence.counter = reader.varint();
+  if (!reader.finished() || !write)
+    return Error{ErrorCode::corruption, "an archived idempotency record is malformed"};
+  return record;
+}
+
+std::uint64_t counter_content(std::optional<CounterValue> amount) {
+  return amount ? hash64(decimal(*amount)) : 0;
+}
+
+std::vector<ArchivedRequest> evicted_requests(const std::vector<Sibling>& before,
+                                              const std::vector<Sibling>& after) {
+  KeptRequests kept;
+  for (const Sibling& entry : after)
+    if (may_have_evicted(entry) && !has_entry(before, entry)) kept.add(entry);
+  if (kept.empty()) return {};
+  std::vector<ArchivedRequest> evicted;
+  const auto take = [&evicted](const Receipt& receipt) {
+    if (receipt.time != Receipt::lapsed)
+      evicted.push_back({{receipt.key, receipt.content}, receipt.dot, receipt.time, !receipt.tag});
+  };
+  for (const Sibling& entry : before) {
+    if (has_entry(after, entry)) continue;
+    for (const Receipt& receipt : entry.receipts)
+      if (kept.evicted(receipt.key, receipt.tag)) take(receipt);
+    if (!entry.idempotency_key.empty() && kept.evicted(hash64(entry.idempotency_key), entry.tag))
+      take(receipt_of(entry));
+    const CounterEntry counter = counter_part_of(entry);
+    for (const CounterAttempt& attempt : counter.recent) {
+      if (!kept.evicted(attempt.request, attempt.tag)) continue;
+      const RequestId request{
+          attempt.request, attempt.removes ? counter_content({}) : counter_content(attempt.amount)};
+      evicted.push_back(
+          {request, entry.dot, attempt.time, !attempt.tag, attempt.slot, attempt.sequence});
+    }
+  }
+  return evicted;
+}
+
+}  // namespace ouro::kv

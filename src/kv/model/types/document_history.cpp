@@ -1,0 +1,190 @@
+#include "kv/model/types/document_history.hpp"
+
+#include "base/check.hpp"
+#include "base/hash.hpp"
+#include "kv/model/strict_reader.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <string>
+#include <tuple>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+constexpr std::uint64_t actor_part_max = std::numeric_limits<std::uint32_t>::max();
+
+/// Only a clock that is catching up has many gaps. They are filled, which adds only writes that
+/// were made before this one.
+std::string encode_seen(const DotSet& seen) {
+  constexpr std::size_t exact_intervals_max = 64;
+  std::vector<Interval> intervals;
+  for (const Interval& next : seen.intervals()) {
+    if (seen.interval_count() > exact_intervals_max && !intervals.empty() &&
+        intervals.back().actor == next.actor)
+      intervals.back().last = next.last;
+    else
+      intervals.push_back(next);
+  }
+  std::string bytes;
+  for (const Interval& interval : intervals) {
+    put_varint(bytes, to_integer(interval.actor.node));
+    put_varint(bytes, interval.actor.boot);
+    put_varint(bytes, interval.first);
+    put_varint(bytes, interval.closed() ? interval.since : interval.last);
+  }
+  return bytes;
+}
+
+bool is_valid_seen(std::string_view bytes) {
+  Reader reader(bytes);
+  std::size_t numbers = 0;
+  for (; reader.ok() && !reader.finished(); ++numbers) reader.varint();
+  return reader.ok() && numbers % 4 == 0;
+}
+
+/// Returns false, and appends nothing, if the history has no room.
+bool append_removal(std::string& history, const Removal& removal) {
+  if (removal.changes.empty()) return true;
+  const std::size_t size =
+      write_id_size_max + 3 * varint_size_max + removal.seen.size() + removal.changes.size();
+  if (history.size() + size > history_size_max) return false;
+  Writer out(history, size);
+  put_write_id(out, removal.write);
+  out.fixed(removal.time);
+  out.sized(removal.seen);
+  out.sized(removal.changes);
+  return true;
+}
+
+/// Newest first, and each write once.
+std::vector<Removal> inherited_removals(const std::vector<Sibling>& live, const DotSet& replaced) {
+  std::vector<Removal> removals;
+  for (const Sibling& entry : live) {
+    if (entry.history.empty() || !replaced.contains(entry.dot)) continue;
+    const DocumentHistory history = history_of(entry);
+    removals.insert(removals.end(), history.removals.begin(), history.removals.end());
+  }
+  std::ranges::stable_sort(removals, [](const Removal& a, const Removal& b) {
+    return std::tie(a.time, a.write.dot) > std::tie(b.time, b.write.dot);
+  });
+  removals.erase(std::ranges::unique(removals, {}, &Removal::write).begin(), removals.end());
+  return removals;
+}
+
+}  // namespace
+
+void put_write_id(Writer& out, const WriteId& id) {
+  out.varint(id.dot.counter);
+  if (!id) return;
+  out.varint(to_integer(id.dot.actor.node));
+  out.varint(id.dot.actor.boot);
+  out.varint(id.request.key);
+  if (id.request) out.fixed(id.request.content);
+}
+
+WriteId read_write_id(Reader& reader) {
+  StrictReader strict(reader);
+  WriteId id;
+  id.dot.counter = strict.number(counter_max);
+  if (id) {
+    id.dot.actor.node = NodeId(static_cast<std::uint32_t>(strict.number(actor_part_max)));
+    id.dot.actor.boot = static_cast<Boot>(strict.number(actor_part_max));
+    id.request.key = strict.number(std::numeric_limits<std::uint64_t>::max());
+    if (id.request) id.request.content = reader.fixed<std::uint64_t>();
+  }
+  if (!strict.ok() || (id && !well_formed(id.dot))) reader.fail();
+  return id;
+}
+
+std::uint64_t change_hash(std::string_view path, PathChange change) {
+  const std::uint64_t hash = hash64(path, change == PathChange::made_object ? 1 : 0) << 1;
+  return change == PathChange::erased ? hash : hash | 1;
+}
+
+bool Removal::had_seen(const Dot& dot) const {
+  for (Reader reader(seen); reader.ok() && !reader.finished();) {
+    const std::uint64_t node = reader.varint();
+    const std::uint64_t boot = reader.varint();
+    const std::uint64_t first = reader.varint();
+    const std::uint64_t bound = reader.varint();
+    if (node != to_integer(dot.actor.node)) continue;
+    if (first == 0 ? bound <= dot.actor.boot && dot.actor.boot <= boot
+                   : boot == dot.actor.boot && first <= dot.counter && dot.counter <= bound)
+      return true;
+  }
+  return false;
+}
+
+std::optional<DocumentHistory> decode_history(std::string_view bytes) {
+  DocumentHistory history;
+  if (bytes.empty()) return history;
+  Reader reader(bytes);
+  history.base = read_write_id(reader);
+  history.renewed = reader.varint_up_to(1) == 1;
+  while (reader.ok() && !reader.finished()) {
+    Removal& removal = history.removals.emplace_back();
+    removal.write = read_write_id(reader);
+    removal.time = reader.fixed<std::uint32_t>();
+    removal.seen = reader.sized();
+    removal.changes = reader.sized();
+    if (!is_valid_seen(removal.seen) || removal.changes.size() % sizeof(std::uint64_t) != 0)
+      reader.fail();
+  }
+  if (!reader.ok()) return std::nullopt;
+  return history;
+}
+
+DocumentHistory history_of(const Sibling& entry) {
+  std::optional<DocumentHistory> history = decode_history(entry.history);
+  check(history.has_value());
+  return std::move(history).value_or(DocumentHistory());
+}
+
+bool has_history(const std::vector<Sibling>& live) {
+  return std::ranges::any_of(live, [](const Sibling& entry) { return !entry.history.empty(); });
+}
+
+SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replaced,
+                         HistoryUpdate update) {
+  constexpr std::uint64_t per_second = 1'000'000;
+  std::string history;
+  {
+    Writer out(history, write_id_size_max + varint_size_max);
+    put_write_id(out, update.base);
+    out.varint(update.renewed ? 1 : 0);
+  }
+  // A rebuilt replica may hold entries that its clock lacks.
+  for (const Sibling& entry : live) update.seen.add(source_of(entry).dot);
+  std::ranges::sort(update.changes);
+  std::string changes;
+  for (const std::uint64_t change : update.changes) put_fixed(changes, change);
+  const auto time = static_cast<std::uint32_t>(std::max(update.now, update.synced) / per_second);
+  append_removal(history, {update.write, time, encode_seen(update.seen), changes});
+
+  // This write has seen all that the earlier ones had, so it takes over the paths that it names.
+  const auto is_taken_over = [&update](std::uint64_t change) {
+    return std::ranges::binary_search(update.changes, change | 1, {},
+                                      [](std::uint64_t own) { return own | 1; });
+  };
+  if (is_taken_over(change_hash("", PathChange::erased))) return SharedBytes(std::move(history));
+  for (Removal removal : inherited_removals(live, replaced)) {
+    if (removal.time < update.synced / per_second) break;
+    changes.clear();
+    for (Reader reader(removal.changes); !reader.finished();)
+      if (const auto change = reader.fixed<std::uint64_t>(); !is_taken_over(change))
+        put_fixed(changes, change);
+    removal.changes = changes;
+    if (!append_removal(history, removal)) break;
+  }
+  return SharedBytes(std::move(history));
+}
+
+SharedBytes history_of_delete(const std::vector<Sibling>& live, const Dot& dot, DotSet seen,
+                              std::uint64_t now) {
+  return next_history(live, {},
+                      {{dot}, std::move(seen), {change_hash("", PathChange::erased)}, now});
+}
+
+}  // namespace ouro::kv

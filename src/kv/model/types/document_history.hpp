@@ -1,0 +1,82 @@
+// The record of what a document's recent writes removed (rule R23 in docs/internals/rules.md).
+//
+// A merge removes the entries whose dots a write has seen. That misses a renewal's copies and the
+// entries of a second attempt, which have other dots. So each write also stores the paths that it
+// replaced together with the dots that it had seen, until the next sync barrier.
+#pragma once
+
+#include "base/coding.hpp"
+#include "kv/model/object.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+void put_write_id(Writer& out, const WriteId& id);
+/// Fails the reader for bytes that put_write_id() does not write.
+WriteId read_write_id(Reader& reader);
+constexpr std::size_t write_id_size_max = 6 * varint_size_max;
+
+/// The write that set the field of `entry`.
+inline WriteId source_of(const Sibling& entry) {
+  return entry.source ? entry.source : WriteId{entry.dot};
+}
+
+/// What a write did at a path.
+enum class PathChange : std::uint8_t {
+  erased,       ///< Removed all at and below it.
+  overwritten,  ///< The same, and stored a leaf or, at the root, a document.
+  made_object,  ///< Replaced only a leaf at this path.
+};
+
+/// A hash that stands for the change. The first two changes of a path differ only in bit 0, which
+/// is set if the write stored something.
+std::uint64_t change_hash(std::string_view path, PathChange change);
+
+/// One write in a history. Its views point into the encoded history.
+struct Removal {
+  WriteId write{};
+  std::uint32_t time = 0;      ///< Seconds since 1970.
+  std::string_view seen{};     ///< Encoded intervals of dots.
+  std::string_view changes{};  ///< The change_hash() of each path, 8 bytes each.
+
+  bool had_seen(const Dot& dot) const;
+};
+
+/// The decoded form of Sibling::history.
+struct DocumentHistory {
+  WriteId base{};        ///< Of a root: the PUT or the creating patch from which it descends.
+  bool renewed = false;  ///< Of a root: a renewal set its expiry.
+  std::vector<Removal> removals{};
+};
+
+/// Nothing for malformed bytes. Empty bytes are an empty history.
+std::optional<DocumentHistory> decode_history(std::string_view bytes);
+/// Of an entry that decode_record() has accepted.
+DocumentHistory history_of(const Sibling& entry);
+bool has_history(const std::vector<Sibling>& live);
+
+/// What a write adds to the history.
+struct HistoryUpdate {
+  WriteId write{};
+  DotSet seen{};  ///< The dots whose effect on the key the coordinator has.
+  std::vector<std::uint64_t> changes{};
+  std::uint64_t now = 0;     ///< Microseconds since 1970.
+  std::uint64_t synced = 0;  ///< As Retention::synced. Earlier removals are dropped.
+  WriteId base{};
+  bool renewed = false;
+};
+
+/// The history of an entry that replaces the entries of `live` with a dot in `replaced`. Beyond
+/// history_size_max, the oldest removals are dropped.
+SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replaced,
+                         HistoryUpdate update);
+/// The history of the hidden entry that the delete `dot` leaves.
+SharedBytes history_of_delete(const std::vector<Sibling>& live, const Dot& dot, DotSet seen,
+                              std::uint64_t now);
+
+}  // namespace ouro::kv

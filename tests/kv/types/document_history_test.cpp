@@ -1,0 +1,164 @@
+// Neither a second attempt nor a renewal brings back what a write has removed (R23, R24).
+#include "kv/model/types/document_history.hpp"
+
+#include "tests/kv/types/typed_replica.hpp"
+#include "tests/support/catch.hpp"
+
+#include <string>
+
+namespace ouro::kv::document_history_test {
+namespace {
+
+/// The two sides of a partition.
+struct Sides {
+  Sides() { a.keeps_history = b.keeps_history = true; }
+
+  void pass(std::uint64_t seconds) {
+    a.now = b.now = a.now + seconds * one_second;
+    for (TypedReplica* const side : {&a, &b})
+      drop_expired(side->object, cluster::Conflicts::siblings, a.now);
+  }
+
+  /// Gives both a document that expires in 10 s.
+  void start_session() {
+    REQUIRE(a.write_document(R"({"role":"admin","user":"ann"})", true, {"", 10, "old"}));
+    synchronize(a, b);
+    pass(1);
+  }
+
+  /// The document after the partition. Corrections must not change it, and must come to an end.
+  std::string heal() {
+    synchronize(a, b);
+    std::string text = a.text();
+    a.correct();
+    b.correct();
+    synchronize(a, b);
+    CHECK_FALSE(a.correct());
+    CHECK(a.text() == text);
+    return text;
+  }
+
+  TypedReplica a{1}, b{2};
+};
+
+TEST_CASE("what replaces one attempt of a document's write replaces the other", "[history]") {
+  Sides t;
+  const bool is_put = GENERATE(false, true);
+  const bool retry_is_last = GENERATE(false, true);
+  const std::string written = R"({"admin":true,"home":{"city":"Faro"}})";
+  REQUIRE(t.a.write_document(written, is_put, {"x"}));
+  t.b.now += retry_is_last ? 5 * one_second : 0;
+  REQUIRE(t.b.write_document(written, is_put, {"x"}));
+  t.a.now += one_second;
+  SECTION("nothing") { CHECK(t.heal() == written); }
+  SECTION("a delete") {
+    t.a.remove();
+    CHECK(t.heal() == "absent");
+    CHECK(std::ranges::all_of(t.b.object.live, &Sibling::removed));
+  }
+  SECTION("a PUT") {
+    REQUIRE(t.a.put(R"({"name":"Bob"})"));
+    REQUIRE(t.b.patch(R"({"other":1})"));
+    CHECK(t.heal() == R"({"name":"Bob","other":1})");
+  }
+  SECTION("a patch on each side") {
+    REQUIRE(t.a.patch(R"({"admin":false})"));
+    REQUIRE(t.b.patch(R"({"home":null})"));
+    CHECK(t.heal() == R"({"admin":false})");
+  }
+}
+
+TEST_CASE("two requests that overwrote each other leave a value", "[history]") {
+  Sides t;
+  const bool x_is_put = GENERATE(false, true);
+  const bool y_is_put = GENERATE(false, true);
+  REQUIRE(t.a.write_document(R"({"f":"x"})", x_is_put, {"x"}));
+  REQUIRE(t.b.write_document(R"({"f":"y"})", y_is_put, {"y"}));
+  REQUIRE(t.a.write_document(R"({"f":"y"})", y_is_put, {"y"}));
+  REQUIRE(t.b.write_document(R"({"f":"x"})", x_is_put, {"x"}));
+  CHECK(t.heal().starts_with(R"({"f":)"));
+}
+
+TEST_CASE("a renewal undoes no concurrent write", "[history]") {
+  Sides t;
+  t.start_session();
+  std::string expected, meta;
+  SECTION("a delete") {
+    t.a.remove();
+    expected = "{}";
+  }
+  SECTION("a PUT") {
+    REQUIRE(t.a.write_document(R"({"user":"bob"})", true, {"", 0, "new"}));
+    expected = R"({"user":"bob"})";
+    meta = "new";
+  }
+  SECTION("a patch that removes a field") {
+    REQUIRE(t.a.patch(R"({"role":null})"));
+    expected = R"({"user":"ann"})";
+    meta = "old";
+  }
+  SECTION("a patch that sets fields, which are renewed too") {
+    REQUIRE(t.a.patch(R"({"role":"viewer","seen":1})"));
+    expected = R"({"role":"viewer","seen":1,"user":"ann"})";
+    meta = "old";
+  }
+  t.pass(1);
+  REQUIRE(t.b.renew("{}", 50));
+  REQUIRE(t.b.renew("{}", 100));
+  CHECK(t.heal() == expected);
+  t.pass(60);
+  CHECK(t.heal() == expected);
+  CHECK(document_meta(t.a.object.live, t.a.now) == meta);
+}
+
+TEST_CASE("a renewal survives a replica that stays away past the old expiry", "[history]") {
+  Sides t;
+  t.start_session();
+  REQUIRE(t.b.renew("{}", 100));
+  SECTION("which then patches the key") {
+    t.pass(20);
+    REQUIRE(t.a.patch(R"({"seen":1})"));
+    CHECK(t.heal() == R"({"role":"admin","seen":1,"user":"ann"})");
+  }
+  SECTION("except for a field that it had changed") {
+    REQUIRE(t.a.patch(R"({"role":{"now":"viewer"}})"));
+    t.pass(20);
+    CHECK(t.heal() == R"({"user":"ann"})");
+  }
+  SECTION("unless it then deletes the key") {
+    t.pass(20);
+    t.a.remove();
+    CHECK(t.heal() == "{}");
+  }
+}
+
+TEST_CASE("a history has each path once, is bounded, and ends at the sync barrier", "[history]") {
+  Sides t;
+  const auto removals = [&t] { return history_of(*document_root(t.a.object.live, 0)).removals; };
+  for (int i = 0; i < 20; ++i) REQUIRE(t.a.patch(R"({"f":1})"));
+  CHECK(removals().size() == 1);
+  for (int round = 0; round < 10; ++round) {
+    std::string patch;
+    for (int i = 0; i < 1000; ++i) patch += ",\"" + std::to_string(1000 * round + i) + "\":null";
+    REQUIRE(t.a.patch("{" + patch.substr(1) + "}"));
+  }
+  CHECK(removals().size() == history_size_max / 8000);
+  t.pass(10);
+  t.a.synced = t.a.now;
+  REQUIRE(t.a.patch("{}"));
+  CHECK(removals().empty());
+}
+
+TEST_CASE("a record with a history has version 6, and a malformed one is corruption") {
+  Sides t;
+  REQUIRE(t.a.patch(R"({"x":1})", {"x"}));
+  REQUIRE(t.a.patch(R"({"y":1})"));
+  t.b.pull(t.a);
+  CHECK(t.a.record().front() == 6);
+  CHECK(t.b.record() == t.a.record());
+  t.a.object.live.back().history = SharedBytes(std::string("\1"));
+  CHECK(decode_record(SharedBytes(t.a.record())).error().code == ErrorCode::corruption);
+}
+
+}  // namespace
+}  // namespace ouro::kv::document_history_test

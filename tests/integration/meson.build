@@ -126,5 +126,9 @@ foreach name : ['cpp_client', 'python_client', 'python_token', 'python_asyncio',
     depends: [ouro, sdk_cases, engine_library], suite: 'integration', timeout: 600)
 endforeach
 
+test('routing_test', find_program('python3'), args: ['-B', files('routing_test.py')],
+  env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_ROUTING_DRIVER=' + routing_driver.full_path()],
+  depends: [ouro, routing_driver], suite: 'integration', timeout: 600)
+
 # Everything that the tests above run or install.
 alias_target('integration_programs', ouro, process_campaign, engine_writer, sdk_cases, routing_driver, engine_library)

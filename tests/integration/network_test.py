@@ -207,7 +207,7 @@ class BrokenLinks(Zones):
         stream.wait(lambda events: events, "the first cursor")
         cursor = stream.cursor()
         command = WatchCommand(self, bucket, "--prefix", "moved/", "--since", cursor, "--node", address(node))
-        clients = [ouro.Client(address(node)) for _ in range(2)]  # they discover the other nodes
+        clients = [ouro.Client(address(node), routing=False) for _ in range(2)]  # they discover the other nodes
         for client in clients:
             self.addCleanup(client.close)
         patient, hurried = (client.bucket(bucket).watch("moved/") for client in clients)

@@ -17,6 +17,7 @@ from ouro import Compare, KeyRange, Lock, Op, WriteOptions
 from ouro._blocking_runtime import run
 from ouro._connections import Connections
 from ouro._nodes import Node, NodeList
+from ouro._topology import Topology
 
 
 def describe(outcome):
@@ -74,7 +75,8 @@ class Addresses(unittest.TestCase):
         nodes = transport.nodes
 
         def after_discovery(reachable):
-            transport._take_members(Node.parse("x"), [{"http": "a", "region": "eu", "reachable": reachable}])
+            ring = {"nodes": [{"http": "a", "region": "eu", "reachable": reachable}]}
+            transport.discovery.adopt(Topology(Node.parse("x"), ring, {}, 0))
             return nodes.pick(())
         nodes.report_failure(after_discovery(True))
         nodes.report_success()

@@ -11,10 +11,15 @@ import { checkNotEmpty, checkOptions, checkRange } from './util/checks.js';
 export interface ClientOptions extends FileOptions {
   /** A bearer token, or a function that returns the current one. The function is called for each attempt. */
   token?: string | TokenProvider;
-  /** Learn the other members and fail over to them. Turn it off behind a load balancer. Default: true. */
+  /** Learn the other members and use them too. Turn it off behind a load balancer. Default: true. */
   discover?: boolean;
-  /** After discovery, use this region's nodes unless all of them fail. */
+  /** Use this region's nodes unless all of them fail. Default: the nearest of the given nodes' regions. */
   region?: string;
+  /**
+   * With `discover`, send each request to a node that has its key, or to the members in turn if the user lacks the verb
+   * `route`. Otherwise, stay with one node until it fails. Default: true, and false in browsers.
+   */
+  routing?: boolean;
   /** A call starts no attempt after this time. Default: 30,000. */
   timeoutMs?: number;
   /** How long one node gets before the next is tried. Default: 5,000. */
@@ -32,6 +37,7 @@ const CLIENT_OPTIONS: (keyof ClientOptions)[] = [
   'keyFile',
   'discover',
   'region',
+  'routing',
   'timeoutMs',
   'attemptTimeoutMs',
   'maxConnections',
@@ -56,11 +62,13 @@ export class Client implements Disposable {
     const needsTls = (node: string) => Boolean(caFile || certFile || ((token || tokenFile) && !isLoopback(node)));
     const seeds = addresses.map((address) => parseNode(address.trim(), needsTls));
     const platform = new.target.createPlatform(options);
-    this.#transport = new Transport(new NodeList(seeds, region || undefined), {
+    this.#transport = new Transport(new NodeList(seeds), {
       platform,
       tokens: platform.tokenFile ?? tokenSource(token),
       logger,
       discover,
+      region: region || undefined,
+      routing: options.routing ?? platform.defaultRouting,
       timeoutMs: checkRange('timeoutMs', options.timeoutMs ?? 30_000, 1, TIMEOUT_MS_MAX),
       attemptTimeoutMs: checkRange('attemptTimeoutMs', options.attemptTimeoutMs ?? 5000, 1, 60_000),
       maxConnections: checkRange('maxConnections', options.maxConnections ?? platform.defaultMaxConnections, 1),
@@ -72,7 +80,7 @@ export class Client implements Disposable {
     return webPlatform(options);
   }
 
-  /** The URLs of the given and the discovered nodes. The first one is in use. */
+  /** The URLs of the given and the discovered nodes. Requests that are not routed go to the first. */
   get nodes(): string[] {
     return [...this.#transport.nodes.all];
   }

@@ -12,7 +12,7 @@ async function startCluster() {
   const seed = cluster.nodes[0]!;
   /** Each client knows the other nodes only by discovery, and has to notice the fault by itself. */
   const connect = async () => {
-    const client = new Client(seed, { attemptTimeoutMs: 1500, timeoutMs: 90_000 });
+    const client = new Client(seed, { routing: false, attemptTimeoutMs: 1500, timeoutMs: 90_000 });
     await expect
       .poll(() =>
         client

@@ -1,15 +1,23 @@
 import { expect, test } from 'vitest';
+import { Discovery } from '../src/transport/discovery.js';
 import { NodeList } from '../src/transport/node-list.js';
+import { topologyOf } from '../src/transport/topology.js';
 
-const member = (node: string, region = 'default') => ({ node, region, reachable: true });
-const members = ['eu1', 'eu2', 'us1', 'us2'].map((name) => member(`http://${name}`, name.slice(0, 2)));
+const names = ['eu1', 'eu2', 'us1', 'us2'];
+const members = names.map((name) => ({ name, http: `http://${name}`, region: name.slice(0, 2) }));
+
+function seenFrom(node: string, downRegion?: string) {
+  const nodes = members.map((each) => ({ ...each, arcs: 1, reachable: each.region !== downRegion }));
+  return topologyOf({ nodes }, { node, headers: new Headers(), sentAt: 0 });
+}
 
 test.each([
   ['http://us1', 'eu'],
   ['http://eu1', undefined],
 ])('from %s with region %s, it leaves eu last and returns', (seed, region) => {
-  const list = new NodeList([seed], region);
-  list.setMembers(seed, members);
+  const list = new NodeList([seed]);
+  const discovery = new Discovery(list, { region, routing: true }, () => expect.unreachable());
+  discovery.adopt(seenFrom(seed));
   const tried = members.map(() => {
     const node = list.pick(new Set())!;
     list.reportFailure(node);
@@ -19,21 +27,15 @@ test.each([
   expect(tried.slice(2).sort()).toEqual(['http://us1', 'http://us2']);
   list.reportFailure('http://eu1');
   list.reportFailure('http://eu2');
-  list.setMembers(
-    'http://us1',
-    members.map((each) => ({ ...each, reachable: each.region === 'us' })),
-  );
-  expect([list.all[0], list.unreachableRegion]).toEqual([expect.stringContaining('us'), 'eu']);
-  list.setMembers('http://us1', members);
+  discovery.adopt(seenFrom('http://us1', 'eu'));
+  expect(list.all[0]).toContain('us');
+  discovery.adopt(seenFrom('http://us1'));
   expect(list.all[0]).toContain('eu');
 });
 
 test("discovery neither downgrades TLS nor takes another machine's loopback, and forgets former members", () => {
   const list = new NodeList(['https://a']);
-  list.setMembers(
-    'https://a',
-    ['http://b', 'https://127.0.0.1', 'https://c'].map((node) => member(node)),
-  );
+  list.setMembers('https://a', ['http://b', 'https://127.0.0.1', 'https://c']);
   expect(list.all).toEqual(['https://a', 'https://c']);
   list.setMembers('https://a', []);
   expect(list.all).toEqual(['https://a']);

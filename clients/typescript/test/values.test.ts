@@ -22,7 +22,7 @@ describe.each(SIZES)('a value of %i bytes', (size) => {
     expect(await bucket.query(null, {}, { prefix: key }).toArray()).toMatchObject([{ key, document }]);
     const [, read] = await bucket.batch([Op.putJson(key, documentOf(size, 'y')), Op.get(key)]);
     expect((read as Result).json()).toEqual(documentOf(size, 'y'));
-    expect([await bucket.delete(key), await bucket.delete(key)]).toEqual([{ existed: true }, { existed: false }]);
+    for (const existed of [true, false]) expect(await bucket.delete(key)).toEqual({ existed, mayReturn: false });
     expect(await bucket.getJson(key)).toBeUndefined();
   });
 

@@ -54,6 +54,15 @@ class Connections:
         else:
             connection.stream.close()
 
+    @property
+    def idle_count(self) -> int:
+        return len(self._idle)
+
+    def shrink(self) -> None:
+        """Closes one idle connection, unless it is the last."""
+        if len(self._idle) > 1 and (connection := _pop(self._idle)):
+            connection.stream.close()
+
     def drop(self) -> None:
         """Like close(), but at most once in DROP_INTERVAL_SECONDS."""
         if time.monotonic() >= self._next_drop:

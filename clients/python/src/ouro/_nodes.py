@@ -53,6 +53,11 @@ class Node:
         return host if self.port == (443 if self.tls else 80) else f"{host}:{self.port}"
 
 
+def is_safe_member(source: Node, member: Node) -> bool:
+    """False for a member that would downgrade TLS, and for the loopback address of another machine."""
+    return (member.tls or not source.tls) and (is_loopback(source.host) or not is_loopback(member.host))
+
+
 def _shuffled(nodes: Iterable[Node]) -> list[Node]:
     """Spreads clients over the nodes."""
     distinct = list(set(nodes))
@@ -61,7 +66,7 @@ def _shuffled(nodes: Iterable[Node]) -> list[Node]:
 
 
 class NodeList:
-    """Requests stay with one node until it fails, and then move to the next.
+    """Retries and requests that are not routed stay with one node until it fails, and then move to the next.
 
     They leave the preferred nodes only after all of these have failed in a row, and return once a discovery finds
     one reachable.
@@ -70,8 +75,9 @@ class NodeList:
     """
 
     def __init__(self, seeds: Iterable[Node]) -> None:
-        self._seeds = _shuffled(seeds)
-        self._nodes = self._seeds  # the node in use is first; the list is replaced, never changed
+        self.seeds = list(dict.fromkeys(seeds))  # in the order in which they were given
+        self.known = frozenset(self.seeds)
+        self._nodes = _shuffled(self.seeds)  # the node in use is first; the list is replaced, never changed
         self._next_discovery = 0.0
         self._preferred: frozenset[Node] = frozenset()
         self._untried = self._preferred  # those that have not failed since the last success
@@ -98,6 +104,10 @@ class NodeList:
         preferred = self._untried = self._preferred = frozenset(nodes)
         self._nodes = sorted(self._nodes, key=lambda each: each not in preferred)
 
+    @property
+    def has_left_preferred(self) -> bool:
+        return bool(self._preferred) and self._nodes[0] not in self._preferred
+
     def claim_discovery(self) -> bool:
         """True once when discovery is due: a minute after a success, 5 s after a failure."""
         now = time.monotonic()
@@ -107,9 +117,8 @@ class NodeList:
         return due
 
     def set_members(self, source: Node, members: Iterable[Node]) -> None:
-        """Replaces the discovered nodes. Drops those that would downgrade TLS, and another machine's loopback."""
-        known = {*self._seeds, *(node for node in members if (node.tls or not source.tls)
-                                 and (is_loopback(source.host) or not is_loopback(node.host)))}
+        """Replaces the discovered nodes with the safe ones of `members`."""
+        known = self.known = frozenset(self.seeds + [node for node in members if is_safe_member(source, node)])
         kept = [node for node in self._nodes if node in known]
         self._nodes = kept + _shuffled(known - set(kept))
         self._next_discovery = time.monotonic() + 60

@@ -37,6 +37,10 @@ class FailedAttempt:
         """
         return self.suggests_cut_off or (long_poll and self.code == "overloaded")
 
+    def suspends_node(self, long_poll: bool) -> bool:
+        """Whether to route around the node. Not after contention or overload, which another would only forward."""
+        return long_poll if self.code == "overloaded" else self.status not in (409, 429)
+
     def error(self, indeterminate: bool, idempotency_key: str | None = None) -> Error:
         """The error of a call that ends with this attempt, given whether any of its attempts may have applied."""
         if indeterminate:

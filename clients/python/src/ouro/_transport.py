@@ -1,99 +1,21 @@
-"""Sends a request to the cluster: retries, failover and node discovery."""
-import contextlib
-import json
+"""Sends a request to the cluster: routing, retries and failover."""
 import time
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
-from urllib.parse import quote, urlencode
+from dataclasses import dataclass
 
 from ._connections import Connections
-from ._http import HttpResponse, encode_request, exchange
+from ._discovery import Call, Discovery
+from ._http import HttpResponse, exchange
 from ._limiter import Limiter, Permit
 from ._nodes import Node, NodeList
+from ._request import Request as Request, Response as Response
 from ._retry import FailedAttempt, Retry, backoff_seconds, classify
 from ._runtime import NEVER, Limit, Runtime, Stop, Stopped, StreamError, logger
 from ._sessions import SessionPool, WriteAttempts
 from ._tls import TlsSource
 from ._token import TokenSource
-from ._wire import Json
-from .errors import NotApplied, OutcomeUnknown
-from .values import Data
 
 TIMEOUT_SECONDS_MAX = 86400
 SILENCE_SECONDS_MIN = 0.25  # an earlier cancellation says nothing about the node
-
-
-@dataclass
-class Request:
-    """A request that is safe to repeat."""
-
-    method: str
-    path: str
-    query: dict[str, Data] = field(default_factory=dict)  # empty values are not sent, except a member
-    headers: dict[str, str] = field(default_factory=dict)
-    body: bytes | Json | None = None
-    writes: bool = False
-    sent_before: bool = False  # an attempt outside this call may have been applied
-    idempotent: bool = False  # its first attempt gives it the key of a session, unless it has the caller's
-    write: WriteAttempts | None = None
-    shares_key: bool = False  # later requests use that key too, so its session is not reused
-    is_retry: bool = False  # without `write`: it is sent with Ouro-Retry
-    accepted_code: str = ""  # an error code that is a regular response, such as not_found
-    hold: float = 0  # how long the node may hold the request besides its timeout, as for a long poll
-    long_poll: bool = False  # it waits for an event, and counts against the node's limit of such requests
-    reconnect: bool = False  # the first attempt uses a new connection
-    sends_timeout: bool = True  # the route takes the attempt's timeout as a query parameter
-    timeout: float | None = None  # replaces the client's
-    urgent: bool = False  # it never waits for discovery, or behind requests that are not urgent
-    stop: Stop = NEVER  # ends the call with Stopped
-
-    def make_idempotent(self, key: str | None) -> None:
-        """Makes this a write under `key`, or under a session's key."""
-        self.writes, self.idempotent, self.sent_before = True, True, bool(key)
-        self.write = WriteAttempts(key) if key else None
-
-    @property
-    def idempotency_key(self) -> str | None:
-        return self.write.key if self.write else None
-
-    @contextlib.contextmanager
-    def decoding(self) -> Iterator[None]:
-        """Turns a malformed response to this request into an Error."""
-        try:
-            yield
-        except (ValueError, LookupError, TypeError, AttributeError) as error:
-            kind = OutcomeUnknown if self.writes else NotApplied
-            raise kind("bad_response", f"cannot decode the response: {error!r}", 0, self.idempotency_key) from error
-
-    def encode(self, node: Node, token: str, timeout: float) -> bytes:
-        query = {name: value for name, value in self.query.items() if value or name == "member"}
-        if self.sends_timeout:  # the node's deadline passes first, so that its response says what is known
-            query["timeout"] = str(max(round(timeout * 800), 1))
-        headers = {"Host": node.host_header, **self.headers, "Idempotency-Key": self.idempotency_key or "",
-                   "Ouro-Retry": "1" if (self.write or self).is_retry else "",
-                   "Authorization": token and f"Bearer {token}"}
-        body = self.body
-        if isinstance(body, dict):
-            body, headers["Content-Type"] = json.dumps(body).encode(), "application/json"
-        return encode_request(
-            self.method, self.path + ("?" + urlencode(query, quote_via=quote) if query else ""),
-            {name: value for name, value in headers.items() if value or name.startswith("Ouro-Meta-")}, body)
-
-
-@dataclass
-class Response:
-    status: int
-    headers: Mapping[str, str]  # names in lower case
-    body: bytes
-    node: Node
-    sent: float  # when the attempt began, by time.monotonic()
-    after_indeterminate: bool = False  # an earlier attempt may have been applied as well
-
-    def json(self) -> Json:
-        document = json.loads(self.body)
-        if not isinstance(document, dict):
-            raise ValueError("the body is not a JSON object")
-        return document
 
 
 def _outcome_of(http: HttpResponse, request: Request, node: Node, sent: float) -> Response | FailedAttempt:
@@ -125,6 +47,7 @@ class Settings:
     attempt_timeout: float
     region: str
     max_connections: int
+    routing: bool
 
 
 class Transport:
@@ -137,6 +60,7 @@ class Transport:
         self.runtime, self.nodes, self._settings = runtime, nodes, settings
         self.closing = Stop()  # set, and replaced, by close()
         self.sessions = SessionPool()
+        self.discovery = Discovery(runtime, nodes, settings.region, settings.routing) if settings.discover else None
         self._pools: dict[Node, Connections] = {}
         self._limiter = Limiter(runtime, settings.max_connections)
         self._urgent_limiter = Limiter(runtime, settings.max_connections)
@@ -161,7 +85,10 @@ class Transport:
         excluded: set[Node] = set()
         last = FailedAttempt("queue_timeout", f"all {self._settings.max_connections} connections stayed in use: "
                              "raise max_connections or timeout, or make fewer calls at once", Retry.NEVER, False)
-        while turn := await self._attempt_in_turn(request, excluded, reconnect, deadline):
+        call = Call(request, request.route, self.timeout(request.timeout), deadline, self._attempt)
+        if self.discovery:
+            await self.discovery.bootstrap(call)
+        while turn := await self._attempt_in_turn(call, excluded, reconnect, is_first=failures == 0):
             node, outcome = turn
             if isinstance(outcome, Response):
                 self._release_session(request)
@@ -194,9 +121,11 @@ class Transport:
         await self.runtime.sleep(pause, stop)
         return True
 
-    def report_failure(self, node: Node, failed: FailedAttempt) -> None:
+    def report_failure(self, node: Node, failed: FailedAttempt, long_poll: bool = False) -> None:
         """Moves later requests to the next node, and to new connections if this one may be cut off."""
         self.nodes.report_failure(node)
+        if self.discovery and failed.suspends_node(long_poll):
+            self.discovery.report_failure(node)
         if failed.suggests_cut_off:
             self._pool(node).drop()
 
@@ -215,15 +144,17 @@ class Transport:
         return self._pools.get(node) or self._pools.setdefault(
             node, Connections(self.runtime, node, self._settings.tls, self._settings.max_connections))
 
-    async def _attempt_in_turn(self, request: Request, excluded: set[Node], reconnect: bool,
-                               deadline: float) -> tuple[Node, Response | FailedAttempt] | None:
+    async def _attempt_in_turn(self, call: Call, excluded: set[Node], reconnect: bool,
+                               is_first: bool) -> tuple[Node, Response | FailedAttempt] | None:
         """Waits for a connection, and only then picks the node. None if the deadline passes, or no node is left."""
+        request = call.request
         limiter, permit = self._urgent_limiter if request.urgent else self._limiter, Permit()
         try:
             # A long poll would keep its permit for as long as nothing happens.
-            if not request.long_poll and not await limiter.acquire(permit, deadline, request.stop):
+            if not request.long_poll and not await limiter.acquire(permit, call.deadline, request.stop):
                 return None
-            if not (node := self.nodes.pick(excluded)):
+            routed = await self.discovery.route(call) if self.discovery and is_first else None
+            if not (node := routed or self.nodes.pick(excluded)):
                 return None
             if request.idempotent and not request.write:
                 request.write = WriteAttempts(self.sessions.acquire())
@@ -231,9 +162,11 @@ class Transport:
             outcome = await self._attempt(node, request, reconnect)
             if isinstance(outcome, Response) or outcome.retry is Retry.NEVER:
                 self.nodes.report_success()
-                await self._discover(node, request)
+                if self.discovery:
+                    await self.discovery.report_outcome(call, node, outcome)
             else:
-                self.report_failure(node, outcome)
+                self.report_failure(node, outcome, request.long_poll)
+            self._trim_pools()
             return node, outcome
         finally:
             limiter.release(permit)
@@ -282,26 +215,11 @@ class Transport:
             self.report_failure(node, FailedAttempt("timeout", "cancelled", Retry.LATER, True))
             logger.warning("%s %s was cancelled without a response from %s", request.method, request.path, node.url)
 
-    def _take_members(self, source: Node, members: list[Json]) -> None:
-        self.nodes.set_members(source, [Node.parse(node["http"]) for node in members])
-        if region := self._settings.region:
-            near = [Node.parse(node["http"]) for node in members
-                    if node.get("region", "default") == region and node.get("reachable", True)]
-            self.nodes.prefer(near)
-            if not near:
-                logger.warning("no reachable node is in region %s", region)
-
-    async def _discover(self, source: Node, after: Request) -> None:
-        if not self._settings.discover or after.urgent or not self.nodes.claim_discovery():
-            return
-        request = Request("GET", "/v1/ring", sends_timeout=False, timeout=min(2, self.timeout(after.timeout)),
-                          stop=after.stop)
-        outcome, before = await self._attempt(source, request, reconnect=False), set(self.nodes.all())
-        if isinstance(outcome, Response):
-            with contextlib.suppress(NotApplied), request.decoding():  # the known nodes remain
-                self._take_members(source, outcome.json()["nodes"])
-        if (known := set(self.nodes.all())) != before:
-            logger.info("the nodes are now %s", ", ".join(sorted([node.url for node in known])))
-        for node in self._pools.copy().keys() - known:
+    def _trim_pools(self) -> None:
+        """Closes the connections to former members, and keeps the idle ones within twice max_connections."""
+        pools = self._pools.copy()
+        for node in pools.keys() - self.nodes.known:
             if pool := self._pools.pop(node, None):
                 pool.close()
+        if sum([each.idle_count for each in pools.values()]) > 2 * self._settings.max_connections:
+            max(pools.values(), key=lambda each: each.idle_count).shrink()

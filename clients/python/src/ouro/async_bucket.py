@@ -13,14 +13,14 @@ from ._lease import Fence
 from ._transport import Request, Response, Transport
 from ._types import (as_json, decimal_text, encode_json, field_path, member_bodies, patch_body, require_set,
                      require_untyped)
-from ._wire import Json, bare_etag, bucket_path, decode_meta_name, encode_meta_name, time_of, ttl_of, value_of
+from ._wire import Json, bare_etag, bucket_path, bytes_of, decode_meta_name, encode_meta_name, time_of, ttl_of, value_of
 from .errors import Error, NotApplied, OutcomeUnknown
 from .indexes import Index, create_index, drop_index, list_indexes, read_index
 from .members import AsyncMembers
 from .operations import Compare, Op, Result, TransactionResult
 from .queries import AsyncQuery, QueryRequests, Where, count_matches
 from .streams import AsyncScan, AsyncWatch, scan_query
-from .values import Change, Data, Entry, Patch, Value, WriteOptions, Written, to_bytes
+from .values import Change, Data, Deleted, Entry, Patch, Value, WriteOptions, Written, to_bytes
 
 
 def _etag_of(response: Response) -> str:
@@ -81,10 +81,11 @@ class AsyncBucket:
                        timeout: float | None = None) -> Written:
         return await self.put(key, encode_json(value), as_json(options), timeout=timeout)
 
-    async def delete(self, key: Data, options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> None:
+    async def delete(self, key: Data, options: WriteOptions = WriteOptions(), *,
+                     timeout: float | None = None) -> Deleted:
         request = self._write_request("DELETE", key, options, timeout)
         request.accepted_code = "not_found"
-        await self._send(request)
+        return Deleted((await self._send(request)).headers.get("ouro-may-return") == "true")
 
     async def add(self, key: Data, amount: int, options: WriteOptions = WriteOptions(), *, field: str | None = None,
                   timeout: float | None = None) -> int:
@@ -165,6 +166,7 @@ class AsyncBucket:
         if self._fence:
             body["fence"] = {"lock": self._fence.lock, "token": self._fence.token}
         request = Request("POST", bucket_path("txn", self.name), body=body, timeout=timeout)
+        request.body_key = bytes_of([*body["compare"], *body["then"], {}][0], "key")
         if any(each["op"] != "get" for each in body["then"] + body["else"]):
             request.make_idempotent(idempotency_key)
         response = await self._send(request)

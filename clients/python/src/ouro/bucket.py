@@ -15,7 +15,7 @@ from .members import Members
 from .operations import Compare, Op, Result, TransactionResult
 from .queries import Query, Where
 from .streams import Scan, Watch
-from .values import Change, Data, Entry, Patch, WriteOptions, Written
+from .values import Change, Data, Deleted, Entry, Patch, WriteOptions, Written
 
 
 class Bucket:
@@ -48,9 +48,9 @@ class Bucket:
         """Stores `value` encoded as JSON, by default with the content type application/json."""
         return run(self._core.put_json(key, value, options, timeout=timeout))
 
-    def delete(self, key: Data, options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> None:
+    def delete(self, key: Data, options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> Deleted:
         """Also succeeds if the key does not exist. For a set, a retry also removes the members added meanwhile."""
-        run(self._core.delete(key, options, timeout=timeout))
+        return run(self._core.delete(key, options, timeout=timeout))
 
     def add(self, key: Data, amount: int, options: WriteOptions = WriteOptions(), *, field: str | None = None,
             timeout: float | None = None) -> int:

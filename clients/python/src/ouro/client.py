@@ -22,7 +22,7 @@ class _BaseClient:
     def __init__(self, nodes: str | Iterable[str] = "127.0.0.1:7070", *, token: str = "", ca_file: Path | None = None,
                  cert_file: Path | None = None, key_file: Path | None = None, discover: bool = True,
                  timeout: float = 30, attempt_timeout: float = 5, token_file: Path | None = None,
-                 region: str = "", max_connections: int = 100) -> None:
+                 region: str = "", max_connections: int = 100, routing: bool = True) -> None:
         if not 0 < timeout <= TIMEOUT_SECONDS_MAX or not 0 < attempt_timeout <= 60:
             raise ValueError("timeout must be positive and at most one day, and attempt_timeout at most one minute")
         if key_file and not cert_file:
@@ -33,7 +33,7 @@ class _BaseClient:
             raise ValueError("max_connections must be at least 1")
         tls = TlsSource(ca_file, cert_file, key_file)
         settings = Settings(TokenSource(token, token_file), tls, discover, timeout, attempt_timeout, region,
-                            max_connections)
+                            max_connections, routing)
 
         def uses_tls(host: str) -> bool:
             return tls.has_files or bool((token or token_file) and not is_loopback(host))
@@ -53,13 +53,16 @@ class Client(_BaseClient):
 
     `nodes` are "host", "host:port" or "https://host:port", in a list or separated by commas. A node without a scheme
     uses TLS if a CA or certificate is given, or if a token would leave this machine. `ca_file` replaces the system's
-    CAs. With `discover`, the client learns the other members and fails over to them; turn it off behind a load
+    CAs. With `discover`, the client learns the other members and uses them too; turn it off behind a load
     balancer. A call starts no attempt after `timeout` seconds, and gives one node `attempt_timeout` seconds.
 
     `token_file` is read again for each request, and the TLS files for each connection, so they can be renewed while the
     program runs. At most `max_connections` requests run at once, besides watches, lock waits and lease renewals.
     Further calls wait for their turn, within their timeout.
-    With `region`, the client uses that region's nodes once it has discovered them, unless all of them fail.
+
+    The client keeps to `region`, or else to the nearest of the regions of `nodes`, unless all its nodes fail. With
+    `routing`, a request goes to a node that has its key, or to the members in turn if the user lacks the verb `route`.
+    Without it, requests stay with one node until it fails.
     """
 
     _runtime = BlockingRuntime()

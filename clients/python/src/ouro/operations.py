@@ -103,6 +103,7 @@ class Result(Entry):
     etag: str = ""
     count: int = 0  # of the keys in a range that were read or deleted
     items: tuple[Item, ...] = ()  # of a range that was read, in key order; with keys_only, without data and size
+    may_return: bool = False  # of a delete, as in Deleted
 
     @staticmethod
     def from_json(document: Json) -> "Result":
@@ -111,7 +112,8 @@ class Result(Entry):
             return Result(status=status, etag=document.get("etag", ""), count=document["count"],
                           items=tuple(map(Item.from_json, document.get("items", []))))
         values = document["values"] if status == 300 else [document] if status == 200 else []
-        return Result(tuple(map(value_of, values)), document.get("context", ""), status, document.get("etag", ""))
+        return Result(tuple(map(value_of, values)), document.get("context", ""), status, document.get("etag", ""),
+                      may_return=document.get("may_return") == "true")
 
 
 @dataclass(frozen=True)

@@ -59,6 +59,11 @@ class Written:
     context: str
 
 
+@dataclass(frozen=True)
+class Deleted:
+    may_return: bool  # it had no context and reached no majority of the primaries, so an earlier value can come back
+
+
 @dataclass(frozen=True, kw_only=True)
 class WriteOptions:
     """A field that is empty or None is not sent."""

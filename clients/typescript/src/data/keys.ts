@@ -24,6 +24,8 @@ export interface Written {
 export interface Deleted {
   /** Whether the attempt that succeeded found the key. */
   readonly existed: boolean;
+  /** The delete had no context and reached no majority of the primaries, so an earlier value can come back. */
+  readonly mayReturn: boolean;
 }
 
 export function readRequest({ bucket }: Target, key: Data, options: ReadOptions, query?: Request['query']): Request {
@@ -117,7 +119,8 @@ export async function patchKey(
 
 export async function deleteKey(target: Target, key: Data, options: WriteOptions): Promise<Deleted> {
   const request = { ...writeRequest(target, 'DELETE', key, options), acceptedCode: 'not_found' };
-  return { existed: (await sendFenced(target, request)).status !== 404 };
+  const { status, headers } = await sendFenced(target, request);
+  return { existed: status !== 404, mayReturn: headers.get('Ouro-May-Return') === 'true' };
 }
 
 /** The sum has the type of `amount`. */

@@ -10,6 +10,7 @@ export interface ResultJson extends ValueJson {
   values?: ValueJson[];
   count?: number;
   items?: ItemJson[];
+  may_return?: string;
 }
 
 /** The result of an operation in a batch or a transaction. Its values are those of a get, or the sum of an add. */
@@ -20,6 +21,8 @@ export class Result<T = unknown> extends Entry<T> {
   readonly count: number;
   /** The keys of a range that was read, in order. */
   readonly items: readonly Item<T>[];
+  /** Of a delete, as in Deleted. */
+  readonly mayReturn: boolean;
   readonly #etag: string | undefined;
 
   /** @internal */
@@ -29,6 +32,7 @@ export class Result<T = unknown> extends Entry<T> {
     this.status = required(json.status);
     this.count = json.count ?? 0;
     this.items = json.items?.map(itemOf<T>) ?? [];
+    this.mayReturn = json.may_return === 'true';
     this.#etag = json.etag;
   }
 

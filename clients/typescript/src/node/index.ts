@@ -14,6 +14,7 @@ export class Client extends WebClient {
     const tls = new TlsFiles(options, options.logger);
     return {
       defaultMaxConnections: 100,
+      defaultRouting: true,
       tokenFile: options.tokenFile ? new TokenFile(options.tokenFile, options.logger) : undefined,
       createPool: (node, idleMax) => new SocketPool(node, tls, idleMax),
     };

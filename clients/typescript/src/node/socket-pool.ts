@@ -31,6 +31,14 @@ export class SocketPool implements ConnectionPool {
     this.#idleMax = idleMax;
   }
 
+  get idleCount(): number {
+    return this.#idle.length;
+  }
+
+  shrink(): void {
+    this.#idle.splice(0, 1).forEach(destroy);
+  }
+
   take(fresh: boolean): Connection {
     const generation = this.#generation;
     const slot = this.#takeIdle(fresh) ?? this.#open();

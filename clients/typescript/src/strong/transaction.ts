@@ -4,6 +4,7 @@ import { Result, type ResultJson } from '../data/result.js';
 import { sendFenced, type Target } from '../data/target.js';
 import { decodeJson, required } from '../transport/reply.js';
 import { bucketPath } from '../transport/request.js';
+import { fieldBytes } from '../util/bytes.js';
 import { checkOptions } from '../util/checks.js';
 import type { Compare } from './compare.js';
 
@@ -33,10 +34,12 @@ export async function transact<T>(
   checkOptions(options, [...CALL_OPTIONS, 'idempotencyKey']);
   const { bucket, fence } = target;
   const writes = [...(transaction.then ?? []), ...(transaction.else ?? [])].some(({ op }) => op !== 'get');
+  const first = transaction.compare?.[0] ?? transaction.then?.[0];
   const reply = await sendFenced(target, {
     method: 'POST',
     path: bucketPath('txn', bucket),
     json: { ...transaction, fence: fence && { lock: fence.lock, token: fence.token } },
+    bodyKey: fieldBytes('', first?.key_base64 as string | undefined),
     writes,
     idempotency: writes ? { key: options.idempotencyKey } : undefined,
     options,

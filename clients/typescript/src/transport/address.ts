@@ -10,6 +10,11 @@ export function usesTls(node: string): boolean {
   return node.startsWith('https:');
 }
 
+/** False for a member that would downgrade TLS, and for the loopback address of another machine. */
+export function isSafeMember(source: string, member: string): boolean {
+  return (usesTls(member) || !usesTls(source)) && (isLoopback(source) || !isLoopback(member));
+}
+
 /** The origin of a URL, or of "host" or "host:port". For those two, `needsTls` chooses the scheme. */
 export function parseNode(text: string, needsTls: (plainOrigin: string) => boolean = () => false): string {
   if (text.includes('@')) throw new TypeError("a node's address cannot contain credentials");

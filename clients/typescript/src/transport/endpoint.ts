@@ -24,7 +24,6 @@ async function awaitToken(pending: Promise<string>, { request, attemptTimeoutMs 
 
 /** Makes authenticated attempts on one node, and owns the connections to it. */
 export class Endpoint {
-  readonly #pool: ConnectionPool;
   readonly #tokens: TokenSource;
   readonly #logger: Logger | undefined;
   #nextDrop = 0;
@@ -33,11 +32,10 @@ export class Endpoint {
 
   constructor(
     readonly node: string,
-    pool: ConnectionPool,
+    readonly pool: ConnectionPool,
     tokens: TokenSource,
     logger?: Logger,
   ) {
-    this.#pool = pool;
     this.#tokens = tokens;
     this.#logger = logger;
   }
@@ -71,14 +69,14 @@ export class Endpoint {
   }
 
   close(): void {
-    this.#pool.close();
+    this.pool.close();
   }
 
   async #exchange(message: Message, token: string, reconnect: boolean): Promise<Outcome> {
     const { method, path, longPoll } = message.request;
     const headers = new Headers(message.headers);
     if (token) headers.set('Authorization', `Bearer ${token}`);
-    const connection = this.#pool.take(reconnect);
+    const connection = this.pool.take(reconnect);
     const outcome = await exchange(connection, this.node, { ...message, headers });
     const responded = outcome.status !== undefined;
     connection.release(responded && !(isFailure(outcome) && needsReconnect(outcome, longPoll)));

@@ -1,10 +1,4 @@
-import { isLoopback, usesTls } from './address.js';
-
-export interface Member {
-  readonly node: string;
-  readonly region: string;
-  readonly reachable: boolean;
-}
+import { isSafeMember } from './address.js';
 
 function sortedBy(nodes: Iterable<string>, rank: (node: string) => number): string[] {
   return Array.from(nodes, (node) => ({ node, rank: rank(node) }))
@@ -15,29 +9,28 @@ function sortedBy(nodes: Iterable<string>, rank: (node: string) => number): stri
 /**
  * The nodes that a client knows, in the order in which it tries them. It has no I/O.
  *
- * Requests stay with one node until it fails. They leave the home region only after all of its nodes have failed in
- * a row, and return once a discovery finds one of them reachable.
+ * Retries and requests that are not routed stay with one node until it fails. They leave the preferred nodes only
+ * after all of these have failed in a row, and return once a discovery finds one of them reachable.
  */
 export class NodeList {
-  readonly #seeds: readonly string[];
+  /** In the order in which they were given. */
+  readonly seeds: readonly string[];
   #nodes: readonly string[];
-  #homeRegion: string | undefined;
-  #home = new Set<string>();
-  /** The nodes of the home region that have not failed since the last success there. */
+  #preferred = new Set<string>();
+  /** The preferred nodes that have not failed since the last success on one of them. */
   #untried = new Set<string>();
 
-  constructor(seeds: readonly string[], region?: string) {
-    this.#nodes = this.#seeds = sortedBy(new Set(seeds), Math.random); // spreads clients over the nodes
-    this.#homeRegion = region;
+  constructor(seeds: readonly string[]) {
+    this.seeds = [...new Set(seeds)];
+    this.#nodes = sortedBy(this.seeds, Math.random); // spreads clients over the nodes
   }
 
   get all(): readonly string[] {
     return this.#nodes;
   }
 
-  /** The home region, if the last discovery found no usable node in it. */
-  get unreachableRegion(): string | undefined {
-    return this.#home.size === 0 ? this.#homeRegion : undefined;
+  get hasLeftPreferred(): boolean {
+    return this.#preferred.size > 0 && !this.#preferred.has(this.#nodes[0]!);
   }
 
   pick(excluded: ReadonlySet<string>): string | undefined {
@@ -50,21 +43,20 @@ export class NodeList {
   }
 
   reportSuccess(node: string): void {
-    if (this.#home.has(node) && this.#untried.size < this.#home.size) this.#untried = new Set(this.#home);
+    if (this.#untried.size === this.#preferred.size) return;
+    if (this.#preferred.has(node)) this.#untried = new Set(this.#preferred);
   }
 
-  /** Replaces the discovered nodes. Skips those that would downgrade TLS, and another machine's loopback. */
-  setMembers(source: string, members: readonly Member[]): void {
-    const usable = members.filter(
-      ({ node }) => (usesTls(node) || !usesTls(source)) && (isLoopback(source) || !isLoopback(node)),
-    );
-    this.#homeRegion ??= members.find(({ node }) => node === source)?.region;
-    const home = usable.filter(({ region, reachable }) => reachable && region === this.#homeRegion);
-    this.#home = new Set(home.map(({ node }) => node));
-    this.#untried = new Set(this.#home);
+  /** Replaces the discovered nodes with the safe ones of `members`. */
+  setMembers(source: string, members: readonly string[]): void {
+    const known = new Set([...this.seeds, ...members.filter((node) => isSafeMember(source, node))]);
+    this.#nodes = [...new Set([...this.#nodes.filter((node) => known.has(node)), ...sortedBy(known, Math.random)])];
+  }
 
-    const known = new Set([...this.#seeds, ...usable.map(({ node }) => node)]);
-    const keptThenNew = new Set([...this.#nodes.filter((node) => known.has(node)), ...sortedBy(known, Math.random)]);
-    this.#nodes = sortedBy(keptThenNew, (node) => (this.#home.has(node) ? 0 : 1));
+  /** Replaces the preferred nodes, and moves them to the front. */
+  prefer(nodes: readonly string[]): void {
+    this.#preferred = new Set(nodes);
+    this.#untried = new Set(nodes);
+    this.#nodes = sortedBy(this.#nodes, (node) => (this.#preferred.has(node) ? 0 : 1));
   }
 }

@@ -29,6 +29,9 @@ export interface Connection {
 
 /** The connections to one address. */
 export interface ConnectionPool {
+  readonly idleCount: number;
+  /** Closes the connection that has been idle for longest. */
+  shrink(): void;
   /** A new connection if `fresh`, or if none is idle. */
   take(fresh: boolean): Connection;
   /** Closes the idle connections now, and those in use when they are released. The pool remains usable. */
@@ -37,6 +40,7 @@ export interface ConnectionPool {
 
 export interface Platform {
   readonly defaultMaxConnections: number;
+  readonly defaultRouting: boolean;
   /** Present if the options name a token file. */
   readonly tokenFile?: TokenSource;
   createPool(node: string, idleMax: number): ConnectionPool;
@@ -51,6 +55,8 @@ export function webPlatform({ tokenFile, caFile, certFile, keyFile }: FileOption
   return {
     // Browsers queue further requests to a host, and that wait would count as a timeout of the node.
     defaultMaxConnections: 6,
-    createPool: () => ({ take: () => connection, close() {} }),
+    // A page can rarely reach the members, and a browser may ask its user about each probe of a private address.
+    defaultRouting: false,
+    createPool: () => ({ idleCount: 0, shrink() {}, take: () => connection, close() {} }),
   };
 }

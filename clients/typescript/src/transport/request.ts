@@ -20,6 +20,8 @@ export interface Request {
   headers?: Record<string, string | undefined>;
   body?: Uint8Array;
   json?: object;
+  /** The key by which a transaction is routed. */
+  bodyKey?: Data;
   writes?: boolean;
   /** The write has the caller's `key`, or else a session's. If later requests share it, the session is not reused. */
   idempotency?: { key?: string; shared?: boolean };

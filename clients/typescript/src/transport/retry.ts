@@ -30,6 +30,11 @@ export function needsReconnect(failure: Failure, longPoll = false): boolean {
   return suggestsCutOff(failure) || (longPoll && failure.code === 'overloaded');
 }
 
+/** Whether to route around the node. Not after contention or overload, which another node would only forward. */
+export function suspendsNode({ code, status }: Failure, longPoll = false): boolean {
+  return code === 'overloaded' ? longPoll : status !== 409 && status !== 429;
+}
+
 export function abortFailure(signal: AbortSignal, indeterminate: boolean): Failure {
   return { code: 'aborted', detail: 'the call was aborted', cause: signal.reason, retry: 'never', indeterminate };
 }

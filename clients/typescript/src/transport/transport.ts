@@ -1,22 +1,19 @@
-import { errorOf, OuroError } from '../errors.js';
+import { errorOf } from '../errors.js';
 import { checkRange } from '../util/checks.js';
-import { parseNode } from './address.js';
+import { Discovery, type DiscoverySettings } from './discovery.js';
 import { Endpoint } from './endpoint.js';
 import { isFailure, type Outcome } from './exchange.js';
 import { Limiter } from './limiter.js';
-import type { Member, NodeList } from './node-list.js';
-import type { Logger, Platform } from './platform.js';
-import { decodeJson, type Reply } from './reply.js';
+import type { NodeList } from './node-list.js';
+import type { ConnectionPool, Logger, Platform } from './platform.js';
+import type { Reply } from './reply.js';
 import { encodeRequest, type CallOptions, type Message, type Request } from './request.js';
-import { abortFailure, backOff, needsReconnect, suggestsCutOff, type Failure } from './retry.js';
+import { abortFailure, backOff, needsReconnect, suggestsCutOff, suspendsNode, type Failure } from './retry.js';
 import { SessionPool } from './session-pool.js';
 import type { TokenSource } from './token.js';
 import { WriteAttempts } from './write-attempts.js';
 
 export const TIMEOUT_MS_MAX = 86_400_000;
-const DISCOVERY_INTERVAL_MS = 60_000;
-const DISCOVERY_RETRY_MS = 5000;
-const DISCOVERY_TIMEOUT_MS = 2000;
 
 const QUEUE_TIMEOUT: Failure = {
   code: 'queue_timeout',
@@ -25,10 +22,9 @@ const QUEUE_TIMEOUT: Failure = {
   indeterminate: false,
 };
 
-export interface Settings {
+export interface Settings extends DiscoverySettings {
   readonly platform: Platform;
   readonly tokens: TokenSource;
-  readonly logger?: Logger;
   readonly discover: boolean;
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
@@ -46,29 +42,22 @@ interface Call {
   indeterminate: boolean;
 }
 
-function membersOf(ring: { nodes: { http: string; region?: string; reachable?: boolean }[] }): Member[] {
-  return ring.nodes.map(({ http, region = 'default', reachable = true }) => ({
-    node: parseNode(http),
-    region,
-    reachable,
-  }));
-}
-
-/** Sends requests to the cluster, with retries, failover and discovery. Each client has one. */
+/** Sends requests to the cluster, with routing, retries and failover. Each client has one. */
 export class Transport {
   readonly sessions = new SessionPool();
   readonly #settings: Settings;
   readonly #endpoints = new Map<string, Endpoint>();
   readonly #limiter: Limiter;
   readonly #urgentLimiter: Limiter;
+  readonly #discovery: Discovery | undefined;
   #closing = new AbortController();
-  #nextDiscovery = 0;
 
   constructor(
     readonly nodes: NodeList,
     settings: Settings,
   ) {
     this.#settings = settings;
+    if (settings.discover) this.#discovery = new Discovery(nodes, settings, this.#lookUp.bind(this));
     this.#limiter = new Limiter(settings.maxConnections);
     this.#urgentLimiter = new Limiter(settings.maxConnections);
   }
@@ -110,6 +99,7 @@ export class Transport {
       reconnect: request.reconnect ?? false,
       indeterminate: Boolean(ownKey || request.sentBefore),
     };
+    await this.#discovery?.bootstrap(request, call.deadline);
     const outcome = await this.#retry(call);
     if (!request.idempotency?.shared) call.write?.release(this.sessions);
     const idempotencyKey = call.write?.key;
@@ -118,7 +108,8 @@ export class Transport {
   }
 
   /** Moves later requests to the next node, and to new connections if this one may be cut off. */
-  reportFailure(node: string, cutOff: boolean): void {
+  reportFailure(node: string, cutOff: boolean, suspend = true): void {
+    if (suspend) this.#discovery?.reportFailure(node);
     this.nodes.reportFailure(node);
     if (cutOff) this.#endpoints.get(node)?.dropConnections();
   }
@@ -135,7 +126,7 @@ export class Transport {
     let last = QUEUE_TIMEOUT;
     let failures = 0;
     for (;;) {
-      const outcome = await this.#attemptInTurn(call);
+      const outcome = await this.#attemptInTurn(call, failures === 0);
       if (!outcome) return options.signal?.aborted ? abortFailure(options.signal, false) : last;
       if (!isFailure(outcome)) return outcome;
       last = outcome;
@@ -152,16 +143,18 @@ export class Transport {
   }
 
   /** Waits for a permit, and only then picks the node. Undefined if that wait fails, or no node is left. */
-  async #attemptInTurn(call: Call): Promise<Outcome | undefined> {
+  async #attemptInTurn(call: Call, isFirst: boolean): Promise<Outcome | undefined> {
     const { longPoll, urgent, options } = call.message.request;
     // A long poll would keep its permit for as long as nothing happens.
     const limiter = longPoll ? undefined : urgent ? this.#urgentLimiter : this.#limiter;
     if (limiter && !(await limiter.acquire(call.deadline, options.signal))) return undefined;
     try {
-      const node = this.nodes.pick(call.excluded);
+      const routed = isFirst ? await this.#discovery?.route(call.message.request) : undefined;
+      const node = routed ?? this.nodes.pick(call.excluded);
       return node && !options.signal?.aborted ? await this.#attempt(this.#endpoint(node), call) : undefined;
     } finally {
       limiter?.release();
+      this.#trimEndpoints();
     }
   }
 
@@ -182,11 +175,11 @@ export class Transport {
 
     if (isFailure(outcome) && outcome.retry !== 'never') {
       this.logger?.warn(`${request.method} ${request.path} failed on ${node}: ${outcome.code}`);
-      this.reportFailure(node, suggestsCutOff(outcome));
+      this.reportFailure(node, suggestsCutOff(outcome), suspendsNode(outcome, request.longPoll));
       if (outcome.retry === 'elsewhere') call.excluded.add(node);
     } else if (outcome.status) {
       this.nodes.reportSuccess(node);
-      if (!request.urgent) await this.#discoverIfDue(endpoint, request.options);
+      await this.#discovery?.reportOutcome(request, node, outcome);
     } else if (request.options.signal?.aborted && !request.longPoll && endpoint.noteAbort(startedAt)) {
       // A caller that always gives up before the attempt's timeout must still leave a node that hangs.
       this.logger?.warn(`${request.method} ${request.path} was aborted without a response from ${node}`);
@@ -203,28 +196,25 @@ export class Transport {
     return endpoint;
   }
 
-  /** After a failure, the known nodes remain. */
-  async #discoverIfDue(source: Endpoint, options: CallOptions): Promise<void> {
-    if (!this.#settings.discover || performance.now() < this.#nextDiscovery) return;
-    this.#nextDiscovery = performance.now() + DISCOVERY_RETRY_MS;
-    const request: Request = { method: 'GET', path: '/v1/ring', options, omitTimeout: true };
-    const timeoutMs = Math.min(DISCOVERY_TIMEOUT_MS, this.attemptTimeoutMs(options));
-    try {
-      const outcome = await source.attempt(encodeRequest(request, timeoutMs), false);
-      if (isFailure(outcome)) throw errorOf(outcome, false);
-      this.nodes.setMembers(source.node, decodeJson(outcome, membersOf));
-    } catch (error) {
-      if (!(error instanceof OuroError)) throw error;
-      this.logger?.warn(`discovery failed on ${source.node}: ${error.code}`);
-      return;
+  #lookUp(node: string, path: string, options: CallOptions, timeoutMs: number): Promise<Outcome> {
+    const request: Request = { method: 'GET', path, options, omitTimeout: true };
+    const message = encodeRequest(request, Math.min(timeoutMs, this.attemptTimeoutMs(options)));
+    return this.#endpoint(node).attempt(message, false);
+  }
+
+  /** Closes the connections to former members, and keeps the idle ones within twice maxConnections. */
+  #trimEndpoints(): void {
+    const known = new Set(this.nodes.all);
+    let idle = 0;
+    let largest: ConnectionPool | undefined;
+    for (const [node, { pool }] of this.#endpoints) {
+      if (!known.has(node)) {
+        pool.close();
+        this.#endpoints.delete(node);
+      }
+      idle += pool.idleCount;
+      if (pool.idleCount > (largest?.idleCount ?? 1)) largest = pool;
     }
-    this.#nextDiscovery = performance.now() + DISCOVERY_INTERVAL_MS;
-    const region = this.nodes.unreachableRegion;
-    if (region) this.logger?.warn(`no reachable node is in region ${region}`);
-    for (const [node, endpoint] of this.#endpoints) {
-      if (this.nodes.all.includes(node)) continue;
-      endpoint.close();
-      this.#endpoints.delete(node);
-    }
+    if (idle > 2 * this.#settings.maxConnections) largest?.shrink();
   }
 }

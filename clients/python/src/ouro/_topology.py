@@ -1,0 +1,45 @@
+"""The cluster as one node describes it in /v1/ring."""
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from ._nodes import Node
+from ._wire import Json
+
+
+def is_read_only(headers: Mapping[str, str]) -> bool:
+    return headers.get("ouro-access") == "read"
+
+
+@dataclass(frozen=True)
+class Member:
+    name: str
+    region: str
+    reachable: bool
+    owns_data: bool
+
+
+class Topology:
+    """`source` is the address that responded, which may be a load balancer's, and `seconds` the time that it took."""
+
+    def __init__(self, source: Node, document: Json, headers: Mapping[str, str], seconds: float) -> None:
+        self.source, self.seconds = source, seconds
+        self.cluster: str = document.get("cluster", "")
+        self.members = {
+            Node.parse(node["http"]): Member(node.get("name", ""), node.get("region", "default"),
+                                             node.get("reachable", True), node.get("arcs", 0) > 0)
+            for node in document["nodes"]}
+        self.regions = {member.region for member in self.members.values()}
+        self.region = headers.get("ouro-region") or self._infer_region()
+        self.read_only = is_read_only(headers)
+        self.may_route = headers.get("ouro-routes") == "allowed"
+
+    @property
+    def is_isolated(self) -> bool:
+        """The node that responded reaches none of the others."""
+        return len(self.members) > 1 >= sum([member.reachable for member in self.members.values()])
+
+    def _infer_region(self) -> str:
+        """Nodes of release 0.4.0 do not state their region."""
+        if member := self.members.get(self.source):
+            return member.region
+        return min(self.regions) if len(self.regions) == 1 else ""

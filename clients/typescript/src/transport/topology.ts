@@ -1,0 +1,58 @@
+// The cluster as one node describes it in /v1/ring.
+
+import { parseNode } from './address.js';
+import type { HttpResponse } from './reply.js';
+
+export interface RingJson {
+  cluster?: string;
+  nodes: { http: string; name: string; region?: string; reachable?: boolean; arcs?: number }[];
+}
+
+export interface Member {
+  readonly node: string;
+  readonly name: string;
+  readonly region: string;
+  readonly reachable: boolean;
+  readonly ownsData: boolean;
+}
+
+export interface Topology {
+  readonly cluster?: string;
+  readonly members: readonly Member[];
+  readonly hasRegions: boolean;
+  /** The address that responded; it may be a load balancer's. */
+  readonly source: string;
+  readonly roundTripMs: number;
+  /** Of the node that responded. */
+  readonly region?: string;
+  readonly readOnly: boolean;
+  /** The client may read routing tables. */
+  readonly mayRoute: boolean;
+}
+
+export function isReadOnly(headers: Headers): boolean {
+  return headers.get('Ouro-Access') === 'read';
+}
+
+export function topologyOf(ring: RingJson, response: Pick<HttpResponse, 'node' | 'headers' | 'sentAt'>): Topology {
+  const members = ring.nodes.map(({ http, name, region = 'default', reachable = true, arcs = 0 }) => ({
+    node: parseNode(http),
+    name,
+    region,
+    reachable,
+    ownsData: arcs > 0,
+  }));
+  const hasRegions = members.some(({ region }) => region !== members[0]?.region);
+  // Nodes of release 0.4.0 do not state their region.
+  const inferred = members.find(({ node }) => node === response.node || !hasRegions)?.region;
+  return {
+    cluster: ring.cluster,
+    members,
+    hasRegions,
+    source: response.node,
+    roundTripMs: performance.now() - response.sentAt,
+    region: response.headers.get('Ouro-Region') || inferred,
+    readOnly: isReadOnly(response.headers),
+    mayRoute: response.headers.get('Ouro-Routes') === 'allowed',
+  };
+}

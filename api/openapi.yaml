@@ -52,6 +52,7 @@ x-shared:
     Ouro-Type: &type { schema: { enum: [document, counter, set] }, description: "The bucket's type, unless that is value." }
     Ouro-Replicas: { required: true, schema: { type: string, pattern: "^[0-9]+/[0-9]+$" }, description: "Replicas that responded, out of all replicas." }
     Ouro-Primaries: { required: true, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of the responding replicas are primaries. }
+    Ouro-May-Return: { schema: { enum: ["true"] }, description: "Of a delete without a context that reached no majority of the primaries: an earlier value can come back. In a batch, the field may_return." }
     Ouro-Time: &time { schema: { type: string, pattern: "^[0-9]+$" }, description: "The cluster's time in microseconds since 1970, for a batch and for a write with an Idempotency-Key." }
     Ouro-Missed: &missed { schema: { type: string }, example: "n3, n6", description: "Of a scan or a set: nodes that could not be consulted and are enough to hold all copies of a write, so keys may be missing." }
     Ouro-Epoch: { required: true, schema: { type: string, pattern: "^[0-9]+$" } }
@@ -1076,7 +1077,12 @@ paths:
       tags: [ring]
       summary: Get the owner of each arc
       responses:
-        "200": { description: The ring., content: { application/json: { schema: { $ref: "#/components/schemas/Ring" } } } }
+        "200":
+          description: The ring.
+          headers:
+            Ouro-Region: { schema: { type: string }, description: The region of the node that responded. }
+            Ouro-Routes: { schema: { enum: [allowed] }, description: Present if the caller may read routing tables. }
+          content: { application/json: { schema: { $ref: "#/components/schemas/Ring" } } }
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/ring/locate/{bucket}/{key}:
     parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/key" }, { $ref: "#/components/parameters/query_key" }]
@@ -1087,6 +1093,34 @@ paths:
       description: The members of a set are all stored with its key.
       responses:
         "200": { description: The key's placement., content: { application/json: { schema: { $ref: "#/components/schemas/Place" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+  /v1/ring/routes/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_routing_table
+      tags: [ring]
+      summary: Get the table with which a client finds the replicas of a bucket's keys
+      description: |
+        Needs the verb route. A key's token is XXH3-64, with `seed`, of the key up to the first `placement`.
+        Its range has the index token * (number of ranges) / 2^64. Any other node forwards the request.
+      responses:
+        "200":
+          description: The table.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [epoch, seed, placement, reads, nodes, ranges]
+                properties:
+                  epoch: { type: integer }
+                  seed: { type: string, pattern: "^[0-9a-f]{16}$" }
+                  placement: { type: string, description: "The delimiter. If it is empty or not in the key, the whole key is hashed." }
+                  reads: { enum: [any, first], description: Which replica of a range should get reads. }
+                  nodes: { type: array, items: { type: string }, description: "Names; /v1/ring has their addresses and regions." }
+                  ranges:
+                    type: array
+                    items: { type: array, items: { type: integer } }
+                    description: A power of two of equal token ranges. Each lists its replicas as indexes into nodes; writes should go to the first in the client's region.
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/ring/what-if:
     post:
@@ -1728,7 +1762,7 @@ components:
         birth: { $ref: "#/components/schemas/Count" }
         request_id: { type: string }
         trace_id: { type: string, pattern: "^[0-9a-f]{32}$", description: The trace ID if the request had a traceparent. }
-    Verb: { enum: [read, write, delete, list, watch, lock, bucket_admin, monitor, metrics, cluster, backup, auth] }
+    Verb: { enum: [read, write, delete, list, watch, lock, bucket_admin, monitor, metrics, cluster, backup, auth, route] }
     Pending: { type: array, items: { type: string }, description: "In the response to a change: the nodes that have not applied it." }
     Grant:
       type: object

@@ -1234,7 +1234,7 @@ paths:
   /v1/hints:
     get: { operationId: get_hints, tags: [repair], summary: Get the hints waiting for delivery, parameters: [{ $ref: "#/components/parameters/node" }], responses: &nodes { "200": { description: One document per node., content: { application/json: { schema: { $ref: "#/components/schemas/NodeDocuments" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } } }
   /v1/hints/pause:
-    post: { operationId: pause_hints, tags: [repair], summary: Pause hint delivery, requestBody: &target { required: false, content: { application/json: { schema: { type: object, properties: { target: { type: string }, region: { type: string, description: "Only for a sync, in place of target." }, timeout_ms: { type: integer } } } } } }, responses: *open }
+    post: { operationId: pause_hints, tags: [repair], summary: Pause hint delivery, requestBody: &target { required: false, content: { application/json: { schema: { type: object, properties: { target: { type: string }, region: { type: string, description: "Only for a sync, in place of target." }, quorum: { type: boolean, description: "Only for a sync. Ignores unreachable nodes if they are fewer than a write quorum in every arc." }, timeout_ms: { type: integer } } } } } }, responses: *open }
   /v1/hints/resume:
     post: { operationId: resume_hints, tags: [repair], summary: Resume hint delivery, requestBody: *target, responses: *open }
   /v1/hints/sync:
@@ -2273,6 +2273,7 @@ components:
         shard_moves: { $ref: "#/components/schemas/ShardMoves" }
         staged: { type: array }
         change: { type: [object, "null"], additionalProperties: true }
+        fallback_nodes: { enum: ["n", all], description: How many nodes may store hints for an arc. }
         ended_changes:
           type: array
           description: The last 32 topology changes, oldest first. `began` is the epoch that the commit returned. From feature level 5.
@@ -2281,7 +2282,8 @@ components:
       type: object
       required: [action]
       properties:
-        action: { enum: [leave, replace, weight, zone, unstage, lost, feature_level, rename_region] }
+        action: { enum: [leave, replace, weight, zone, unstage, lost, fallback_nodes, feature_level, rename_region] }
+        count: { enum: ["n", all], description: "For fallback_nodes: how many nodes may store hints for an arc." }
         region: { type: string, description: "For rename_region, and for lost in place of nodes." }
         name: { type: string, description: The region's new name. }
         node: { type: string }

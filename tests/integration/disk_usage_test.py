@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What it costs a node to give arcs away, and what the cluster reports about uneven data."""
+"""What it costs a node to give arcs away or to scrub them, and what the cluster reports about uneven data."""
 import base64
 import json
 import os
@@ -63,6 +63,34 @@ class DiskUsageTest(unittest.TestCase):
         self.add_node()
         wait_until(lambda: self.table_bytes() < stored * 0.6, SECONDS, "the arcs leave the disk")
         self.assertLess(self.bytes_written() - written, stored)
+
+    def bytes_read_by_scrub(self, kind: str) -> int:
+        def bytes_read() -> int:  # the event loops read only their timers
+            threads = pathlib.Path(f"/proc/{self.first.process.pid}/task").iterdir()
+            return sum(int((thread / "io").read_text().split()[1]) for thread in threads
+                       if not (thread / "comm").read_text().startswith(("reclaim", "ouro", "control")))
+
+        def has_finished() -> bool:
+            nodes = self.node.ask("GET", "/v1/scrub").json()["nodes"]
+            return all(scrub["last_finished"] for node in nodes for scrub in node["scrubs"] if scrub["kind"] == kind)
+        before = bytes_read()
+        self.ouro("scrub", "start", "--kind", kind)
+        wait_until(has_finished, SECONDS, "the scrub finishes")
+        return bytes_read() - before
+
+    def test_each_scrub_reads_the_data_once_with_two_replication_groups(self) -> None:
+        self.add_node()
+        for n in 2, 3:
+            self.store("PUT", f"/v1/buckets/b{n}", json.dumps({"n": n}).encode())
+            for first in range(0, 4000, 500):
+                ops = [{"op": "put", "bucket": f"b{n}", "key": str(key),
+                        "value_base64": base64.b64encode(os.urandom(1000)).decode()}
+                       for key in range(first, first + 500)]
+                self.store("POST", "/v1/batch", json.dumps({"ops": ops}).encode(), len(ops))
+        self.ouro("hints", "sync", "n2")
+        self.ouro("node", "compact")
+        for kind in "disk", "replicas":
+            self.assertAlmostEqual(self.bytes_read_by_scrub(kind) / self.table_bytes(), 1, delta=0.1, msg=kind)
 
     def test_one_large_partition_is_measured_and_reported(self) -> None:
         self.store("PUT", "/v1/buckets/events", b'{"placement":"/"}')

@@ -85,6 +85,7 @@ spdlog = dependency('spdlog', default_options: wrapped)
 zlib = dependency('zlib', default_options: wrapped)
 zstd = dependency('libzstd', default_options: wrapped)
 libssl = dependency('libssl', version: '>=3.0')
+icu = dependency('icu-uc', version: '>=72')
 expat = dependency('expat', version: '>=2.4')
 # A quarter of the instructions of a PUT were glibc's malloc and free. Sanitizers bring their own.
 allocator = dependency(get_option('b_sanitize') == 'none' ? 'libtcmalloc_minimal' : '', required: false)

@@ -139,6 +139,10 @@ enum class Feature : std::uint16_t {
   pending_records,
   /// The session key of a batch gives each of its writes a session key.
   batch_sessions,
+  /// New indexes have a row for each array element, link their rows, and can ignore letter case.
+  index_v2,
+  /// Replicas filter, project and aggregate for a query.
+  query_pushdown,
   /// Nodes store the schedule and the position of their scrubs.
   stored_scrubs,
   /// Buckets have quotas, and users have rate limits in bytes.

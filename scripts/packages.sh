@@ -35,6 +35,7 @@ libgoogle-perftools-dev allocates memory quickly (tcmalloc)
 libssl-dev TLS, encryption and digests
 libcurl4-openssl-dev the HTTP client of the command line, backups and trace export
 libexpat1-dev reads the XML of S3 responses
+libicu-dev case folding for indexes
 catch2 unit tests
 LIST
   case "$1" in

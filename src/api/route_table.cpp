@@ -99,6 +99,7 @@ constexpr std::array table{
     Route{del, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), delete_bucket,
           "keep dry_run"},
 
+    Route{get, "/v1/indexes", monitors, get_indexes},
     Route{get, "/v1/indexes/{bucket}", allow::bucket_member, get_indexes},
     Route{get, "/v1/indexes/{bucket}/{name}", allow::bucket_member, get_index_status},
     Route{put, "/v1/indexes/{bucket}/{name}", allow::bucket(Verb::bucket_admin), put_index, "",

@@ -55,23 +55,31 @@ kv_units = {
     'model/types/typed_write.cpp',
   ),
   'kv_index': files(
+    'model/index/aggregation.cpp',
+    'model/index/case_folding.cpp',
     'model/index/filter.cpp',
     'model/index/index_schema.cpp',
     'model/index/json_tree.cpp',
     'model/index/path.cpp',
     'model/index/query.cpp',
+    'model/index/query_plan.cpp',
     'model/index/term.cpp',
+    'model/index/tuples.cpp',
     'replica/build_watch.cpp',
     'storage/build_piece.cpp',
     'storage/index_rows.cpp',
     'storage/local_indexes.cpp',
+    'storage/oversized_keys.cpp',
   ),
   'kv_query': files(
     'maintenance/index_builder.cpp',
     'replica/index_writer.cpp',
     'scan/list_by_index.cpp',
     'scan/query_cursor.cpp',
+    'scan/query_judge.cpp',
     'scan/query_round.cpp',
+    'scan/query_rows.cpp',
+    'scan/query_scan.cpp',
   ),
   'kv_replica': files(
     'replica/arc_gate.cpp',
@@ -259,7 +267,7 @@ kv_units = {
 
 kv_libraries = []
 foreach name, sources : kv_units
-  kv_libraries += static_library(name, sources, dependencies: [cluster, ring, engine, runtime],
+  kv_libraries += static_library(name, sources, dependencies: [cluster, ring, engine, runtime, icu],
     override_options: no_unity.get(name, []))
 endforeach
 kv = declare_dependency(link_with: kv_libraries, dependencies: [cluster, ring, engine, runtime])

@@ -163,7 +163,7 @@ enum class FailureCode : std::uint8_t {
   // Of queries. They are never sent to a peer either.
   unknown_index,   ///< The bucket has no index of that name.
   index_building,  ///< Too few replicas have built the index.
-  too_many,        ///< Too many keys are oversized for the index.
+  too_many,        ///< A query met too many oversized keys, groups or digits.
 };
 
 /// Why a request has no good answer, and what is known of its effect.

@@ -4,6 +4,7 @@
 #include "kv/model/index/query.hpp"
 #include "kv/model/index/term.hpp"
 #include "kv/model/types/json_value.hpp"
+#include "tests/indexes/listed_rows.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -28,17 +29,19 @@ void check_terms(std::string_view a, std::string_view b) {
 
 void check_match(const QueryBody& query, const JsonTree& document, std::string_view text) {
   check(parse_json_value(query.shown_part(document)).has_value());
-  const IndexSchema index({"i", {"a", "-b.c"}, "", 1}, 1);
-  const std::optional<std::string> terms = query.where.first_terms(document, index, query.reverse);
-  if (!terms) return;
-  const std::string position = *terms + "key";
-  check(index.key_at(position) == "key");
-  const PositionRange range = query.where.range_in(index);
-  check(position >= range.start && (range.end.empty() || position < range.end));
-  Sibling value;
-  value.value = SharedBytes(std::string(text));
-  const RecordRows rows = index.rows_of("key", {value});
-  check(rows.oversized || std::ranges::binary_search(rows.keys, index.prefix() + position));
+  if (query.aggregation)
+    if (const Result<QueryTotals> totals = query.aggregation->of(document))
+      check(parse_json_value(query.aggregation->json(*totals)).has_value());
+  for (const IndexSchema& index : {IndexSchema({"i", {"a", "-b.c"}, "", 1}, 1),
+                                   IndexSchema({"i", {"b.a", "a", "-b.c"}, "", 1, 0, 2, 2}, 1)}) {
+    const QueryPlan plan(query.where, index, query.reverse);
+    const std::optional<std::string> tuple = plan.listed_tuple(document);
+    if (!tuple) continue;
+    const std::string position = *tuple + "key";
+    check(index.key_at(position) == "key");
+    const auto rows = nominating_rows(plan, text);
+    check(!rows || std::ranges::count(*rows, position) == 1);
+  }
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 #include "kv/model/index/query.hpp"
+#include "kv/model/index/query_plan.hpp"
 #include "kv/model/types/json_value.hpp"
 #include "tests/support/catch.hpp"
 
@@ -59,8 +60,41 @@ TEST_CASE("conditions hold for one element of an array, and only for their type"
   CHECK(matches(R"({"n":{"gt":9007199254740992}})", R"({"n":9007199254740993})"));
   CHECK(matches(R"({"s":{"prefix":"an"}})", R"({"s":"\u0061nn"})"));
   CHECK(matches(R"({"a\\.b":1})", R"({"a.b":1})"));
-  for (const char* const json : {"{}", R"({"n":null})", R"({"n":[]})", R"({"n":{"x":1}})"})
+  for (const char* const json : {"{}", R"({"n":null})", R"({"n":[]})"})
     CHECK(matches(R"({"n":null})", json));
+}
+
+TEST_CASE("null matches no object") {
+  for (const char* const json : {R"({"n":{}})", R"({"n":[{"x":1}]})"}) {
+    CHECK_FALSE(matches(R"({"n":null})", json));
+    CHECK(matches(R"({"n":{"ne":null}})", json));
+  }
+}
+
+TEST_CASE("ne excludes every element, and exists tells null from absent") {
+  CHECK_FALSE(matches(R"({"n":{"ne":1}})", R"({"n":[1,2]})"));
+  CHECK(matches(R"({"n":{"ne":1}})", "{}"));
+  for (const char* const json : {R"({"n":null})", R"({"n":[]})", R"({"n":{}})"}) {
+    CHECK(matches(R"({"n":{"exists":true}})", json));
+    CHECK_FALSE(matches(R"({"n":{"exists":false}})", json));
+  }
+  CHECK(matches(R"({"n.x":{"exists":false}})", R"({"n":1})"));
+}
+
+TEST_CASE("element binds conditions to one object, and a subscript selects one") {
+  const char* const json = R"({"i":[{"s":"a","q":1},{"s":"b","q":2}]})";
+  CHECK(matches(R"({"i.s":"a","i.q":2})", json));
+  CHECK_FALSE(matches(R"({"i":{"element":{"s":"a","q":2}}})", json));
+  CHECK(matches(R"({"i":{"element":{"s":"b","q":2}}})", json));
+  CHECK(matches(R"({"i.1.q":2})", json));
+  CHECK_FALSE(matches(R"({"i.0.q":2})", json));
+}
+
+TEST_CASE("any and all combine conditions, and remain usable as paths") {
+  CHECK(matches(R"({"any":[{"a":2},{"all":[{"t":1},{"t":2}]}]})", R"({"a":1,"t":[1,2]})"));
+  CHECK_FALSE(matches(R"({"any":[{"a":2},{"all":[{"t":1},{"t":2}]}]})", R"({"a":1,"t":[1]})"));
+  CHECK_FALSE(matches(R"({"any":[]})", "{}"));
+  CHECK(matches(R"({"any":1,"all":{"gt":1}})", R"({"any":1,"all":2})"));
 }
 
 TEST_CASE("a projection keeps the named paths, and arrays whole") {
@@ -75,13 +109,32 @@ TEST_CASE("malformed queries are rejected") {
   std::string many = R"({"where":{"last":1)";
   for (std::size_t i = 0; i < query_conditions_max; ++i)
     many += ",\"f" + std::to_string(i) + "\":1";
-  for (const std::string& json : std::vector<std::string>{
-           "[]", "{", R"({"sort":1})", R"({"where":[]})", R"({"where":{"a":{}}})",
-           R"({"where":{"a":[1]}})", R"({"where":{"a":{"ne":1}}})",
-           R"({"where":{"a":{"prefix":1}}})", R"({"where":{"a.":1}})", R"({"where":{"a\\":1}})",
-           R"({"where":{"-a":1,"\\-a":1}})", R"({"where":{"\\a":1}})", R"({"limit":0})",
-           R"({"limit":10001})", R"({"limit":"1"})", R"({"reverse":1})", R"({"fields":"a"})",
-           R"({"count":true,"limit":1})", many + "}}"}) {
+  for (const std::string& json : std::vector<std::string>{"[]",
+                                                          "{",
+                                                          R"({"sort":1})",
+                                                          R"({"where":[]})",
+                                                          R"({"where":{"a":{}}})",
+                                                          R"({"where":{"a":[1]}})",
+                                                          R"({"where":{"a":{"nin":1}}})",
+                                                          R"({"where":{"a":{"in":1}}})",
+                                                          R"({"where":{"a":{"in":[{}]}}})",
+                                                          R"({"where":{"a":{"exists":1}}})",
+                                                          R"({"where":{"a":{"element":1}}})",
+                                                          R"({"where":{"any":[1]}})",
+                                                          R"({"sum":true})",
+                                                          R"({"sum":"a","limit":1})",
+                                                          R"({"where":{"a":{"prefix":1}}})",
+                                                          R"({"where":{"a.":1}})",
+                                                          R"({"where":{"a\\":1}})",
+                                                          R"({"where":{"-a":1,"\\-a":1}})",
+                                                          R"({"where":{"\\a":1}})",
+                                                          R"({"limit":0})",
+                                                          R"({"limit":10001})",
+                                                          R"({"limit":"1"})",
+                                                          R"({"reverse":1})",
+                                                          R"({"fields":"a"})",
+                                                          R"({"count":true,"limit":1})",
+                                                          many + "}}"}) {
     CAPTURE(json);
     const Outcome<QueryBody> query = parse_query(json);
     CHECK((!query && query.error().code == FailureCode::bad_body));
@@ -100,13 +153,13 @@ TEST_CASE("the range of a filter has the first row of every match, and few other
         if (op == "prefix" && operand[0] != '"') continue;
         const Filter filter = where(
             std::string(R"({"k":5,"v":{")").append(op).append("\":").append(operand).append("}}"));
-        const PositionRange range = filter.range_in(index);
+        const PositionRange range = QueryPlan(filter, index, false).bounds();
         for (const std::string& value : scalars) {
           CAPTURE(field, op, operand, value);
           const std::string json = R"({"k":5,"v":)" + value + "}";
           JsonTree document;
           REQUIRE(document.parse(json));
-          const std::string position = *Filter().first_terms(document, index, false) + "key";
+          const std::string position = *first_tuple(index.layout(), document, {}, false) + "key";
           const bool inside = position >= range.start && position < range.end;
           const bool ties = value.size() > 256 && operand.size() > 256;
           CHECK(inside == (filter.matches(document) || ties));

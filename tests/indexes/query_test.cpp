@@ -207,12 +207,40 @@ TEST_CASE("oversized records are rejected from clients, and found if they exist"
 
   for (int i = 0; i < 17; ++i) t.ok("PUT", "/v1/kv/c/k" + std::to_string(i), large.dump());
   t.declare("c/tags", R"({"fields":["tags"]})");
-  CHECK(t.problem("POST", "/v1/query/c/tags", "{}") == "409 too_many");
-  t.ok("DELETE", "/v1/kv/c/k0?w=3");
-  CHECK(t.keys("c/tags", "{}").size() == 16);
+  CHECK(t.keys("c/tags", R"({"limit":5})").size() == 17);
+  CHECK(t.ok("GET", "/v1/indexes/b/tags").at("oversized") == json::array({"large"}));
+  t.declare("c/tenants", R"({"fields":["tags"],"delimiter":"6"})");
+  CHECK(t.ok("GET", "/v1/indexes").at("indexes").back().at("oversized") ==
+        json::array({"k16", "k6"}));
 }
 
-TEST_CASE("oversized records that have expired do not fail a query", "[query]") {
+TEST_CASE("an order with many lines is found by one element or by several", "[query][elements]") {
+  Nodes t;
+  t.declare("b/lines", R"({"fields":["i.s","i.p"]})");
+  json order;
+  for (int i = 0; i < 40; ++i) order["i"].push_back(json{{"s", i}, {"p", i}});
+  t.ok("PUT", "/v1/kv/b/long", order.dump());
+  t.ok("PUT", "/v1/kv/b/short", R"({"i":[{"s":7,"p":9}]})");
+  CHECK(t.keys("b/lines", R"({"where":{"i.s":7,"i.p":9},"limit":1})") == Keys{"long", "short"});
+  CHECK(t.keys("b/lines", R"({"where":{"i":{"element":{"s":7,"p":9}}}})") == Keys{"short"});
+}
+
+TEST_CASE("an aggregation over several rounds examines each key once", "[query][rounds]") {
+  Nodes t(4);
+  t.declare("b/n", R"({"fields":["n"]})");
+  for (int i = 0; i < 300; ++i)
+    t.ok("PUT", "/v1/kv/b/k" + std::to_string(i), json{{"n", {i, 1000 + i, 2000 + i}}}.dump());
+  for (const char* const target : {"/v1/query/b/n", "/v1/query/b"})
+    for (const bool reverse : {false, true})
+      CHECK(t.ok("POST", target, json{{"sum", "n.0"}, {"reverse", reverse}}.dump()) ==
+            json{{"count", 300}, {"sum", 299 * 150}, {"more", false}, {"examined", 300}});
+  CHECK(t.ok("POST", "/v1/query/b/n", R"({"where":{"n":{"in":[1,2298,1e999]}}})").at("examined") ==
+        2);
+  t.ok("PUT", "/v1/kv/b/huge", R"({"n":[1,1e9999]})");
+  CHECK(t.problem("POST", "/v1/query/b/n", R"({"sum":"n"})") == "409 too_many");
+}
+
+TEST_CASE("oversized records that have expired are neither listed nor reported", "[query]") {
   Nodes t;
   t.ok("PUT", "/v1/buckets/b", R"({"ttl":20})");
   json many{{"n", json::array()}};
@@ -221,8 +249,9 @@ TEST_CASE("oversized records that have expired do not fail a query", "[query]") 
   t.ok("PUT", "/v1/buckets/b", R"({"ttl":0})");
   t.fill(1);
   t.declare("b/n", R"({"fields":["n"]})");
-  CHECK(t.problem("POST", "/v1/query/b/n", "{}") == "409 too_many");
+  CHECK(t.ok("GET", "/v1/indexes/b/n").contains("oversized"));
   t.cluster.scheduler().run_for(21s);
+  CHECK_FALSE(t.ok("GET", "/v1/indexes/b/n").contains("oversized"));
   CHECK(t.keys("b/n", "{}") == Keys{"k0"});
 }
 
@@ -249,6 +278,7 @@ TEST_CASE("markers of records that have shrunk do not fail a query", "[query]") 
   t.cluster.start(n1);
   REQUIRE(t.cluster.wait(60s, [&] { return t.cluster.ready(n1); }));
   CHECK(t.keys("b/n", R"({"where":{"n":{"lt":2}}})") == Keys{"k0", "k1"});
+  CHECK_FALSE(t.ok("GET", "/v1/indexes/b/n").contains("oversized"));
 }
 
 // The builder could write the name of a key after the sweep has removed it.
@@ -364,6 +394,8 @@ TEST_CASE("a stale replica nominates keys, but does not decide", "[query][stale]
   t.cluster.network().heal();
   t.cluster.start(n3);
   REQUIRE(t.cluster.wait(60s, [&] { return t.cluster.ready(n3); }));
+  const char* const count = R"({"where":{"n":1,"open":true},"count":true})";
+  CHECK(t.ok("POST", "/v1/query/b/n?r=3", count, n3).at("count") == 0);
   CHECK(t.keys("b/n?r=3", R"({"where":{"n":1,"open":true}})", n3).empty());
 }
 

@@ -50,8 +50,8 @@ std::string numbers(int count) {
 TEST_CASE("a row keeps its bytes") {
   const RecordRows found =
       rows(index_on({"a", "-b"}, "/"), {value(1, R"({"a":"x","b":1})")}, "t/k");
-  REQUIRE(found.keys.size() == 1);
-  CHECK(to_hex(found.keys[0]) ==
+  REQUIRE(found.rows.size() == 1);
+  CHECK(to_hex(found.rows[0].key) ==
         "00"
         "0000000000001122"
         "0000000000000002"
@@ -59,40 +59,69 @@ TEST_CASE("a row keeps its bytes") {
         "077900"
         "f97ffeceff"
         "742f6b");
-  CHECK(rows(index_on({"a"}, "/"), {value(1, "{}")}, "plain").keys.empty());
+  CHECK(rows(index_on({"a"}, "/"), {value(1, "{}")}, "plain").rows.empty());
 }
 
 TEST_CASE("every sibling and every combination has a row") {
   const LocalIndex index = index_on({"a", "b"});
-  CHECK(rows(index, {value(1, R"({"a":[1,2,2],"b":[1,2,3]})")}).keys.size() == 6);
+  CHECK(rows(index, {value(1, R"({"a":[1,2,2],"b":[1,2,3]})")}).rows.size() == 6);
   CHECK(rows(index, {value(1, R"({"a":1})"), value(2, R"({"a":2})"), value(3, R"({"a":1.0})"),
                      value(4, "[1]"), value(5, "{")})
-            .keys.size() == 2);
+            .rows.size() == 2);
 }
 
 TEST_CASE("a document has the rows of each period between the expiries of its fields") {
   const LocalIndex index = index_on({"a"});
-  const auto row_of = [&](const char* json) { return rows(index, {value(1, json)}).keys.at(0); };
+  const auto row_of = [&](const char* json) { return rows(index, {value(1, json)}).rows.at(0); };
   Entries live;
   add_patch(live, R"({"a":1})", 200);
   add_patch(live, R"({"a":2})", 100);
-  CHECK(rows(index, live).keys == std::vector{row_of(R"({"a":1})"), row_of(R"({"a":2})")});
+  CHECK(rows(index, live).rows == std::vector{row_of(R"({"a":1})"), row_of(R"({"a":2})")});
   add_patch(live, R"({"other":1})", 0);
-  CHECK(rows(index, live).keys.size() == 3);
-  CHECK(rows(index, live).keys.front() == row_of("{}"));
+  CHECK(rows(index, live).rows.size() == 3);
+  CHECK(rows(index, live).rows.front() == row_of("{}"));
 }
 
 TEST_CASE("a record beyond a limit has one marker") {
   const LocalIndex index = index_on({"a"});
-  CHECK(rows(index, {value(1, R"({"a":)" + numbers(1000) + "}")}).keys.size() == 1000);
+  CHECK(rows(index, {value(1, R"({"a":)" + numbers(1000) + "}")}).rows.size() == 1000);
   for (const RecordRows& found :
        {rows(index, {value(1, R"({"a":)" + numbers(1001) + "}")}),
         rows(index, {value(1, R"({"a":)" + numbers(100) + "}")}, std::string(4000, 'k')),
         rows(index, {value(1, R"({"b":")" + std::string(indexed_json_max, 'x') + "\"}")})}) {
     CHECK(found.oversized);
-    REQUIRE(found.keys.size() == 1);
-    CHECK(found.keys[0][index_prefix_size] == oversized_marker);
+    REQUIRE(found.rows.size() == 1);
+    CHECK(found.rows[0].key[index_prefix_size] == oversized_marker);
   }
+}
+
+LocalIndex version_2(LocalIndex index) {
+  index.definition.version = 2;
+  return index;
+}
+
+TEST_CASE("rows of version 2 keep their bytes") {
+  const RecordRows found = rows(version_2(index_on({"i.a", "i.b"})),
+                                {value(1, R"({"i":[{"a":false,"b":true},{"a":true}]})")});
+  std::string hex;
+  for (const IndexRow& row : found.rows)
+    hex.append(to_hex(row.key.substr(index_prefix_size)))
+        .append("=")
+        .append(to_hex(row.links))
+        .append(" ");
+  CHECK(hex == "02036b=0100020301 03016b=0102020300 ff016b= ");
+}
+
+TEST_CASE("only the indexed fields count toward the limits of version 2") {
+  const std::string large = R"({"b":")" + std::string(indexed_json_max, 'x') + "\"}";
+  CHECK_FALSE(rows(version_2(index_on({"a"})), {value(1, large), value(2, large)}).oversized);
+}
+
+TEST_CASE("a write rewrites the rows whose neighbors change", "[links]") {
+  const std::vector indexes{version_2(index_on({"a"}))};
+  const RowChanges changes = IndexSet(indexes).changes(
+      data_key({7, "b", 2, "k"}), {value(1, R"({"a":[1,2,3]})")}, {value(2, R"({"a":[2,3]})")});
+  CHECK((changes.removed.size() == 1 && changes.added.size() == 1));
 }
 
 TEST_CASE("a write changes the rows that differ, or all if the expiry changes", "[expiry]") {

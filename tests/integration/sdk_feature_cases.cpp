@@ -75,6 +75,15 @@ TEST_CASE("an index is created, queried and dropped") {
   CHECK(bucket.query({.index = "by-n", .cursor = query.cursor()}).next().value()->key == "k1");
   CHECK(bucket.count({.index = "by-n", .where = R"({"n":{"gt":9007199254740992}})"}).value() == 1);
   CHECK(bucket.count({.where = R"({"n":{"lt":3}})"}).value() == 2);
+  const Aggregate totals = bucket
+                               .aggregate({.where = R"({"n":{"ne":1,"lt":1e999}})"},
+                                          {.sum = "n", .min = "n", .group_by = "text.a"})
+                               .value();
+  CHECK((totals.count == 3 && totals.sum == "9007199254740998" && totals.min == "2"));
+  CHECK((totals.groups.at(0).sum == "5" && totals.groups.at(1).value == "1.5"));
+  CHECK(bucket.create_index({"text", {"text"}, "", {"text"}}).value().index.ignore_case.size() ==
+        1);
+  bucket.drop_index("text").value();
 
   Query interrupted = bucket.query({.index = "by-n", .page_size = 2});
   for (int match = 0; match < 3; ++match) interrupted.next().value();

@@ -53,6 +53,21 @@ TEST_CASE("transfer messages keep their bytes") {
   reply<Chunk>(failure(), decode_chunk_reply, "25 0a03776879/ 0 1");
 }
 
+TEST_CASE("pushed queries and their results keep their bytes") {
+  NameOrder order;
+  order.arc_count = order.keys = 8;
+  order.arcs = order.full = ArcMask::of("\7");
+  order.query = {"{}", true, false, true};
+  request(order, decode_name_order,
+          "63 000800000800000107010700000000000000000000000000027b7d05/ 0 1");
+  NamePage page;
+  page.keys.push_back({"a", 5, 6, true, {}, KeyVerdict{"p", "r", "e", 2}});
+  page.summaries.push_back({5, 6, 7, "1"});
+  check_message(
+      Result<NamePage>(page), encode_names, decode_names,
+      "64 00/00010161050600000000000000010000010506000000000000000701310101700172016502 0 3");
+}
+
 TEST_CASE("hint messages keep their bytes") {
   const Hint hint{NodeId(4), data_key({1, "b", 2, "k"}), 3, {{NodeId(5), 6}, 7}, 8, 9, {}};
   request(KeepOrder{300, hint}, decode_keep,

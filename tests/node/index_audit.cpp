@@ -15,8 +15,8 @@ namespace ouro::node {
 IndexAudit audit_indexes(engine::Db& data, WallTime horizon) {
   const auto counts = [horizon](WallTime expires) { return expires == 0 || expires >= horizon; };
   IndexAudit audit;
-  std::map<std::string, kv::NameEntry> expected;
-  std::map<std::string, std::string> owners;  // of the expected rows
+  std::map<std::string, std::pair<kv::NameEntry, std::string>> expected;  // with their links
+  std::map<std::string, std::string> owners;                              // of the expected rows
   const std::vector<kv::LocalIndex> indexes = must(kv::read_local_indexes(data));
   for (const kv::LocalIndex& index : indexes) {
     const std::string title = index.bucket + "/" + index.definition.name;
@@ -29,9 +29,9 @@ IndexAudit audit_indexes(engine::Db& data, WallTime horizon) {
       const kv::Object object = must(kv::decode_record(SharedBytes(nullptr, record->value())));
       const kv::NameEntry entry{key.token, kv::rows_expiry(object.live)};
       if (!counts(entry.expires)) continue;
-      for (const std::string& row : schema.rows_of(key.key, object.live).keys) {
-        expected[row] = entry;
-        owners[row] = title + " of " + std::string(key.key);
+      for (const kv::IndexRow& row : schema.rows_of(key.key, object.live).rows) {
+        expected[row.key] = {entry, row.links};
+        owners[row.key] = title + " of " + std::string(key.key);
       }
     }
     check(record->status().has_value());
@@ -40,9 +40,10 @@ IndexAudit audit_indexes(engine::Db& data, WallTime horizon) {
 
   const auto row = data.scan(kv::names_table, {std::string(1, kv::index_row_tag), "\x01"});
   for (row->seek_to_first(); row->valid(); row->next()) {
-    const kv::NameEntry entry = must(kv::decode_name(row->value()));
+    std::string_view links;
+    const kv::NameEntry entry = must(kv::decode_name(row->value(), &links));
     const auto wanted = expected.find(std::string(row->key()));
-    if (wanted != expected.end() && wanted->second == entry)
+    if (wanted != expected.end() && wanted->second == std::pair(entry, std::string(links)))
       expected.erase(wanted);
     else if (counts(entry.expires))
       audit.left_over.push_back(to_hex(row->key()));

@@ -85,6 +85,8 @@ TEST_CASE("later commands and optional fields keep their bytes") {
   command(EndRestore{7}, "142 2401016f630700000000000000/ 0 1");
   command(CreateIndex{"b", {"i", {"f"}, "/", 7}},
           "142 2601016f6301620169010166012f070000000000000000/ 0 1");
+  command(CreateIndex{"b", {"i", {"f"}, "/", 7, 0, 2, 1}},
+          "142 2601016f6301620002010169010166012f070000000000000000/ 0 1");
   command(DropIndex{"b", "i"}, "142 2701016f6301620169/ 0 1");
   command(DeferShardMoves{300}, "142 2801016f63ac02/ 0 1");
   command(Settled{NodeId(2), 300}, "142 2901016f6302ac02/ 0 1");

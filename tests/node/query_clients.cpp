@@ -26,6 +26,8 @@ constexpr const char* lists_merged = "a query lists a document that concurrent p
 constexpr const char* omits_settled = "a query omits a settled key that does not match";
 constexpr const char* lists_matches = "a query lists only matches, in order";
 constexpr const char* equals_scan = "after the faults, a query equals a full scan";
+constexpr const char* counts_settled = "an aggregation counts a settled key once if it matches";
+constexpr const char* totals_equal_scan = "after the faults, totals equal those of a full scan";
 constexpr const char* rows_are_exact = "the rows on a disk are those of its records";
 
 constexpr Duration query_patience = 2s;
@@ -67,8 +69,8 @@ class QueryClients::Impl {
 
   void start(Duration time) {
     end_ = cluster_.clock().now() + time;
-    for (const auto step :
-         {&Impl::write_step, &Impl::write_step, &Impl::query_step, &Impl::change_index}) {
+    for (const auto step : {&Impl::write_step, &Impl::write_step, &Impl::query_step,
+                            &Impl::count_step, &Impl::change_index}) {
       ++clients_;
       sim::spawn(cluster_.scheduler(), sim::outside, repeat(step));
     }
@@ -133,11 +135,20 @@ class QueryClients::Impl {
                            {method, std::move(target), std::move(body)});
   }
 
-  Task<unsigned> declare(NodeId at, std::size_t bucket, const TestIndex& index) {
+  Task<void> declare(NodeId at, std::size_t bucket, const TestIndex& index) {
+    if (index.ignore_case.empty() &&
+        random_.one_in(4)) {  // version 1, as release 0.4.0 declared it
+      cluster::CreateIndex create;
+      create.bucket = buckets.at(bucket);
+      create.index = {index.name, index.fields, index.delimiter, random_.next() | 1};
+      cluster::CommandBody body = std::move(create);
+      static_cast<void>(co_await cluster_.ask_to_carry_out(at, std::move(body), query_patience));
+      co_return;
+    }
     json definition{{"fields", index.fields}};
     if (!index.delimiter.empty()) definition["delimiter"] = index.delimiter;
-    const auto response = co_await send(at, "PUT", index_path(bucket, index), definition.dump());
-    co_return response.status;
+    if (!index.ignore_case.empty()) definition["ignore_case"].push_back(index.ignore_case);
+    co_await send(at, "PUT", index_path(bucket, index), definition.dump());
   }
 
   static std::string index_path(std::size_t bucket, const TestIndex& index) {
@@ -229,7 +240,7 @@ class QueryClients::Impl {
     std::vector<Task<void>> writes;
     if (bucket == 1 && key.value.is_object() && !random_.one_in(4)) {
       key.merged = true;
-      for (const char* const field : {"a", "b", "tags"}) {
+      for (const char* const field : {"a", "b", "tags", "items"}) {
         const json patch{{field, random_field(field, random_)}};
         key.value.merge_patch(patch);
         writes.push_back(write(name, patch, kv::Update::patch, key.scope, 0, known));
@@ -238,6 +249,7 @@ class QueryClients::Impl {
       // Two values at once may become siblings.
       for (int copies = random_.one_in(10) ? 2 : 1; copies > 0; --copies) {
         key.value = !is_new && random_.one_in(4) ? json() : random_document(random_);
+        if (key.value.is_object()) key.value["id"] = name.key;
         const std::uint64_t ttl =
             random_.one_in(12) ? short_ttl : (random_.one_in(4) ? long_ttl : 0);
         known = known && copies == 1 && ttl != short_ttl;
@@ -252,11 +264,12 @@ class QueryClients::Impl {
   // Queries.
 
   /// The items of all pages, each through any node of the scope's region; nothing if one fails.
+  /// Of an aggregation, the pages themselves.
   Task<std::optional<std::vector<json>>> run_query(RunningQuery query) {
     std::string target = query.path() + "?timeout=2000";
     if (query.scope.scope) target.append("&scope=").append(name(*query.scope.scope));
     json body = query.body;
-    body["limit"] = random_.one_in(2) ? 100 : 2 + random_.below(12);
+    if (!body.contains("count")) body["limit"] = random_.one_in(2) ? 100 : 2 + random_.below(12);
     std::vector<json> items;
     while (true) {
       const std::optional<NodeId> at = some_node(query.scope.origin);
@@ -266,15 +279,21 @@ class QueryClients::Impl {
       if (response.status == 400) log_.report(lists_matches, query.text() + ": " + last_response_);
       if (response.status != 200) co_return std::nullopt;
       const json page = json::parse(response.body);
-      if (page.at("items").size() > body.at("limit"))
+      if (body.contains("count"))
+        items.push_back(page);
+      else if (page.at("items").size() > body.at("limit"))
         log_.report(lists_matches, query.text() + " exceeds its limit");
-      items.insert(items.end(), page.at("items").begin(), page.at("items").end());
+      else
+        items.insert(items.end(), page.at("items").begin(), page.at("items").end());
       if (page.at("more") == false) co_return items;
       body["cursor"] = page.at("cursor");
     }
   }
 
-  Task<void> query_step() {
+  Task<void> query_step() { return check_query(false); }
+  Task<void> count_step() { return check_query(true); }
+
+  Task<void> check_query(bool counts) {
     const std::optional<NodeId> at = some_node();
     if (!at) co_return;
     RunningQuery query{random_.below(buckets.size())};
@@ -282,10 +301,14 @@ class QueryClients::Impl {
     if (random_.one_in(10)) query.index = &no_index;
     query.body = random_query(*query.index, random_);
     query.scope = draw_scope(cluster_, *at, random_);
+    if (counts) {
+      query.body["count"] = true;
+      query.body["group_by"] = "id";
+    }
     const KeyStates before = keys_.at(query.bucket);
     const std::optional<std::vector<json>> items = co_await run_query(query);
     if (!items) co_return;
-    check_order(query, *items);
+    if (!counts) check_order(query, *items);
     for (const auto& [name, key] : before)
       if (key.settled && key.changes == keys_.at(query.bucket).at(name).changes &&
           key.scope.intersects(query.scope))
@@ -307,6 +330,7 @@ class QueryClients::Impl {
   void check_settled(const RunningQuery& query, const std::vector<json>& items,
                      const std::string& name, const KeyState& key) {
     const bool matches = position_of(*query.index, query.body, name, key.value).has_value();
+    if (query.body.contains("count")) return check_counted(query, items, name, matches);
     const char* const rule = !matches ? omits_settled : key.merged ? lists_merged : lists_settled;
     log_.count(rule);
     json listed = json::array();
@@ -315,6 +339,18 @@ class QueryClients::Impl {
     if (listed != (matches ? json::array({key.value}) : json::array()))
       log_.report(rule, query.text() + " gives " + listed.dump() + " for " + name + ", which is " +
                             key.value.dump() + key.scope.text());
+  }
+
+  void check_counted(const RunningQuery& query, const std::vector<json>& pages,
+                     const std::string& name, bool matches) {
+    if (matches) log_.count(counts_settled);
+    int count = 0;
+    for (const json& page : pages)
+      for (const json& group : page.at("groups"))
+        if (group.at("value") == name) count += group.at("count").get<int>();
+    if (count != (matches ? 1 : 0))
+      log_.report(counts_settled,
+                  query.text() + " counts " + name + " " + std::to_string(count) + " times");
   }
 
   // After the faults.
@@ -406,6 +442,29 @@ class QueryClients::Impl {
     if (const json expected = expected_items(query, contents); listed != expected)
       log_.report(equals_scan,
                   query.text() + " gives " + listed.dump() + " instead of " + expected.dump());
+    co_await compare_totals(std::move(query), contents);
+  }
+
+  Task<void> compare_totals(RunningQuery query, const Contents& contents) {
+    add_random_totals(query.body, random_);
+    json& lasting = query.body["where"]["id"]["in"] = json::array();
+    for (const auto& [key, values] : contents)
+      if (!values.empty()) lasting.push_back(key);
+    std::optional<std::vector<json>> pages;
+    for (int attempt = 0; attempt < 5 && (!pages || pages->size() > 1); ++attempt)
+      pages = co_await run_query(query);
+    if (!pages || pages->size() > 1)
+      co_return log_.report(totals_equal_scan,
+                            query.text() + " does not end in one page: " + last_response_);
+    std::vector<json> documents;
+    for (const json& item : expected_items(query, contents)) documents.push_back(item.at(1));
+    if (!documents.empty()) log_.count(totals_equal_scan);
+    json& totals = pages->front();
+    totals.erase("more");
+    totals.erase("examined");
+    if (const json expected = totals_of(query.body, documents); totals != expected)
+      log_.report(totals_equal_scan,
+                  query.text() + " gives " + totals.dump() + " instead of " + expected.dump());
   }
 
   Task<void> verify_queries() {
@@ -448,7 +507,8 @@ void QueryClients::verify() { impl_->verify(); }
 void QueryClients::verify_disks(bool after_corruption) { impl_->verify_disks(after_corruption); }
 
 std::vector<std::string> QueryClients::checks() {
-  return {lists_settled, lists_merged, omits_settled, lists_matches, equals_scan, rows_are_exact};
+  return {lists_settled, lists_merged,   omits_settled,  lists_matches,
+          equals_scan,   rows_are_exact, counts_settled, totals_equal_scan};
 }
 
 }  // namespace ouro::node

@@ -112,6 +112,9 @@ class Bucket {
   /// Query::missed().
   [[nodiscard]] Outcome<std::uint64_t> count(QueryOptions options,
                                              std::string* missed = nullptr) const;
+  /// The totals of those keys, over all pages. Fails with too_many beyond 1,000 groups.
+  [[nodiscard]] Outcome<Aggregate> aggregate(QueryOptions options,
+                                             const AggregateOptions& wanted) const;
   /// Also succeeds if the same index exists. Does not wait for the build: a query retries while the
   /// index is not ready, and index() shows the progress.
   [[nodiscard]] Outcome<IndexStatus> create_index(const Index& index) const;

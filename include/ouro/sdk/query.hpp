@@ -22,6 +22,7 @@ struct Index {
   std::string name{};
   std::vector<std::string> fields{};  ///< One to four dotted paths. A leading '-' means descending.
   std::string delimiter{};  ///< If not empty, each key prefix up to it is indexed separately.
+  std::vector<std::string> ignore_case{};  ///< The fields whose letter case is ignored.
 };
 
 struct IndexStatus {
@@ -29,6 +30,8 @@ struct IndexStatus {
   bool ready = false;
   unsigned percent = 0;
   std::vector<std::string> waiting_for{};  ///< The nodes that have not built it yet.
+  /// Set if keys exceed the index's limits: the first of them, if the user may list the bucket.
+  std::optional<std::vector<std::string>> oversized{};
 };
 
 struct QueryOptions {
@@ -43,6 +46,26 @@ struct QueryOptions {
   unsigned page_size = 100;
   std::string cursor{};  ///< Query::cursor() of a query with the same conditions.
   std::string consistency{};
+};
+
+/// Dotted paths. An empty one is not computed.
+struct AggregateOptions {
+  std::string sum{}, min{}, max{}, group_by{};
+};
+
+/// The strings are JSON scalars, so that numbers are exact.
+struct Totals {
+  std::uint64_t count = 0;
+  std::string sum = "0", min = "null", max = "null";
+};
+
+struct Group : Totals {
+  std::string value{};  ///< Of the field `group_by`, as JSON.
+};
+
+struct Aggregate : Totals {
+  std::vector<Group> groups{};  ///< Ascending.
+  std::string missed{};         ///< As Query::missed().
 };
 
 struct Match {

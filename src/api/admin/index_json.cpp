@@ -4,6 +4,7 @@
 #include "api/http/json_reader.hpp"
 #include "kv/model/index/index_schema.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::api {
@@ -12,6 +13,8 @@ namespace {
 Json definition_object(const cluster::IndexDefinition& index) {
   Json object{{"name", index.name}, {"fields", index.fields}};
   if (!index.delimiter.empty()) object["delimiter"] = index.delimiter;
+  for (std::size_t i = 0; i < index.fields.size(); ++i)
+    if (index.ignores_case(i)) object["ignore_case"].push_back(kv::path_of_field(index.fields[i]));
   return object;
 }
 
@@ -20,7 +23,22 @@ Json status_object(const IndexStatus& index) {
   object["state"] = index.ready ? "ready" : "building";
   object["percent"] = index.percent;
   object["waiting_for"] = index.waiting_for;
+  object["version"] = index.definition.version;
+  if (index.oversized) object["oversized"] = index.oversized_keys;
+  if (!index.bucket.empty()) object["bucket"] = index.bucket;
   return object;
+}
+
+void read_ignore_case(JsonReader& reader, cluster::IndexDefinition& index) {
+  for (const std::string& path : reader.texts("ignore_case")) {
+    const auto field = std::ranges::find(index.fields, kv::path_of_field(path), kv::path_of_field);
+    if (field == index.fields.end())
+      return reader.fail("ignore_case names \"" + path + "\", which is not a field of the index");
+    // check_index() rejects further fields.
+    const auto number = static_cast<std::size_t>(field - index.fields.begin());
+    if (number < cluster::IndexLimits::fields)
+      index.ignore_case |= static_cast<std::uint8_t>(1U << number);
+  }
 }
 
 }  // namespace
@@ -28,13 +46,16 @@ Json status_object(const IndexStatus& index) {
 Checked<cluster::IndexDefinition> parse_index(std::string_view name, std::string_view body) {
   JsonReader reader(body);
   // So that the response to a GET can be sent back.
-  for (const char* const shown : {"name", "state", "percent", "waiting_for"}) reader.ignore(shown);
+  for (const char* const shown :
+       {"name", "state", "percent", "waiting_for", "version", "oversized", "bucket"})
+    reader.ignore(shown);
   cluster::IndexDefinition index{std::string(name), reader.texts("fields")};
   if (reader.has("delimiter")) index.delimiter = reader.text("delimiter");
   if (index.fields.empty())
     reader.fail(R"(fields must be an array of paths, such as ["customer","-at"])");
   if (const Status valid = kv::check_index_fields(index.fields); !valid)
     reader.fail(valid.error().message);
+  if (reader.has("ignore_case")) read_ignore_case(reader, index);
   if (auto problem = reader.problem()) return *std::move(problem);
   return index;
 }

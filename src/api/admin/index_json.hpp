@@ -15,7 +15,10 @@ struct IndexStatus {
   cluster::IndexDefinition definition;
   bool ready = false;
   unsigned percent = 0;
-  std::vector<std::string> waiting_for{};  ///< Names of nodes.
+  std::vector<std::string> waiting_for{};     ///< Names of nodes.
+  bool oversized = false;                     ///< Some keys exceed the limits of the index.
+  std::vector<std::string> oversized_keys{};  ///< The first of them, if the caller may list keys.
+  std::string bucket{};                       ///< Only in the list of all buckets' indexes.
 };
 
 /// The body of a PUT. Problem: bad_body.

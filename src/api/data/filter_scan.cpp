@@ -1,4 +1,4 @@
-// Queries without an index, on either kind of bucket.
+// Queries without an index that the replicas cannot evaluate, such as those of strong buckets.
 #include "api/data/query_source.hpp"
 #include "kv/scan/query_cursor.hpp"
 #include "runtime/coroutine.hpp"
@@ -10,8 +10,8 @@ namespace ouro::api {
 namespace {
 
 /// Adds the matches among `keys` to `page`, until that is full. Returns how many it has examined.
-std::size_t add_matches(std::vector<kv::Listed>& keys, const kv::QueryBody& query,
-                        std::size_t limit, kv::QueryPage& page, std::size_t& bytes) {
+Result<std::size_t> add_matches(std::vector<kv::Listed>& keys, const kv::QueryBody& query,
+                                std::size_t limit, kv::QueryPage& page, std::size_t& bytes) {
   std::size_t examined = 0;
   kv::JsonTree document;
   for (; examined < keys.size() && page.items.size() < limit && bytes < kv::query_page_bytes_max;
@@ -19,8 +19,12 @@ std::size_t add_matches(std::vector<kv::Listed>& keys, const kv::QueryBody& quer
     kv::Listed& listed = keys[examined];
     if (!document.parse_object(listed.newest.value.view()) || !query.where.matches(document))
       continue;
-    ++page.count;
-    if (query.count) continue;
+    if (query.aggregation) {
+      const Result<QueryTotals> totals = query.aggregation->of(document);
+      if (!totals) return totals.error();
+      if (const Status added = page.totals.add(*totals); !added) return added.error();
+      continue;
+    }
     page.items.push_back(
         {listed.key, std::move(listed.newest.etag), query.shown_part(document), listed.siblings});
     bytes += page.items.back().document.size();
@@ -43,7 +47,7 @@ Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv
   list.values = true;
   list.order = kv::ListOrder::key;
   (query.reverse ? list.end : list.start) = cursor->position;
-  if (query.count) list.limit = kv::list_limit_default;
+  if (query.aggregation) list.limit = kv::list_limit_default;
 
   kv::QueryPage page;
   std::size_t bytes = 0;
@@ -52,9 +56,10 @@ Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv
     Checked<kv::Listing> keys = co_await scan(list);
     if (!keys) co_return keys.error();
     if (!keys->missed.empty()) page.missed = std::move(keys->missed);
-    const std::size_t examined = add_matches(keys->items, query, limit, page, bytes);
-    if (examined < keys->items.size()) {
-      const std::string& next = keys->items[examined].key;
+    const Result<std::size_t> examined = add_matches(keys->items, query, limit, page, bytes);
+    if (!examined) co_return problem_of(kv::query_failure(examined.error()));
+    if (*examined < keys->items.size()) {
+      const std::string& next = keys->items[*examined].key;
       *cursor = kv::QueryCursor{query.reverse ? next + '\0' : next, {}};
       break;
     }

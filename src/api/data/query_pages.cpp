@@ -29,13 +29,16 @@ std::string match_lines(const kv::QueryPage& page) {
   return lines;
 }
 
-std::string query_page_json(const kv::QueryPage& page, bool count) {
-  std::string out = count ? R"({"count":)" + std::to_string(page.count) : R"({"items":[)";
+std::string query_page_json(const kv::QueryPage& page, const kv::QueryBody& query) {
+  std::string out = query.aggregation ? query.aggregation->json(page.totals) : R"({"items":[)";
   for (const kv::QueryMatch& match : page.items) {
     if (&match != page.items.data()) out += ',';
     put_match(out, match);
   }
-  if (!count) out += ']';
+  if (query.aggregation)
+    out.pop_back();  // more members follow
+  else
+    out += ']';
   out += page.cursor.empty() ? R"(,"more":false)" : R"(,"more":true)";
   if (!page.cursor.empty()) put_json_bytes(out, "cursor", page.cursor);
   out.append(R"(,"examined":)").append(std::to_string(page.examined)).append("}\n");
@@ -58,22 +61,25 @@ class QueryPages final : public PageSource {
     query.list.cursor = std::move(request.cursor);
     query.list.limit = request.limit;
     query.list.deadline = request.deadline;
-    Task<Checked<kv::QueryPage>> running =
-        query.index.empty() ? by_scan(std::move(query.list)) : by_index(std::move(query));
-    Checked<kv::QueryPage> page = co_await std::move(running);
+    Checked<kv::QueryPage> page = co_await run(std::move(query));
     if (!page) co_return page.error();
-    std::string text =
-        request.lines ? match_lines(*page) : query_page_json(*page, query_.body->count);
+    std::string text = request.lines ? match_lines(*page) : query_page_json(*page, *query_.body);
     const bool more = !page->cursor.empty();
     co_return EncodedPage{std::move(text), page->items.size(), more, std::move(page->cursor),
                           std::move(page->missed)};
   }
 
  private:
-  Task<Checked<kv::QueryPage>> by_index(kv::IndexQuery query) const {
-    kv::Outcome<kv::QueryPage> page = co_await services_.querier->query(std::move(query));
-    if (!page) co_return problem_of(page.error());
-    co_return *std::move(page);
+  Task<Checked<kv::QueryPage>> run(kv::IndexQuery query) const {
+    const bool may_scan = query.index.empty();
+    if (!may_scan ||
+        (services_.querier != nullptr && !is_strong_bucket(services_, query.list.bucket))) {
+      kv::Outcome<kv::QueryPage> page = co_await services_.querier->query(query);
+      if (page) co_return *std::move(page);
+      if (!may_scan || page.error().code != kv::FailureCode::index_building)
+        co_return problem_of(page.error());
+    }
+    co_return co_await by_scan(std::move(query.list));
   }
 
   Task<Checked<kv::QueryPage>> by_scan(kv::List list) const {

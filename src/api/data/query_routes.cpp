@@ -4,9 +4,11 @@
 #include "api/http/authorize.hpp"
 #include "api/http/json_reader.hpp"
 #include "api/http/routes.hpp"
+#include "base/json_numbers.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -15,11 +17,12 @@ namespace {
 
 /// The parser of queries keeps numbers exact, but lacks the bounds of all other request bodies.
 std::optional<Problem> problem_with_json(std::string_view body) {
-  constexpr std::size_t values_max = 2'000;
+  constexpr std::size_t values_max = 2'000 + kv::query_in_values_max;
   if (body.empty()) return std::nullopt;
-  JsonReader reader(body, JsonLimits{values_max});
-  for (const char* const name :
-       {"where", "prefix", "reverse", "limit", "cursor", "fields", "count"})
+  const std::string json = extract_numbers(body).json;  // the reader rejects 1e999
+  JsonReader reader(json, JsonLimits{values_max});
+  for (const char* const name : {"where", "prefix", "reverse", "limit", "cursor", "fields", "count",
+                                 "sum", "min", "max", "group_by"})
     reader.ignore(name);
   return reader.problem();
 }
@@ -38,7 +41,7 @@ Checked<OpenedList> open_query(const Call& call) {
   for (const Verb verb : {Verb::list, Verb::read})
     if (auto denied = check_range(call, verb, list->bucket, query->prefix))
       return *std::move(denied);
-  const bool lines = !query->count && wants_lines(call.request.head);
+  const bool lines = !query->aggregation && wants_lines(call.request.head);
   const std::size_t limit =
       query->limit.value_or(lines ? kv::list_limit_default : kv::query_limit_default);
   PageRequest first{std::move(query->cursor), limit, list->deadline, lines};

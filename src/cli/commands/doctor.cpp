@@ -4,6 +4,7 @@
 #include "cli/commands/balance_report.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/encryption_commands.hpp"
+#include "cli/commands/index_findings.hpp"
 #include "cli/commands/region_report.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -90,6 +91,16 @@ void look_at_access(client::Client& client, const Reach& reach, Findings& findin
     findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
 }
 
+void look_at_indexes(client::Client& client, const Reach& reach, Findings& findings) {
+  const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/indexes"});
+  if (!answer || !answer->ok()) return;  // an older node has no such route
+  const Json all = Json::parse(answer->body, nullptr, false);
+  if (!all.is_object()) return;
+  for (const Json& index : all.value("indexes", Json::array()))
+    if (const auto found = oversized_finding(index.value("bucket", ""), index))
+      findings.push_back({Grade::warning, found->what, found->fix});
+}
+
 /// The first request makes the nodes measure their arcs, unless they have done so recently.
 void look_at_balance(client::Client& client, const Reach& reach, const Json& overview,
                      Findings& findings) {
@@ -147,6 +158,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
     findings.push_back({Grade::fine, std::move(lag)});
   look_at_backup(overview, findings);
   look_at_balance(client, reach, overview, findings);
+  look_at_indexes(client, reach, findings);
   look_at_access(client, reach, findings);
   look_at_encryption(client, reach, overview, findings);
   merge_nodes(overview, findings);

@@ -1,9 +1,11 @@
 // `ouro index`: the secondary indexes of a bucket.
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/index_findings.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
 #include "cli/response_parser.hpp"
+#include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>
@@ -11,6 +13,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace ouro::cli {
@@ -19,7 +22,7 @@ namespace {
 struct IndexArguments {
   Reach reach;
   std::string bucket, name, delimiter;
-  std::vector<std::string> fields;
+  std::vector<std::string> fields, ignore_case;
   bool no_wait = false;
 };
 
@@ -38,14 +41,36 @@ std::string comma_separated(const Json& texts) {
   return text;
 }
 
-std::string index_table(const Json& indexes) {
+std::string oversized_warning(const std::string& bucket, const Json& index) {
+  const std::optional<IndexFinding> found = oversized_finding(bucket, index);
+  return found ? "warning: " + found->what + "; " + found->fix + "\n" : std::string();
+}
+
+std::string index_fields_text(const Json& index) {
+  std::string text = comma_separated(index.at("fields"));
+  if (index.contains("ignore_case"))
+    text += " (ignoring the case of " + comma_separated(index.at("ignore_case")) + ")";
+  return text;
+}
+
+/// A space after a comma is not part of the name.
+Json trimmed_paths(const std::vector<std::string>& paths) {
+  Json list = Json::array();
+  for (const std::string& path : paths)
+    list.push_back(path.substr(std::min(path.find_first_not_of(' '), path.size())));
+  return list;
+}
+
+std::string index_table(const std::string& bucket, const Json& indexes) {
   std::vector<std::vector<std::string>> rows{
       {"NAME", "FIELDS", "DELIMITER", "STATE", "BUILT", "WAITING FOR"}};
   for (const Json& index : indexes)
-    rows.push_back({index.at("name").get<std::string>(), comma_separated(index.at("fields")),
+    rows.push_back({index.at("name").get<std::string>(), index_fields_text(index),
                     index.value("delimiter", ""), index.at("state").get<std::string>(),
                     index.at("percent").dump() + "%", comma_separated(index.at("waiting_for"))});
-  return aligned(rows);
+  std::string text = aligned(rows);
+  for (const Json& index : indexes) text += oversized_warning(bucket, index);
+  return text;
 }
 
 /// Empty if the response is not the status of an index.
@@ -70,11 +95,9 @@ Result<client::Answer> wait_until_ready(client::Client& client, const IndexArgum
 }
 
 int create_index(const IndexArguments& arguments) {
-  Json definition{{"fields", Json::array()}};
-  // A space after a comma is not part of the name.
-  for (const std::string& field : arguments.fields)
-    definition["fields"].push_back(
-        field.substr(std::min(field.find_first_not_of(' '), field.size())));
+  Json definition{{"fields", trimmed_paths(arguments.fields)}};
+  if (!arguments.ignore_case.empty())
+    definition["ignore_case"] = trimmed_paths(arguments.ignore_case);
   if (!arguments.delimiter.empty()) definition["delimiter"] = arguments.delimiter;
   Request request = Request::post(index_target(arguments), definition);
   request.method = "PUT";
@@ -93,7 +116,8 @@ int create_index(const IndexArguments& arguments) {
     if (arguments.reach.json)
       print_text(answer->body);
     else
-      print_text(title + (arguments.no_wait ? " was declared\n" : " is ready\n"));
+      print_text(title + (arguments.no_wait ? " was declared\n" : " is ready\n") +
+                 oversized_warning(arguments.bucket, parse_response(answer->body)));
     return done;
   });
 }
@@ -105,6 +129,19 @@ int drop_index(const IndexArguments& arguments) {
 }
 
 }  // namespace
+
+std::optional<IndexFinding> oversized_finding(const std::string& bucket, const Json& index) {
+  if (!index.contains("oversized")) return std::nullopt;
+  std::string what = "index " + index.value("name", "") + " of " + bucket +
+                     " has oversized keys, which every query must read";
+  const char* separator = ", such as ";
+  for (const Json& key : index.at("oversized"))
+    what.append(std::exchange(separator, ", ")).append(key.dump());
+  return IndexFinding{escaped(what), index.value("version", 1) == 1
+                                         ? "create the index again at feature level 5, where only "
+                                           "its fields count toward the limits"
+                                         : "shorten their indexed arrays, or delete them"};
+}
 
 void add_indexes(CLI::App& app, Chosen& chosen) {
   CLI::App& group = add_command(app, "index", "Manage the indexes on the JSON fields of a bucket",
@@ -123,7 +160,7 @@ void add_indexes(CLI::App& app, Chosen& chosen) {
 
   CLI::App& create =
       add("create", "Declare an index, and wait until it is built",
-          "  ouro index create users email email\n"
+          "  ouro index create users email email --ignore-case email\n"
           "  ouro index create orders recent customer,-at       a leading - means descending\n"
           "  ouro index create orders latest -- -at             if the first field has one",
           true);
@@ -132,6 +169,11 @@ void add_indexes(CLI::App& app, Chosen& chosen) {
       ->delimiter(',');
   create.add_option("--delimiter", arguments->delimiter,
                     "Index each key prefix up to this text separately");
+  create
+      .add_option("--ignore-case", arguments->ignore_case,
+                  "Fields whose letter case is ignored, separated by commas")
+      ->delimiter(',')
+      ->allow_extra_args(false);
   create.add_flag("--no-wait", arguments->no_wait, "Do not wait for the build");
   on_chosen(create, chosen, arguments, create_index);
 
@@ -140,15 +182,16 @@ void add_indexes(CLI::App& app, Chosen& chosen) {
     return ask_and_print(
         arguments->reach, {"GET", indexes_target(*arguments)}, [&](const Json& all) {
           return all.at("indexes").empty() ? arguments->bucket + " has no indexes\n"
-                                           : index_table(all.at("indexes"));
+                                           : index_table(arguments->bucket, all.at("indexes"));
         });
   });
 
   CLI::App& show = add("show", "Show the definition of an index and the progress of its build",
                        "  ouro index show orders recent", true);
   on_chosen(show, chosen, [arguments] {
-    return ask_and_print(arguments->reach, {"GET", index_target(*arguments)},
-                         [](const Json& index) { return index_table(Json::array({index})); });
+    return ask_and_print(
+        arguments->reach, {"GET", index_target(*arguments)},
+        [&](const Json& index) { return index_table(arguments->bucket, Json::array({index})); });
   });
 
   CLI::App& drop =

@@ -1,6 +1,7 @@
 // `ouro query`: the keys whose JSON values match a filter.
 //
 // Queries and documents stay text, because nlohmann::json would round their numbers.
+#include "base/check.hpp"
 #include "base/text.hpp"
 #include "cli/commands/scans.hpp"
 #include "cli/exit_code.hpp"
@@ -14,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::cli {
 namespace {
@@ -63,6 +65,31 @@ std::string match_line(const kv::JsonTree& page, kv::JsonTree::Node item, bool j
          for_standard_output(std::string(member_text(page, item, "document"))) + "\n";
 }
 
+/// A count alone is a number. Other totals are a table with a row for each group, in JSON notation.
+std::string totals_text(const kv::Aggregation& wanted, const QueryTotals& totals, bool json) {
+  const std::string text = wanted.json(totals);
+  if (json) return for_standard_output(text) + "\n";
+  if (wanted.only_counts()) return std::to_string(totals.overall.count) + "\n";
+  kv::JsonTree tree;
+  check(tree.parse(text));
+  std::vector<std::string> heading{"COUNT"};
+  if (!wanted.group_by.empty()) heading.insert(heading.begin(), "GROUP");
+  if (!wanted.sum.empty()) heading.emplace_back("SUM");
+  if (!wanted.min.empty()) heading.emplace_back("MIN");
+  if (!wanted.max.empty()) heading.emplace_back("MAX");
+  std::vector<std::vector<std::string>> rows(1, heading);
+  const auto add_row = [&](kv::JsonTree::Node object) {
+    std::vector<std::string>& row = rows.emplace_back();
+    tree.for_each_child(object,
+                        [&](kv::JsonTree::Node cell) { row.emplace_back(tree.text(cell)); });
+  };
+  if (const auto groups = tree.member(kv::JsonTree::root, "groups"))
+    tree.for_each_child(*groups, add_row);
+  else
+    add_row(kv::JsonTree::root);
+  return aligned(rows);
+}
+
 void set_page_limit(kv::JsonValue& query, std::uint64_t wanted) {
   set_query_member(query, "limit",
                    std::to_string(std::min<std::uint64_t>(wanted, kv::query_limit_max)));
@@ -72,6 +99,7 @@ void set_page_limit(kv::JsonValue& query, std::uint64_t wanted) {
 int print_matches(client::Client& client, const QueryArguments& arguments, kv::JsonValue query,
                   const kv::QueryBody& parsed) {
   std::uint64_t count = 0;
+  QueryTotals totals;
   bool warned = false;
   for (sdk::Pager pager;;) {
     const Result<client::Answer> answer =
@@ -92,15 +120,19 @@ int print_matches(client::Client& client, const QueryArguments& arguments, kv::J
         ++count;
       });
     if (!print_data(lines)) return failed;
-    count +=
-        parse_integer<std::uint64_t>(member_text(page, kv::JsonTree::root, "count")).value_or(0);
+    if (parsed.aggregation) {
+      if (const Status added = kv::add_encoded_totals(totals, answer->body); !added) {
+        say_error(added.error().message, "");
+        return failed;
+      }
+    }
     if (!pager.more() || (parsed.limit && count >= *parsed.limit)) break;
     set_query_member(query, "cursor", pager.cursor());
     if (parsed.limit) set_page_limit(query, *parsed.limit - count);
   }
-  const std::string total = std::to_string(count);
-  if (parsed.count)
-    print_text((arguments.reach.json ? R"({"count":)" + total + "}" : total) + "\n");
+  if (parsed.aggregation &&
+      !print_data(totals_text(*parsed.aggregation, totals, arguments.reach.json)))
+    return failed;
   return done;
 }
 
@@ -147,11 +179,14 @@ void add_query(CLI::App& app, Chosen& chosen) {
       "\n"
       R"(  ouro query orders recent '{"where":{"customer":"ann"},"count":true}')"
       "\n"
+      R"(  ouro query orders recent '{"sum":"total","group_by":"customer"}')"
+      "\n"
       R"(  ouro query orders --scan '{"where":{"total":{"gt":100}},"fields":["total"]}')");
   query.add_option("BUCKET", arguments->bucket)->required();
   query.add_option("INDEX", arguments->index, "The index to use; omit it with --scan");
   query.add_option("QUERY", arguments->query,
-                   "JSON with where, prefix, reverse, limit, fields or count; without a limit, "
+                   "JSON with where, prefix, reverse, limit, fields, count, sum, min, max or "
+                   "group_by; without a limit, "
                    "all matches are listed");
   query.add_flag("--scan", arguments->scan, "Use no index, and read every key");
   query.add_option("--consistency", arguments->consistency, "one, quorum, all or strict")

@@ -333,14 +333,24 @@ Query Bucket::query(QueryOptions options) const { return {transport_, name_, std
 
 Outcome<std::uint64_t> Bucket::count(QueryOptions options, std::string* missed) const {
   if (missed != nullptr) missed->clear();
-  std::uint64_t count = 0;
-  for (Pager pager(std::exchange(options.cursor, {})); pager.more();) {
-    const Outcome<QueryPage> page = read_query_page(*transport_, name_, options, pager, true);
+  const Outcome<Aggregate> totals = aggregate(std::move(options), {});
+  if (!totals) return totals.error();
+  if (missed != nullptr) *missed = totals->missed;
+  return totals->count;
+}
+
+Outcome<Aggregate> Bucket::aggregate(QueryOptions options, const AggregateOptions& wanted) const {
+  QueryTotals totals;
+  Pager pager(std::exchange(options.cursor, {}));
+  while (pager.more()) {
+    const Outcome<QueryPage> page = read_query_page(*transport_, name_, options, pager, &wanted);
     if (!page) return page.error();
-    count += page->count;
-    if (missed != nullptr) *missed = pager.missed();
+    if (const auto added = totals.add(page->totals); !added)
+      return Failure{Failure::Kind::not_applied, "too_many", added.error().message};
   }
-  return count;
+  Aggregate result = encode_aggregate(totals);
+  result.missed = pager.missed();
+  return result;
 }
 
 Outcome<IndexStatus> Bucket::create_index(const Index& index) const {

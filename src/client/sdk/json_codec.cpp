@@ -1,6 +1,7 @@
 #include "client/sdk/json_codec.hpp"
 
 #include "base/base64.hpp"
+#include "base/json_numbers.hpp"
 #include "base/text.hpp"
 #include "client/sdk/expiry.hpp"
 
@@ -70,11 +71,45 @@ Item read_item(const Json& object) {
 }
 
 IndexStatus read_index(const Json& object) {
-  return {{text_of(object, "name"), object.at("fields").get<std::vector<std::string>>(),
-           text_of(object, "delimiter")},
-          text_of(object, "state") == "ready",
-          object.at("percent").get<unsigned>(),
-          object.at("waiting_for").get<std::vector<std::string>>()};
+  using Texts = std::vector<std::string>;
+  IndexStatus status{{text_of(object, "name"), object.at("fields").get<Texts>(),
+                      text_of(object, "delimiter"), object.value("ignore_case", Texts())},
+                     text_of(object, "state") == "ready",
+                     object.at("percent").get<unsigned>(),
+                     object.at("waiting_for").get<Texts>()};
+  if (object.contains("oversized")) status.oversized = object.at("oversized").get<Texts>();
+  return status;
+}
+
+/// `scalar` is a part of `page.json`.
+ScalarValue read_scalar(const Json& scalar, const ExtractedNumbers& page) {
+  if (scalar.is_null()) return {};
+  if (scalar.is_boolean()) return scalar.get<bool>();
+  if (scalar.is_string()) return scalar.get<std::string>();
+  return Decimal::parse(page.numbers.at(scalar.get<std::size_t>())).value_or(Decimal());
+}
+
+GroupTotals read_group_totals(const Json& object, const ExtractedNumbers& page) {
+  const auto count =
+      parse_integer<std::uint64_t>(page.numbers.at(object.at("count").get<std::size_t>()));
+  if (!count) throw std::invalid_argument("count is not a natural number");
+  GroupTotals totals{*count,
+                     {},
+                     read_scalar(object.value("min", Json()), page),
+                     read_scalar(object.value("max", Json()), page)};
+  if (object.contains("sum")) totals.sum = std::get<Decimal>(read_scalar(object.at("sum"), page));
+  return totals;
+}
+
+std::string scalar_json(const ScalarValue& value) {
+  if (const auto* const number = std::get_if<Decimal>(&value)) return number->text();
+  if (const auto* const text = std::get_if<std::string>(&value)) return Json(*text).dump();
+  if (const auto* const flag = std::get_if<bool>(&value)) return Json(*flag).dump();
+  return "null";
+}
+
+Totals totals_as_text(const GroupTotals& totals) {
+  return {totals.count, totals.sum.text(), scalar_json(totals.min), scalar_json(totals.max)};
 }
 
 /// Moves the documents out of a page of matches, and leaves empty objects. The JSON library would
@@ -294,20 +329,26 @@ Outcome<ScanPage> decode_scan_page(std::string_view body) {
 Outcome<std::string> encode_index(const Index& index) {
   Json document{{"fields", index.fields}};
   if (!index.delimiter.empty()) document["delimiter"] = index.delimiter;
+  if (!index.ignore_case.empty()) document["ignore_case"] = index.ignore_case;
   return encode(document);
 }
 
-Outcome<std::string> encode_query(const QueryOptions& options, bool count) {
+Outcome<std::string> encode_query(const QueryOptions& options, const AggregateOptions* totals) {
   // It is spliced into the body, where more than one value would add members.
-  if (!options.where.empty() && !Json::accept(options.where))
+  if (!options.where.empty() && !Json::accept(extract_numbers(options.where).json))
     return invalid_call("the query's `where` is not valid JSON");
   Json document{{"reverse", options.reverse}};
-  if (count)
+  if (totals != nullptr) {
     document["count"] = true;
-  else
+    if (!totals->sum.empty()) document["sum"] = totals->sum;
+    if (!totals->min.empty()) document["min"] = totals->min;
+    if (!totals->max.empty()) document["max"] = totals->max;
+    if (!totals->group_by.empty()) document["group_by"] = totals->group_by;
+  } else {
     document["limit"] =
         std::min<std::uint64_t>(options.limit.value_or(options.page_size), options.page_size);
-  if (options.fields && !count) document["fields"] = *options.fields;
+    if (options.fields) document["fields"] = *options.fields;
+  }
   if (!options.prefix.empty()) document["prefix"] = options.prefix;
   if (!options.cursor.empty()) document["cursor"] = options.cursor;
   Outcome<std::string> text = encode(document);
@@ -322,14 +363,31 @@ Outcome<QueryPage> decode_query_page(std::string_view body) {
   return decode<QueryPage>(rest, [&documents](const Json& object) {
     QueryPage page;
     page.cursor = next_cursor(object);
-    page.count = object.value("count", std::uint64_t{0});
-    if (object.contains("count")) return page;
     for (const Json& item : array_of(object, "items"))
       page.matches.push_back({bytes_of(item, "key"), text_of(item, "etag"),
                               std::move(documents.at(page.matches.size())),
                               item.value("siblings", std::uint64_t{1})});
     return page;
   });
+}
+
+Outcome<QueryPage> decode_totals_page(std::string_view body) {
+  const ExtractedNumbers exact = extract_numbers(body);
+  return decode<QueryPage>(exact.json, [&exact](const Json& object) {
+    QueryPage page;
+    page.cursor = next_cursor(object);
+    page.totals.overall = read_group_totals(object, exact);
+    for (const Json& group : object.value("groups", Json::array()))
+      page.totals.groups[read_scalar(group.at("value"), exact)] = read_group_totals(group, exact);
+    return page;
+  });
+}
+
+Aggregate encode_aggregate(const QueryTotals& totals) {
+  Aggregate result{totals_as_text(totals.overall)};
+  for (const auto& [value, group] : totals.groups)
+    result.groups.push_back({totals_as_text(group), scalar_json(value)});
+  return result;
 }
 
 Outcome<IndexStatus> decode_index(std::string_view body) {

@@ -2,6 +2,7 @@
 // UTF-8, and decoders with bad_response.
 #pragma once
 
+#include "base/query_totals.hpp"
 #include "client/endpoint.hpp"
 #include "client/sdk/retry.hpp"
 #include "client/sdk/routing_table.hpp"
@@ -29,7 +30,7 @@ struct ScanPage {
 
 struct QueryPage {
   std::deque<Match> matches{};
-  std::uint64_t count = 0;
+  QueryTotals totals{};
   std::string cursor{};  ///< Empty after the last page.
 };
 
@@ -58,8 +59,9 @@ struct BucketState {
 Outcome<std::string> encode_string(const std::string& text);
 Outcome<std::string> encode_properties(const BucketProperties& properties);
 Outcome<std::string> encode_index(const Index& index);
-/// For the next page, of matches or of their count.
-Outcome<std::string> encode_query(const QueryOptions& options, bool count);
+/// For the next page, of matches or of their `totals` unless that is null.
+Outcome<std::string> encode_query(const QueryOptions& options, const AggregateOptions* totals);
+Aggregate encode_aggregate(const QueryTotals& totals);
 /// One element of a batch's "ops".
 Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation);
 /// An empty `lock` means no fence.
@@ -74,6 +76,7 @@ Outcome<BucketState> decode_bucket(std::string_view body);
 Outcome<Entry> decode_siblings(std::string_view body);
 Outcome<ScanPage> decode_scan_page(std::string_view body);
 Outcome<QueryPage> decode_query_page(std::string_view body);
+Outcome<QueryPage> decode_totals_page(std::string_view body);
 Outcome<IndexStatus> decode_index(std::string_view body);
 Outcome<std::vector<IndexStatus>> decode_indexes(std::string_view body);
 Outcome<MembersPage> decode_members_page(std::string_view body);

@@ -24,10 +24,11 @@ Failure dot_segment_failure() { return invalid_call(R"(an index cannot be named 
 }  // namespace
 
 Outcome<QueryPage> read_query_page(Transport& transport, const std::string& bucket,
-                                   QueryOptions options, Pager& pager, bool count) {
+                                   QueryOptions options, Pager& pager,
+                                   const AggregateOptions* totals) {
   if (is_dot_segment(options.index)) return dot_segment_failure();
   options.cursor = pager.cursor();
-  Outcome<std::string> body = encode_query(options, count);
+  Outcome<std::string> body = encode_query(options, totals);
   if (!body) return body.error();
   Request request{.method = "POST",
                   .target = index_path("query", bucket, options.index),
@@ -36,7 +37,8 @@ Outcome<QueryPage> read_query_page(Transport& transport, const std::string& buck
   add_parameter(request.target, "consistency", options.consistency);
   const Outcome<Response> response = transport.send(std::move(request));
   if (!response) return response.error();
-  Outcome<QueryPage> page = decode_query_page(response->body);
+  Outcome<QueryPage> page =
+      totals != nullptr ? decode_totals_page(response->body) : decode_query_page(response->body);
   if (page) pager.advance(*response, page->cursor);
   return page;
 }
@@ -60,7 +62,7 @@ Outcome<std::optional<Match>> Query::next() {
   if (options_.limit == 0U) pager_.stop();
   return pager_.next(page_, [this]() -> Outcome<std::deque<Match>> {
     page_cursor_ = pager_.cursor();
-    Outcome<QueryPage> page = read_query_page(*transport_, bucket_, options_, pager_, false);
+    Outcome<QueryPage> page = read_query_page(*transport_, bucket_, options_, pager_, nullptr);
     if (!page) return page.error();
     if (options_.limit)
       *options_.limit -= std::min<std::uint64_t>(*options_.limit, page->matches.size());

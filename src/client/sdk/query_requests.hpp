@@ -11,9 +11,10 @@
 
 namespace ouro::sdk {
 
-/// The next page of matches, or of their count. Advances `pager`.
+/// The next page of matches, or of their `totals` unless that is null. Advances `pager`.
 Outcome<QueryPage> read_query_page(Transport& transport, const std::string& bucket,
-                                   QueryOptions options, Pager& pager, bool count);
+                                   QueryOptions options, Pager& pager,
+                                   const AggregateOptions* totals);
 
 /// Sends `request` to the index `name`, which must not be empty.
 Outcome<Response> send_to_index(Transport& transport, const std::string& bucket,

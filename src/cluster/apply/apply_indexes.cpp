@@ -68,7 +68,8 @@ Result<Applied> carry_out(State& state, const CreateIndex& create, const Origin&
   std::string what = title + " was created on";
   for (const std::string& field : create.index.fields) what += " " + field;
   if (const auto* const known = find_index(indexes_of(state, create.bucket), create.index.name)) {
-    if (known->fields == create.index.fields && known->delimiter == create.index.delimiter)
+    if (known->fields == create.index.fields && known->delimiter == create.index.delimiter &&
+        known->ignore_case == create.index.ignore_case)
       return already(state, what);
     return refuse(ErrorCode::exists,
                   title + " exists with another definition: drop it first, or use another name");

@@ -113,6 +113,8 @@ Status check_level(const Command& command, std::uint32_t level) {
   const auto* const access = std::get_if<ChangeAccess>(&command.body);
   if (access != nullptr && !access->revocations.empty()) needed = Feature::key_revocation;
   if (access != nullptr && grants_route(*access)) needed = Feature::route_verb;
+  const auto* const declares = std::get_if<CreateIndex>(&command.body);
+  if (declares != nullptr && declares->index.version > 1) needed = Feature::index_v2;
   if (uses_regions(command.body)) needed = Feature::regions;
   if (uses_default_regions(command.body)) needed = Feature::default_regions;
   const auto* const create = std::get_if<CreateStrong>(&command.body);

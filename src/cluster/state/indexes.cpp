@@ -37,6 +37,9 @@ Status check_index(const IndexDefinition& index) {
       return beyond("a field of an index must have 1 to", IndexLimits::field_bytes, "bytes");
   if (index.delimiter.size() > IndexLimits::delimiter_bytes)
     return beyond("the delimiter may have at most", IndexLimits::delimiter_bytes, "bytes");
+  if (index.ignore_case >> (index.version > 1 ? index.fields.size() : 0) != 0)
+    return Error{ErrorCode::invalid_argument,
+                 "ignore_case does not fit the index's fields or version"};
   return {};
 }
 

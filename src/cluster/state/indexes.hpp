@@ -23,6 +23,9 @@ struct IndexLimits {
   static constexpr std::size_t delimiter_bytes = 64;
 };
 
+/// Versions differ in their rows (docs/formats.md). Version 2 needs Feature::index_v2.
+constexpr std::uint8_t index_version_max = 2;
+
 struct IndexDefinition {
   std::string name{};
   std::vector<std::string> fields{};  ///< Dotted paths. A leading '-' means descending.
@@ -30,7 +33,10 @@ struct IndexDefinition {
   std::string delimiter{};
   std::uint64_t id = 0;  ///< Random and not 0, so that an index that is declared again is new.
   Epoch epoch = 0;       ///< Of the declaration.
+  std::uint8_t version = 1;
+  std::uint8_t ignore_case = 0;  ///< One bit for each field, from the lowest. Needs version 2.
 
+  bool ignores_case(std::size_t field) const { return (ignore_case >> field & 1) != 0; }
   bool operator==(const IndexDefinition&) const = default;
 };
 

@@ -5,7 +5,9 @@
 #include "kv/flow/committed.hpp"
 #include "kv/repair/in_pieces.hpp"
 #include "kv/storage/bucket_places.hpp"
+#include "kv/storage/oversized_keys.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/deadline.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
@@ -22,6 +24,23 @@ constexpr Duration pause_after_error = std::chrono::milliseconds(500);
 /// How long a caller of built_shares() waits for a build, so that a small one is seen complete.
 constexpr Duration small_build_time = std::chrono::milliseconds(100);
 constexpr Duration step_poll = std::chrono::milliseconds(5);
+
+/// Together with small_build_time, less than the time for which a node waits for its peers'
+/// reports.
+constexpr Duration oversized_search_time = std::chrono::milliseconds(300);
+
+Result<IndexBuilder::Shares> with_oversized_keys(engine::Db& db,
+                                                 const std::vector<LocalIndex>& indexes,
+                                                 IndexBuilder::Shares shares, WallTime now) {
+  for (const LocalIndex& index : indexes) {
+    const IndexSchema schema(index.definition, index.generation);
+    Result<std::vector<std::string>> keys = first_oversized_keys(
+        db, {schema, index.bucket, schema.oversized_prefix(), now}, oversized_keys_listed);
+    if (!keys) return keys.error();
+    shares[index.definition.id].oversized = *std::move(keys);
+  }
+  return shares;
+}
 
 bool is_obsolete(const LocalIndex& index, const cluster::View& view) {
   const bool declared = std::ranges::count(view.indexes(index.bucket), index.definition.id,
@@ -58,13 +77,24 @@ Task<IndexBuilder::Shares> IndexBuilder::shares_of(std::string bucket) {
 
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   Shares shares;
-  for (const cluster::IndexDefinition& declared : view->indexes(bucket)) {
-    const LocalIndex* const index = find(declared.id, view->bucket(bucket).generation);
-    if (index == nullptr) continue;
-    const bool usable = index->progress.done() && key_index_.done();
-    shares[declared.id] = usable ? 1 : std::min(0.99, 1 - index->progress.unbuilt.share());
+  std::vector<LocalIndex> complete;
+  for (const LocalIndex& index : indexes_) {
+    if (!bucket.empty() && index.bucket != bucket) continue;
+    if (index.generation != view->bucket(index.bucket).generation) continue;
+    const bool usable = index.progress.done() && key_index_.done();
+    shares[index.definition.id].built =
+        usable ? 1 : std::min(0.99, 1 - index.progress.unbuilt.share());
+    if (usable) complete.push_back(index);
   }
-  co_return shares;
+  if (complete.empty()) co_return shares;
+  auto work = [&db = parts_.db, complete = std::move(complete), shares, now = clock.wall()] {
+    return with_oversized_keys(db, complete, shares, now);
+  };
+  const Deadline deadline{&clock, clock.now() + oversized_search_time};
+  auto reading = on_lane<Shares>(parts_.lane, searches_, deadline, std::move(work));
+  const Result<Shares> detailed = co_await std::move(reading);
+  // A slow or failing disk is reported elsewhere, and must not make a built index look unbuilt.
+  co_return detailed ? *detailed : shares;
 }
 
 Task<bool> IndexBuilder::covers(TokenRange tokens) {

@@ -8,9 +8,11 @@
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/flow/governor.hpp"
+#include "kv/model/index/index_report.hpp"
 #include "kv/replica/homes.hpp"
 #include "kv/storage/build_piece.hpp"
 #include "kv/storage/local_indexes.hpp"
+#include "runtime/semaphore.hpp"
 #include "runtime/worker.hpp"
 #include "runtime/world.hpp"
 
@@ -38,9 +40,8 @@ class IndexBuilder final : public Worker {
   };
   explicit IndexBuilder(Parts parts);
 
-  /// For each index of the bucket that this node knows, by id: the part of the ring that is built.
-  /// It is 1 only if the index is complete.
-  using Shares = std::map<std::uint64_t, double>;
+  /// For each index of the bucket that this node knows, by id. An empty `bucket` means all.
+  using Shares = std::map<std::uint64_t, IndexReport>;
   Task<Shares> built_shares(std::string bucket);
 
   /// Whether every index in the latest view is built for these tokens.
@@ -77,6 +78,7 @@ class IndexBuilder final : public Worker {
   Parts parts_;
   std::vector<LocalIndex> indexes_;  // as on the disk
   BuildProgress key_index_;
+  Semaphore searches_{lane_queue_max};  // for oversized keys
   std::shared_ptr<const cluster::View> adopted_;
   std::size_t turn_ = 0;  // builds take turns
   bool loaded_ = false;

@@ -64,9 +64,10 @@ Status check_room(const Extent& before, const Extent& after, const LocalTerms& t
 Error too_large_for_index() {
   return {ErrorCode::unsupported,
           "the key would be too large for an index of its bucket, which takes " +
-              std::to_string(indexed_json_max) + " bytes of JSON, and " +
               std::to_string(record_rows_max) + " rows of " + std::to_string(record_row_bytes_max) +
-              " bytes together: shorten the indexed arrays, or split the value"};
+              " bytes together (and, if it has version 1, only " +
+              std::to_string(indexed_json_max) +
+              " bytes of JSON): shorten the indexed arrays, or split the value"};
 }
 
 /// What must not grow in a bucket that is over its quota. A counter has a fixed size.

@@ -1,6 +1,6 @@
-// Queries through a secondary index: the ordered scan, over that index's rows (rules I2 and I3).
-#include "base/check.hpp"
+// Queries through an index: the ordered scan, over that index's rows (rules I2, I3 and I8).
 #include "kv/model/failure.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/scan/list_run.hpp"
 #include "kv/scan/query_cursor.hpp"
@@ -19,7 +19,8 @@ namespace {
 
 /// Keys that are read individually at a time. Each may have a large record.
 constexpr std::size_t candidates_at_once = 16;
-constexpr std::uint32_t first_count_rows = 100;
+/// The keys of a summarized round grow by this factor, from few_names up to the maximum.
+constexpr std::uint32_t summary_growth = 16, summary_keys_max = 8192;
 
 std::optional<Failure> check_query_prefix(const IndexQuery& request, const IndexSchema& schema,
                                           const cluster::IndexDefinition& index) {
@@ -34,11 +35,54 @@ std::optional<Failure> check_query_prefix(const IndexQuery& request, const Index
 
 Failure too_many_oversized(const std::string& index, const std::vector<std::string>& keys) {
   constexpr std::size_t named_max = 8, name_bytes_max = 128;
-  std::string detail = "more than " + std::to_string(oversized_keys_max) +
-                       " keys are too large for index " + index + ": shrink or delete them, first";
+  std::string detail =
+      "too many keys are too large for index " + index + ": shrink or delete them, first";
   for (std::size_t i = 0; i < std::min(keys.size(), named_max); ++i)
     detail.append(i == 0 ? " " : ", ").append(keys[i].substr(0, name_bytes_max));
   return {FailureCode::too_many, std::move(detail)};
+}
+
+Failure needs_filtered_scan() {
+  return {FailureCode::index_building, "the replicas cannot evaluate this query", true};
+}
+
+/// Null for the key index.
+Outcome<const cluster::IndexDefinition*> queried_index(const IndexQuery& request,
+                                                       const cluster::View& view) {
+  const std::string& bucket = request.list.bucket;
+  if (auto wrong = check_queryable(view, bucket)) return std::move(*wrong);
+  const cluster::IndexDefinitions indexes = view.indexes(bucket);
+  const cluster::IndexDefinition* const index = cluster::find_index(indexes, request.index);
+  const bool strong = view.strong(bucket) != nullptr;
+  if (request.index.empty() && (strong || !view.supports(Feature::query_pushdown)))
+    return needs_filtered_scan();
+  if (strong)
+    return Failure{FailureCode::wrong_type,
+                   "bucket " + bucket + " is strong and has no indexes: query without one"};
+  if (index == nullptr && !request.index.empty())
+    return Failure{FailureCode::unknown_index,
+                   cluster::unknown_index_text(bucket, request.index, indexes)};
+  return index;
+}
+
+/// The parts that are the same in all rounds.
+NameOrder query_order(const IndexQuery& request, const cluster::View& view,
+                      const cluster::IndexDefinition* index) {
+  const cluster::BucketProperties& bucket = view.bucket(request.list.bucket);
+  NameOrder order;
+  order.n = bucket.family();
+  order.bucket = request.list.bucket;
+  order.generation = bucket.generation;
+  order.records = true;
+  order.backwards = request.body->reverse;
+  if (index != nullptr) {
+    order.index = index->id;
+    order.partition = request.body->prefix;
+  }
+  if (view.supports(Feature::query_pushdown)) order.query.text = request.body->text;
+  order.query.documents = bucket.type == cluster::BucketType::document;
+  order.query.lww = bucket.conflicts == cluster::Conflicts::lww;
+  return order;
 }
 
 }  // namespace
@@ -56,25 +100,25 @@ std::optional<Failure> check_queryable(const cluster::View& view, const std::str
 struct ListPath::QueryRun {
   Run& run;
   const QueryBody& body;
-  const IndexSchema& schema;
+  const QueryJudge& judge;
   const std::string& index_name;
   PositionRange range;  // what is left
   bool more = true;
   QueryPage page{};
 
   bool full() const {
-    return !body.count &&
+    return !body.aggregation &&
            (page.items.size() >= run.request.limit || run.bytes >= query_page_bytes_max);
   }
   /// Rows that would fill the page if all matched, and show whether there are more.
   std::uint32_t rows_wanted() const {
-    if (body.count) return first_count_rows;
+    if (body.aggregation) return few_names;
     return static_cast<std::uint32_t>(run.request.limit + 1 - page.items.size());
   }
   std::string& frontier() { return body.reverse ? range.end : range.start; }
 
   /// Takes the matches that fit, and continues after them. `ended`: no rows are beyond the round.
-  void take(QueryRound& round, bool ended) {
+  Status take(QueryRound& round, bool ended) {
     more = !ended;
     std::string next = round.horizon();
     std::string last;
@@ -84,12 +128,17 @@ struct ListPath::QueryRun {
         next = body.reverse ? last : last + '\0';
         break;
       }
-      last = std::move(match.position);
-      ++page.count;
-      run.bytes += match.item.document.size();
-      if (!body.count) page.items.push_back(std::move(match.item));
+      KeyVerdict& verdict = match.verdict;
+      last = std::move(verdict.position);
+      run.bytes += verdict.result.size();
+      if (!body.aggregation)
+        page.items.push_back({std::move(match.key), std::move(verdict.etag),
+                              std::move(verdict.result), verdict.siblings});
+      else if (Status added = add_encoded_totals(page.totals, verdict.result); !added)
+        return added;
     }
     if (more) frontier() = std::move(next);
+    return {};
   }
 };
 
@@ -99,34 +148,25 @@ Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaS
   ClusterClock& clock = parts_.with.clocks;
   if (clock.in_doubt()) co_await clock.confirm(list.deadline);
   const auto view = parts_.with.metadata.view();
-  if (auto wrong = check_queryable(*view, list.bucket)) co_return std::move(*wrong);
-  if (view->strong(list.bucket) != nullptr)
-    co_return Failure{FailureCode::wrong_type,
-                      "bucket " + list.bucket + " is strong and has no indexes: query without one"};
-  const cluster::IndexDefinitions indexes = view->indexes(list.bucket);
-  const cluster::IndexDefinition* const index = cluster::find_index(indexes, request.index);
-  if (index == nullptr)
-    co_return Failure{FailureCode::unknown_index,
-                      cluster::unknown_index_text(list.bucket, request.index, indexes)};
+  const Outcome<const cluster::IndexDefinition*> found = queried_index(request, *view);
+  if (!found) co_return found.error();
+  const cluster::IndexDefinition* const index = *found;
   const cluster::BucketProperties& bucket = view->bucket(list.bucket);
-  const IndexSchema schema(*index, bucket.generation);
-  if (auto wrong = check_query_prefix(request, schema, *index)) co_return std::move(*wrong);
+  IndexSchema schema;
+  if (index != nullptr) {
+    schema = IndexSchema(*index, bucket.generation);
+    if (auto wrong = check_query_prefix(request, schema, *index)) co_return std::move(*wrong);
+  }
   KeyFilter keys{body.prefix, {}, {}};
   if (auto locked = check_restores(list, *view, keys)) co_return std::move(*locked);
   const QueryCursors cursors(*view, list.bucket, index, body);
   const Outcome<QueryCursor> cursor = cursors.decode(list.cursor);
   if (!cursor) co_return cursor.error();
+  if (index == nullptr && !cursor->scan.empty()) co_return needs_filtered_scan();
 
-  NameOrder order;
-  order.n = bucket.family();
-  order.bucket = list.bucket;
-  order.generation = bucket.generation;
-  order.records = true;
-  order.backwards = body.reverse;
-  order.index = index->id;
-  order.partition = body.prefix;
+  NameOrder order = query_order(request, *view, index);
   std::optional<ring::Token> token;
-  if (!index->delimiter.empty() && index->delimiter == bucket.placement) {
+  if (!bucket.placement.empty() && body.prefix.find(bucket.placement) != std::string::npos) {
     token = token_of_key(view->hash_seed(), list.bucket, bucket, body.prefix);
     order.only_arc = view->arc_of(*token);
   }
@@ -136,7 +176,10 @@ Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaS
   order.now = run.now = parts_.with.time();
   run.enough = clock.now() + (list.deadline - clock.now()) / 3;
 
-  QueryRun query{run, body, schema, index->name, body.where.range_in(schema)};
+  const QueryPlan plan(body.where, schema, body.reverse);
+  const QueryJudge judge{body, plan, order.query.documents, order.query.lww, run.now};
+  QueryRun query{run, body, judge, request.index, plan.bounds()};
+  if (index == nullptr) query.range.intersect({body.prefix, prefix_end(body.prefix)});
   // A client can forge a cursor, so it may only narrow the range.
   if (body.reverse)
     query.range.end = smaller_end(query.range.end, cursor->position);
@@ -146,42 +189,96 @@ Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaS
   if (failure) co_return std::move(*failure);
   if (query.more) query.page.cursor = cursors.encode({query.frontier(), {}});
   if (run.may_have_missed || run.reader.may_have_missed()) query.page.missed = survey.missed(*view);
+  parts_.with.statistics.scanned_keys.add(query.page.examined);
   co_return std::move(query.page);
 }
 
 Task<std::optional<Failure>> ListPath::read_rounds(QueryRun& query, NameOrder order) {
-  Run& run = query.run;
-  const List& list = run.request;
+  bool summarizes = query.body.aggregation && !order.query.text.empty();
   query.more = !query.range.empty();
-  for (std::uint32_t least = 0; query.more && !query.full(); least = larger_read(order.keys)) {
-    order.start = query.range.start;
-    order.end = query.range.end;
+  for (std::uint32_t least = 0; query.more && !query.full();) {
     order.keys = std::max(query.rows_wanted(), least);
-    auto read = co_await names_.read(run.view, order, list.quorum(), run.survey, list.deadline);
-    if (!read) co_return read.error();
-    check(read->has_value());  // only the key index has a fallback
-    ToldNames& rows = **read;
-    if (rows.too_many_oversized) co_return too_many_oversized(query.index_name, rows.oversized);
-    run.may_have_missed = run.may_have_missed || rows.may_have_missed;
-    auto failure = co_await judge_round(query, rows);
-    if (failure) co_return failure;
+    if (summarizes) {
+      const Outcome<bool> advanced = co_await summarize_round(query, order);
+      if (!advanced) co_return advanced.error();
+      summarizes = *advanced;
+      least = std::min(summary_growth * order.keys, summary_keys_max);
+    }
+    if (!summarizes) {
+      auto failure = co_await judge_round(query, order);
+      if (failure) co_return failure;
+      least = larger_read(order.keys);
+    }
     query.more = query.more && !query.range.empty();
-    if (parts_.with.loop.clock().now() >= run.enough) break;
+    if (parts_.with.loop.clock().now() >= query.run.enough) break;
   }
   co_return std::nullopt;
 }
 
-Task<std::optional<Failure>> ListPath::judge_round(QueryRun& query, ToldNames& rows) {
+/// Asks the replicas about the beginning of the query's range.
+Task<Outcome<ToldNames>> ListPath::read_round(QueryRun& query, NameOrder order) {
+  Run& run = query.run;
+  const List& list = run.request;
+  order.start = query.range.start;
+  order.end = query.range.end;
+  auto read =
+      co_await names_.read(run.view, std::move(order), list.quorum(), run.survey, list.deadline);
+  if (!read) co_return read.error();
+  std::optional<ToldNames>& rows = *read;
+  if (!rows) co_return needs_filtered_scan();  // a key index is incomplete
+  if (rows->too_many_oversized) co_return too_many_oversized(query.index_name, rows->oversized);
+  run.may_have_missed = run.may_have_missed || rows->may_have_missed;
+  co_return std::move(*rows);
+}
+
+/// Rule I8. Returns false, and changes nothing, if the range needs a verdict on each key.
+Task<Outcome<bool>> ListPath::summarize_round(QueryRun& query, NameOrder order) {
+  QueryRun part{query.run, query.body, query.judge, query.index_name, query.range};
+  order.query.summarize = true;
+  Outcome<ToldNames> rows = co_await read_round(part, order);
+  if (!rows) co_return rows.error();
+  const std::string horizon = rows->end;
+  order.keys *= 2;  // leaves room for the keys that are written meanwhile
+  if (!horizon.empty() && !rows->needs_verdicts) {
+    (query.body.reverse ? part.range.start : part.range.end) = horizon;
+    rows = co_await read_round(part, order);
+    if (!rows) co_return rows.error();
+  }
+  if (!rows->end.empty() || rows->needs_verdicts) co_return false;
+  if (!rows->differing.empty()) {
+    order.query.summarize = false;
+    order.within = rows->differing;
+    auto failure = co_await judge_round(part, std::move(order));
+    if (failure) co_return std::move(*failure);
+    if (part.more) co_return false;
+  }
+  Status added = query.page.totals.add(part.page.totals);
+  query.page.examined += part.page.examined;
+  for (const ArcSummary& summary : rows->summaries) {
+    query.page.examined += summary.examined;
+    if (added && !summary.totals.empty())
+      added = add_encoded_totals(query.page.totals, summary.totals);
+  }
+  if (!added) co_return query_failure(added.error());
+  query.more = !horizon.empty();
+  if (query.more) query.frontier() = horizon;
+  co_return true;
+}
+
+Task<std::optional<Failure>> ListPath::judge_round(QueryRun& query, NameOrder order) {
+  Outcome<ToldNames> read = co_await read_round(query, std::move(order));
+  if (!read) co_return read.error();
+  ToldNames& rows = *read;
   const bool reverse = query.body.reverse;
   PositionRange range = query.range;
   bool ended = rows.end.empty();
   if (!ended) (reverse ? range.start : range.end) = rows.end;
-  QueryRound round(query.body, query.schema, query.run.bucket, query.run.now, std::move(range));
+  QueryRound round(query.judge, std::move(range));
   if (reverse) std::ranges::reverse(rows.names);
 
   std::unordered_set<std::string_view> examined(rows.oversized.begin(), rows.oversized.end());
   std::vector<std::string_view> doubtful(rows.oversized.begin(), rows.oversized.end());
-  for (const ToldName& row : rows.names) {
+  for (ToldName& row : rows.names) {
     if (doubtful.size() >= candidates_at_once) {
       auto failure = co_await examine_individually(query.run, round, doubtful);
       if (failure) co_return failure;
@@ -194,21 +291,22 @@ Task<std::optional<Failure>> ListPath::judge_round(QueryRun& query, ToldNames& r
       ended = false;
       break;
     }
-    const std::optional<std::string_view> key = query.schema.key_at(row.key.name);
+    const std::optional<std::string_view> key = query.judge.plan.index().key_at(row.key.name);
     if (!key) co_return local_failure({ErrorCode::corruption, "an index row is malformed"});
     if (!examined.insert(*key).second) continue;
     if (!row.agreed)
       doubtful.push_back(*key);
+    else if (row.key.verdict)
+      round.add(*key, *std::move(row.key.verdict));
     else if (const Status judged = round.examine(*key, row.key.live); !judged)
-      co_return local_failure(judged.error());
+      co_return query_failure(judged.error());
   }
   if (!doubtful.empty()) {
     auto failure = co_await examine_individually(query.run, round, doubtful);
     if (failure) co_return failure;
   }
   query.page.examined += examined.size();
-  parts_.with.statistics.scanned_keys.add(examined.size());
-  query.take(round, ended);
+  if (const Status taken = query.take(round, ended); !taken) co_return query_failure(taken.error());
   co_return std::nullopt;
 }
 
@@ -232,7 +330,7 @@ Task<void> ListPath::examine_key(Run& run, QueryRound& round, std::string_view k
   if (!records)
     failure = records.error();
   else if (const Status judged = round.examine(key, *records); !judged)
-    failure = local_failure(judged.error());
+    failure = query_failure(judged.error());
 }
 
 }  // namespace ouro::kv

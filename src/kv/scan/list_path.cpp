@@ -76,6 +76,8 @@ std::optional<ring::Token> partition_of(const List& request, const cluster::View
 
 const List& list_of(const List& request) { return request; }
 const List& list_of(const IndexQuery& request) { return request.list; }
+bool names_index(const List& /*request*/) { return false; }
+bool names_index(const IndexQuery& request) { return !request.index.empty(); }
 
 }  // namespace
 
@@ -139,7 +141,7 @@ Task<Outcome<Page>> ListPath::with_retries(Request whole) {
       co_await sleep_until(parts_.with.loop.clock(), again);
       continue;
     }
-    if (!listing && listing.error().code == FailureCode::index_building &&
+    if (!listing && listing.error().code == FailureCode::index_building && names_index(whole) &&
         again < began + std::min(build_patience, (request.deadline - began) / 3)) {
       co_await sleep_until(parts_.with.loop.clock(), again);
       continue;

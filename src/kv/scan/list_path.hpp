@@ -76,7 +76,9 @@ class ListPath final : public Lister, public Querier {
 
   Task<Outcome<QueryPage>> list_once(const IndexQuery& request, ReplicaSurvey& survey);
   Task<std::optional<Failure>> read_rounds(QueryRun& query, NameOrder order);
-  Task<std::optional<Failure>> judge_round(QueryRun& query, ToldNames& rows);
+  Task<Outcome<ToldNames>> read_round(QueryRun& query, NameOrder order);
+  Task<Outcome<bool>> summarize_round(QueryRun& query, NameOrder order);
+  Task<std::optional<Failure>> judge_round(QueryRun& query, NameOrder order);
   Task<std::optional<Failure>> examine_individually(Run& run, QueryRound& round,
                                                     std::vector<std::string_view>& keys);
   Task<void> examine_key(Run& run, QueryRound& round, std::string_view key,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <utility>
 
 namespace ouro::kv {
@@ -21,12 +22,33 @@ std::string common_end(const std::vector<NamePage>& pages, bool backwards) {
   return end;
 }
 
+void merge_summaries(std::vector<NamePage>& pages, const std::vector<std::uint8_t>& needed,
+                     ToldNames& merged) {
+  std::map<ring::Arc, std::pair<ArcSummary, std::size_t>> arcs;  // with the replicas that agree
+  for (NamePage& page : pages) {
+    merged.needs_verdicts = merged.needs_verdicts || page.needs_verdicts;
+    for (ArcSummary& summary : page.summaries) {
+      auto& [kept, votes] = arcs[summary.arc];
+      if (votes > 0 && summary.digest != kept.digest) continue;
+      ++votes;
+      if (kept.totals.empty()) kept = std::move(summary);
+    }
+  }
+  for (auto& [arc, entry] : arcs) {
+    if (arc < needed.size() && entry.second == needed[arc])
+      merged.summaries.push_back(std::move(entry.first));
+    else
+      merged.differing.push_back(arc);
+  }
+}
+
 }  // namespace
 
 ToldNames merge_names(std::vector<NamePage> pages, const std::vector<std::uint8_t>& needed,
                       bool backwards) {
   ToldNames told;
   told.end = common_end(pages, backwards);
+  merge_summaries(pages, needed, told);
   std::vector<NameCursor> cursors;
   for (NamePage& page : pages) {
     told.too_many_oversized = told.too_many_oversized || page.oversized.size() > oversized_keys_max;

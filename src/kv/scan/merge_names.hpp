@@ -18,11 +18,14 @@ struct ToldName {
 };
 
 struct ToldNames {
-  std::vector<ToldName> names;         ///< Ascending.
-  std::string end;                     ///< As in NamePage: what all of them have told.
-  bool may_have_missed = false;        ///< Some arc is Completeness::unknown.
-  std::vector<std::string> oversized;  ///< NamePage::oversized of all replicas, each key once.
-  bool too_many_oversized = false;     ///< A replica did not return all of its own.
+  std::vector<ToldName> names;          ///< Ascending.
+  std::string end;                      ///< As in NamePage: what all of them have told.
+  bool may_have_missed = false;         ///< Some arc is Completeness::unknown.
+  std::vector<std::string> oversized;   ///< NamePage::oversized of all replicas, each key once.
+  bool too_many_oversized = false;      ///< A replica did not return all of its own.
+  std::vector<ArcSummary> summaries{};  ///< Those on which all replicas agree.
+  std::vector<ring::Arc> differing{};   ///< The arcs of the others.
+  bool needs_verdicts = false;          ///< As in NamePage, of any replica.
 };
 
 /// Pages of the same stretch of names. `needed`: by arc, how many of them are to tell of its keys,

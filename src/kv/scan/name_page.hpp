@@ -36,6 +36,14 @@ class ArcMask {
   std::string bits_;
 };
 
+/// A query that the replica evaluates itself. Needs Feature::query_pushdown.
+struct PushedQuery {
+  std::string text{};      ///< QueryBody::text. Empty: there is none.
+  bool documents = false;  ///< The bucket's type.
+  bool lww = false;        ///< Its conflict mode.
+  bool summarize = false;  ///< Return NamePage::summaries instead of keys.
+};
+
 /// "Which keys come next?"
 struct NameOrder {
   Epoch epoch = 0;
@@ -56,15 +64,37 @@ struct NameOrder {
   /// Not 0: the rows of this secondary index are read instead, and names are their positions.
   std::uint64_t index = 0;
   std::string partition;              ///< With `index`: the key prefix, if it has a delimiter.
-  std::optional<ring::Arc> only_arc;  ///< With `index`: all keys of the partition are there.
-  std::uint64_t now = 0;              ///< With `index`: the time by which the query judges expiry.
+  std::optional<ring::Arc> only_arc;  ///< Of a query: all keys of the partition are there.
+  std::uint64_t now = 0;              ///< The time by which a query judges expiry.
+  PushedQuery query{};
+  /// If not empty, NameReader asks only about these arcs. Not on the wire.
+  std::vector<ring::Arc> within{};
 };
 
 /// So many at most are read where they are asked for, and told on the foreground lane.
 constexpr std::uint32_t few_names = 128;
 
-/// A query fails if a replica has more oversized keys than this in its partition.
+/// Without a PushedQuery, a query fails if a replica has more oversized keys in its partition.
 constexpr std::size_t oversized_keys_max = 16;
+
+/// What a query makes of a record.
+struct KeyVerdict {
+  std::string position{};  ///< Where the key is listed. Empty: not in this round.
+  std::string result{};    ///< The projected document, or Aggregation::encode().
+  std::string etag{};
+  std::uint32_t siblings = 1;
+
+  bool matches() const { return !position.empty(); }
+};
+
+/// The keys of one arc that an aggregation has examined.
+struct ArcSummary {
+  ring::Arc arc = 0;
+  std::uint64_t digest = 0;  ///< Of their names and digests.
+  std::uint32_t examined = 0;
+  std::string
+      totals{};  ///< Aggregation::encode(), if the arc is in NameOrder::full and has matches.
+};
 
 /// A key that the node holds something of.
 struct NamedKey {
@@ -72,7 +102,8 @@ struct NamedKey {
   ring::Arc arc = 0;
   std::uint64_t digest = 0;  ///< Of its live dots, as reads compare them.
   bool full = false;
-  std::vector<PageValue> live{};  ///< If `full`. Sorted by dot; may be empty.
+  std::vector<PageValue> live{};        ///< If `full`. Sorted by dot; may be empty.
+  std::optional<KeyVerdict> verdict{};  ///< For a PushedQuery, instead of `live`.
 };
 
 struct NamePage {
@@ -82,6 +113,9 @@ struct NamePage {
   std::size_t visited = 0;  ///< Bytes of the rows that were read for it. Not on the wire.
   /// Of a secondary index: the keys that have a marker row, up to oversized_keys_max + 1.
   std::vector<std::string> oversized{};
+  /// For PushedQuery::summarize, of the whole range. There are none if `end` is set.
+  std::vector<ArcSummary> summaries{};
+  bool needs_verdicts = false;  ///< The records or their totals are too large to be summarized.
 };
 
 }  // namespace ouro::kv

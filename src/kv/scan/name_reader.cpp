@@ -125,6 +125,12 @@ Task<FanOut<NameOrder>::Responses> NameReader::ask_all(PlanPointer plan, NameOrd
   for (const auto& [node, share] : plan->shares) {
     order.arcs = share.arcs;
     order.full = share.full;
+    if (!order.within.empty()) {
+      order.arcs = ArcMask(order.arc_count);
+      for (const ring::Arc arc : order.within)
+        if (share.arcs.contains(arc)) order.arcs.add(arc);
+      if (order.arcs.count() == 0) continue;
+    }
     // Names know no arcs: a node with a part of these has about that part of the next keys.
     const std::uint64_t expected =
         order.only_arc ? keys : keys * share.arcs.count() / order.arc_count;

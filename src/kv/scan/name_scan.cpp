@@ -5,11 +5,13 @@
 #include "kv/model/shown.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/page_scan.hpp"
+#include "kv/scan/query_scan.hpp"
 #include "kv/scan/set_rows.hpp"
 #include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/local_indexes.hpp"
 #include "kv/storage/names.hpp"
+#include "kv/storage/oversized_keys.hpp"
 #include "kv/storage/range_bisection.hpp"
 #include "kv/storage/tables.hpp"
 
@@ -229,29 +231,20 @@ Result<NamePage> read_rows(engine::Db& db, const NameOrder& order, const IndexSc
                          : read_forwards(names, page, order, limits);
 }
 
-/// NamePage::oversized. A marker whose record is gone, has expired or has shrunk does not count.
-Result<std::vector<std::string>> read_markers(engine::Db& db, const NameOrder& order,
-                                              const IndexSchema& index,
-                                              const engine::ReadOptions& options) {
-  const std::string prefix = index.prefix() + order.partition + oversized_marker;
-  std::vector<std::string> keys;
-  const auto rows = db.scan(names_table, {prefix, prefix_end(prefix)}, options);
-  for (rows->seek_to_first(); rows->valid() && keys.size() <= oversized_keys_max; rows->next()) {
-    const Result<NameEntry> entry = decode_name(rows->value());
-    if (!entry) return entry.error();
-    if (!order.arcs.contains(ring::arc_of(entry->token, order.arc_count))) continue;
-    if (entry->expires != 0 && entry->expires <= order.now) continue;
-    const std::string_view key = rows->key().substr(prefix.size());
-    const auto record =
-        db.get(data_table, data_key({entry->token, order.bucket, order.generation, key}), options);
-    if (!record) return record.error();
-    if (!*record) continue;
-    const Result<Object> object = decode_record(**record);
-    if (!object) return object.error();
-    if (index.rows_of(key, object->live).oversized) keys.emplace_back(key);
-  }
-  if (const Status status = rows->status(); !status) return status.error();
-  return keys;
+/// For a coordinator that judges all records itself, as it does without Feature::query_pushdown.
+Result<NamePage> read_records(engine::Db& db, const NameOrder& order, const IndexSchema& index,
+                              const NameLimits& limits, const engine::ReadOptions& options) {
+  Result<NamePage> page = read_rows(db, order, &index, limits, options);
+  if (!page) return page;
+  const auto is_wanted = [&order](ring::Token token) {
+    return order.arcs.contains(ring::arc_of(token, order.arc_count));
+  };
+  const OversizedScan scan{index, order.bucket, index.prefix() + order.partition + oversized_marker,
+                           order.now, is_wanted};
+  auto oversized = first_oversized_keys(db, scan, oversized_keys_max + 1, options);
+  if (!oversized) return oversized.error();
+  page->oversized = std::move(*oversized);
+  return page;
 }
 
 Error index_not_built() { return {ErrorCode::not_found, "the index is not built on this node"}; }
@@ -273,11 +266,10 @@ Result<NamePage> read_index(engine::Db& db, const NameOrder& order, const NameLi
   const Result<LocalIndex> index = built_index(db, order, options);
   if (!index) return index.error();
   const IndexSchema schema(index->definition, index->generation);
-  Result<NamePage> page = read_rows(db, order, &schema, limits, options);
+  Result<NamePage> page = order.query.text.empty()
+                              ? read_records(db, order, schema, limits, options)
+                              : evaluate_query(db, order, schema, options);
   if (!page) return page;
-  Result<std::vector<std::string>> oversized = read_markers(db, order, schema, options);
-  if (!oversized) return oversized.error();
-  page->oversized = std::move(*oversized);
   // I5: a drop or a quarantine removes rows from snapshots too.
   const Result<LocalIndex> still = built_index(db, order, {nullptr, options.mode});
   if (!still) return still.error();
@@ -304,6 +296,7 @@ Result<NamePage> read_names(engine::Db& db, const NameOrder& order, const NameLi
     return *indexed ? read_index(db, order, limits, options) : index_not_built();
   if (!*indexed)
     return Error{ErrorCode::unsupported, "the key index of this node is not complete yet"};
+  if (!order.query.text.empty()) return evaluate_query(db, order, IndexSchema(), options);
   return read_rows(db, order, nullptr, limits, options);
 }
 

@@ -1,4 +1,4 @@
-// Queries through a secondary index.
+// Queries through a secondary index, or through the key index.
 #pragma once
 
 #include "kv/model/index/query.hpp"
@@ -14,7 +14,7 @@ namespace ouro::kv {
 struct IndexQuery {
   /// The bucket, the quorum, the deadline, and the limit and cursor of this page.
   List list;
-  std::string index;
+  std::string index;                      ///< Empty: the key index.
   std::shared_ptr<const QueryBody> body;  ///< Its `limit` and `cursor` are ignored.
 };
 
@@ -22,7 +22,8 @@ struct IndexQuery {
 ///
 /// With majorities, each key is judged by a version that contains every write acknowledged before
 /// the query began. Failures: those of Lister; unknown_index, index_building, too_many, wrong_type;
-/// bad_body for a wrong prefix or cursor.
+/// bad_body for a wrong prefix or cursor. For the key index, index_building means that the
+/// caller must filter a scan instead.
 class Querier {
  public:
   virtual ~Querier() = default;

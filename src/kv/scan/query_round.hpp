@@ -2,33 +2,35 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "cluster/state/view.hpp"
-#include "kv/model/index/query.hpp"
 #include "kv/scan/page.hpp"
+#include "kv/scan/query_judge.hpp"
 
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ouro::kv {
 
 /// Rows only nominate keys. A key is listed if the first matching position of its merged value lies
-/// within the round. Borrows the query and the index.
+/// within the round. Borrows the judge.
 class QueryRound {
  public:
   struct Match {
-    std::string position;
-    QueryMatch item;  ///< Empty for a count.
+    std::string key;
+    KeyVerdict verdict;
   };
 
   /// `range`: the positions for which all replicas have reported their rows.
-  QueryRound(const QueryBody& query, const IndexSchema& index,
-             const cluster::BucketProperties& bucket, WallTime now, PositionRange range);
+  QueryRound(const QueryJudge& judge, PositionRange range)
+      : judge_(judge), range_(std::move(range)) {}
 
   /// Tests a key, at most once. `records` were read with PageOrder::records. Errors: those of
-  /// decode_record().
+  /// decode_record() and QueryJudge::judge().
   Status examine(std::string_view key, const std::vector<PageValue>& records);
+  /// The same with the verdict of a replica.
+  void add(std::string_view key, KeyVerdict verdict);
 
   /// Of the documents that match so far.
   std::size_t bytes() const { return bytes_; }
@@ -38,15 +40,10 @@ class QueryRound {
   /// The matches in the order of the query.
   std::vector<Match> finish();
   /// Where the next round starts or, in reverse, ends.
-  const std::string& horizon() const { return query_.reverse ? range_.start : range_.end; }
+  const std::string& horizon() const { return judge_.query.reverse ? range_.start : range_.end; }
 
  private:
-  bool contains(const std::string& position) const;
-
-  const QueryBody& query_;
-  const IndexSchema& index_;
-  const cluster::BucketProperties& bucket_;
-  WallTime now_;
+  const QueryJudge& judge_;
   PositionRange range_;
   std::vector<Match> matches_;
   std::size_t bytes_ = 0;

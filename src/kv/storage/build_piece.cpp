@@ -26,7 +26,7 @@ engine::Range first_window(const engine::Range& range) {
 
 std::size_t KeyRows::bytes() const {
   std::size_t bytes = data_key.size() + rows.size() * entry.size();
-  for (const std::string& row : rows) bytes += row.size();
+  for (const IndexRow& row : rows) bytes += row.key.size() + row.links.size();
   return bytes;
 }
 
@@ -39,10 +39,10 @@ KeyRows BuildTarget::rows_of(std::string_view data_key, const Object& object) co
   const Result<DataKey> key = parse_data_key(data_key);
   check(key.has_value());
   if (schema_)
-    return {std::string(data_key), schema_->rows_of(key->key, object.live).keys,
+    return {std::string(data_key), schema_->rows_of(key->key, object.live).rows,
             encode_name({key->token, rows_expiry(object.live)})};
   KeyRows named{std::string(data_key), {}, encode_name({key->token, name_expiry(object)})};
-  if (has_name(object)) named.rows.push_back(name_row(data_key));
+  if (has_name(object)) named.rows.push_back({name_row(data_key)});
   return named;
 }
 
@@ -51,8 +51,9 @@ Result<KeyRows> BuildTarget::rows_of(std::string_view data_key, std::string_view
   if (object) return rows_of(data_key, *object);
   if (schema_) return object.error();
   // A scan must report the corruption, and not omit the key.
-  return KeyRows{
-      std::string(data_key), {name_row(data_key)}, encode_name({Reader(data_key).big64(), 0})};
+  return KeyRows{std::string(data_key),
+                 {IndexRow{name_row(data_key)}},
+                 encode_name({Reader(data_key).big64(), 0})};
 }
 
 Result<BuildPiece> BuildTarget::read(engine::Db& db, const engine::Range& range,
@@ -94,7 +95,7 @@ Result<BuildPiece> BuildTarget::read(engine::Db& db, const engine::Range& range,
 void BuildTarget::write(engine::Batch& batch, const std::vector<KeyRows>& keys) const {
   std::string last_place;
   for (const KeyRows& key : keys) {
-    for (const std::string& row : key.rows) batch.put(names_table, row, key.entry);
+    for (const IndexRow& row : key.rows) put_linked_row(batch, row.key, key.entry, row.links);
     if (schema_) continue;
     std::string place = place_row(key.data_key);
     if (place != last_place) batch.put(clocks_table, place, std::string_view());

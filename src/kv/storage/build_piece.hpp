@@ -18,7 +18,7 @@ namespace ouro::kv {
 /// The rows of one key in the table `names`.
 struct KeyRows {
   std::string data_key;
-  std::vector<std::string> rows;
+  std::vector<IndexRow> rows;
   std::string entry;  ///< Their value.
 
   std::size_t bytes() const;

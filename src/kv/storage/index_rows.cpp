@@ -23,17 +23,17 @@ std::size_t value_bytes(const std::vector<Sibling>& live) {
 }
 
 /// Both lists are sorted.
-void add_difference(std::vector<std::string> before, std::vector<std::string> after,
-                    bool rewrites_all, RowChanges& changes) {
+void add_difference(std::vector<IndexRow> before, std::vector<IndexRow> after, bool rewrites_all,
+                    RowChanges& changes) {
   auto old_row = before.begin();
-  for (std::string& row : after) {
-    for (; old_row != before.end() && *old_row < row; ++old_row)
-      changes.removed.push_back(std::move(*old_row));
+  for (IndexRow& row : after) {
+    for (; old_row != before.end() && old_row->key < row.key; ++old_row)
+      changes.removed.push_back(std::move(old_row->key));
     const bool exists = old_row != before.end() && *old_row == row;
-    if (exists) ++old_row;
+    if (old_row != before.end() && old_row->key == row.key) ++old_row;
     if (!exists || rewrites_all) changes.added.push_back(std::move(row));
   }
-  for (; old_row != before.end(); ++old_row) changes.removed.push_back(std::move(*old_row));
+  for (; old_row != before.end(); ++old_row) changes.removed.push_back(std::move(old_row->key));
 }
 
 }  // namespace
@@ -41,13 +41,13 @@ void add_difference(std::vector<std::string> before, std::vector<std::string> af
 std::size_t RowChanges::bytes() const {
   std::size_t bytes = added.size() * entry.size();
   for (const std::string& row : removed) bytes += row.size();
-  for (const std::string& row : added) bytes += row.size();
+  for (const IndexRow& row : added) bytes += row.key.size() + row.links.size();
   return bytes;
 }
 
 void RowChanges::write_to(engine::Batch& batch) const {
   for (const std::string& row : removed) batch.remove(names_table, row);
-  for (const std::string& row : added) batch.put(names_table, row, entry);
+  for (const IndexRow& row : added) put_linked_row(batch, row.key, entry, row.links);
 }
 
 IndexSet::IndexSet(std::span<const LocalIndex> indexes) {
@@ -69,13 +69,17 @@ RowChanges IndexSet::changes(std::string_view data_key, const std::vector<Siblin
   const std::uint64_t expires = rows_expiry(after);
   const bool expiry_changes = expires != rows_expiry(before);
   changes.entry = encode_name({key->token, expires});
+  changes.added.reserve(indexes->second.size());
+  changes.removed.reserve(indexes->second.size());
+  const ParsedRecord old_record(before), new_record(after);
   for (const IndexSchema& index : indexes->second) {
     if (index.generation() != key->generation) continue;
-    RecordRows old_rows = index.rows_of(key->key, before);
-    RecordRows new_rows = index.rows_of(key->key, after);
+    if (!expiry_changes && index.has_same_fields(old_record, new_record)) continue;
+    RecordRows old_rows = index.rows_of(key->key, old_record);
+    RecordRows new_rows = index.rows_of(key->key, new_record);
     if (new_rows.oversized && (!old_rows.oversized || value_bytes(after) > value_bytes(before)))
       changes.outgrows_index = true;
-    add_difference(std::move(old_rows.keys), std::move(new_rows.keys), expiry_changes, changes);
+    add_difference(std::move(old_rows.rows), std::move(new_rows.rows), expiry_changes, changes);
   }
   return changes;
 }

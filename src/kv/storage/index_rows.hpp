@@ -19,7 +19,7 @@ namespace ouro::kv {
 /// What a change of one record does to the table `names`, apart from the key index.
 struct RowChanges {
   std::vector<std::string> removed;
-  std::vector<std::string> added;
+  std::vector<IndexRow> added;
   std::string entry;  ///< The value of the added rows.
   /// The record becomes oversized for an index, or it was and grows.
   bool outgrows_index = false;

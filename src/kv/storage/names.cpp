@@ -54,11 +54,24 @@ std::string encode_name(const NameEntry& entry) {
   return value;
 }
 
-Result<NameEntry> decode_name(std::string_view value) {
+void put_linked_row(engine::Batch& batch, std::string_view row, std::string_view entry,
+                    std::string_view links) {
+  if (links.empty()) return batch.put(names_table, row, entry);
+  std::string value(entry);
+  if (value.size() == sizeof(ring::Token)) put_varint(value, 0);  // the expiry
+  put_sized(value, links);
+  batch.put(names_table, row, value);
+}
+
+Result<NameEntry> decode_name(std::string_view value, std::string_view* links) {
   Reader reader(value);
   NameEntry entry;
   entry.token = reader.big64();
   if (!reader.rest().empty()) entry.expires = reader.varint();
+  if (!reader.rest().empty()) {
+    const std::string_view suffix = reader.sized();
+    if (links != nullptr) *links = suffix;
+  }
   if (!reader.finished())
     return Error{ErrorCode::corruption, "table names: a row lacks the location of its key"};
   return entry;

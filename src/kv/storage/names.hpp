@@ -32,7 +32,11 @@ std::string names_prefix(std::string_view bucket, std::uint64_t generation);
 std::string name_row(std::string_view data_key);
 
 std::string encode_name(const NameEntry& entry);
-Result<NameEntry> decode_name(std::string_view value);
+/// Sets `links`, if the row has them, to a part of `value`.
+Result<NameEntry> decode_name(std::string_view value, std::string_view* links = nullptr);
+/// Puts a row whose value is `entry`, a result of encode_name(), and perhaps IndexRow::links.
+void put_linked_row(engine::Batch& batch, std::string_view row, std::string_view entry,
+                    std::string_view links);
 
 /// Whether a key with this object has a row.
 bool has_name(const Object& object);

@@ -8,6 +8,7 @@
 #include "runtime/coroutine.hpp"
 
 #include <chrono>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -16,26 +17,35 @@ namespace {
 
 constexpr Duration index_announcing_time = std::chrono::seconds(1);
 
-/// Of the bucket's index `name`, or of all its indexes if that is empty.
-Task<std::vector<IndexStatus>> statuses_of(const Services& with, std::string bucket,
-                                           std::string name) {
+/// Of the index that the path names, or else of all indexes of its bucket, or else of all buckets.
+Task<std::vector<IndexStatus>> statuses_of(const Call& call) {
+  const Services& with = call.services;
+  const kv::KeyName& wanted = call.name;
   const std::shared_ptr<const cluster::View> view = with.metadata.view();
+  std::vector<std::string> buckets;
+  for (const auto& [bucket, indexes] : view->parts().indexes)
+    if (wanted.bucket.empty() || bucket == wanted.bucket) buckets.push_back(bucket);
   std::vector<NodeDocument> nodes;
-  if (with.documents != nullptr && !view->indexes(bucket).empty()) {
-    DocumentRequest request{index_builds_document, {{"bucket", bucket}}};
+  if (with.documents != nullptr && !buckets.empty()) {
+    DocumentRequest request{index_builds_document, {{"bucket", wanted.bucket}}};
     nodes = co_await with.documents->of_all(std::move(request));
   }
+  const std::map<NodeId, IndexReports> reports = parse_index_builds(*view, nodes);
   const auto reachable = [&with](NodeId node) { return with.reachable(node); };
   std::vector<IndexStatus> statuses;
-  for (const cluster::IndexDefinition& index : view->indexes(bucket))
-    if (name.empty() || index.name == name)
-      statuses.push_back(index_status(*view, bucket, index, nodes, reachable));
+  for (const std::string& bucket : buckets)
+    for (const cluster::IndexDefinition& index : view->indexes(bucket)) {
+      if (!wanted.key.empty() && index.name != wanted.key) continue;
+      statuses.push_back(index_status(*view, bucket, index, reports, reachable));
+      if (wanted.bucket.empty()) statuses.back().bucket = bucket;
+      if (!call.caller.may_bucket(Verb::list, bucket)) statuses.back().oversized_keys.clear();
+    }
   co_return statuses;
 }
 
 Task<HttpResponse> index_response(const Call& call, unsigned status) {
   const auto& [bucket, name] = call.name;
-  const std::vector<IndexStatus> found = co_await statuses_of(call.services, bucket, name);
+  const std::vector<IndexStatus> found = co_await statuses_of(call);
   if (!found.empty()) co_return json_response(call.asked, index_json(found.front()), status);
   const std::shared_ptr<const cluster::View> view = call.services.metadata.view();
   const Problem unknown(404, "unknown_index",
@@ -59,9 +69,12 @@ Task<Checked<cluster::Applied>> change_index(const Call& call, cluster::CommandB
 }  // namespace
 
 Task<HttpResponse> get_indexes(Call call) {
-  std::string all;
-  const std::vector<IndexStatus> indexes =
-      co_await statuses_of(call.services, call.name.bucket, std::move(all));
+  // Older nodes report on one bucket at a time.
+  if (call.name.bucket.empty() && !call.services.metadata.view()->supports(Feature::index_v2)) {
+    const Error early = feature_error(Feature::index_v2, "listing the indexes of all buckets");
+    co_return problem_response(problem_of(early, false), call.asked);
+  }
+  const std::vector<IndexStatus> indexes = co_await statuses_of(call);
   co_return json_response(call.asked, indexes_json(indexes));
 }
 
@@ -77,6 +90,12 @@ Task<HttpResponse> put_index(Call call) {
                         "counters, sets and strong buckets cannot have indexes; a strong bucket "
                         "can be queried without one");
     co_return problem_response(wrong, call.asked);
+  }
+  if (with.metadata.view()->supports(Feature::index_v2)) {
+    index->version = cluster::index_version_max;
+  } else if (index->ignore_case != 0) {
+    const Error early = feature_error(Feature::index_v2, "an index with ignore_case");
+    co_return problem_response(problem_of(early, false), call.asked);
   }
   if (const Status valid = cluster::check_index(*index); !valid)
     co_return problem_response(problem_of(valid.error(), false), call.asked);

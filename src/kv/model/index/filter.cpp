@@ -1,187 +1,253 @@
 #include "kv/model/index/filter.hpp"
 
 #include "base/coding.hpp"
+#include "base/decimal.hpp"
 #include "kv/model/index/term.hpp"
-#include "kv/model/storage_key.hpp"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
+// NOLINTBEGIN(misc-no-recursion): the depth is limited to query_conditions_max.
 namespace ouro::kv {
 namespace {
 
-constexpr std::array<std::string_view, 6> operator_names{"eq", "gt", "gte", "lt", "lte", "prefix"};
-
-/// One end of a range of ascending terms.
-struct TermBound {
-  std::string prefix;
-  bool inclusive = true;  ///< Of the terms that begin with `prefix`.
-};
+/// In the order of ScalarTest::Operator.
+constexpr std::array<std::string_view, 7> operator_names{"eq",  "gt",     "gte", "lt",
+                                                         "lte", "prefix", "in"};
 
 Error bad_condition(const std::string& path, const std::string& why) {
   return {ErrorCode::invalid_argument, "the condition on " + path + " " + why};
 }
 
-}  // namespace
+Error beyond_query_limit(std::size_t limit, const std::string& unit) {
+  return {ErrorCode::invalid_argument,
+          "a query may have at most " + std::to_string(limit) + " " + unit};
+}
 
-bool Filter::Condition::holds_for(std::string_view term) const {
-  if (type_of_term(term) != type_of_term(exact)) return false;
-  switch (op) {
-    case Operator::eq:
-      return term == exact;
-    case Operator::gt:
-      return term > exact;
-    case Operator::gte:
-      return term >= exact;
-    case Operator::lt:
-      return term < exact;
-    case Operator::lte:
-      return term <= exact;
-    case Operator::prefix:
-      return term.starts_with(unterminated(exact));
+/// Reads one `where`, and counts its parts against the limits.
+class FilterParser {
+ public:
+  explicit FilterParser(const JsonTree& query) : query_(query) {}
+
+  /// Adds the conditions of the object `where` to `filter`.
+  Status read(JsonTree::Node where, Filter& filter) {
+    std::vector<JsonPath> paths;
+    for (const JsonTree::Node member : children(where)) {
+      const std::string name = query_.name(member);
+      // A condition is never an array, so these names remain usable as paths.
+      if (query_.is_array(member) && (name == "any" || name == "all")) {
+        if (Status done = read_list(name, member, filter); !done) return done;
+        continue;
+      }
+      Result<PathCondition> condition = read_condition(name, member);
+      if (!condition) return condition.error();
+      if (std::ranges::count(paths, condition->path) > 0)
+        return bad_condition(name, "is given twice");
+      paths.push_back(condition->path);
+      const auto place =
+          std::ranges::upper_bound(filter.conditions, condition->path, {}, &PathCondition::path);
+      filter.conditions.insert(place, *std::move(condition));
+    }
+    return {};
   }
-  return false;
-}
 
-PositionRange Filter::Condition::range_after(const std::string& start, bool descending) const {
-  std::string term;
-  const bool cut = !append_term(term, operand);
-  const TermType type = type_of_term(term);
-  if (op == Operator::prefix) term.pop_back();
-  TermBound low{term, op != Operator::gt || cut};
-  TermBound high{term, op != Operator::lt || cut};
-  if (op == Operator::lt || op == Operator::lte) low.prefix.assign(1, type.first);
-  if (op == Operator::gt || op == Operator::gte) high.prefix.assign(1, type.last);
-  if (descending) {
-    std::swap(low, high);
-    invert_term(low.prefix);
-    invert_term(high.prefix);
+ private:
+  std::vector<JsonTree::Node> children(JsonTree::Node parent) const {
+    std::vector<JsonTree::Node> nodes;
+    query_.for_each_child(parent, [&nodes](JsonTree::Node child) { nodes.push_back(child); });
+    return nodes;
   }
-  return {low.inclusive ? start + low.prefix : prefix_end(start + low.prefix),
-          high.inclusive ? prefix_end(start + high.prefix) : start + high.prefix};
-}
 
-bool Filter::Field::accepts(std::string_view scalar) const {
-  const std::string term = exact_term(scalar);
-  return std::ranges::all_of(conditions,
-                             [&term](const Condition& each) { return each.holds_for(term); });
-}
+  Status count_condition() {
+    if (++conditions_ <= query_conditions_max) return {};
+    return beyond_query_limit(query_conditions_max, "conditions");
+  }
 
-Result<Filter::Field> Filter::parse_field(const JsonTree& query, JsonTree::Node member) {
-  const std::string dotted = query.name(member);
-  Result<JsonPath> path = parse_path(dotted);
-  if (!path) return path.error();
-  Field field{*std::move(path), {}};
-  std::vector<std::pair<std::string, JsonTree::Node>> operands;
-  if (query.is_object(member))
-    query.for_each_child(
-        member, [&](JsonTree::Node each) { operands.emplace_back(query.name(each), each); });
-  else
-    operands.emplace_back("eq", member);
-  if (operands.empty()) return bad_condition(dotted, "has no operator");
-  for (const auto& [name, operand] : operands) {
+  Status read_list(const std::string& name, JsonTree::Node list, Filter& filter) {
+    Status done = count_condition();
+    std::vector<Filter> options;
+    for (const JsonTree::Node each : children(list)) {
+      if (!done) break;
+      if (!query_.is_object(each))
+        return Error{ErrorCode::invalid_argument,
+                     name + R"( must be an array of objects, such as [{"a":1},{"b":2}])"};
+      const std::size_t before = conditions_;
+      done = read(each, name == "any" ? options.emplace_back() : filter);
+      if (done && conditions_ == before) done = count_condition();
+    }
+    if (name == "any") filter.alternatives.push_back(std::move(options));
+    return done;
+  }
+
+  Result<PathCondition> read_condition(const std::string& dotted, JsonTree::Node member) {
+    Result<JsonPath> path = parse_path(dotted);
+    if (!path) return path.error();
+    PathCondition condition;
+    condition.path = *std::move(path);
+    const bool has_operators = query_.is_object(member);
+    const std::vector<JsonTree::Node> operands =
+        has_operators ? children(member) : std::vector<JsonTree::Node>(1, member);
+    if (operands.empty()) return bad_condition(dotted, "has no operator");
+    for (const JsonTree::Node operand : operands) {
+      Status done = count_condition();
+      if (done)
+        done =
+            read_operator(dotted, has_operators ? query_.name(operand) : "eq", operand, condition);
+      if (!done) return done.error();
+    }
+    std::ranges::sort(condition.tests, {}, &ScalarTest::op);
+    return condition;
+  }
+
+  Status read_operator(const std::string& dotted, const std::string& name, JsonTree::Node operand,
+                       PathCondition& condition) {
+    if (name == "element") {
+      if (query_.is_object(operand)) return read(operand, condition.element.emplace_back());
+      return bad_condition(dotted, "needs an object of conditions for element");
+    }
+    if (name == "exists") {
+      condition.exists = query_.text(operand) == "true";
+      if (*condition.exists) return {};
+      if (query_.text(operand) != "false")
+        return bad_condition(dotted, "needs true or false for exists");
+      // An absent field equals null, by which an index finds it.
+      condition.tests.push_back({ScalarTest::Operator::eq, {"null"}, {exact_term("null")}});
+      return {};
+    }
+    if (name == "ne") return read_operands(dotted, operand, condition.excluded.emplace());
     const auto* const known = std::ranges::find(operator_names, name);
     if (known == operator_names.end())
       return bad_condition(dotted, "has the unknown operator \"" + name +
-                                       "\"; valid operators: eq, gt, gte, lt, lte, prefix");
-    const auto op = static_cast<Operator>(known - operator_names.begin());
-    if (!query.is_scalar(operand))
-      return bad_condition(dotted, "must compare with a string, a number, true, false or null");
-    if (op == Operator::prefix && !query.is_string(operand))
-      return bad_condition(dotted, "needs a string for prefix");
-    const std::string_view text = query.text(operand);
-    field.conditions.push_back({op, std::string(text), exact_term(text)});
+                                       "\"; valid operators: eq, ne, gt, gte, lt, lte, prefix, in, "
+                                       "exists, element");
+    condition.tests.push_back({static_cast<ScalarTest::Operator>(known - operator_names.begin())});
+    return read_operands(dotted, operand, condition.tests.back());
   }
-  std::ranges::sort(field.conditions, {}, &Condition::op);
-  return field;
+
+  Status read_operands(const std::string& dotted, JsonTree::Node operand, ScalarTest& test) {
+    std::vector<JsonTree::Node> values(1, operand);
+    if (test.op == ScalarTest::Operator::in) {
+      if (!query_.is_array(operand)) return bad_condition(dotted, "needs an array for in");
+      values = children(operand);
+      in_values_ += values.size();
+      if (in_values_ > query_in_values_max)
+        return beyond_query_limit(query_in_values_max, "values for in");
+    }
+    for (const JsonTree::Node value : values) {
+      const std::string_view text = query_.text(value);
+      if (!query_.is_scalar(value))
+        return bad_condition(dotted, "must compare with a string, a number, true, false or null");
+      if (test.op == ScalarTest::Operator::prefix && !query_.is_string(value))
+        return bad_condition(dotted, "needs a string for prefix");
+      if (is_number_scalar(text) && !Decimal::parse(text))
+        return bad_condition(dotted, "has a number whose exponent is too long");
+      test.operands.emplace_back(text);
+    }
+    test.compile(false);
+    return {};
+  }
+
+  const JsonTree& query_;
+  std::size_t conditions_ = 0;
+  std::size_t in_values_ = 0;
+};
+
+bool condition_holds(const PathCondition& condition, const JsonTree& document,
+                     JsonTree::Node object, Subscripts subscripts) {
+  PathValues values = values_at(document, object, condition.path, subscripts);
+  if (condition.exists && *condition.exists != values.exists) return false;
+  if (values.scalars.empty() && values.objects.empty()) values.scalars.emplace_back("null");
+  const auto is_accepted = [&](std::string_view scalar) { return condition.accepts(scalar); };
+  if (!condition.tests.empty() && std::ranges::none_of(values.scalars, is_accepted)) return false;
+  if (condition.excluded)
+    for (const std::string_view scalar : values.scalars)
+      if (condition.excluded->holds_for(exact_term(scalar, condition.ignore_case))) return false;
+  if (condition.element.empty()) return true;
+  return std::ranges::any_of(values.objects, [&](JsonTree::Node each) {
+    return condition.element.front().matches(document, each, subscripts);
+  });
+}
+
+/// The form of the operators of release 0.4.0 must not change, because cursors outlive an upgrade.
+void put_condition(std::string& bytes, const PathCondition& condition) {
+  put_varint(bytes, condition.path.size());
+  for (const std::string& name : condition.path) put_sized(bytes, name);
+  put_varint(bytes, condition.tests.size());
+  for (const ScalarTest& test : condition.tests) {
+    bytes += static_cast<char>(test.op);
+    for (const std::string& term : test.terms) put_sized(bytes, term);
+  }
+  if (condition.excluded) put_sized(bytes.append("ne"), condition.excluded->terms.front());
+  if (condition.exists) bytes += *condition.exists ? "present" : "absent";
+  for (const Filter& element : condition.element)
+    put_sized(bytes.append("element"), element.canonical_form());
+}
+
+}  // namespace
+
+void ScalarTest::compile(bool ignore_case) {
+  terms.clear();
+  for (const std::string& operand : operands) terms.push_back(exact_term(operand, ignore_case));
+  std::ranges::sort(terms);
+}
+
+bool ScalarTest::holds_for(std::string_view term) const {
+  if (is_equality()) return std::binary_search(terms.begin(), terms.end(), term);
+  const std::string_view operand = terms.front();
+  if (type_of_term(term) != type_of_term(operand)) return false;
+  if (op == Operator::prefix) return term.starts_with(unterminated(operand));
+  if (term == operand) return op == Operator::gte || op == Operator::lte;
+  return (term > operand) == (op == Operator::gt || op == Operator::gte);
+}
+
+bool PathCondition::accepts(std::string_view scalar) const {
+  const std::string term = exact_term(scalar, ignore_case);
+  return std::ranges::all_of(tests,
+                             [&term](const ScalarTest& test) { return test.holds_for(term); });
 }
 
 Result<Filter> Filter::parse(const JsonTree& query, JsonTree::Node where) {
   if (!query.is_object(where))
     return Error{ErrorCode::invalid_argument,
                  R"(where must be an object, such as {"customer":"ann","total":{"gt":10}})"};
-  std::vector<JsonTree::Node> members;
-  query.for_each_child(where, [&members](JsonTree::Node member) { members.push_back(member); });
   Filter filter;
-  std::size_t conditions = 0;
-  for (const JsonTree::Node member : members) {
-    Result<Field> field = parse_field(query, member);
-    if (!field) return field.error();
-    if (filter.find(field->path) != nullptr)
-      return bad_condition(query.name(member), "is given twice");
-    conditions += field->conditions.size();
-    if (conditions > query_conditions_max)
-      return Error{
-          ErrorCode::invalid_argument,
-          "a query may have at most " + std::to_string(query_conditions_max) + " conditions"};
-    filter.fields_.push_back(*std::move(field));
-  }
-  std::ranges::sort(filter.fields_, {}, &Field::path);
+  if (const Status read = FilterParser(query).read(where, filter); !read) return read.error();
   return filter;
 }
 
-const Filter::Field* Filter::find(const JsonPath& path) const {
-  const auto at = std::ranges::find(fields_, path, &Field::path);
-  return at == fields_.end() ? nullptr : &*at;
-}
-
-bool Filter::matches(const JsonTree& document) const {
-  return std::ranges::all_of(fields_, [&document](const Field& field) {
-    return std::ranges::any_of(scalars_at(document, field.path),
-                               [&field](std::string_view scalar) { return field.accepts(scalar); });
+bool Filter::matches(const JsonTree& document, JsonTree::Node object, Subscripts subscripts) const {
+  for (const PathCondition& condition : conditions)
+    if (!condition_holds(condition, document, object, subscripts)) return false;
+  const auto holds = [&](const Filter& each) { return each.matches(document, object, subscripts); };
+  return std::ranges::all_of(alternatives, [&holds](const std::vector<Filter>& options) {
+    return std::ranges::any_of(options, holds);
   });
 }
 
-PositionRange Filter::range_in(const IndexSchema& index) const {
-  PositionRange range{std::string(1, oversized_marker + 1), {}};
-  std::string equal;  // the terms of the leading fields that have one value
-  for (const IndexedField& indexed : index.fields()) {
-    const Field* const field = find(indexed.path);
-    if (field == nullptr) break;
-    for (const Condition& condition : field->conditions) {
-      PositionRange part = condition.range_after(equal, indexed.descending);
-      if (part.start > range.start) range.start = std::move(part.start);
-      if (range.end.empty() || part.end < range.end) range.end = std::move(part.end);
-    }
-    if (field->conditions.front().op != Operator::eq) break;
-    append_term(equal, field->conditions.front().operand, indexed.descending);
+void Filter::ignore_case_of(std::span<const std::string> path) {
+  for (std::vector<Filter>& options : alternatives)
+    for (Filter& option : options) option.ignore_case_of(path);
+  for (PathCondition& condition : conditions) {
+    const std::size_t shared = shared_names(condition.path, path);
+    if (shared < condition.path.size()) continue;
+    for (Filter& element : condition.element) element.ignore_case_of(path.subspan(shared));
+    if (shared < path.size()) continue;
+    condition.ignore_case = true;
+    for (ScalarTest& test : condition.tests) test.compile(true);
+    if (condition.excluded) condition.excluded->compile(true);
   }
-  return range;
-}
-
-// The rows are all combinations of the fields' values, so each field is chosen by itself.
-std::optional<std::string> Filter::first_terms(const JsonTree& document, const IndexSchema& index,
-                                               bool reverse) const {
-  if (!matches(document)) return std::nullopt;
-  std::string terms, first, term;
-  for (const IndexedField& indexed : index.fields()) {
-    const Field* const field = find(indexed.path);
-    const JsonScalars scalars = scalars_at(document, indexed.path);
-    first.clear();
-    for (const std::string_view scalar : scalars) {
-      if (field != nullptr && scalars.size() > 1 && !field->accepts(scalar)) continue;
-      term.clear();
-      append_term(term, scalar, indexed.descending);
-      if (first.empty() || (reverse ? term > first : term < first)) first.swap(term);
-    }
-    terms += first;
-  }
-  return terms;
 }
 
 std::string Filter::canonical_form() const {
   std::string bytes;
-  for (const Field& field : fields_) {
-    put_varint(bytes, field.path.size());
-    for (const std::string& name : field.path) put_sized(bytes, name);
-    put_varint(bytes, field.conditions.size());
-    for (const Condition& condition : field.conditions) {
-      bytes += static_cast<char>(condition.op);
-      put_sized(bytes, condition.exact);
-    }
+  for (const PathCondition& condition : conditions) put_condition(bytes, condition);
+  for (const std::vector<Filter>& options : alternatives) {
+    put_varint(bytes.append("any"), options.size());
+    for (const Filter& option : options) put_sized(bytes, option.canonical_form());
   }
   return bytes;
 }
 
 }  // namespace ouro::kv
+// NOLINTEND(misc-no-recursion)

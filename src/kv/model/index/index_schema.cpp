@@ -5,42 +5,66 @@
 #include "kv/model/types/document.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace ouro::kv {
 namespace {
 
-template <class Value>
-void sort_distinct(std::vector<Value>& values) {
-  if (values.size() < 2) return;
-  std::ranges::sort(values);
-  values.erase(std::unique(values.begin(), values.end()), values.end());
-}
+/// Follows the delimiter in the rows of IndexSchema::oversized_prefix().
+constexpr std::string_view oversized_list_marker = "\xff\x02";
 
-std::string_view path_of_field(std::string_view field) {
-  return field.substr(field.starts_with('-') ? 1 : 0);
+bool is_document_record(const std::vector<Sibling>& live) {
+  return std::ranges::any_of(
+      live, [](const Sibling& entry) { return !entry.removed && entry.kind == EntryKind::field; });
 }
 
 }  // namespace
 
-/// Collects the rows of one record. Each function returns false once the record is oversized.
+/// Collects the rows of one record. Each add function returns false once the record is oversized.
 class IndexSchema::RowBuilder {
  public:
   RowBuilder(const IndexSchema& schema, std::string_view partition, std::string_view key)
       : schema_(schema), partition_(partition), key_(key) {}
 
-  bool add_record(const std::vector<Sibling>& live) {
-    bool is_document = false;
-    for (const Sibling& entry : live) {
-      if (entry.removed) continue;
-      if (entry.kind == EntryKind::value && !add_json(entry.value.view())) return false;
-      is_document = is_document || entry.kind == EntryKind::field;
-    }
-    return !is_document || add_document(live);
+  bool add_record(const ParsedRecord& record) {
+    if (schema_.version_ > 1 && record.only_value() != nullptr)
+      return add_value(*record.only_value());
+    const bool is_limited = schema_.version_ == 1 || is_document_record(record.live());
+    const std::size_t limit = schema_.version_ == 1 ? indexed_json_max : rendered_json_max;
+    std::size_t bytes = 0;
+    return schema_.for_each_value(record.live(), [&](std::string_view text) {
+      if (!JsonTree::begins_object(text)) return true;
+      bytes += text.size();
+      if (is_limited && bytes > limit) return false;
+      if (record.only_value() != nullptr) return add_value(*record.only_value());
+      JsonTree document;
+      return !document.parse(text) || add_value(document);
+    });
   }
 
-  std::vector<std::string> take() { return std::move(rows_); }
+  std::vector<IndexRow> finish() {
+    // With several values, a row may be the first match of one although another has an earlier row.
+    const bool linked = schema_.version_ > 1 && values_ == 1 && rows_.size() > 1;
+    for (std::size_t i = 0; (linked || correlated_) && i < rows_.size(); ++i) {
+      RowLinks links{correlated_};
+      if (linked && i > 0) links.previous = tuple_in(rows_[i - 1]);
+      if (linked && i + 1 < rows_.size()) links.next = tuple_in(rows_[i + 1]);
+      rows_[i].links = links.encode();
+    }
+    if (correlated_) rows_.push_back(row_with(correlated_marker));
+    return std::move(rows_);
+  }
 
+  std::vector<IndexRow> oversized_rows() const {
+    std::vector<IndexRow> rows{row_with({&oversized_marker, 1})};
+    if (schema_.version_ > 1 && !schema_.delimiter_.empty())
+      rows.push_back({schema_.oversized_prefix().append(key_)});
+    std::ranges::sort(rows, {}, &IndexRow::key);
+    return rows;
+  }
+
+ private:
   std::string row_start() const {
     constexpr std::size_t usual_terms_size = 48;
     std::string row;
@@ -49,62 +73,83 @@ class IndexSchema::RowBuilder {
     return row;
   }
 
- private:
-  // A field that expires can uncover another, so the document is rendered for each period.
-  bool add_document(const std::vector<Sibling>& live) {
-    const std::vector<Sibling> entries = entries_below(live, schema_.top_names_);
-    const std::uint64_t end = rows_expiry(live);
-    std::vector<std::uint64_t> times{0};
-    for (const Sibling& entry : entries)
-      if (entry.expires != end) times.push_back(entry.expires);
-    sort_distinct(times);
-    return std::ranges::all_of(times, [&](std::uint64_t time) {
-      const std::string text = document_text(entries, time);
-      return add_json(text.empty() ? std::string_view("{}") : text);
-    });
+  IndexRow row_with(std::string_view tuple) const {
+    IndexRow row{row_start()};
+    row.key.append(tuple).append(key_);
+    return row;
   }
 
-  bool add_json(std::string_view text) {
-    if (!JsonTree::begins_object(text)) return true;
-    json_bytes_ += text.size();
-    if (json_bytes_ > indexed_json_max) return false;
-    JsonTree document;
-    if (!document.parse(text)) return true;
-    const auto first = static_cast<std::ptrdiff_t>(rows_.size());
-    rows_.push_back(row_start());
-    for (const IndexedField& field : schema_.fields_)
-      if (!extend(first, scalars_at(document, field.path), field.descending)) return false;
-    for (auto row = rows_.begin() + first; row != rows_.end(); ++row) *row += key_;
-    sort_distinct(rows_);
-    std::size_t bytes = 0;
-    for (const std::string& row : rows_) bytes += row.size();
-    return rows_.size() <= record_rows_max && bytes <= record_row_bytes_max;
+  std::string_view tuple_in(const IndexRow& row) const {
+    const std::size_t begin = schema_.prefix_.size() + partition_.size();
+    return std::string_view(row.key).substr(begin, row.key.size() - begin - key_.size());
   }
 
-  /// Replaces each row from `first` on with one row for each of `scalars`.
-  bool extend(std::ptrdiff_t first, const JsonScalars& scalars, bool descending) {
-    if (scalars.size() == 1) {
-      for (auto row = rows_.begin() + first; row != rows_.end(); ++row)
-        append_term(*row, scalars.front(), descending);
-      return true;
+  /// The fast path for a value with one scalar in each field. Returns false for others.
+  bool try_single_row(const JsonTree& document) {
+    if (schema_.layout_.per_element) return false;
+    std::string row = row_start();
+    for (const IndexedField& field : schema_.fields()) {
+      const PathValues values =
+          values_at(document, JsonTree::root, field.path, schema_.layout_.subscripts);
+      if (values.scalars.size() != 1) return false;
+      append_term(row, values.scalars.front(), field.descending, field.ignore_case);
     }
-    std::vector<std::string> terms(scalars.size());
-    for (std::size_t i = 0; i < terms.size(); ++i) append_term(terms[i], scalars[i], descending);
-    sort_distinct(terms);
-    const std::vector<std::string> starts(rows_.begin() + first, rows_.end());
-    if (starts.size() * terms.size() > record_rows_max) return false;
-    rows_.erase(rows_.begin() + first, rows_.end());
-    for (const std::string& start : starts)
-      for (const std::string& term : terms) rows_.push_back(start + term);
+    row += key_;
+    rows_.push_back({std::move(row)});
     return true;
+  }
+
+  bool add_value(const JsonTree& document) {
+    ++values_;
+    if (!try_single_row(document)) {
+      const auto found = tuples_of(schema_.layout_, document, record_rows_max);
+      if (!found) return false;
+      correlated_ = correlated_ || found->correlated;
+      for (const std::string& tuple : found->tuples) rows_.push_back(row_with(tuple));
+    }
+    if (rows_.size() > 1) {
+      std::ranges::sort(rows_, {}, &IndexRow::key);
+      rows_.erase(std::unique(rows_.begin(), rows_.end()), rows_.end());
+    }
+    std::size_t bytes = 0;
+    for (const IndexRow& row : rows_) bytes += row.key.size();
+    return rows_.size() <= record_rows_max && bytes <= record_row_bytes_max;
   }
 
   const IndexSchema& schema_;
   std::string_view partition_;
   std::string_view key_;
-  std::size_t json_bytes_ = 0;
-  std::vector<std::string> rows_;
+  std::size_t values_ = 0;
+  bool correlated_ = false;
+  std::vector<IndexRow> rows_;
 };
+
+std::string RowLinks::encode() const {
+  std::string bytes;
+  if (!correlated && previous.empty() && next.empty()) return bytes;
+  put_varint(bytes, correlated ? 1 : 0);
+  put_sized(bytes, previous);
+  put_sized(bytes, next);
+  return bytes;
+}
+
+std::optional<RowLinks> RowLinks::decode(std::string_view bytes) {
+  if (bytes.empty()) return RowLinks();
+  Reader reader(bytes);
+  const RowLinks links{reader.varint_up_to(1) == 1, reader.sized(), reader.sized()};
+  if (!reader.finished()) return std::nullopt;
+  return links;
+}
+
+ParsedRecord::ParsedRecord(const std::vector<Sibling>& live) : live_(live) {
+  if (std::ranges::count(live, false, &Sibling::removed) != 1) return;
+  const Sibling& only = *std::ranges::find(live, false, &Sibling::removed);
+  parsed_ = only.kind == EntryKind::value && tree_.parse_object(only.value.view());
+}
+
+std::string_view path_of_field(std::string_view field) {
+  return field.substr(field.starts_with('-') ? 1 : 0);
+}
 
 std::string index_prefix(std::uint64_t id, std::uint64_t generation) {
   std::string prefix(1, index_row_tag);
@@ -128,10 +173,17 @@ Status check_index_fields(const std::vector<std::string>& fields) {
 IndexSchema::IndexSchema(const cluster::IndexDefinition& definition, std::uint64_t generation)
     : prefix_(index_prefix(definition.id, generation)),
       generation_(generation),
+      version_(definition.version),
       delimiter_(definition.delimiter) {
   for (const std::string& field : definition.fields) {
-    fields_.push_back({split_path(path_of_field(field)), field.starts_with('-')});
-    top_names_.push_back(fields_.back().path.front());
+    JsonPath path = split_path(path_of_field(field));
+    if (version_ > 1 && std::ranges::count(top_names_, path.front()) > 0)
+      layout_.per_element = true;
+    for (const std::string& name : path)
+      if (version_ == 1 && subscript_of(name)) layout_.subscripts = Subscripts::ignored;
+    top_names_.push_back(path.front());
+    const bool ignore_case = definition.ignores_case(layout_.fields.size());
+    layout_.fields.push_back({std::move(path), field.starts_with('-'), ignore_case});
   }
 }
 
@@ -143,8 +195,7 @@ std::optional<std::string_view> IndexSchema::partition_of(std::string_view key) 
 }
 
 std::optional<std::string_view> IndexSchema::key_at(std::string_view position) const {
-  if (position.starts_with(oversized_marker)) return position.substr(1);
-  for (const IndexedField& field : fields_) {
+  for (const IndexedField& field : layout_.fields) {
     const std::size_t size = term_size(position, field.descending);
     if (size == 0) return std::nullopt;
     position.remove_prefix(size);
@@ -152,12 +203,47 @@ std::optional<std::string_view> IndexSchema::key_at(std::string_view position) c
   return position;
 }
 
-RecordRows IndexSchema::rows_of(std::string_view key, const std::vector<Sibling>& live) const {
+std::string IndexSchema::oversized_prefix() const {
+  if (delimiter_.empty()) return prefix_ + oversized_marker;
+  return (prefix_ + delimiter_).append(oversized_list_marker);
+}
+
+bool IndexSchema::for_each_value(const std::vector<Sibling>& live,
+                                 const std::function<bool(std::string_view)>& visit) const {
+  for (const Sibling& entry : live)
+    if (!entry.removed && entry.kind == EntryKind::value && !visit(entry.value.view()))
+      return false;
+  if (!is_document_record(live)) return true;
+  // A field that expires can uncover another, so the document is rendered for each period.
+  const std::vector<Sibling> entries = entries_below(live, top_names_);
+  const std::uint64_t end = rows_expiry(live);
+  std::set<std::uint64_t> times{0};
+  for (const Sibling& entry : entries)
+    if (entry.expires != end) times.insert(entry.expires);
+  return std::ranges::all_of(times, [&](std::uint64_t time) {
+    const std::string text = document_text(entries, time);
+    return visit(text.empty() ? std::string_view("{}") : text);
+  });
+}
+
+RecordRows IndexSchema::rows_of(std::string_view key, const ParsedRecord& record) const {
   const std::optional<std::string_view> partition = partition_of(key);
-  if (!partition || live.empty()) return {};
+  if (!partition || record.live().empty()) return {};
   RowBuilder rows(*this, *partition, key);
-  if (rows.add_record(live)) return {rows.take(), false};
-  return {{rows.row_start().append(1, oversized_marker).append(key)}, true};
+  if (rows.add_record(record)) return {rows.finish(), false};
+  return {rows.oversized_rows(), true};
+}
+
+bool IndexSchema::has_same_fields(const ParsedRecord& a, const ParsedRecord& b) const {
+  // In version 1, the size of the other fields matters too.
+  if (version_ == 1 || a.only_value() == nullptr || b.only_value() == nullptr) return false;
+  return std::ranges::all_of(top_names_, [&](const std::string& name) {
+    const auto text_in = [&name](const JsonTree& tree) {
+      const std::optional<JsonTree::Node> member = tree.member(JsonTree::root, name);
+      return member ? tree.text(*member) : std::string_view();
+    };
+    return text_in(*a.only_value()) == text_in(*b.only_value());
+  });
 }
 
 std::uint64_t rows_expiry(const std::vector<Sibling>& live) {

@@ -1,24 +1,43 @@
 #include "kv/model/index/path.hpp"
 
+#include "base/text.hpp"
+
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 namespace ouro::kv {
 namespace {
 
 // NOLINTBEGIN(misc-no-recursion): the depth is limited to json_nesting_max.
-void collect_scalars(const JsonTree& tree, JsonTree::Node node, std::span<const std::string> path,
-                     JsonScalars& found) {
-  if (tree.is_array(node)) {
-    tree.for_each_child(node,
-                        [&](JsonTree::Node each) { collect_scalars(tree, each, path, found); });
-  } else if (path.empty()) {
-    if (tree.is_scalar(node)) found.push_back(tree.text(node));
-  } else if (tree.is_object(node)) {
-    if (const std::optional<JsonTree::Node> member = tree.member(node, path.front()))
-      collect_scalars(tree, *member, path.subspan(1), found);
+struct ValueCollector {
+  const JsonTree& tree;
+  Subscripts subscripts;
+  PathValues& found;
+
+  /// `expanded`: the node is one of all elements of an array, so no subscript applies to it.
+  void visit(JsonTree::Node node, std::span<const std::string> path, bool expanded) {
+    found.exists = found.exists || path.empty();
+    if (tree.is_array(node)) {
+      std::optional<std::uint32_t> subscript;
+      if (subscripts == Subscripts::followed && !expanded && !path.empty())
+        subscript = subscript_of(path.front());
+      std::uint32_t offset = 0;
+      tree.for_each_child(node, [&](JsonTree::Node each) {
+        // A member with that name takes precedence, so each node is visited at most once.
+        const bool selected =
+            subscript == offset++ && !(tree.is_object(each) && tree.member(each, path.front()));
+        visit(each, path.subspan(selected ? 1 : 0), !selected);
+      });
+    } else if (!tree.is_object(node)) {
+      if (path.empty()) found.scalars.push_back(tree.text(node));
+    } else if (path.empty()) {
+      found.objects.push_back(node);
+    } else if (const std::optional<JsonTree::Node> member = tree.member(node, path.front())) {
+      visit(*member, path.subspan(1), false);
+    }
   }
-}
+};
 
 /// Appends the wanted members of `object`, without braces. All `paths` lead to it with their first
 /// `depth` names, and are longer than that.
@@ -77,11 +96,27 @@ Result<JsonPath> parse_path(std::string_view dotted) {
                    "backslash only before a dot, a minus or a backslash in a name"};
 }
 
-JsonScalars scalars_at(const JsonTree& document, const JsonPath& path) {
-  JsonScalars found;
-  collect_scalars(document, JsonTree::root, path, found);
-  if (found.empty()) found.emplace_back("null");
+std::size_t shared_names(std::span<const std::string> a, std::span<const std::string> b) {
+  return static_cast<std::size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
+}
+
+std::optional<std::uint32_t> subscript_of(std::string_view name) {
+  if (name.size() > 1 && name.front() == '0') return std::nullopt;
+  return parse_integer<std::uint32_t>(name);
+}
+
+PathValues values_at(const JsonTree& document, JsonTree::Node from,
+                     std::span<const std::string> path, Subscripts subscripts) {
+  PathValues found;
+  ValueCollector{document, subscripts, found}.visit(from, path, false);
   return found;
+}
+
+JsonScalars scalars_at(const JsonTree& document, std::span<const std::string> path,
+                       JsonTree::Node from, Subscripts subscripts) {
+  PathValues found = values_at(document, from, path, subscripts);
+  if (found.scalars.empty()) found.scalars.emplace_back("null");
+  return std::move(found.scalars);
 }
 
 std::string project(const JsonTree& document, std::span<const JsonPath> paths) {

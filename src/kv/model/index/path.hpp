@@ -6,6 +6,9 @@
 
 #include <boost/container/small_vector.hpp>
 
+#include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,11 +25,31 @@ JsonPath split_path(std::string_view dotted);
 /// dot, a minus or a backslash.
 Result<JsonPath> parse_path(std::string_view dotted);
 
+/// The number of names with which both paths begin.
+std::size_t shared_names(std::span<const std::string> a, std::span<const std::string> b);
+
+/// Whether a name such as "0" also selects the element of an array at that offset.
+enum class Subscripts : bool { ignored, followed };
+/// Nothing unless the name is a number without leading zeros.
+std::optional<std::uint32_t> subscript_of(std::string_view name);
+
 using JsonScalars = boost::container::small_vector<std::string_view, 4>;
 
-/// The texts of the scalars at `path`, with all arrays on the way expanded; "null" if there are
-/// none.
-JsonScalars scalars_at(const JsonTree& document, const JsonPath& path);
+/// What a path leads to, with all arrays on the way and at its end expanded.
+struct PathValues {
+  JsonScalars scalars;  ///< Their texts.
+  std::vector<JsonTree::Node> objects;
+  bool exists = false;  ///< Also for an empty array.
+};
+PathValues values_at(const JsonTree& document, JsonTree::Node from,
+                     std::span<const std::string> path,
+                     Subscripts subscripts = Subscripts::followed);
+
+/// The scalars of values_at(), or "null" if there are none: what a document is sorted and grouped
+/// by.
+JsonScalars scalars_at(const JsonTree& document, std::span<const std::string> path,
+                       JsonTree::Node from = JsonTree::root,
+                       Subscripts subscripts = Subscripts::followed);
 
 /// An object with only the values at `paths`, which must be sorted. An array on the way is kept
 /// whole.

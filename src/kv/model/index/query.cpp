@@ -1,6 +1,7 @@
 #include "kv/model/index/query.hpp"
 
 #include "base/text.hpp"
+#include "kv/model/failure.hpp"
 #include "kv/model/types/json_value.hpp"
 
 #include <algorithm>
@@ -50,18 +51,43 @@ Status read_query_fields(const JsonTree& tree, JsonTree::Node member, QueryBody&
   return {};
 }
 
+Aggregation& aggregation_of(QueryBody& query) {
+  return query.aggregation ? *query.aggregation : query.aggregation.emplace();
+}
+
+Status read_query_count(const JsonTree& tree, JsonTree::Node member, QueryBody& query) {
+  bool count = false;
+  Status read = read_query_flag(tree, member, count);
+  if (count) aggregation_of(query);
+  return read;
+}
+
+Status read_query_path(const JsonTree& tree, JsonTree::Node member, JsonPath& path) {
+  if (!tree.is_string(member)) return wrong_member(tree.name(member), R"(a path, such as "total")");
+  std::string buffer;
+  Result<JsonPath> parsed = parse_path(json_characters(tree.text(member), buffer));
+  if (!parsed) return parsed.error();
+  path = *std::move(parsed);
+  return {};
+}
+
 Status read_query_member(const JsonTree& tree, JsonTree::Node member, QueryBody& query) {
   const std::string name = tree.name(member);
   if (name == "prefix") return read_query_text(tree, member, query.prefix);
   if (name == "cursor") return read_query_text(tree, member, query.cursor);
   if (name == "reverse") return read_query_flag(tree, member, query.reverse);
-  if (name == "count") return read_query_flag(tree, member, query.count);
+  if (name == "count") return read_query_count(tree, member, query);
+  if (name == "sum") return read_query_path(tree, member, aggregation_of(query).sum);
+  if (name == "min") return read_query_path(tree, member, aggregation_of(query).min);
+  if (name == "max") return read_query_path(tree, member, aggregation_of(query).max);
+  if (name == "group_by") return read_query_path(tree, member, aggregation_of(query).group_by);
   if (name == "limit") return read_query_limit(tree, member, query);
   if (name == "fields") return read_query_fields(tree, member, query);
   if (name != "where")
     return Error{ErrorCode::invalid_argument,
                  "unknown member \"" + name +
-                     "\"; valid members: where, prefix, reverse, limit, cursor, fields, count"};
+                     "\"; valid members: where, prefix, reverse, limit, cursor, fields, count, "
+                     "sum, min, max, group_by"};
   Result<Filter> filter = Filter::parse(tree, member);
   if (!filter) return filter.error();
   query.where = *std::move(filter);
@@ -81,9 +107,15 @@ std::string QueryBody::shown_part(const JsonTree& document) const {
 
 Failure bad_query(std::string detail) { return {FailureCode::bad_body, std::move(detail)}; }
 
+Failure query_failure(const Error& error) {
+  if (error.code != ErrorCode::invalid_argument) return local_failure(error);
+  return {FailureCode::too_many, error.message};
+}
+
 Outcome<QueryBody> parse_query(std::string_view json) {
   QueryBody query;
-  if (json.empty()) return query;
+  if (json.empty()) json = "{}";
+  query.text = json;
   JsonTree tree;
   if (!tree.parse_object(json)) {
     const Result<JsonValue> value = parse_json_value(json);
@@ -95,7 +127,8 @@ Outcome<QueryBody> parse_query(std::string_view json) {
     if (read) read = read_query_member(tree, member, query);
   });
   if (!read) return bad_query(read.error().message);
-  if (query.count && query.limit) return bad_query("count does not take a limit: leave it out");
+  if (query.aggregation && query.limit)
+    return bad_query("count, sum, min, max and group_by do not take a limit: leave it out");
   if (query.prefix.size() > key_size_max)
     return bad_query("prefix may have at most " + std::to_string(key_size_max) + " bytes");
   return query;

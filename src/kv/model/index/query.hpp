@@ -1,6 +1,7 @@
 // A query as a client writes it, and the page that it gets.
 #pragma once
 
+#include "kv/model/index/aggregation.hpp"
 #include "kv/model/index/filter.hpp"
 #include "kv/request.hpp"
 
@@ -26,7 +27,8 @@ struct QueryBody {
   std::optional<std::size_t> limit;
   std::string cursor;
   std::optional<std::vector<JsonPath>> fields;  ///< Sorted. Nothing: whole documents.
-  bool count = false;                           ///< Only count the matches.
+  std::optional<Aggregation> aggregation;       ///< Nothing: the matches are listed.
+  std::string text;                             ///< The JSON from which all this was parsed.
 
   /// What a match shows of `document`, on one line.
   std::string shown_part(const JsonTree& document) const;
@@ -38,6 +40,9 @@ Outcome<QueryBody> parse_query(std::string_view json);
 /// Failure bad_body.
 Failure bad_query(std::string detail);
 
+/// Failure too_many for a limit of an aggregation, and otherwise as local_failure().
+Failure query_failure(const Error& error);
+
 struct QueryMatch {
   std::string key;
   std::string etag;
@@ -46,8 +51,8 @@ struct QueryMatch {
 };
 
 struct QueryPage {
-  std::vector<QueryMatch> items;  ///< Empty for a count.
-  std::uint64_t count = 0;        ///< Of the matches.
+  std::vector<QueryMatch> items;  ///< Empty for an aggregation.
+  QueryTotals totals;             ///< Of an aggregation.
   std::uint64_t examined = 0;     ///< Keys whose values were tested.
   /// Continues the query; empty after the last page. Other pages may be short or empty.
   std::string cursor;

@@ -1,6 +1,7 @@
 #include "kv/model/index/term.hpp"
 
 #include "base/coding.hpp"
+#include "kv/model/index/case_folding.hpp"
 #include "kv/model/index/json_tree.hpp"
 
 #include <algorithm>
@@ -19,21 +20,22 @@ constexpr char positive_term = 6;
 constexpr char string_term = 7;
 
 /// The value is 0.`digits` times 10 to the power of `scale`.
-struct Decimal {
+struct TermDigits {
   std::string digits;  ///< Without leading and trailing zeros; empty for zero.
   std::int64_t scale = 0;
 };
 
 std::int64_t exponent_of(std::string_view text) {
-  constexpr std::int64_t saturated = 1'000'000'000'000'000'000;
+  constexpr std::int64_t least_of_18_digits = 100'000'000'000'000'000;
+  constexpr std::int64_t saturated = 40 * least_of_18_digits;
   std::int64_t value = 0;
   for (const char c : text)
-    if (c >= '0') value = value >= saturated / 10 ? saturated : value * 10 + (c - '0');
+    if (c >= '0') value = value >= least_of_18_digits ? saturated : value * 10 + (c - '0');
   return text.front() == '-' ? -value : value;
 }
 
-Decimal magnitude_of(std::string_view number) {
-  Decimal decimal;
+TermDigits magnitude_of(std::string_view number) {
+  TermDigits decimal;
   bool in_fraction = false;
   for (std::size_t at = number.front() == '-' ? 1 : 0; at < number.size(); ++at) {
     const char c = number[at];
@@ -55,7 +57,7 @@ Decimal magnitude_of(std::string_view number) {
 }
 
 bool append_number(std::string& out, std::string_view number, bool exact) {
-  Decimal decimal = magnitude_of(number);
+  TermDigits decimal = magnitude_of(number);
   if (decimal.digits.empty()) {
     out += zero_term;
     return true;
@@ -81,9 +83,13 @@ bool append_number(std::string& out, std::string_view number, bool exact) {
 }
 
 // UTF-8 has no byte 0xff, so adding one to each byte frees 0x00 for the terminator.
-bool append_string(std::string& out, std::string_view quoted, bool exact) {
+bool append_string(std::string& out, std::string_view quoted, bool exact, bool ignore_case) {
   std::string buffer;
-  const std::string_view characters = json_characters(quoted, buffer);
+  std::string_view characters = json_characters(quoted, buffer);
+  if (ignore_case) {
+    buffer = fold_case(characters);
+    characters = buffer;
+  }
   out += string_term;
   const std::size_t begin = out.size();
   out += exact ? characters : characters.substr(0, term_bytes_max);
@@ -93,7 +99,7 @@ bool append_string(std::string& out, std::string_view quoted, bool exact) {
   return characters.size() < term_bytes_max;
 }
 
-bool append_scalar(std::string& out, std::string_view scalar, bool exact) {
+bool append_scalar(std::string& out, std::string_view scalar, bool exact, bool ignore_case) {
   switch (scalar.front()) {
     case 'n':
       out += null_term;
@@ -105,7 +111,7 @@ bool append_scalar(std::string& out, std::string_view scalar, bool exact) {
       out += true_term;
       return true;
     case '"':
-      return append_string(out, scalar, exact);
+      return append_string(out, scalar, exact, ignore_case);
     default:
       return append_number(out, scalar, exact);
   }
@@ -113,9 +119,9 @@ bool append_scalar(std::string& out, std::string_view scalar, bool exact) {
 
 }  // namespace
 
-bool append_term(std::string& out, std::string_view scalar, bool descending) {
+bool append_term(std::string& out, std::string_view scalar, bool descending, bool ignore_case) {
   const std::size_t begin = out.size();
-  const bool whole = append_scalar(out, scalar, false);
+  const bool whole = append_scalar(out, scalar, false, ignore_case);
   if (descending) invert_term(out, begin);
   return whole;
 }
@@ -135,9 +141,9 @@ void invert_term(std::string& term, std::size_t begin) {
     *c = static_cast<char>(~*c);
 }
 
-std::string exact_term(std::string_view scalar) {
+std::string exact_term(std::string_view scalar, bool ignore_case) {
   std::string term;
-  append_scalar(term, scalar, true);
+  append_scalar(term, scalar, true, ignore_case);
   return term;
 }
 

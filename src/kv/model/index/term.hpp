@@ -16,9 +16,14 @@ constexpr std::size_t term_bytes_max = 256;
 
 // In this file, `scalar` is the text of a valid JSON value that is neither an object nor an array.
 
+inline bool is_number_scalar(std::string_view scalar) {
+  return scalar.front() == '-' || (scalar.front() >= '0' && scalar.front() <= '9');
+}
+
 /// No term is a prefix of another, and none begins with 0x00 or 0xff. Returns false if other values
 /// may have the same term.
-bool append_term(std::string& out, std::string_view scalar, bool descending = false);
+bool append_term(std::string& out, std::string_view scalar, bool descending = false,
+                 bool ignore_case = false);
 
 /// The size of the term with which `bytes` begin; 0 if it is malformed.
 std::size_t term_size(std::string_view bytes, bool descending);
@@ -26,8 +31,8 @@ std::size_t term_size(std::string_view bytes, bool descending);
 /// Turns the bytes from `begin` on into those of a descending term.
 void invert_term(std::string& term, std::size_t begin = 0);
 
-/// Exact for all numbers whose exponent has at most 18 digits.
-std::string exact_term(std::string_view scalar);
+/// Two numbers compare exactly unless both have an exponent of more than 18 digits.
+std::string exact_term(std::string_view scalar, bool ignore_case = false);
 
 /// The lowest and the highest first byte of the ascending terms of one type, exact or not.
 struct TermType {

@@ -1,0 +1,57 @@
+#include "kv/scan/query_judge.hpp"
+
+#include "base/check.hpp"
+#include "cluster/state/view.hpp"
+#include "kv/model/shown.hpp"
+#include "kv/model/types/document.hpp"
+#include "kv/model/types/rendered.hpp"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ouro::kv {
+
+Result<KeyVerdict> QueryJudge::judge(std::string_view key, const std::vector<Sibling>& live,
+                                     const PositionRange& range) const {
+  KeyVerdict verdict;
+  JsonTree document;
+  // Returns whether this value has the first position so far.
+  const auto consider = [&](std::string_view json) {
+    if (!document.parse_object(json)) return false;
+    std::optional<std::string> position = plan.listed_tuple(document);
+    if (!position) return false;
+    position->append(key);
+    if (verdict.matches() &&
+        (query.reverse ? *position <= verdict.position : *position >= verdict.position))
+      return false;
+    verdict.position = *std::move(position);
+    return true;
+  };
+  const std::string rendering = documents ? document_text(live, now) : std::string();
+  const Sibling* first = nullptr;
+  if (documents) {
+    consider(rendering);
+  } else {
+    std::vector<const Sibling*> values =
+        shown(live, lww ? cluster::Conflicts::lww : cluster::Conflicts::siblings, now);
+    verdict.siblings = static_cast<std::uint32_t>(values.size());
+    // Like a scan, a query without an index sees only the newest sibling.
+    if (plan.index().is_key_order() && !values.empty()) values.resize(1);
+    for (const Sibling* const value : values)
+      if (consider(value->value.view())) first = value;
+    if (first != nullptr && first != values.back()) check(document.parse(first->value.view()));
+  }
+  if (!verdict.matches() || !range.contains(verdict.position)) return KeyVerdict();
+  if (query.aggregation) {
+    const Result<QueryTotals> totals = query.aggregation->of(document);
+    if (!totals) return totals.error();
+    verdict.result = query.aggregation->encode(*totals);
+  } else {
+    verdict.etag = first != nullptr ? to_string(first->dot) : composite_etag(live, now);
+    verdict.result = query.shown_part(document);
+  }
+  return verdict;
+}
+
+}  // namespace ouro::kv

@@ -1,0 +1,138 @@
+#include "kv/scan/query_scan.hpp"
+
+#include "base/hash.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/scan/query_judge.hpp"
+#include "kv/scan/query_rows.hpp"
+#include "kv/scan/wanted_keys.hpp"
+#include "kv/storage/tables.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv {
+namespace {
+
+/// A round ends after so many bytes of results, or of records: a constant, and more for each key.
+constexpr std::size_t round_result_bytes_max = std::size_t{4} << 20;
+constexpr std::size_t round_read_bytes_base = std::size_t{16} << 20,
+                      round_read_bytes_per_key = 4096;
+constexpr std::size_t read_bytes_on_loop_max = std::size_t{256} << 10;
+
+/// Reads nominated records, and judges those of the arcs in NameOrder::full.
+class RecordExaminer {
+ public:
+  RecordExaminer(engine::Db& db, const NameOrder& order, const QueryJudge& judge,
+                 const engine::ReadOptions& options)
+      : db_(db), order_(order), judge_(judge), options_(options), round_{order.start, order.end} {}
+
+  /// The keys of the result are in the order of the query.
+  Result<NamePage> examine(Nominees nominees) {
+    NamePage page{{}, std::move(nominees.end)};
+    page.keys.reserve(nominees.keys.size());
+    for (Nominee& nominee : nominees.keys) {
+      if (result_bytes_ >= round_result_bytes_max ||
+          read_bytes_ >= round_read_bytes_base + round_read_bytes_per_key * page.keys.size()) {
+        page.end = end_before(std::move(nominee.position), order_.backwards);
+        break;
+      }
+      if (const Status added = add(nominee, page); !added) return added.error();
+    }
+    page.visited = nominees.visited + read_bytes_;
+    return page;
+  }
+
+ private:
+  Status add(Nominee& nominee, NamePage& page) {
+    const auto record =
+        db_.get(data_table,
+                data_key({nominee.token, order_.bucket, order_.generation, nominee.key}), options_);
+    if (!record) return record.error();
+    if (!*record) return {};  // it has expired
+    read_bytes_ += (*record)->size();
+    if (options_.mode == ReadMode::cached && read_bytes_ > read_bytes_on_loop_max)
+      return Error{ErrorCode::would_block, "the query needs a lane"};
+    Result<Object> object = decode_record(**record);
+    if (!object) return object.error();
+    if (std::ranges::all_of(object->live, &Sibling::removed)) return {};
+    const ring::Arc arc = ring::arc_of(nominee.token, order_.arc_count);
+    page.keys.push_back(
+        {std::move(nominee.position), arc, digest(*object), order_.full.contains(arc)});
+    NamedKey& key = page.keys.back();
+    result_bytes_ += key.name.size();
+    if (!key.full) return {};
+    if (Result<KeyVerdict> verdict = judge_.judge(nominee.key, object->live, round_)) {
+      result_bytes_ += verdict->position.size() + verdict->result.size();
+      key.verdict = *std::move(verdict);
+    } else {
+      // This copy may be stale, so only the coordinator can tell whether the query fails.
+      result_bytes_ += (*record)->size();
+      key.live = page_key({}, *std::move(object), true, true).live;
+    }
+    return {};
+  }
+
+  engine::Db& db_;
+  const NameOrder& order_;
+  const QueryJudge& judge_;
+  const engine::ReadOptions& options_;
+  const PositionRange round_;
+  std::size_t read_bytes_ = 0, result_bytes_ = 0;
+};
+
+/// Nothing if a limit of the aggregation is exceeded.
+std::optional<std::vector<ArcSummary>> summaries_of(const std::vector<NamedKey>& keys,
+                                                    const Aggregation& aggregation) {
+  std::map<ring::Arc, std::pair<ArcSummary, QueryTotals>> arcs;
+  for (const NamedKey& key : keys) {
+    auto& [summary, totals] = arcs[key.arc];
+    summary.digest += hash64(key.name, key.digest);
+    ++summary.examined;
+    if (!key.full) continue;
+    if (!key.verdict) return std::nullopt;
+    if (key.verdict->matches() && !add_encoded_totals(totals, key.verdict->result))
+      return std::nullopt;
+  }
+  std::vector<ArcSummary> summaries;
+  for (auto& [arc, entry] : arcs) {
+    auto& [summary, totals] = entry;
+    summary.arc = arc;
+    if (totals.overall.count > 0) summary.totals = aggregation.encode(totals);
+    summaries.push_back(std::move(summary));
+  }
+  return summaries;
+}
+
+}  // namespace
+
+Result<NamePage> evaluate_query(engine::Db& db, const NameOrder& order, const IndexSchema& index,
+                                const engine::ReadOptions& options) {
+  Outcome<QueryBody> query = parse_query(order.query.text);
+  if (!query || (order.query.summarize && !query->aggregation))
+    return Error{ErrorCode::invalid_argument, "the query of a peer is malformed"};
+  const QueryPlan plan(std::exchange(query->where, {}), index, order.backwards);
+  Result<Nominees> nominees = nominate_keys(db, order, plan, options);
+  if (!nominees) return nominees.error();
+  // Summaries can be compared only if they cover the same range.
+  if (!nominees->oversized.empty() || (order.query.summarize && !nominees->end.empty()))
+    return NamePage{{}, nominees->end, nominees->visited, nominees->oversized};
+
+  const QueryJudge judge{*query, plan, order.query.documents, order.query.lww, order.now};
+  Result<NamePage> page = RecordExaminer(db, order, judge, options).examine(*std::move(nominees));
+  if (!page) return page;
+  if (order.query.summarize) {
+    auto summaries = summaries_of(std::exchange(page->keys, {}), *query->aggregation);
+    if (summaries && page->end.empty())
+      page->summaries = *std::move(summaries);
+    else
+      page->needs_verdicts = true;
+  }
+  if (order.backwards) std::ranges::reverse(page->keys);
+  return page;
+}
+
+}  // namespace ouro::kv

@@ -59,13 +59,13 @@ TEST_CASE("pushed queries and their results keep their bytes") {
   order.arcs = order.full = ArcMask::of("\7");
   order.query = {"{}", true, false, true};
   request(order, decode_name_order,
-          "63 000800000800000107010700000000000000000000000000027b7d05/ 0 1");
+          "63 000800000800000107010700000000000000000000000000027b7d05/ 2 2");
   NamePage page;
   page.keys.push_back({"a", 5, 6, true, {}, KeyVerdict{"p", "r", "e", 2}});
   page.summaries.push_back({5, 6, 7, "1"});
   check_message(
       Result<NamePage>(page), encode_names, decode_names,
-      "64 00/00010161050600000000000000010000010506000000000000000701310101700172016502 0 3");
+      "64 00/00010161050600000000000000010000010506000000000000000701310101700172016502 2 2");
 }
 
 TEST_CASE("hint messages keep their bytes") {

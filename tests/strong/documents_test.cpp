@@ -71,6 +71,7 @@ TEST_CASE("a path that cannot be followed is rejected, and does not count as 0")
   const std::string_view order = R"({"items":[{"q":3}],"n":5})";
   CHECK(field_number(order, "items.0.q").error().code == FailureCode::not_a_document);
   CHECK((!has_field(order, "items.q") && !field_equals(order, "items.0.q", "3")));
+  CHECK(!succeeded(has_field(R"({"tags":["a"]})", "tags.x")));
   CHECK((!field_number(order, "n.q") && !succeeded(has_field(order, "n.q"))));
 }
 

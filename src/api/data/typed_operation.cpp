@@ -35,7 +35,9 @@ std::string_view unsupported_write(const Call& call, cluster::BucketType type) {
       return type == Type::counter ? "PATCH" : "";
     case HttpMethod::post:
       if (query_value(call, "field") != nullptr) return "add to a field";
-      if (query_value(call, "decimal") != nullptr) return "decimal add";
+      if (const std::string* const decimal = query_value(call, "decimal");
+          decimal != nullptr && *decimal != "false" && *decimal != "0")
+        return "decimal add";
       if (query_value(call, "add") != nullptr) return type == Type::counter ? "" : "add";
       return type == Type::document ? "" : "POST with a generated key";
     default:

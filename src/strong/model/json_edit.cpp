@@ -61,6 +61,13 @@ Failure parent_is_no_object(std::string_view path) {
                      " is not a JSON object; a path does not enter arrays"};
 }
 
+/// Whether a query could find something at `step` below `value`: a position or a member of an
+/// element.
+bool may_select_elements(const JsonValue& value, const std::string& step) {
+  return value.text.starts_with('[') &&
+         (parse_integer<std::size_t>(step) || value.text.find('{') != std::string::npos);
+}
+
 /// Nothing if the field is absent. It is absent below a scalar too, unless it is read `as_number`:
 /// it would then count as 0, although an add could not create it.
 Outcome<std::optional<JsonValue>> read_field(std::string_view document, std::string_view path,
@@ -71,7 +78,8 @@ Outcome<std::optional<JsonValue>> read_field(std::string_view document, std::str
   if (!root) return root.error();
   JsonValue* value = &*root;
   for (const std::string& step : *names) {
-    if (value->text.starts_with('[') || (as_number && !value->is_object() && !value->is_null()))
+    if (may_select_elements(*value, step) ||
+        (as_number && !value->is_object() && !value->is_null()))
       return parent_is_no_object(path);
     const auto member = std::ranges::lower_bound(value->members, step, {}, &JsonMember::name);
     if (member == value->members.end() || member->name != step) return std::optional<JsonValue>();

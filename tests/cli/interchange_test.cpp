@@ -218,6 +218,8 @@ TEST_CASE("generated keys keep equal rows and different files apart, and are rep
   };
   const std::string first = key("Report,\na,b\n1,2\n", 0);
   CHECK(first < key("a,b\n1,2\n1,2\n", 1));
+  check_contains(parse("5.1,x\n4.9,y\n", options).warnings, "add a header row");
+  check_contains(parse("a,b\n1,x\n?,y\n3,z\n", options).warnings, "for \"a\"\n");
   CHECK(first != key("a,b\n1,3\n", 0));
   options.column_types = {{"a", ColumnType::number}};
   CHECK(first == key("a;b\r\n1;2\r\n", 0));

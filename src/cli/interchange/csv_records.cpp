@@ -91,6 +91,10 @@ class CsvRecordReader final : public RecordReader {
     std::set<std::string> seen;
     for (const std::string& cell : row->cells) {
       if (!api::is_utf8(cell)) return not_utf8(row->line, cell);
+      if (options_.generate_keys && looks_numeric(cell))
+        builder_.warn_once(
+            row->line,
+            "this row has numbers, but is read as the header; add a header row if it is a record");
       std::string name = column_name(cell);
       if (!name.empty() && !seen.insert(name).second)
         return line_error(row->line, "column " + quoted_excerpt(cell) + " appears twice");
@@ -126,7 +130,7 @@ class CsvRecordReader final : public RecordReader {
  private:
   struct Column {
     std::optional<ColumnType> type{};
-    bool has_numbers = false, has_text = false;  // so far, if it has no type
+    std::uint64_t numbers = 0, texts = 0;  // cells so far, if it has no type
   };
 
   Status read_column_types(std::uint64_t line) {
@@ -149,15 +153,15 @@ class CsvRecordReader final : public RecordReader {
         cell[cell.size() - 4] == '.')
       builder_.warn_once(row.line, "the dots in column " + quoted_excerpt(titles_[index]) +
                                        " are read as decimal points, not as thousands separators");
-    if (!column.type && !column.has_text && !is_missing_cell(cell))
-      (looks_numeric(cell) ? column.has_numbers : column.has_text) = true;
+    if (!column.type && !is_missing_cell(cell))
+      ++(looks_numeric(cell) ? column.numbers : column.texts);
   }
 
   void warn_about_numbers() const {
     constexpr std::size_t listed_bytes_max = 2000;
     std::string listed;
     for (std::size_t i = 0; i < columns_.size() && listed.size() < listed_bytes_max; ++i)
-      if (columns_[i].has_numbers && !columns_[i].has_text && names_[i] != options_.key_field)
+      if (columns_[i].numbers > columns_[i].texts && names_[i] != options_.key_field)
         listed.append(listed.empty() ? "" : ", ").append(quoted_excerpt(api::trimmed(titles_[i])));
     if (!listed.empty())
       options_.warn(

@@ -373,8 +373,7 @@ std::string Importer::summary() const {
   if (rejected_ > 0) text += fmt::format(", {} rejected", rejected_);
   if (repeated_ > 0)
     text += fmt::format(
-        "\nwarning: {} repeated a key, first {} on line {}; only the last record of a key is kept, "
-        "unless you pass --generate-keys",
+        "\nwarning: {} repeated a key, first {} on line {}; only the last record of a key is kept",
         with_noun(repeated_, "record"), escaped(quoted_excerpt(first_repeated_.key)),
         first_repeated_.line);
   if (flattened_ > 0)

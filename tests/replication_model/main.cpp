@@ -1,5 +1,6 @@
 // Runs the experiments of the replication model (docs/internals/rules.md): the rules must hold, and
 // each weakened rule must produce its counterexample.
+#include "document_experiments.hpp"
 #include "dot_journal.hpp"
 #include "region_experiments.hpp"
 #include "search.hpp"
@@ -16,7 +17,8 @@ namespace {
 constexpr std::string_view usage =
     "usage: scripts/replication_model [--walks N] [--seed N] [EXPERIMENT...]\n"
     "Runs all experiments, or the named ones with their traces. --walks and --seed apply to the\n"
-    "random walks of the correct rules. `regions`, `streams` and `sessions` name groups of them.\n";
+    "random walks of the correct rules. `regions`, `streams`, `sessions` and `documents` name\n"
+    "groups of them.\n";
 
 struct Experiment {
   std::string_view name;  ///< A counterexample's name begins with T.
@@ -94,11 +96,12 @@ const std::vector<Experiment> experiments{
      long_walk},
 };
 
-/// The experiments of the separate models of regions, streams and sessions.
+/// The experiments of the separate models of regions, streams, sessions and documents.
 regions::Experiments separate_experiments() {
   regions::Experiments all = regions::all_experiments();
   all.insert(all.end(), streams::all_experiments().begin(), streams::all_experiments().end());
   all.insert(all.end(), sessions::all_experiments().begin(), sessions::all_experiments().end());
+  all.insert(all.end(), documents::all_experiments().begin(), documents::all_experiments().end());
   return all;
 }
 
@@ -124,10 +127,11 @@ std::optional<Options> parse(std::span<char*> arguments) {
       if (++i == arguments.size() || !parse_number(arguments[i], number)) return std::nullopt;
       continue;
     }
-    if (word == "regions" || word == "streams" || word == "sessions") {
-      const auto& group = word == "regions"   ? regions::all_experiments()
-                          : word == "streams" ? streams::all_experiments()
-                                              : sessions::all_experiments();
+    if (word == "regions" || word == "streams" || word == "sessions" || word == "documents") {
+      const auto& group = word == "regions"    ? regions::all_experiments()
+                          : word == "streams"  ? streams::all_experiments()
+                          : word == "sessions" ? sessions::all_experiments()
+                                               : documents::all_experiments();
       options.separate.insert(options.separate.end(), group.begin(), group.end());
       continue;
     }

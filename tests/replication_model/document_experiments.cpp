@@ -1,0 +1,242 @@
+#include "document_experiments.hpp"
+
+#include "document_rules.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <vector>
+
+namespace ouro::replication_model::documents {
+namespace {
+
+using regions::below;
+using regions::bit;
+using regions::has;
+using regions::Story;
+
+/// What the clients of a walk do besides PUTs, patches and deletes.
+struct Mix {
+  bool retries = false;
+  bool renewals = false;  ///< Time passes too.
+  bool cut = false;       ///< Only two replicas write, and they merge only at the end.
+};
+
+class Walk {
+ public:
+  Walk(Mix mix, Flaw flaw, Random& random, Story& story)
+      : mix_(mix), flaw_(flaw), random_(random), story_(story), rules_(flaw) {}
+
+  void run() {
+    for (int left = 4 + below(random_, 20); left > 0; --left)
+      step(below(random_, mix_.cut ? 2 : 3));
+    for (int round = 0; round < 4; ++round)
+      for (int at = 0; at < 3; ++at) merge(at, (at + 2) % 3);
+    for (int field = 0; field < field_count; ++field) {
+      const Entry* const entry = rules_.shown(replicas_[0], field);
+      for (const Replica& replica : replicas_) {
+        const Entry* const other = rules_.shown(replica, field);
+        story_.require(
+            entry == nullptr ? other == nullptr : other != nullptr && other->dot == entry->dot,
+            "the replicas differ");
+      }
+      if (entry != nullptr) check_not_revived(*entry);
+      if (entry == nullptr) check_not_lost(field);
+      if (entry != nullptr && !mix_.retries) check_renewed(*entry);
+    }
+  }
+
+ private:
+  /// What really preceded an attempt, and what a reader saw right after it.
+  struct Fact {
+    Dots seen{};
+    std::array<int, field_count> expires{};
+  };
+
+  void step(int at) {
+    const int choice = below(random_, mix_.cut ? 6 : 12);
+    const int count = static_cast<int>(rules_.requests.size());
+    if (choice < 3 && count < 6) {
+      rules_.requests.push_back(random_request());
+      write(at, count);
+    } else if (choice < 6 && count > 0 && mix_.retries) {
+      write(at, below(random_, count));
+    } else if (choice == 6 && mix_.renewals) {
+      story_.step([] { return "time passes"; });
+      ++rules_.now;
+    } else if (choice == 7 && mix_.renewals) {
+      story_.step([at] { return "n" + std::to_string(at) + " drops what has expired"; });
+      rules_.drop_expired(replicas_[at]);
+    } else if (choice == 8 && below(random_, 3) == 0) {
+      barrier(at);
+    } else if (choice > 8) {
+      merge(at, (at + 1 + below(random_, 2)) % 3);
+    }
+  }
+
+  Request random_request() {
+    if (mix_.renewals && below(random_, 3) == 0) return {.renews = true, .ttl = 100};
+    Request request{.whole = below(random_, 3) == 0, .ttl = 1 + below(random_, 2)};
+    request.sets = static_cast<Bits>(below(random_, all_fields + 1));
+    if (!request.whole && below(random_, 3) == 0) request.erases = all_fields & ~request.sets;
+    return request;
+  }
+
+  void write(int at, int number) {
+    Fact fact{replicas_[at].seen};
+    if (!rules_.write(replicas_[at], number)) return;
+    for (int field = 0; field < field_count; ++field)
+      if (const Entry* entry = rules_.shown(replicas_[at], field))
+        fact.expires[field] = entry->expires;
+    facts_.push_back(fact);
+    story_.step([&] {
+      const Request& request = rules_.requests[number];
+      return "n" + std::to_string(at) + " applies request " + std::to_string(number) + ": sets " +
+             std::to_string(request.sets) + ", erases " + std::to_string(request.erases) +
+             (request.whole ? ", whole" : "") + (request.renews ? ", renews" : "");
+    });
+  }
+
+  void merge(int at, int from) {
+    story_.step([=] { return "n" + std::to_string(at) + " merges n" + std::to_string(from); });
+    rules_.merge(replicas_[at], replicas_[from]);
+  }
+
+  void barrier(int at) {
+    const std::array others{(at + 1) % 3, (at + 2) % 3};
+    for (const int other : others) merge(at, other);
+    for (const int other : others)
+      if (flaw_ != Flaw::one_way_barrier) merge(other, at);
+    for (const int other : others) merge(at, other);
+    story_.step([at] { return "n" + std::to_string(at) + " drops its removals"; });
+    // The next write would replace the roots everywhere.
+    for (Replica& replica : replicas_)
+      for (Entry& entry : replica.live) entry.removals = 0;
+  }
+
+  [[nodiscard]] const Request& request_of(std::size_t attempt) const {
+    return rules_.requests[rules_.attempts[attempt].request];
+  }
+
+  /// Whether `attempt` had seen any attempt of `request`.
+  [[nodiscard]] bool saw(std::size_t attempt, int request) const {
+    return std::ranges::any_of(rules_.attempts, [&](const Attempt& earlier) {
+      return earlier.request == request && facts_[attempt].seen[earlier.dot];
+    });
+  }
+
+  [[nodiscard]] bool is_repeated(int request) const {
+    return std::ranges::count(rules_.attempts, request, &Attempt::request) > 1;
+  }
+
+  /// Whether repeated requests leave open that `attempt` came after the request of `other`.
+  [[nodiscard]] bool may_follow(std::size_t attempt, std::size_t other) const {
+    return std::ranges::any_of(rules_.attempts, [&](const Attempt& third) {
+      return is_repeated(third.request) && saw(attempt, third.request) &&
+             !saw(other, third.request);
+    });
+  }
+
+  void check_not_revived(const Entry& entry) {
+    const int request = rules_.attempts[entry.source].request;
+    bool replaced = false;
+    for (std::size_t i = 0; i < facts_.size(); ++i) {
+      if (!has(request_of(i).names(), entry.field) || !saw(i, request)) continue;
+      if (may_follow(entry.source, i)) return;
+      replaced = true;
+    }
+    story_.require(!replaced, "a replaced field has returned");
+  }
+
+  /// Whether only one of two attempts to set the field came after another write of it, or after
+  /// another repeated request.
+  [[nodiscard]] bool has_late_attempt(int field) const {
+    for (std::size_t late = 0; late < facts_.size(); ++late)
+      for (std::size_t other = 0; other < facts_.size(); ++other)
+        for (int victim = 0; victim < std::ssize(rules_.requests); ++victim)
+          if (rules_.attempts[late].request == rules_.attempts[other].request &&
+              has(request_of(late).sets, field) &&
+              (has(rules_.requests[victim].sets, field) || is_repeated(victim)) &&
+              saw(late, victim) && !saw(other, victim))
+            return true;
+    return false;
+  }
+
+  void check_not_lost(int field) {
+    // Such an attempt takes its victim with it when it is removed. Across one cut the rules prevent
+    // that, unless a PUT that was applied once is mixed with patches.
+    const auto is_single_put = [this](const Attempt& each) {
+      return rules_.requests[each.request].whole && !is_repeated(each.request);
+    };
+    const bool is_mixed = std::ranges::any_of(rules_.attempts, is_single_put) &&
+                          !std::ranges::all_of(rules_.requests, &Request::whole);
+    if ((!mix_.cut || is_mixed) && has_late_attempt(field)) return;
+    int writers = 0, first_expiry = rules_.now + 1, last_expiry = 0;
+    for (std::size_t i = 0; i < facts_.size(); ++i) {
+      const Request& request = request_of(i);
+      if (has(request.names() & ~request.sets, field) && writers > 0) return;
+      if (request.renews) last_expiry = std::max(last_expiry, facts_[i].expires[field]);
+      if (!has(request.sets, field)) continue;
+      ++writers;
+      first_expiry = std::min(first_expiry, facts_[i].expires[field]);
+    }
+    story_.require(writers == 0 || first_expiry <= rules_.now,
+                   "a field that nobody removed is lost");
+    story_.require(writers != 1 || last_expiry <= rules_.now, "a renewed field is lost");
+  }
+
+  /// For the histories in which one PUT precedes all else, and one renewal finds it unexpired.
+  void check_renewed(const Entry& entry) {
+    if (rules_.now > 0 || !request_of(0).whole || request_of(0).deletes()) return;
+    for (std::size_t i = 1; i < facts_.size(); ++i)
+      if (request_of(i).whole || !saw(i, 0)) return;
+    if (std::ranges::any_of(rules_.requests, &Request::renews))
+      story_.require(entry.expires == 100, "a patched field ends before its renewed document");
+  }
+
+  Mix mix_;
+  Flaw flaw_;
+  Random& random_;
+  Story& story_;
+  Rules rules_;
+  std::array<Replica, 3> replicas_{};
+  std::vector<Fact> facts_;  // by attempt
+};
+
+auto walks(Mix mix, Flaw flaw) {
+  return [=](regions::Effort effort) {
+    effort.walks *= 10;  // they are short
+    return regions::walk_randomly(
+        effort, [&](Random& random, Story& story) { Walk(mix, flaw, random, story).run(); });
+  };
+}
+
+}  // namespace
+
+const regions::Experiments& all_experiments() {
+  static const regions::Experiments all = [] {
+    using enum Flaw;
+    constexpr Mix retries{.retries = true}, renewals{.renewals = true},
+        cut{.retries = true, .cut = true};
+    regions::Experiments list{
+        {"document-retries", "", walks(retries, none)},
+        {"document-crossed-retries", "", walks(cut, none)},
+        {"document-renewals", "", walks(renewals, none)},
+        {"document-retries-and-renewals", "", walks({true, true}, none)},
+        {"removal-of-one-attempt", "returned", walks(retries, attempts_unlinked)},
+        {"removal-in-a-circle", "nobody removed", walks(cut, never_yields)},
+        {"removal-of-successors", "nobody removed", walks(cut, reaches_successors)},
+        {"removal-spares-copies", "returned", walks(renewals, copies_unlinked)},
+        {"removal-of-held-entries", "returned", walks(renewals, held_entries_only)},
+        {"removal-expires", "returned", walks(renewals, lost_with_expiry)},
+        {"removal-dropped-early", "returned", walks(renewals, one_way_barrier)},
+        {"renewal-in-place", "renewed field is lost", walks(renewals, extends_in_place)},
+        {"renewal-skips-patches", "ends before", walks(renewals, patches_not_renewed)},
+    };
+    for (const regions::Experiment& experiment : archive_experiments()) list.push_back(experiment);
+    return list;
+  }();
+  return all;
+}
+
+}  // namespace ouro::replication_model::documents

@@ -376,6 +376,7 @@ Task<WorkerStep> LoopServices::beat() {
   const Instant now = loop.clock().now();
   statistics.loop_lag.record(now - (pulse.load() + second));
   source.expire();
+  parts_.reader.archive().trim(parts_.db, {parts_.horizon.time(), parts_.horizon.synced()});
   data_faults.look(scrub.scrubbed(), former_keys->retaining(), archive_pressure(parts_, loop));
   store->load().turn(now);
   if (now >= next_minute_) {

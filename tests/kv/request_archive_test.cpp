@@ -47,7 +47,9 @@ TEST_CASE("an archived record stays for the retry window and until the barrier",
   t.add(2, 2, false, {after(0)});
   t.add(3, 3, true, {after(5000)});
   CHECK((t.has(1) && t.has(2)));
-  t.add(4, 4, true, {after(5000 + retry_window_seconds), after(5100)});
+  const Retention synced{after(5000 + retry_window_seconds), after(5100)};
+  t.archive.trim(t.hosts.a().db(), synced);
+  t.add(4, 4, true, synced);
   CHECK((!t.has(1) && !t.has(2) && t.has(3)));
 }
 

@@ -38,9 +38,13 @@ struct HomeFrames {
   engine::Durability durability = engine::Durability::memory;
 };
 
-/// Call it after reading the key, so that a record which is evicted in between is not missed.
-std::shared_ptr<const ArchivedRequest> archived_for(LocalReader& reader, const FetchOrder& order) {
-  const auto found = reader.archive().find(order.data_key, order.request_key);
+/// A record that `object` still has counts too: the coordinator may hold a later version of the key
+/// without ever having had the record, and then merges nothing from this one.
+std::shared_ptr<const ArchivedRequest> archived_for(LocalReader& reader, const FetchOrder& order,
+                                                    const Object& object) {
+  if (order.request_key == 0) return nullptr;
+  std::optional<ArchivedRequest> found = recorded_request(object.live, order.request_key);
+  if (!found) found = reader.archive().find(order.data_key, order.request_key);
   return found ? std::make_shared<const ArchivedRequest>(*found) : nullptr;
 }
 
@@ -295,7 +299,7 @@ std::optional<Message> ReplicaService::cached_reply(const MessageView& fetch) {
   if (!local) return std::nullopt;
   load_.read(*arc);
   answer.digest = digest(local->object);
-  answer.archived = archived_for(with_.reader, *order);
+  answer.archived = archived_for(with_.reader, *order, local->object);
   answer.context = std::move(local->seen);
   answer.context.add(local->object.rest);
   if (!order->digest_only) answer.object = std::move(local->object);
@@ -337,7 +341,7 @@ Task<Message> ReplicaService::answer_fetch(Message request, Instant deadline) {
   if (!local) co_return encode_fetch_reply(local.error(), epoch);
   FetchAnswer answer;
   answer.unconfirmed = unconfirmed;
-  answer.archived = archived_for(with_.reader, *order);
+  answer.archived = archived_for(with_.reader, *order, local->object);
   answer.digest = digest(local->object);
   answer.context = filled_context(local->object, local->seen);
   if (!order->digest_only) answer.object = std::move(local->object);

@@ -6,6 +6,7 @@
 #include "kv/model/types/document_history.hpp"
 
 #include <algorithm>
+#include <functional>
 
 namespace ouro::kv {
 namespace {
@@ -25,6 +26,28 @@ bool has_entry(const std::vector<Sibling>& live, const Sibling& entry) {
 CounterEntry counter_part_of(const Sibling& entry) {
   if (entry.kind != EntryKind::share) return {};
   return decode_counter_entry(entry.value).value_or(CounterEntry());
+}
+
+/// Appends the entry's records for which `wanted(key, tag)` holds.
+template <class Wanted>
+void collect_requests(const Sibling& entry, const Wanted& wanted,
+                      std::vector<ArchivedRequest>& out) {
+  const auto take = [&out](const Receipt& receipt) {
+    if (receipt.time != Receipt::lapsed)
+      out.push_back({{receipt.key, receipt.content}, receipt.dot, receipt.time, !receipt.tag});
+  };
+  for (const Receipt& receipt : entry.receipts)
+    if (wanted(receipt.key, receipt.tag)) take(receipt);
+  if (!entry.idempotency_key.empty() && wanted(hash64(entry.idempotency_key), entry.tag))
+    take(receipt_of(entry));
+  const CounterEntry counter = counter_part_of(entry);
+  for (const CounterAttempt& attempt : counter.recent) {
+    if (!wanted(attempt.request, attempt.tag)) continue;
+    const std::uint64_t content =
+        attempt.removes ? counter_content({}) : counter_content(attempt.amount);
+    const RequestId request{attempt.request, content};
+    out.push_back({request, entry.dot, attempt.time, !attempt.tag, attempt.slot, attempt.sequence});
+  }
 }
 
 /// The requests of which some entries have records.
@@ -111,26 +134,19 @@ std::vector<ArchivedRequest> evicted_requests(const std::vector<Sibling>& before
     if (may_have_evicted(entry) && !has_entry(before, entry)) kept.add(entry);
   if (kept.empty()) return {};
   std::vector<ArchivedRequest> evicted;
-  const auto take = [&evicted](const Receipt& receipt) {
-    if (receipt.time != Receipt::lapsed)
-      evicted.push_back({{receipt.key, receipt.content}, receipt.dot, receipt.time, !receipt.tag});
-  };
-  for (const Sibling& entry : before) {
-    if (has_entry(after, entry)) continue;
-    for (const Receipt& receipt : entry.receipts)
-      if (kept.evicted(receipt.key, receipt.tag)) take(receipt);
-    if (!entry.idempotency_key.empty() && kept.evicted(hash64(entry.idempotency_key), entry.tag))
-      take(receipt_of(entry));
-    const CounterEntry counter = counter_part_of(entry);
-    for (const CounterAttempt& attempt : counter.recent) {
-      if (!kept.evicted(attempt.request, attempt.tag)) continue;
-      const RequestId request{
-          attempt.request, attempt.removes ? counter_content({}) : counter_content(attempt.amount)};
-      evicted.push_back(
-          {request, entry.dot, attempt.time, !attempt.tag, attempt.slot, attempt.sequence});
-    }
-  }
+  const auto is_evicted = std::bind_front(&KeptRequests::evicted, &kept);
+  for (const Sibling& entry : before)
+    if (!has_entry(after, entry)) collect_requests(entry, is_evicted, evicted);
   return evicted;
+}
+
+std::optional<ArchivedRequest> recorded_request(const std::vector<Sibling>& live,
+                                                std::uint64_t key) {
+  std::vector<ArchivedRequest> found;
+  const auto has_key = [key](std::uint64_t other, const SessionTag&) { return other == key; };
+  for (const Sibling& entry : live) collect_requests(entry, has_key, found);
+  if (found.empty()) return std::nullopt;
+  return found.front();
 }
 
 }  // namespace ouro::kv

@@ -43,6 +43,10 @@ Result<ArchivedRequest> decode_archived(std::string_view bytes);
 /// RequestId::content of an increment, or of a counter's delete if there is no amount.
 std::uint64_t counter_content(std::optional<CounterValue> amount);
 
+/// The record with this RequestId::key that `live` still has, in the form of the archive.
+std::optional<ArchivedRequest> recorded_request(const std::vector<Sibling>& live,
+                                                std::uint64_t key);
+
 /// The records that a key loses to eviction when its entries change from `before` to `after`.
 std::vector<ArchivedRequest> evicted_requests(const std::vector<Sibling>& before,
                                               const std::vector<Sibling>& after);

@@ -220,8 +220,10 @@ void HomeState::archive_evicted(HeldKey key, const Object& object, engine::Batch
     has_records = has_records || !entry.receipts.empty() || entry.kind == EntryKind::share;
   }
   if (!has_records || parts.expiry == nullptr) return;
-  const std::vector<ArchivedRequest> evicted =
-      evicted_requests(key->second.object.live, object.live);
+  std::vector<ArchivedRequest> evicted = evicted_requests(key->second.object.live, object.live);
+  std::erase_if(evicted, [&](const ArchivedRequest& record) {
+    return !record.is_needed(retention(key->first, parts.expiry->time()));
+  });
   if (evicted.empty() || !supports(Feature::request_archive)) return;
   archive.add(key->first, evicted, {parts.expiry->time(), parts.expiry->synced()}, batch);
 }

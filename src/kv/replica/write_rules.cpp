@@ -327,8 +327,9 @@ std::optional<DotSet> WriteRules::known_dots(const LocalWrite& write, const Obje
 
 Status WriteRules::change_values(LocalWrite& write, std::optional<EarlierWrite> earlier,
                                  Draft& draft, Coordinated& result) {
-  if (write.value && !earlier)
-    earlier = find_earlier(draft.object.live, *write.value, write.time->steady);
+  if (write.value)
+    if (const auto recorded = find_earlier(draft.object.live, *write.value, write.time->steady))
+      earlier = recorded;
   if (earlier) return acknowledge_again(*earlier, write, result);
   if (write.value && write.value->tag) {
     const BirthFloor floor = birth_floor(draft.object.live, write.value->tag.session);
@@ -349,7 +350,7 @@ Status WriteRules::change_typed(LocalWrite& write, const KeyState& key,
   check(write.value.has_value() && !write.context);
   std::vector<Sibling>& live = draft.object.live;
   TypedWriter writer(*write.typed, *write.value, live, *write.time);
-  if (!earlier) earlier = writer.find_earlier();
+  if (const auto recorded = writer.find_earlier()) earlier = recorded;
   if (earlier) {
     result.typed = std::make_shared<TypedResult>(writer.result(live));
     return acknowledge_again(*earlier, write, result);
@@ -359,9 +360,9 @@ Status WriteRules::change_typed(LocalWrite& write, const KeyState& key,
   if (key.on_its_way.size() > pending_dots_max) return state_.too_busy();
   date(*write.value, draft.object, write);
   const auto view = parts_.metadata != nullptr ? parts_.metadata->view() : nullptr;
-  Result<Replacement> change =
-      writer.apply({result.dot, draft.seen, slot_in(view.get(), parts_.self),
-                    state_.retention(write.arc, 0).synced, known_dots(write, draft.object, draft.seen)});
+  Result<Replacement> change = writer.apply(
+      {result.dot, draft.seen, slot_in(view.get(), parts_.self),
+       state_.retention(write.arc, 0).synced, known_dots(write, draft.object, draft.seen)});
   if (!change) return change.error();
   draft.minted = std::max<std::size_t>(1, change->entries.size());
   coordinate_remove(draft.object, draft.seen, result.dot, change->replaced);
@@ -460,7 +461,7 @@ void WriteRules::replace(Object& object, DotSet& seen, Dot dot, LocalWrite& writ
     value.receipts = std::move(inherited.receipts);
     value.horizon = inherited.horizon;
     if (known)
-      value.history = history_of_delete(object.live, dot, *std::move(known), write.time->latest);
+      value.history = history_of_delete(object.live, value, *std::move(known), write.time->latest);
     date(value, object, write);
     coordinate_put(object, seen, std::move(value), write.context);
   } else {

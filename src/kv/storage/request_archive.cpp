@@ -6,6 +6,7 @@
 #include "kv/storage/tables.hpp"
 
 #include <string>
+#include <utility>
 
 namespace ouro::kv {
 namespace {
@@ -58,18 +59,32 @@ void RequestArchive::add(std::string_view data_key, std::span<const ArchivedRequ
                          const Retention& retention, engine::Batch& batch) {
   const std::lock_guard lock(mutex_);
   for (const ArchivedRequest& record : evicted) {
-    if (!record.is_needed(retention)) continue;
     const std::uint64_t id = hash64(data_key, record.request.key);
     const auto known = latest_.find(id);
     if (known == latest_.end() || known->second->record.time < record.time) insert({id, record});
     const ArchivedRequest& kept = latest_.at(id)->record;
     batch.put(clocks_table, archive_row_key(kept.time, id), encode_archived(kept));
   }
+  drop_surplus(evicted.size(), retention, batch);
+}
+
+void RequestArchive::trim(engine::Db& db, const Retention& retention) {
+  constexpr std::size_t rows_at_once = 2048;
+  engine::Batch batch;
+  if (const std::lock_guard lock(mutex_); drop_surplus(rows_at_once, retention, batch) == 0) return;
+  // As in add(), a failure only leaves rows behind. The engine reports its own faults.
+  static_cast<void>(
+      db.commit(std::move(batch), engine::Durability::os, [](const Result<engine::Sequence>&) {}));
+}
+
+/// Drops up to `most` records that are unneeded or beyond the bound, and returns their number.
+std::size_t RequestArchive::drop_surplus(std::size_t most, const Retention& retention,
+                                         engine::Batch& batch) {
   const auto starts_unneeded = [&retention](const Queue& queue) {
     return !queue.empty() && !queue.front().record.is_needed(retention);
   };
-  // More than were added, so that the archive shrinks, but few enough to keep the batch small.
-  for (std::size_t left = evicted.size() + 16; left > 0; --left) {
+  std::size_t dropped = 0;
+  for (; dropped < most; ++dropped) {
     if (starts_unneeded(opaque_) || starts_unneeded(sessions_)) {
       drop_oldest(starts_unneeded(opaque_) ? opaque_ : sessions_, batch);
       continue;
@@ -80,6 +95,7 @@ void RequestArchive::add(std::string_view data_key, std::span<const ArchivedRequ
         (opaque_.empty() || opaque_.front().record.answers_retries(retention.now));
     drop_oldest(spares_opaque ? sessions_ : opaque_, batch);
   }
+  return dropped;
 }
 
 std::optional<ArchivedRequest> RequestArchive::find(std::string_view data_key,
@@ -95,7 +111,7 @@ std::optional<ArchivedRequest> RequestArchive::find(std::string_view data_key,
 
 ArchivePressure RequestArchive::pressure(const Retention& retention) const {
   const std::lock_guard lock(mutex_);
-  // Unneeded records leave only when others arrive, so they are counted from a sample.
+  // Unneeded records can wait behind needed ones, so a sample is counted.
   const std::size_t stride = capacity_ / 256 + 1;
   std::size_t answering = 0, needed = 0;
   for (const Queue* const queue : {&opaque_, &sessions_}) {

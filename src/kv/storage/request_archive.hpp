@@ -36,10 +36,12 @@ class RequestArchive {
   /// Sets the bound and reads the stored records. Call it before any other method.
   Status load(engine::Db& db, std::size_t capacity_bytes);
 
-  /// Archives the needed ones of a key's evicted records. Adds their rows to `batch`, and removes
+  /// Archives a key's evicted records. Adds their rows to `batch`, and removes
   /// those that are no longer needed. A full archive drops records that answer retries last.
   void add(std::string_view data_key, std::span<const ArchivedRequest> evicted,
            const Retention& retention, engine::Batch& batch);
+  /// Drops some of the records that are no longer needed. To be called every second.
+  void trim(engine::Db& db, const Retention& retention);
   /// `request_key` is RequestId::key. Nothing for 0.
   std::optional<ArchivedRequest> find(std::string_view data_key, std::uint64_t request_key) const;
   bool empty() const { return size_.load(std::memory_order_relaxed) == 0; }
@@ -56,6 +58,7 @@ class RequestArchive {
   using Queue = std::deque<Row>;
 
   void insert(const Row& row);
+  std::size_t drop_surplus(std::size_t most, const Retention& retention, engine::Batch& batch);
   void drop_oldest(Queue& queue, engine::Batch& batch);
 
   mutable std::mutex mutex_;

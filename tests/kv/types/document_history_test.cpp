@@ -74,6 +74,10 @@ TEST_CASE("two requests that overwrote each other leave a value", "[history]") {
   const bool y_is_put = GENERATE(false, true);
   REQUIRE(t.a.write_document(R"({"f":"x"})", x_is_put, {"x"}));
   REQUIRE(t.b.write_document(R"({"f":"y"})", y_is_put, {"y"}));
+  if (GENERATE(false, true)) {
+    for (TypedReplica* const side : {&t.a, &t.b})
+      REQUIRE(side->write_document(R"({"f":"between"})", x_is_put && y_is_put, {}));
+  }
   REQUIRE(t.a.write_document(R"({"f":"y"})", y_is_put, {"y"}));
   REQUIRE(t.b.write_document(R"({"f":"x"})", x_is_put, {"x"}));
   CHECK(t.heal().starts_with(R"({"f":)"));

@@ -87,7 +87,7 @@ struct TypedReplica {
     hidden.removed = true;
     hidden.expires = end_of_delete(object.live, now);
     hidden.receipts = inherit(object.live, live_dots(object), {now, synced}).receipts;
-    hidden.history = history_of_delete(object.live, hidden.dot, seen, now);
+    hidden.history = history_of_delete(object.live, hidden, seen, now);
     coordinate_put(object, seen, std::move(hidden), std::nullopt);
   }
 

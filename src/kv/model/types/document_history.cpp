@@ -2,10 +2,13 @@
 
 #include "base/check.hpp"
 #include "base/hash.hpp"
+#include "kv/model/retries.hpp"
 #include "kv/model/strict_reader.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -15,17 +18,20 @@ namespace {
 
 constexpr std::uint64_t actor_part_max = std::numeric_limits<std::uint32_t>::max();
 
-/// Only a clock that is catching up has many gaps. They are filled, which adds only writes that
-/// were made before this one.
-std::string encode_seen(const DotSet& seen) {
-  constexpr std::size_t exact_intervals_max = 64;
-  std::vector<Interval> intervals;
-  for (const Interval& next : seen.intervals()) {
-    if (seen.interval_count() > exact_intervals_max && !intervals.empty() &&
-        intervals.back().actor == next.actor)
-      intervals.back().last = next.last;
-    else
-      intervals.push_back(next);
+/// A clock that is catching up can have thousands of intervals. Then those with the writes of
+/// `live` are kept, and the longest others. Filling the gaps would remove concurrent writes.
+std::string encode_seen(const DotSet& seen, const std::vector<Sibling>& live) {
+  constexpr std::size_t intervals_max = 128;
+  std::vector<Interval> intervals(seen.intervals().begin(), seen.intervals().end());
+  if (intervals.size() > intervals_max) {
+    std::set<Dot> sources;
+    for (const Sibling& entry : live) sources.insert(source_of(entry).dot);
+    std::ranges::stable_sort(intervals, std::greater<>(), [&sources](const Interval& interval) {
+      const auto next = sources.lower_bound({interval.first_actor(), interval.first});
+      const bool has_source = next != sources.end() && *next <= Dot{interval.actor, interval.last};
+      return std::pair(has_source, interval.last - interval.first);
+    });
+    intervals.resize(intervals_max);
   }
   std::string bytes;
   for (const Interval& interval : intervals) {
@@ -98,6 +104,11 @@ WriteId read_write_id(Reader& reader) {
   return id;
 }
 
+RequestId request_of(const Sibling& entry) {
+  if (entry.idempotency_key.empty()) return {};
+  return {hash64(entry.idempotency_key), content_hash(entry)};
+}
+
 std::uint64_t change_hash(std::string_view path, PathChange change) {
   const std::uint64_t hash = hash64(path, change == PathChange::made_object ? 1 : 0) << 1;
   return change == PathChange::erased ? hash : hash | 1;
@@ -161,7 +172,9 @@ SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replace
   std::string changes;
   for (const std::uint64_t change : update.changes) put_fixed(changes, change);
   const auto time = static_cast<std::uint32_t>(std::max(update.now, update.synced) / per_second);
-  append_removal(history, {update.write, time, encode_seen(update.seen), changes});
+  const bool fits =
+      append_removal(history, {update.write, time, encode_seen(update.seen, live), changes});
+  check(fits);  // by the limits of a patch
 
   // This write has seen all that the earlier ones had, so it takes over the paths that it names.
   const auto is_taken_over = [&update](std::uint64_t change) {
@@ -181,10 +194,11 @@ SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replace
   return SharedBytes(std::move(history));
 }
 
-SharedBytes history_of_delete(const std::vector<Sibling>& live, const Dot& dot, DotSet seen,
+SharedBytes history_of_delete(const std::vector<Sibling>& live, const Sibling& hidden, DotSet seen,
                               std::uint64_t now) {
+  const WriteId write{hidden.dot, request_of(hidden)};
   return next_history(live, {},
-                      {{dot}, std::move(seen), {change_hash("", PathChange::erased)}, now});
+                      {write, std::move(seen), {change_hash("", PathChange::erased)}, now});
 }
 
 }  // namespace ouro::kv

@@ -26,6 +26,9 @@ inline WriteId source_of(const Sibling& entry) {
   return entry.source ? entry.source : WriteId{entry.dot};
 }
 
+/// Of a value or a delete, by its own idempotency key.
+RequestId request_of(const Sibling& entry);
+
 /// What a write did at a path.
 enum class PathChange : std::uint8_t {
   erased,       ///< Removed all at and below it.
@@ -75,8 +78,8 @@ struct HistoryUpdate {
 /// history_size_max, the oldest removals are dropped.
 SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replaced,
                          HistoryUpdate update);
-/// The history of the hidden entry that the delete `dot` leaves.
-SharedBytes history_of_delete(const std::vector<Sibling>& live, const Dot& dot, DotSet seen,
+/// The history of `hidden`, the entry that a delete leaves in place of `live`.
+SharedBytes history_of_delete(const std::vector<Sibling>& live, const Sibling& hidden, DotSet seen,
                               std::uint64_t now);
 
 }  // namespace ouro::kv

@@ -17,8 +17,8 @@ namespace {
 
 enum class FieldFate : std::uint8_t {
   stays,
-  /// Another attempt was overwritten by a request that was itself applied twice. The two may have
-  /// overwritten each other, so the entry goes only if another one takes its place.
+  /// Another attempt was overwritten, but retries have crossed, so the new value may be replaced in
+  /// turn. The entry goes only if another one takes its place.
   yields,
   replaced,
 };
@@ -30,13 +30,19 @@ class RemovalIndex {
     for (const WriteId& attempt : archived) attempts_[attempt.request].insert(attempt.dot);
     for (const Sibling& entry : live) {
       if (entry.source.request) attempts_[entry.source.request].insert(entry.source.dot);
+      if (entry.removed && !entry.idempotency_key.empty())
+        attempts_[request_of(entry)].insert(entry.dot);
       for (const Receipt& receipt : entry.receipts)
         attempts_[{receipt.key, receipt.content}].insert(receipt.dot);
       const DocumentHistory history = history_of(entry);
-      for (const Removal& removal : history.removals)
+      for (const Removal& removal : history.removals) {
+        by_write_.emplace(removal.write.dot, removal);
         for (Reader reader(removal.changes); !reader.finished();)
           removals_.emplace(reader.fixed<std::uint64_t>(), removal);
+      }
     }
+    for (const auto& [request, dots] : attempts_)
+      if (dots.size() > 1) repeated_.insert(request);
   }
 
   /// What the removals with this change at `path` mean for a field that `source` set.
@@ -46,8 +52,12 @@ class RemovalIndex {
     for (auto each = first; each != end; ++each) {
       const Removal& removal = each->second;
       if (removal.had_seen(source.dot)) return FieldFate::replaced;
-      if (removal.write.request == source.request || !saw_attempt(removal, source)) continue;
-      if (change == PathChange::erased || !is_repeated(removal.write)) return FieldFate::replaced;
+      if (removal.write.request == source.request || !saw_attempt(removal, source.request))
+        continue;
+      if (!may_follow(source, removal)) return FieldFate::replaced;
+      // A late attempt must not remove what came after an earlier one.
+      if (repeated_.contains(removal.write.request)) continue;
+      if (change == PathChange::erased) return FieldFate::replaced;
       result = FieldFate::yields;
     }
     return result;
@@ -60,19 +70,25 @@ class RemovalIndex {
   }
 
  private:
-  bool saw_attempt(const Removal& removal, const WriteId& write) const {
-    const auto found = attempts_.find(write.request);
-    if (!write.request || found == attempts_.end()) return false;
+  bool saw_attempt(const Removal& removal, const RequestId& request) const {
+    const auto found = attempts_.find(request);
+    if (found == attempts_.end()) return false;
     return std::ranges::any_of(found->second,
                                [&](const Dot& dot) { return removal.had_seen(dot); });
   }
 
-  bool is_repeated(const WriteId& write) const {
-    const auto found = attempts_.find(write.request);
-    return found != attempts_.end() && found->second.size() > found->second.count(write.dot);
+  /// Whether `write` had seen a repeated request that `removal` had not. Another attempt of that
+  /// request may have come after the removal, so that each of the writes precedes the other.
+  bool may_follow(const WriteId& write, const Removal& removal) const {
+    const auto own = by_write_.find(write.dot);
+    return own != by_write_.end() && std::ranges::any_of(repeated_, [&](const RequestId& request) {
+             return saw_attempt(own->second, request) && !saw_attempt(removal, request);
+           });
   }
 
   std::map<RequestId, std::set<Dot>> attempts_;
+  std::set<RequestId> repeated_;
+  std::map<Dot, Removal> by_write_;
   std::multimap<std::uint64_t, Removal> removals_;  // by change_hash()
 };
 

@@ -153,6 +153,8 @@ enum class Feature : std::uint16_t {
   request_archive,
   /// Each arc has a bounded set of holders, and nodes sync arc by arc.
   arc_holders,
+  /// The metadata leader can commit joins, and take out, replace and remove nodes by itself.
+  autopilot,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -109,6 +109,10 @@ bool Departures::are_settled(const State& state, const ArcLists& lists) {
   bool waits = false;
   for (const NodeId node : leaving) {
     if (state.members.at(node).lost || settled_[node] >= since) continue;
+    // It stays a member, and hands over what it has when it returns.
+    if (state.autopilot.out.contains(node) && state.change->target.seats.contains(node) &&
+        is_dead(node, Duration()))
+      continue;
     const bool tells = !stuck_.contains(node) && !is_dead(node, grace);
     waits = waits || tells;
     if (!tells) silent.push_back(node);

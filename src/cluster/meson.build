@@ -34,6 +34,7 @@ cluster_units = {
     'takeover.cpp',
     'apply/apply.cpp',
     'apply/apply_access.cpp',
+    'apply/apply_autopilot.cpp',
     'apply/apply_backup.cpp',
     'apply/apply_boots.cpp',
     'apply/apply_buckets.cpp',
@@ -79,6 +80,9 @@ cluster_units = {
     'planning/likely_copies.cpp',
     'planning/outstanding.cpp',
     'planning/transfer_meter.cpp',
+    'planning/autopilot.cpp',
+    'planning/autopilot_checks.cpp',
+    'state/autopilot_state.cpp',
   ),
 }
 

@@ -15,6 +15,7 @@
 #include <atomic>
 #include <chrono>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -38,6 +39,9 @@ constexpr Duration asking_time_with_regions = 1500ms;
 constexpr Duration handing_over_time = 500ms;
 /// Outcomes are looked up right after their entry was applied.
 constexpr std::size_t outcomes_max = 4096;
+constexpr std::size_t deferred_joins_max = 64;
+/// A node repeats its request every few seconds, or later if members do not respond.
+constexpr Duration deferred_join_time = 10s;
 
 Error no_leader() {
   return {ErrorCode::timeout,
@@ -195,6 +199,10 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     if (!readable) co_return readable.error();
     State trial = *current;
     Result<Applied> expected = cluster::apply(trial, command);
+    if (const auto* const join = std::get_if<Join>(&command.body);
+        join != nullptr && !expected && expected.error().code == ErrorCode::busy &&
+        deferred.size() < deferred_joins_max)
+      deferred[join->name] = {*join, parts.loop.clock().now()};
     if (!expected || !expected->changed) co_return expected;
     if (std::holds_alternative<ForgetLost>(command.body) ||
         std::holds_alternative<LoseRegion>(command.body))
@@ -352,6 +360,8 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
 
   Parts parts;
   std::atomic<Epoch> awaited = 0;
+  std::atomic<bool> mark_requested = false, data_lost = false;
+  std::map<std::string, std::pair<Join, Instant>> deferred;  // by name
   Published<StripedView> view;
   Published<State> state;
   std::shared_ptr<const State> current;  // the control loop's
@@ -430,6 +440,20 @@ void ReplicatedMetadata::note_awaited(Epoch epoch) const {
 
 Epoch ReplicatedMetadata::take_awaited() {
   return impl_->awaited.exchange(0, std::memory_order_relaxed);
+}
+
+void ReplicatedMetadata::request_mark() const { impl_->mark_requested = true; }
+void ReplicatedMetadata::note_data_loss() const { impl_->data_lost = true; }
+bool ReplicatedMetadata::take_mark_request() { return impl_->mark_requested.exchange(false); }
+bool ReplicatedMetadata::take_data_loss() { return impl_->data_lost.exchange(false); }
+
+std::vector<Join> ReplicatedMetadata::deferred_joins() {
+  const Instant oldest = impl_->parts.loop.clock().now() - deferred_join_time;
+  std::erase_if(impl_->deferred,
+                [oldest](const auto& entry) { return entry.second.second < oldest; });
+  std::vector<Join> joins;
+  for (const auto& [name, request] : impl_->deferred) joins.push_back(request.first);
+  return joins;
 }
 
 Task<Status> ReplicatedMetadata::fetch_from(NodeId node, Instant deadline) {

@@ -26,6 +26,7 @@
 #include <set>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace ouro::cluster {
 
@@ -62,6 +63,13 @@ class ReplicatedMetadata final : public Metadata {
   void note_awaited(Epoch epoch) const override;
   /// The last epoch that note_awaited() was given since the previous call; 0 if there was none.
   Epoch take_awaited();
+  void request_mark() const override;
+  void note_data_loss() const override;
+  /// Whether each of the two was called since the previous call.
+  bool take_mark_request();
+  bool take_data_loss();
+  /// The joins that this node, as leader, has put off within the last seconds. At most 64.
+  std::vector<Join> deferred_joins();
 
   std::uint64_t stored_bytes(std::string_view bucket, std::uint64_t generation) const override;
   /// Each node measures these itself, so that quotas hold without a leader. From any thread.

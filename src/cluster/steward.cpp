@@ -128,6 +128,7 @@ Task<void> Steward::keep_members() {
         (*cluster::status(*state, id) == MemberStatus::staged && !votes(id)))
       continue;
     if (!votes(id) && leaves_without_arcs(*state, id)) continue;
+    if (is_out(*state, id) && running_action(*state, id) == nullptr) continue;
     VoterCandidate candidate;
     candidate.node = id;
     if (const Seat* const place = seat(*state, id)) candidate.zone = place->zone;

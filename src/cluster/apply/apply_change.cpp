@@ -86,9 +86,6 @@ Status check_target(const State& state, const Table& target) {
                     title(state, node) +
                         " was declared lost but would remain a member: stage its removal or "
                         "replacement (or unstage its join), then plan again");
-  if (state.staged.empty() && target.owners == state.table.owners &&
-      target.other_owners == state.table.other_owners)
-    return refuse(ErrorCode::invalid_argument, "nothing is staged and no arc would move");
   return check_layouts_keep_owners(state, target);
 }
 
@@ -157,6 +154,7 @@ void end_change(State& state) {
   }
   prune_layouts(state);
   record_leftovers(state, before);
+  end_automatic_actions(state, change);
   if (change.aborting) {
     for (auto& [node, action] : change.actions) state.staged.emplace(node, std::move(action));
     state.staged_at = state.epoch;
@@ -172,6 +170,11 @@ void end_change(State& state) {
 }
 
 }  // namespace
+
+Status check_new_table(const State& state, const Table& target) {
+  if (const Status checked = check_target(state, target); !checked) return checked;
+  return check_shards_fit(state, target);
+}
 
 Applied begin_change(State& state, Change change, const std::string& what) {
   change.id = change.began = state.epoch;
@@ -210,8 +213,10 @@ Result<Applied> carry_out(State& state, const CommitPlan& commit, const Origin& 
     return stale("plan " + plan_hash_text(commit.hash) +
                  " is out of date because the cluster has changed: review the new plan");
   Table target = table_after(state, commit.target, commit.other_targets);
-  if (const Status checked = check_target(state, target); !checked) return checked.error();
-  if (const Status fit = check_shards_fit(state, target); !fit) return fit.error();
+  if (const Status checked = check_new_table(state, target); !checked) return checked.error();
+  if (state.staged.empty() && target.owners == state.table.owners &&
+      target.other_owners == state.table.other_owners)
+    return refuse(ErrorCode::invalid_argument, "nothing is staged and no arc would move");
 
   state.staged_at = begin(state);
   Change change;
@@ -328,6 +333,11 @@ Result<Applied> carry_out(State& state, const Abort& abort, const Origin& origin
                          (change.bucket ? "the change of " + bucket_title(change.bucket->name)
                                         : "the change of epoch " + std::to_string(change.began)) +
                              (change.aborting ? " is being rolled back" : " is resumed"));
+  // It would commit the same change again. The leader's own rollbacks have no requester.
+  if (has_automatic_change(state) && change.aborting && !origin.who.empty() &&
+      origin.who != autopilot_origin && std::exchange(state.autopilot.enabled, false))
+    applied.what +=
+        "; " + told(state, origin, "the autopilot is off, because its change was aborted").what;
   applied.change_ended = settle(state);
   return applied;
 }

@@ -29,10 +29,11 @@ Error gave_up(const State& state, NodeId node) {
                                        "with an empty data directory and replace it");
 }
 
-// Error denied if the data directory belonged to a removed member.
-Status check_instance(const State& state, std::uint64_t instance) {
+// Error denied if the data directory belonged to a removed member. One that `joins` has
+// never learned its id, and so has no data.
+Status check_instance(const State& state, std::uint64_t instance, bool joins = false) {
   for (const auto& [node, removed] : state.removed)
-    if (removed.instance == instance)
+    if (removed.instance == instance && !(joins && rejoin_of(state, node) != Rejoin::never))
       return refuse(ErrorCode::denied, "this data directory belonged to " + title(state, node) +
                                            ", which was removed at epoch " +
                                            std::to_string(removed.removed) +
@@ -51,6 +52,13 @@ Status check_node_key(const State& state, const std::string& key, NodeId user) {
                         (state.removed.contains(node) ? ", which was removed" : "") +
                         ": each node needs its own key; issue a new one (ouro security node)");
   return {};
+}
+
+// The node whose TLS key passes to the one that joins; 0 if there is none.
+NodeId inherited_key_owner(const State& state, const Join& join) {
+  for (const auto& [node, key] : state.node_keys)
+    if (key == join.key && may_inherit_key(state, node, join.name)) return node;
+  return NodeId{};
 }
 
 void take_over(Member& member, const Registration& registration, Epoch epoch) {
@@ -89,7 +97,15 @@ Status check_new(const State& state, const Join& join) {
   if (const Status checked = check_features(join.registration.features, state.feature_level);
       !checked)
     return checked;
-  if (const auto other = member_named(state, join.name))
+  const std::optional<NodeId> other = member_named(state, join.name);
+  const auto region = join.region.empty() ? state.table.first : region_named(state, join.region);
+  if (other && state.autopilot.enabled && region == region_of(state, *other))
+    return refuse(ErrorCode::busy,
+                  "the name " + join.name + " belongs to node " +
+                      std::to_string(to_integer(*other)) +
+                      ": the autopilot replaces that node once it has been down for " +
+                      std::to_string(state.autopilot.stable_for_seconds) + " s");
+  if (other)
     return refuse(ErrorCode::exists, "the name " + join.name + " belongs to node " +
                                          std::to_string(to_integer(*other)) +
                                          ": choose another name; to replace that node, join under "
@@ -273,9 +289,10 @@ Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) 
     if (state.members.at(*known).lost) return gave_up(state, *known);
     return already(state, "this data directory is that of " + title(state, *known), *known);
   }
-  if (const Status checked = check_instance(state, join.registration.instance); !checked)
+  if (const Status checked = check_instance(state, join.registration.instance, true); !checked)
     return checked.error();
-  if (const Status checked = check_node_key(state, join.key, NodeId{}); !checked)
+  const NodeId key_owner = inherited_key_owner(state, join);
+  if (const Status checked = check_node_key(state, join.key, key_owner); !checked)
     return checked.error();
   if (const Status checked = check_new(state, join); !checked) return checked.error();
   if (const Status reached = check_reachable(state, NodeId{}, join.registration.host); !reached)
@@ -289,6 +306,9 @@ Result<Applied> carry_out(State& state, const Join& join, const Origin& origin) 
   member.name = name;
   take_over(member, join.registration, epoch);
   assign_counter_slot(state, node);
+  for (auto& [id, removed] : state.removed)
+    if (removed.instance == member.instance) removed.instance = 0;
+  state.node_keys.erase(key_owner);
   if (!join.key.empty()) state.node_keys[node] = join.key;
   state.staged.emplace(node, Action{ActionKind::join, NodeId{}, join.seat, origin});
   enter_region(state, node, join.region);

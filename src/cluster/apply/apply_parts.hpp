@@ -149,4 +149,17 @@ Status check_keeps_indexes(const State& state, const std::string& name,
 /// For a bucket that is dropped or replaced.
 void forget_indexes(State& state, const std::string& name);
 
+/// Error unless a topology change may lead to `target`.
+Status check_new_table(const State& state, const Table& target);
+/// Updates the autopilot's state for a change whose target has just taken effect. Leaves in
+/// `change.actions` what a rollback stages again.
+void end_automatic_actions(State& state, Change& change);
+Result<Applied> carry_out(State& state, const SetAutopilot& set, const Origin& origin);
+Result<Applied> carry_out(State& state, const AutoStep& step, const Origin& origin);
+Result<Applied> carry_out(State& state, const ClaimName& claim, const Origin& origin);
+Result<Applied> carry_out(State& state, const MarkSingleCopy& mark, const Origin& origin);
+Result<Applied> carry_out(State& state, const SuspendMark& suspend, const Origin& origin);
+Result<Applied> carry_out(State& state, const AdmitMember& admit, const Origin& origin);
+Result<Applied> carry_out(State& state, const RetireMembers& retire, const Origin& origin);
+
 }  // namespace ouro::cluster::apply_parts

@@ -77,12 +77,15 @@ std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
   if (state.change && lists.moves_between_regions() &&
       std::ranges::any_of(state.change->arcs, is_pending))
     return {};
+  // A read of one replica may be stale anyway, so it is no reason to wait for a dead node.
+  const std::size_t reads_min =
+      has_automatic_change(state) && !relies_on_every_replica(state) ? 2 : 1;
   // For all arcs: buckets are many.
   std::map<std::tuple<unsigned, std::size_t, Span>, std::size_t> fewest;
   const auto enough_to_read = [&](unsigned family, const CountedList& list) {
     const auto [at, is_new] = fewest.try_emplace({family, list.nodes.size(), list.span});
     if (is_new) at->second = least_reads(state, family, list.nodes.size(), list.span);
-    return at->second;
+    return std::max(at->second, std::min(reads_min, list.nodes.size()));
   };
   const std::set<unsigned> keyless = keyless_families(state);
   std::vector<ring::Arc> finish;

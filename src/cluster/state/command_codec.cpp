@@ -92,6 +92,21 @@ void fields(auto& io, DropIndex& v) {
   io(bucket_name_field(v.bucket), at_most(v.name, IndexLimits::name_bytes));
 }
 
+void fields(auto& io, SetAutopilot& v) {
+  io(v.enabled, v.down_after_seconds, v.stable_for_seconds);
+}
+void fields(auto& io, AutoStep& v) {
+  io(v.epoch,
+     map_of(v.actions, StateLimits::members, plain_field,
+            [](auto& action) { return at_most(action, AutoAction::unmark); }),
+     at_most(v.target, ring::arc_count_max), other_owners_field(v.other_targets));
+}
+void fields(auto& io, ClaimName& v) { io(v.epoch, v.join); }
+void fields(auto& io, MarkSingleCopy& v) { io(v.node, v.rebuilt); }
+void fields(auto& /*io*/, SuspendMark& /*v*/) {}
+void fields(auto& io, AdmitMember& v) { io(at_most(v.name, StateLimits::name_bytes)); }
+void fields(auto& io, RetireMembers& v) { io(at_most(v.nodes, StateLimits::members)); }
+
 /// What follows the kind and the form. A decoder's body already has the right alternative.
 void fields(auto& io, Command& v) {
   io(v.origin);

@@ -57,7 +57,14 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"drop_index", Feature::indexes},
      {"defer_shard_moves", Feature::deferred_shard_moves},
      {"settled", Feature::arc_holders},
-     {"set_fallback_nodes", Feature::arc_holders}}};
+     {"set_fallback_nodes", Feature::arc_holders},
+     {"set_autopilot", Feature::autopilot},
+     {"auto_step", Feature::autopilot},
+     {"claim_name", Feature::autopilot},
+     {"mark_single_copy", Feature::autopilot},
+     {"suspend_mark", Feature::autopilot},
+     {"admit_member", Feature::autopilot},
+     {"retire_members", Feature::autopilot}}};
 
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <limits>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -323,6 +324,46 @@ struct SetFallbackNodes {
   FallbackNodes nodes = FallbackNodes::n;
 };
 
+/// Changes the given settings. Turning the autopilot on sets the single-copy mark.
+struct SetAutopilot {
+  std::optional<bool> enabled{};
+  std::optional<std::uint32_t> down_after_seconds{};  ///< 0: never.
+  std::optional<std::uint32_t> stable_for_seconds{};
+};
+
+/// What the autopilot decided at `epoch`; it fails at any other. With a target it stages and
+/// commits the actions. Without one it has a single action, which moves no arcs.
+struct AutoStep {
+  Epoch epoch = 0;
+  AutoActions actions{};
+  std::vector<NodeId> target{};  ///< As in CommitPlan.
+  std::map<RegionId, std::vector<NodeId>> other_targets{};
+};
+
+/// Admits a node under the name of a member that was dead at `epoch`, and renames that member.
+struct ClaimName {
+  Epoch epoch = 0;
+  Join join{};
+};
+
+/// Sets the single-copy mark, for a write that `node` coordinates or because it lost data.
+struct MarkSingleCopy {
+  NodeId node{};
+  bool rebuilt = false;
+};
+
+/// Makes the autopilot sync all members, and then clear the mark unless it was set again.
+struct SuspendMark {};
+
+/// Lets the last removed member of this name join again, or ends the retirement of a member.
+struct AdmitMember {
+  std::string name{};
+};
+
+struct RetireMembers {
+  std::vector<NodeId> nodes{};
+};
+
 using CommandBody =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
@@ -330,7 +371,8 @@ using CommandBody =
                  CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
                  CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots,
                  RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket, CreateIndex,
-                 DropIndex, DeferShardMoves, Settled, SetFallbackNodes>;
+                 DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
+                 ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers>;
 
 struct Command {
   CommandBody body;

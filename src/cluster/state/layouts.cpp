@@ -236,6 +236,26 @@ Status check_layouts_keep_owners(const State& state, const Table& after) {
   return {};
 }
 
+Status check_enough_nodes(const State& state, const std::map<NodeId, Seat>& seats) {
+  const auto fits = [&](const std::string& whose, const BucketProperties& bucket) -> Status {
+    for (const RegionReplicas& part : effective_layout(bucket, state.table.first)) {
+      const std::size_t left = ring_members(seats, part.region).size();
+      if (left >=
+          std::min<std::size_t>(part.n, ring_members(state.table.seats, part.region).size()))
+        continue;
+      return Error{ErrorCode::denied,
+                   whose + " would have fewer nodes (" + std::to_string(left) +
+                       ") than replicas (" + std::to_string(part.n) + ")" +
+                       (has_regions(state) ? " in " + regions_title(state, {part.region}) : "") +
+                       ": add a node"};
+    }
+    return {};
+  };
+  for (const auto& [name, bucket] : bucket_classes(state))
+    if (Status fit = fits("bucket " + name, bucket.properties); !fit && !bucket.dropped) return fit;
+  return fits("buckets with the default properties", state.defaults);
+}
+
 void prune_layouts(State& state) {
   if (Layout rest = with_owners(state.defaults.regions, state.table);
       rest != state.defaults.regions) {

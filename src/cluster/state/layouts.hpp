@@ -74,6 +74,8 @@ Status check_layout(const State& state, const BucketProperties& bucket);
 unsigned assign_layout_family(State& state, const Layout& layout);
 /// Error denied, with the command to run, if a bucket names a region without owners in `after`.
 Status check_layouts_keep_owners(const State& state, const Table& after);
+/// Error denied if `seats` shrink a region to fewer owners than a bucket has replicas there.
+Status check_enough_nodes(const State& state, const std::map<NodeId, Seat>& seats);
 /// Removes the regions that have no owners from all layouts, and lowers quorums that no longer fit.
 /// Buckets keep their families.
 void prune_layouts(State& state);

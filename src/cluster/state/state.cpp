@@ -162,6 +162,7 @@ Result<State> found(const Founding& founding) {
   state.defaults = founding.defaults;
   state.defaults.generation = 1;
   state.feature_level = founding.feature_level;
+  state.autopilot.enabled = founding.autopilot && supports(state.feature_level, Feature::autopilot);
   if (supports(founding.feature_level, Feature::arc_holders))
     state.holders = {1, FallbackNodes::n, has_strict_writes(state.defaults)};
   state.requires_founding_mark =

@@ -8,6 +8,7 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "cluster/state/access.hpp"
+#include "cluster/state/autopilot_state.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/view.hpp"
 #include "ring/ring.hpp"
@@ -309,6 +310,7 @@ struct State {
   std::vector<Loss> losses;  ///< The most recent ones, from feature level 5 on. The newest last.
   std::vector<EndedChange> ended_changes;  ///< Likewise.
   HolderState holders;
+  AutopilotState autopilot;
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };
@@ -331,6 +333,7 @@ struct Founding {
   std::uint32_t feature_level = 1;
   Origin origin;
   std::uint64_t founding_id = 0;
+  bool autopilot = false;  ///< Needs Feature::autopilot.
 };
 
 /// The state at epoch 1: founders share the arcs as ring::place() deals them. Error

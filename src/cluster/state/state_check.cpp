@@ -26,6 +26,7 @@ class Checker {
     check_members();
     check_removed();
     check_node_keys();
+    check_autopilot();
     expect(check_access(state_.access), "access control");
     expect(state_.access.revision <= state_.epoch, "access control was changed in the future");
     check_table(state_.table, "the table");
@@ -75,6 +76,14 @@ class Checker {
       expect(node > NodeId{} && node < state_.next_node, who(node) + " has an id never given");
       expect(!key.empty() && keys.insert(key).second, who(node) + " has no TLS key of its own");
     }
+  }
+
+  void check_autopilot() {
+    for (const auto& [node, out] : state_.autopilot.out)
+      expect(state_.members.contains(node) && check_node_name(out.name),
+             who(node) + " is out, and no member");
+    for (const auto& [node, rejoin] : state_.autopilot.rejoins)
+      expect(state_.removed.contains(node), who(node) + " may rejoin, and was not removed");
   }
 
   void check_removed() {

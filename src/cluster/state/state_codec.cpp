@@ -68,6 +68,26 @@ void fields(auto& io, CounterSlot& v) {
   io(v.number, v.node, v.boot, v.since, v.previous_node, v.previous_boot);
 }
 
+void fields(auto& io, OutMember& v) {
+  io(at_most(v.reason, OutReason::retired), at_most(v.weight, StateLimits::weight),
+     at_most(v.name, StateLimits::name_bytes));
+}
+
+void fields(auto& io, AutoRecord& v) {
+  io(v.epoch, v.wall_us, at_most(v.action, AutoAction::unmark),
+     at_most(v.node, StateLimits::name_bytes), at_most(v.detail, StateLimits::what_bytes));
+}
+
+void fields(auto& io, AutopilotState& v) {
+  io(v.enabled, v.down_after_seconds, v.stable_for_seconds,
+     at_most(v.mark, SingleCopyMark::suspended), v.marked_at, v.change,
+     map_of(v.out, StateLimits::members),
+     map_of(v.rejoins, input_limited, plain_field,
+            [](auto& rejoin) { return at_most(rejoin, Rejoin::keep_data); }),
+     at_most(v.history, AutopilotState::history_max),
+     at_most(v.counts, static_cast<std::size_t>(AutoAction::unmark) + 1));
+}
+
 namespace {
 
 constexpr std::uint8_t format = 1;
@@ -192,6 +212,7 @@ void fields(auto& io, State& state) {
   if (io.trailing(has_losses)) io(at_most(state.losses, StateLimits::losses));
   if (io.trailing(has_outcomes)) io(at_most(state.ended_changes, StateLimits::ended_changes));
   if (io.trailing(has_holders)) holders_fields(io, state);
+  if (io.trailing(has_holders && state.autopilot != AutopilotState())) io(state.autopilot);
 }
 
 std::string encode_state(const State& state) {

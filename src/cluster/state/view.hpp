@@ -282,6 +282,9 @@ struct ViewParts {
   ChunkedMap<std::vector<IndexDefinition>> indexes = {};    ///< By bucket.
   HolderState holders = {};
   std::map<NodeId, ArcBitmap> leftovers = {};  ///< See Member::leftover. No entry is empty.
+  std::set<NodeId> out = {};                   ///< The members in AutopilotState::out.
+  /// The autopilot is on and its mark is not set, so a write needs two synced votes (P5).
+  bool forbids_single_copy = false;
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -445,6 +448,10 @@ class Metadata {
   bool is_over_quota(std::string_view name, const BucketProperties& bucket) const {
     return bucket.quota != 0 && stored_bytes(name, bucket.generation) >= bucket.quota;
   }
+  /// A write needs the autopilot's single-copy mark. From any thread.
+  virtual void request_mark() const {}
+  /// This node has lost stored writes, which may now have a single copy. From any thread.
+  virtual void note_data_loss() const {}
 };
 
 /// What a configuration says of the cluster.

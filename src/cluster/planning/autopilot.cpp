@@ -1,0 +1,375 @@
+#include "cluster/planning/autopilot.hpp"
+
+#include "cluster/apply/apply.hpp"
+#include "cluster/planning/autopilot_checks.hpp"
+#include "cluster/state/auto_actions.hpp"
+#include "cluster/state/layouts.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ouro::cluster {
+namespace {
+
+constexpr std::size_t arcs_per_node_min = 10;
+constexpr std::uint32_t automatic_arcs_max = 4096;
+
+bool adds_owner(AutoAction action) {
+  return action == AutoAction::join || action == AutoAction::restore;
+}
+
+/// The first step that is offered becomes the command. The rest only adds to the report.
+class Decider {
+ public:
+  Decider(const State& state, const AutopilotFacts& facts)
+      : state_(state),
+        facts_(facts),
+        stable_for_(std::chrono::seconds(state.autopilot.stable_for_seconds)),
+        down_after_(state.autopilot.down_after_seconds == 0
+                        ? Duration::max()
+                        : Duration(std::chrono::seconds(state.autopilot.down_after_seconds))) {}
+
+  AutopilotDecision run() && {
+    consider_mark();
+    for (const Join& claim : facts_.claims) consider_claim(claim);
+    if (state_.change) consider_change(*state_.change);
+    for (const auto& [node, out] : state_.autopilot.out)
+      if (out.reason == OutReason::replaced) consider_return(node);
+    for (const auto& [node, known] : state_.members)
+      if (running_action(state_, node) == nullptr) consider_member(node);
+    gather_joins();
+    consider_moves();
+    return std::move(decision_);
+  }
+
+ private:
+  [[nodiscard]] bool is_lost(NodeId node) const { return state_.members.at(node).lost; }
+
+  [[nodiscard]] bool is_listed(NodeId node, OutReason reason) const {
+    const auto out = state_.autopilot.out.find(node);
+    return out != state_.autopilot.out.end() && out->second.reason == reason;
+  }
+
+  [[nodiscard]] std::string name_of(NodeId node) const {
+    return node == NodeId{} ? "" : state_.members.at(node).name;
+  }
+
+  [[nodiscard]] Result<State> after(const CommandBody& body) const {
+    State next = state_;
+    const Result<Applied> applied = apply(next, {body, {std::string(autopilot_origin)}});
+    if (!applied) return applied.error();
+    return next;
+  }
+
+  void offer(CommandBody body) {
+    if (!decision_.command) decision_.command = std::move(body);
+  }
+  void offer(NodeId node, AutoAction action) { offer(AutoStep{state_.epoch, {{node, action}}}); }
+
+  void refuse(NodeId node, AutoAction action, const Objection& why) {
+    std::vector<AutoRefusal>& refusals = decision_.report.refusals;
+    if (refusals.size() < AutopilotReport::entries_max)
+      refusals.push_back({name_of(node), action, why.reason, why.detail, why.command});
+  }
+
+  void wait(NodeId node, AutoAction action, Duration left = {}) {
+    const auto seconds = std::chrono::ceil<std::chrono::seconds>(left).count();
+    std::vector<AutoCountdown>& waiting = decision_.report.waiting;
+    if (waiting.size() < AutopilotReport::entries_max)
+      waiting.push_back({name_of(node), action, static_cast<std::uint32_t>(seconds)});
+  }
+
+  /// Whether the node's liveness, which is known, has lasted for `time`. Reports the countdown.
+  bool is_due(NodeId node, AutoAction action, Duration time) {
+    const Duration age = facts_.liveness.at(node).age;
+    if (age < time && time != Duration::max()) wait(node, action, time - age);
+    return age >= time;
+  }
+
+  /// Whether neither a running nor a staged change is in the way. Reports it otherwise.
+  bool is_free(NodeId node, AutoAction action) {
+    if (staging_)
+      refuse(node, action, *staging_);
+    else if (state_.change)
+      wait(node, action);
+    return !staging_ && !state_.change;
+  }
+
+  /// Asks for the proof if there is no valid one.
+  bool is_proven(NodeId node, AutoAction action) {
+    const auto proof = facts_.proofs.find(node);
+    const bool current =
+        proof != facts_.proofs.end() &&
+        proof->second.epoch >= std::max(state_.holders.changed_at, state_.autopilot.marked_at);
+    if (current && proof->second.status) return true;
+    if (!state_.change) decision_.proofs_needed.insert(node);
+    if (!current)
+      wait(node, action);
+    else
+      refuse(node, action,
+             {RefusalReason::unproven,
+              "the other nodes are not in sync: " + proof->second.status.error().message,
+              node == NodeId{} ? "ouro cluster status" : lost_command(state_, {node})});
+    return false;
+  }
+
+  // P5. A lost node may have had the second copy of a write that is on a node that is down.
+  void consider_mark() {
+    bool any_lost = false, any_down = false;
+    for (const auto& [node, known] : state_.members) {
+      any_lost = any_lost || known.lost;
+      any_down = any_down || (!known.lost && !facts_.is_alive(node) && !is_drained(state_, node));
+    }
+    const SingleCopyMark mark = state_.autopilot.mark;
+    if (any_lost && any_down && mark != SingleCopyMark::set)
+      offer(NodeId{}, AutoAction::mark);
+    else if (mark == SingleCopyMark::suspended && is_proven(NodeId{}, AutoAction::unmark))
+      offer(NodeId{}, AutoAction::unmark);
+  }
+
+  // P4.
+  void consider_claim(const Join& claim) {
+    const std::optional<NodeId> old = member_named(state_, claim.name);
+    const ClaimName command{state_.epoch, claim};
+    if (!old || !after(command)) return;
+    if (is_lost(*old) || (facts_.is_dead(*old) && is_due(*old, AutoAction::rename, stable_for_)))
+      offer(command);
+    else if (facts_.is_alive(*old))
+      refuse(*old, AutoAction::rename,
+             {RefusalReason::name_in_use,
+              "an empty node at " + claim.registration.host + ":" +
+                  std::to_string(claim.registration.peer_port) +
+                  " wants the name of this running member: give it another",
+              "ouro serve --name NAME --join HOST:PORT"});
+  }
+
+  void consider_return(NodeId node) {
+    if (is_lost(node) || !facts_.is_alive(node)) return;
+    const std::optional<NodeId> successor = successor_of(state_, node);
+    if (!successor || is_lost(*successor) || facts_.is_dead(*successor, stable_for_)) {
+      if (is_due(node, AutoAction::take_back, stable_for_)) offer(node, AutoAction::take_back);
+    } else if (facts_.is_alive(*successor) && is_drained(state_, node)) {
+      refuse(node, AutoAction::take_back,
+             {RefusalReason::name_in_use,
+              "it has handed over its data, and its successor " + name_of(*successor) +
+                  " is running: stop it",
+              "ouro node list"});
+    }
+  }
+
+  /// A rollback must not wait for a dead node itself.
+  [[nodiscard]] bool can_abort_for(const Change& change, NodeId node) const {
+    if (!has_automatic_change(state_) || change.aborting || !change.actions.contains(node))
+      return false;
+    const Result<State> turned = after(Abort{change.id});
+    return turned && std::ranges::all_of(awaited_receivers(*turned),
+                                         [this](NodeId other) { return facts_.is_alive(other); });
+  }
+
+  void consider_change(const Change& change) {
+    const auto is_dead = [this](const auto& entry) { return facts_.is_dead(entry.first); };
+    if (std::ranges::none_of(state_.members, is_dead)) return;
+    const std::set<NodeId> receivers = awaited_receivers(state_);
+    const bool lacks_sources = sole_copy_objection(state_, facts_).has_value();
+    for (const auto& [node, known] : state_.members) {
+      const bool is_source = lacks_sources && state_.table.seats.contains(node) &&
+                             state_.table.seats.at(node).weight > 0;
+      if (known.lost || !facts_.is_dead(node) || !(is_source || receivers.contains(node))) continue;
+      const Duration patience = is_listed(node, OutReason::replaced) ? stable_for_ : down_after_;
+      if (!is_source && patience != Duration::max() && can_abort_for(change, node)) {
+        if (is_due(node, AutoAction::abort, patience)) offer(node, AutoAction::abort);
+      } else if (facts_.is_dead(node, stable_for_)) {
+        refuse(node, AutoAction::out,
+               {RefusalReason::change_stuck,
+                "the running topology change needs it: start it, or declare it lost",
+                lost_command(state_, {node})});
+      }
+    }
+  }
+
+  void consider_member(NodeId node) {
+    const auto seated = state_.table.seats.find(node);
+    const bool owns = seated != state_.table.seats.end() && seated->second.weight > 0;
+    if (is_lost(node) && owns) {
+      moves_[node] = AutoAction::remove;
+    } else if (is_lost(node)) {
+      consider_removal(node);
+    } else if (seated == state_.table.seats.end()) {
+      consider_staged(node);
+    } else if (owns) {
+      consider_owner(node);
+    } else if (is_out(state_, node) && facts_.is_dead(node)) {
+      if (is_due(node, AutoAction::remove, stable_for_)) consider_removal(node);
+    } else if (is_listed(node, OutReason::down) && facts_.is_alive(node)) {
+      if (is_due(node, AutoAction::restore, stable_for_)) moves_[node] = AutoAction::restore;
+    }
+  }
+
+  // P2.
+  void consider_staged(NodeId node) {
+    if (state_.autopilot.out.contains(node) ||
+        (facts_.is_dead(node) && is_due(node, AutoAction::out, down_after_))) {
+      if (is_free(node, AutoAction::out)) offer(node, AutoAction::out);
+    } else if (facts_.is_alive(node) && is_due(node, AutoAction::join, stable_for_)) {
+      moves_[node] = AutoAction::join;
+    }
+  }
+
+  // P3, P4 and P8.
+  void consider_owner(NodeId node) {
+    const std::optional<NodeId> successor = successor_of(state_, node);
+    if (is_listed(node, OutReason::retired)) {
+      moves_[node] = AutoAction::retire;
+    } else if (successor && !is_lost(*successor) && facts_.is_alive(*successor)) {
+      if (facts_.is_alive(*successor, stable_for_)) moves_[node] = AutoAction::replace;
+    } else if (facts_.is_dead(node) && is_due(node, AutoAction::out, down_after_)) {
+      Objections objections = outage_objections(state_, facts_, node);
+      if (objections.empty())
+        moves_[node] = AutoAction::out;
+      else
+        std::ranges::copy(objections_to({{node, AutoAction::out}}), std::back_inserter(objections));
+      for (const Objection& objection : objections) refuse(node, AutoAction::out, objection);
+    }
+  }
+
+  // P6.
+  void consider_removal(NodeId node) {
+    const bool needs_proof = !is_lost(node) && !state_.members.at(node).leftover.empty();
+    if (needs_proof && state_.autopilot.mark != SingleCopyMark::clear)
+      return refuse(node, AutoAction::remove,
+                    {RefusalReason::marked,
+                     "it may have the only copy of a write: start it, or declare it lost",
+                     lost_command(state_, {node})});
+    if (!is_free(node, AutoAction::remove)) return;
+    if (facts_.voters.contains(node) || (!is_lost(node) && has_shards(state_, node)))
+      return wait(node, AutoAction::remove);
+    if (!needs_proof || is_proven(node, AutoAction::remove)) offer(node, AutoAction::remove);
+  }
+
+  /// Nodes that start a little apart join in one change. The first waits at most twice as long.
+  void gather_joins() {
+    const auto can_wait = [this](const auto& move) {
+      return move.second == AutoAction::join && !facts_.is_alive(move.first, 2 * stable_for_);
+    };
+    if (std::ranges::count(decision_.report.waiting, AutoAction::join, &AutoCountdown::action) ==
+            0 ||
+        !std::ranges::all_of(moves_, can_wait))
+      return;
+    for (const auto& [node, action] : std::exchange(moves_, {})) wait(node, action);
+  }
+
+  /// Those that need no plan.
+  Objections objections_to(const AutoActions& moves) {
+    if (!std::exchange(checked_copies_, true)) sole_copy_ = sole_copy_objection(state_, facts_);
+    Objections found;
+    if (sole_copy_) found.push_back(*sole_copy_);
+    const Result<Actions> actions = change_actions(state_, moves, {});
+    if (!actions) return found;  // an operator has staged something for one of the nodes
+    if (const Status fit = check_enough_nodes(state_, seats_with(state_.table.seats, *actions));
+        !fit)
+      found.push_back(too_few_nodes(fit.error()));
+    return found;
+  }
+
+  static Objection too_few_nodes(const Error& error) {
+    return {RefusalReason::too_few_nodes, error.message, "ouro serve --join HOST:PORT"};
+  }
+
+  /// The state with only `moves` staged. A successor is staged as a replacement, so that the
+  /// planner gives it exactly the arcs of its predecessor.
+  [[nodiscard]] Result<State> with_staged(const AutoActions& moves) const {
+    Result<Actions> actions = change_actions(state_, moves, {});
+    if (!actions) return actions.error();
+    for (const auto& [node, action] : moves) {
+      const auto heir = moves.find(successor_of(state_, node).value_or(NodeId{}));
+      if (heir == moves.end() || !adds_owner(heir->second)) continue;
+      Action& replacement = actions->at(heir->first);
+      if (replacement.kind == ActionKind::replace) continue;
+      replacement.kind = ActionKind::replace;
+      replacement.replaces = node;
+      actions->erase(node);
+    }
+    State staged = state_;
+    staged.staged = *std::move(actions);
+    return staged;
+  }
+
+  [[nodiscard]] bool needs_more_arcs(const State& staged) const {
+    const std::map<NodeId, Seat> seats = seats_after(staged);
+    return state_.arc_count() < automatic_arcs_max &&
+           std::ranges::any_of(staged.staged, [&](const auto& entry) {
+             return entry.second.kind == ActionKind::join &&
+                    arcs_per_node_min * ring_members(seats, entry.second.seat.region).size() >
+                        state_.arc_count();
+           });
+  }
+
+  /// Offers the next step towards `moves`, unless there are objections.
+  Objections try_moves(const AutoActions& moves) {
+    if (Objections found = objections_to(moves); !found.empty()) return found;
+    const Result<State> staged = with_staged(moves);
+    if (staged && needs_more_arcs(*staged)) {
+      offer(NodeId{}, AutoAction::double_arcs);
+      return {};
+    }
+    const Result<NextOwners> owners = staged ? facts_.plan(*staged) : staged.error();
+    if (!owners) return {too_few_nodes(owners.error())};
+    const AutoStep step{state_.epoch, moves, owners->owners, owners->others};
+    const Result<State> begun = after(step);
+    if (!begun) return {too_few_nodes(begun.error())};
+    Objections found = receiver_objections(*begun, facts_);
+    if (found.empty() && facts_.space) offer(step);
+    decision_.space_needed = found.empty() && !facts_.space;
+    return found;
+  }
+
+  /// No plan may keep a lost node, and a successor moves together with its predecessor.
+  [[nodiscard]] AutoActions moves_of(const std::set<AutoAction>& kinds) const {
+    AutoActions some;
+    for (const auto& [node, action] : moves_)
+      if (action == AutoAction::remove || kinds.contains(action)) some[node] = action;
+    for (const auto& [node, action] : moves_) {
+      const auto heir = moves_.find(successor_of(state_, node).value_or(NodeId{}));
+      if (heir == moves_.end()) continue;
+      if (some.contains(node))
+        some.insert(*heir);
+      else if (adds_owner(heir->second))
+        some.erase(heir->first);
+    }
+    return some;
+  }
+
+  // One change for everything moves the least data. If that is refused, a part may be possible.
+  void consider_moves() {
+    std::erase_if(moves_, [this](const auto& move) { return !is_free(move.first, move.second); });
+    if (moves_.empty() || decision_.command) return;
+    const Objections objections = try_moves(moves_);
+    if (objections.empty()) return;
+    using enum AutoAction;
+    std::set<AutoActions> tried{moves_, {}};
+    for (const AutoActions& part : {moves_of({out, replace}), moves_of({replace}),
+                                    moves_of({join, restore}), moves_of({retire})})
+      if (tried.insert(part).second && try_moves(part).empty()) return;
+    for (const auto& [node, action] : moves_)
+      for (const Objection& objection : objections) refuse(node, action, objection);
+  }
+
+  const State& state_;
+  const AutopilotFacts& facts_;
+  const Duration stable_for_;
+  const Duration down_after_;
+  const std::optional<Objection> staging_ = staging_objection(state_);
+  bool checked_copies_ = false;
+  std::optional<Objection> sole_copy_;  // valid once checked_copies_
+  AutoActions moves_;                   // the due actions that need a topology change
+  AutopilotDecision decision_;
+};
+
+}  // namespace
+
+AutopilotDecision decide(const State& state, const AutopilotFacts& facts) {
+  return state.autopilot.enabled ? Decider(state, facts).run() : AutopilotDecision();
+}
+
+}  // namespace ouro::cluster

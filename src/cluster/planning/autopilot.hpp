@@ -1,0 +1,75 @@
+// Decides the autopilot's next step. Pure. The rules P1 to P8 are in docs/internals/autopilot.md.
+#pragma once
+
+#include "cluster/planning/autopilot_report.hpp"
+#include "cluster/state/commands.hpp"
+#include "cluster/state/next_owners.hpp"
+#include "cluster/state/state.hpp"
+#include "runtime/clock.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ouro::cluster {
+
+/// For how long a member has been alive or dead without interruption.
+struct LivenessAge {
+  bool alive = false;
+  Duration age{};
+};
+
+/// In bytes.
+struct DiskUsage {
+  std::uint64_t total = 0;  ///< 0: unknown.
+  std::uint64_t free = 0;
+  std::uint64_t tables = 0;  ///< Of the node's databases.
+};
+
+struct SpaceFacts {
+  std::map<NodeId, DiskUsage> disks{};
+  std::map<unsigned, std::vector<std::uint64_t>> sizes{};  ///< As PlanKnowledge::sizes.
+};
+
+/// The outcome of an attempt to show that all owners have the writes of all other holders.
+struct Proof {
+  Epoch epoch = 0;  ///< At which it began.
+  Status status{};
+};
+
+/// What the metadata leader knows besides the state.
+struct AutopilotFacts {
+  std::map<NodeId, LivenessAge> liveness{};  ///< Lacks the members that are suspect or unknown.
+  std::set<NodeId> voters{};                 ///< Of the metadata group.
+  std::vector<Join> claims{};                ///< Recent requests to join under a member's name.
+  std::map<NodeId, Proof> proofs{};          ///< By the member to remove; node 0 for `unmark`.
+  std::optional<SpaceFacts> space{};
+  /// Plans the staged actions of a state. It may be slow, so the caller can add a cache.
+  std::function<Result<NextOwners>(const State&)> plan = [](const State& state) {
+    return next_owners(state, {});
+  };
+
+  [[nodiscard]] bool is_alive(NodeId node, Duration least = {}) const {
+    const auto at = liveness.find(node);
+    return at != liveness.end() && at->second.alive && at->second.age >= least;
+  }
+  [[nodiscard]] bool is_dead(NodeId node, Duration least = {}) const {
+    const auto at = liveness.find(node);
+    return at != liveness.end() && !at->second.alive && at->second.age >= least;
+  }
+};
+
+struct AutopilotDecision {
+  std::optional<CommandBody> command{};  ///< Fails at any other epoch.
+  AutopilotReport report{};
+  std::set<NodeId> proofs_needed{};  ///< Keys of AutopilotFacts::proofs.
+  bool space_needed = false;         ///< Decide again with AutopilotFacts::space.
+};
+
+AutopilotDecision decide(const State& state, const AutopilotFacts& facts);
+
+}  // namespace ouro::cluster

@@ -1,0 +1,94 @@
+#include "cluster/state/autopilot_state.hpp"
+
+#include "cluster/state/layouts.hpp"
+#include "cluster/state/state.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace ouro::cluster {
+namespace {
+
+std::string_view original_name(const State& state, NodeId node) {
+  if (const auto out = state.autopilot.out.find(node); out != state.autopilot.out.end())
+    return out->second.name;
+  if (const Member* const known = member(state, node)) return known->name;
+  const auto removed = state.removed.find(node);
+  return removed != state.removed.end() ? std::string_view(removed->second.name) : "";
+}
+
+}  // namespace
+
+std::string_view name(AutoAction action) {
+  constexpr std::array names{"join",   "out",    "restore", "rename", "replace", "take_back",
+                             "retire", "remove", "double",  "abort",  "mark",    "unmark"};
+  return names.at(static_cast<std::size_t>(action));
+}
+
+std::string_view name(OutReason reason) {
+  constexpr std::array names{"down", "replaced", "retired"};
+  return names.at(static_cast<std::size_t>(reason));
+}
+
+bool has_automatic_change(const State& state) {
+  return state.change && state.change->began == state.autopilot.change;
+}
+
+bool is_out(const State& state, NodeId node) {
+  const auto at = state.table.seats.find(node);
+  return state.autopilot.out.contains(node) && at != state.table.seats.end() &&
+         at->second.weight == 0;
+}
+
+bool has_shards(const State& state, NodeId node) {
+  for (const auto& [bucket_name, strong] : state.strong)
+    for (const ShardPlacement& shard : strong.shards)
+      if (std::ranges::binary_search(shard.replicas, node)) return true;
+  return false;
+}
+
+bool is_drained(const State& state, NodeId node) {
+  return is_out(state, node) && running_action(state, node) == nullptr &&
+         state.members.at(node).leftover.empty() && !has_shards(state, node);
+}
+
+std::optional<NodeId> successor_of(const State& state, NodeId node) {
+  const auto out = state.autopilot.out.find(node);
+  if (out == state.autopilot.out.end() || out->second.reason != OutReason::replaced)
+    return std::nullopt;
+  return member_named(state, out->second.name);
+}
+
+Rejoin rejoin_of(const State& state, NodeId removed) {
+  const auto at = state.autopilot.rejoins.find(removed);
+  return at != state.autopilot.rejoins.end() ? at->second : Rejoin::never;
+}
+
+bool may_inherit_key(const State& state, NodeId owner, std::string_view name) {
+  if (state.access.revocations.contains(state.node_keys.at(owner))) return false;
+  const Member* const known = member(state, owner);
+  if (known == nullptr) return rejoin_of(state, owner) != Rejoin::never;
+  return state.autopilot.enabled && !known->lost && original_name(state, owner) == name;
+}
+
+std::vector<NodeId> former_key_owners(const State& state, NodeId owner) {
+  std::vector<NodeId> nodes;
+  for (const auto& [node, out] : state.autopilot.out)
+    if (!state.node_keys.contains(node) && out.name == original_name(state, owner))
+      nodes.push_back(node);
+  return nodes;
+}
+
+bool relies_on_every_replica(const State& state) {
+  const auto relies = [&state](const BucketProperties& bucket) {
+    return bucket.r == 1 &&
+           std::ranges::any_of(actual_layout(bucket, state.table), [&](const RegionReplicas& part) {
+             return votes(bucket.w, part.n) >= part.n;
+           });
+  };
+  for (const auto& [bucket_name, bucket] : bucket_classes(state))
+    if (!bucket.dropped && relies(bucket.properties)) return true;
+  return relies(state.defaults);
+}
+
+}  // namespace ouro::cluster

@@ -203,6 +203,14 @@ enum class BootstrapMessage : std::uint16_t {
   vote = 173,
 };
 
+/// From Feature::autopilot. The requests are empty, and are answered by `reply` or refused.
+enum class AutopilotMessage : std::uint16_t {
+  report = 175,
+  disk = 176,
+  confirm = 177,
+  reply = 178
+};
+
 }  // namespace node
 
 namespace cluster {

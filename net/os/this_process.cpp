@@ -6,9 +6,12 @@
 
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
+#include <vector>
 
 namespace ouro::net {
 namespace {
@@ -62,6 +65,33 @@ void keep_files_private() { umask(077); }
 void end_process(int exit_code) {
   std::fflush(nullptr);
   std::_Exit(exit_code);
+}
+
+Error restart_process() {
+  Result<std::string> arguments = read_user_file("/proc/self/cmdline");
+  Result<std::string> variables = read_user_file("/proc/self/environ");
+  if (!arguments || !variables) return arguments ? variables.error() : arguments.error();
+  const auto split = [](std::string& text) {
+    std::vector<char*> words;
+    for (std::size_t at = 0; at < text.size(); at += std::strlen(&text[at]) + 1)
+      words.push_back(&text[at]);
+    words.push_back(nullptr);
+    return words;
+  };
+  std::fflush(nullptr);
+  std::error_code error;
+  for (std::filesystem::directory_iterator at("/proc/self/fd", error), end; !error && at != end;
+       at.increment(error))
+    if (const int descriptor = std::atoi(at->path().filename().c_str()); descriptor > STDERR_FILENO)
+      fcntl(descriptor, F_SETFD, FD_CLOEXEC);
+  sigset_t none;
+  sigemptyset(&none);
+  pthread_sigmask(SIG_SETMASK, &none, nullptr);
+  // The path keeps the name of the process. The link also works if the file has been replaced.
+  const std::filesystem::path link = "/proc/self/exe";
+  for (const std::filesystem::path& program : {std::filesystem::read_symlink(link, error), link})
+    execve(program.c_str(), split(*arguments).data(), split(*variables).data());
+  return errno_error("cannot restart");
 }
 
 }  // namespace ouro::net

@@ -18,5 +18,8 @@ Result<std::string> read_user_file(const std::string& path);
 void keep_files_private();
 /// Ends this process at once, without destructors; what was printed still leaves.
 [[noreturn]] void end_process(int exit_code);
+/// Runs this program again in this process, with the arguments and the environment of its start.
+/// Returns only if that fails.
+Error restart_process();
 
 }  // namespace ouro::net

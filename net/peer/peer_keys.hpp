@@ -4,6 +4,7 @@
 #include "base/result.hpp"
 #include "runtime/peers.hpp"
 
+#include <algorithm>
 #include <string>
 
 namespace ouro::net {
@@ -16,6 +17,8 @@ inline Status check_peer_key(const PeerKeys& keys, const std::string& key, NodeI
   if (known == keys.end()) return {};
   const PeerKeyOwner& owner = known->second;
   if (claimed == NodeId{0} ? !owner.banned : claimed == owner.node) return {};
+  if (std::ranges::count(owner.predecessors, claimed) > 0) return {};
+  if (owner.successors_from != NodeId{0} && claimed >= owner.successors_from) return {};
   return Error{ErrorCode::denied,
                "the TLS key belongs to node " + std::to_string(to_integer(owner.node)) +
                    (owner.banned ? ", which was removed from the cluster or declared lost: to "

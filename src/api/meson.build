@@ -92,6 +92,7 @@ api_units = {
     'admin/cluster_json.cpp',
     'admin/cluster_problem.cpp',
     'admin/cluster_request_json.cpp',
+    'admin/autopilot_json.cpp',
     'admin/dashboard.cpp',
     'admin/hints_request_json.cpp',
     'admin/hints_routes.cpp',
@@ -159,11 +160,13 @@ api_units = {
     'monitoring/metrics/statistics_metrics.cpp',
     'monitoring/metrics/storage_metrics.cpp',
     'monitoring/metrics/worker_metrics.cpp',
+    'monitoring/metrics/autopilot_metrics.cpp',
     'monitoring/overview/advice.cpp',
     'monitoring/overview/arc_health.cpp',
     'monitoring/overview/lookout.cpp',
     'monitoring/overview/node_advice.cpp',
     'monitoring/overview/redundancy_advice.cpp',
+    'monitoring/overview/outage_advice.cpp',
     'monitoring/overview/overview_json.cpp',
     'monitoring/overview/region_overview.cpp',
     'monitoring/overview/shard_overview.cpp',
@@ -178,6 +181,7 @@ api_units = {
     'monitoring/vitals/vitals_routes.cpp',
     # Apart from their folder, where a file-local name clashes.
     'admin/cluster_routes.cpp',
+    'admin/autopilot_routes.cpp',
   ),
 }
 

@@ -140,6 +140,11 @@ constexpr std::array table{
     Route{post, "/v1/cluster/abort", operators, abort_change, "dry_run", operator_body_max},
     Route{post, "/v1/cluster/takeover", operators, take_over_metadata, "", operator_body_max},
     Route{post, "/v1/cluster/double", operators, double_arcs, "", operator_body_max},
+    Route{get, "/v1/cluster/autopilot", monitors, get_autopilot},
+    Route{put, "/v1/cluster/autopilot", operators, put_autopilot, "", operator_body_max},
+    Route{post, "/v1/cluster/autopilot/unmark", operators, unmark_autopilot, "", operator_body_max},
+    Route{post, "/v1/cluster/autopilot/admit", operators, admit_member, "", operator_body_max},
+    Route{post, "/v1/cluster/autopilot/retire", operators, retire_members, "", operator_body_max},
     Route{post, "/v1/ring/what-if", planners, ask_what_if, "", operator_body_max, query_headers},
 
     Route{post, "/v1/hints/pause", operators, pause_hints, "", operator_body_max},

@@ -13,6 +13,7 @@ cli_units = {
     'commands/buckets.cpp',
     'commands/cluster_commands.cpp',
     'commands/cluster_lost.cpp',
+    'commands/autopilot_commands.cpp',
     'commands/index_commands.cpp',
     'commands/query_command.cpp',
     'commands/region_recovery.cpp',

@@ -3,6 +3,7 @@
 
 #include "cluster/apply/apply.hpp"
 #include "cluster/liveness.hpp"
+#include "cluster/planning/autopilot_report.hpp"
 #include "cluster/planning/topology_plan.hpp"
 #include "cluster/state/commands.hpp"
 #include "cluster/state/state.hpp"
@@ -61,6 +62,8 @@ class Administration {
   virtual Task<Result<TopologyPlan>> plan_with(Planner planner, Instant deadline) = 0;
   /// What the running change has still to copy, as far as the members tell in time.
   virtual Task<Outstanding> outstanding(Instant deadline) = 0;
+  /// The metadata leader's report; empty if the autopilot is off. An error if no leader responds.
+  virtual Task<Result<AutopilotReport>> autopilot(Instant deadline) = 0;
   /// Commits the plan if it is still the one of that hash; error stale_epoch if it is not.
   virtual Task<Result<Applied>> commit(std::uint64_t hash, std::string who, Instant deadline) = 0;
 };

@@ -2,6 +2,7 @@
 
 #include "base/feature.hpp"
 #include "cluster/planning/steward_plan.hpp"
+#include "node/autopilot/autopilot_peer.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -76,6 +77,11 @@ Task<cluster::Outstanding> NodeAdministration::outstanding(Instant deadline) {
 Task<Result<cluster::Applied>> NodeAdministration::commit(std::uint64_t hash, std::string who,
                                                           Instant deadline) {
   return on_executor(loop_.executor(), commit_here(hash, std::move(who), deadline));
+}
+
+Task<Result<cluster::AutopilotReport>> NodeAdministration::autopilot(Instant deadline) {
+  if (!state()->autopilot.enabled) co_return cluster::AutopilotReport();
+  co_return co_await on_executor(loop_.executor(), autopilot_->report(deadline));
 }
 
 Task<raft::GroupStatus> NodeAdministration::group_here() {

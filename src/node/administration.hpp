@@ -13,6 +13,8 @@
 
 namespace ouro::node {
 
+class AutopilotPeer;
+
 /// Borrows its parts; plans are made on `lane`, for they take up to seconds.
 class NodeAdministration final : public cluster::Administration {
  public:
@@ -28,6 +30,7 @@ class NodeAdministration final : public cluster::Administration {
   /// On the control loop.
   /// `pace` holds for each of `loops`. `region_rate` limits transfers to another region; 0: none.
   void set_rate(kv::Pace::Limits pace, std::size_t loops, std::uint64_t region_rate);
+  void set_autopilot(AutopilotPeer& peer) { autopilot_ = &peer; }
 
   std::shared_ptr<const cluster::State> state() const override;
   std::shared_ptr<const cluster::LivenessView> liveness() const override;
@@ -40,6 +43,7 @@ class NodeAdministration final : public cluster::Administration {
   Task<Result<cluster::TopologyPlan>> plan(Instant deadline) override;
   Task<Result<cluster::TopologyPlan>> plan_with(Planner planner, Instant deadline) override;
   Task<cluster::Outstanding> outstanding(Instant deadline) override;
+  Task<Result<cluster::AutopilotReport>> autopilot(Instant deadline) override;
   Task<Result<cluster::Applied>> commit(std::uint64_t hash, std::string who,
                                         Instant deadline) override;
 
@@ -61,6 +65,7 @@ class NodeAdministration final : public cluster::Administration {
   Loop& loop_;
   Control& control_;
   Lane& lane_;
+  AutopilotPeer* autopilot_ = nullptr;  // set before any request is served
   std::uint64_t bytes_per_second_;
   std::uint64_t region_bytes_per_second_ = 0;
   LoopSemaphore plans_;

@@ -109,7 +109,8 @@ void ClockMonitor::follow_members() {
   std::vector<NodeId> peers;
   std::map<NodeId, Probe> probes;
   for (const cluster::Node& member : view_->nodes()) {
-    if (member.id == self_ || member.lost) continue;
+    const bool out = member.weight == 0 && view_->parts().out.contains(member.id);
+    if (member.id == self_ || member.lost || out) continue;
     peers.push_back(member.id);
     probes[member.id] = probes_[member.id];
   }

@@ -62,6 +62,8 @@ struct NodeConfig {
   NodeId self{};  ///< Of a founder: which of them. Else 0: what the directory says.
   /// Of a founder: an empty directory waits for all founders instead of a majority.
   bool require_all_founders = false;
+  /// Of a founder: the new cluster has the autopilot on. Implies `require_all_founders`.
+  bool autopilot = false;
   /// Without `founding`: exactly this many empty nodes, found through `seeds`, found a cluster
   /// unless one responds. 0: the node only joins.
   unsigned bootstrap_expect = 0;

@@ -6,6 +6,7 @@
 #include "cluster/state/state_view.hpp"
 #include "engine/partitioned_tables.hpp"
 #include "kv/model/run_counters.hpp"
+#include "node/autopilot/rejoin.hpp"
 #include "node/bootstrap/founding_record.hpp"
 #include "node/join.hpp"
 #include "runtime/hello.hpp"
@@ -127,6 +128,7 @@ Task<Status> Control::begin(const bool& closing) {
   keys_.distribute();
   loop.peers().serve(*this);
   if (auto reason = co_await monitor_.check_at_start(known)) {
+    if (reason->rejoin != cluster::Rejoin::never) co_return rejoin(reason->rejoin, reason->members);
     if (reason->permanent) co_await remember_refusal(reason->error.message);
     co_return reason->error;
   }
@@ -260,6 +262,10 @@ Task<Message> Control::answer(NodeId from, Message request, Instant deadline) {
     return answer_part(std::move(request), deadline);
   if (from != NodeId{} && cluster::Takeover::takes(request))
     return takeover_.answer(std::move(request), deadline);
+  if (from != NodeId{} && autopilot_ &&
+      request.kind >= static_cast<std::uint16_t>(AutopilotMessage::report) &&
+      request.kind < static_cast<std::uint16_t>(AutopilotMessage::reply))
+    return autopilot_(std::move(request));
   if (request.kind == static_cast<std::uint16_t>(cluster::MessageKind::roster))
     if (const auto asker = cluster::asker_of(request)) look_who_asks(*asker);
   return metadata_.answer(from, std::move(request), deadline);
@@ -314,6 +320,8 @@ void Control::turned_away(const PeerIdentity& caller) {
 }
 
 Task<void> Control::stop(StopReason reason) {
+  if (reason.rejoin != cluster::Rejoin::never)
+    co_return failed_(rejoin(reason.rejoin, reason.members));
   // A node that left in order has given up its vote, so a leader was removed by force.
   if (reason.removed && metadata_.group().status().role != raft::Role::leader)
     reason.error.code = removed().code;
@@ -427,10 +435,20 @@ Error Control::removed() const {
   return why;
 }
 
+Error Control::rejoin(cluster::Rejoin mode, std::vector<PeerAddress> members) const {
+  return request_rejoin(parts_.world.files(), parts_.config.directory,
+                        {self(), mode, std::move(members)});
+}
+
 void Control::look_at_own_fate() {
   if (const Status health = metadata_.health(); !health) return failed_(health.error());
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   const NodeId self = parts_.identity.node;
+  if (const cluster::Rejoin mode = rejoin_of(*state, self); mode != cluster::Rejoin::never) {
+    std::vector<PeerAddress> members;
+    for (const auto& [id, address] : present_) members.push_back(address);
+    return failed_(rejoin(mode, std::move(members)));
+  }
   if (state->removed.contains(self)) return failed_(removed());
   const cluster::Member* const own = member(*state, self);
   if (own == nullptr) return;  // the log it has read does not reach that far yet

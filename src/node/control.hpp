@@ -59,6 +59,10 @@ class Control final : private PeerHandler {
   void serve(kv::TransferHomes& homes, kv::RebuildGate& gate, kv::IndexBuilder& indexes);
   /// `listener` is called after every change of the metadata from now on.
   void on_change(std::function<void()> listener) { listener_ = std::move(listener); }
+  /// `handler` answers the requests of AutopilotMessage from now on.
+  void on_autopilot_request(std::function<Task<Message>(Message)> handler) {
+    autopilot_ = std::move(handler);
+  }
   /// This run may coordinate writes, and is connected to the others: to all, or to most once
   /// `patience` is over, for some may be down.
   bool is_settled(Instant patience) const;
@@ -110,6 +114,7 @@ class Control final : private PeerHandler {
   void sample_transfers();
   void set_addresses();
   Error removed() const;
+  Error rejoin(cluster::Rejoin mode, std::vector<PeerAddress> members) const;
   void look_at_own_fate();
   Task<void> register_run();
   void start_unregistered();
@@ -124,6 +129,7 @@ class Control final : private PeerHandler {
   Parts parts_;
   std::function<void(Error)> failed_;
   std::function<void()> listener_;
+  std::function<Task<Message>(Message)> autopilot_;
   cluster::ReplicatedMetadata metadata_;
   cluster::Liveness liveness_;
   cluster::MetadataFetcher fetcher_{{metadata_, liveness_, parts_.world.control(), self()}};

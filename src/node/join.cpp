@@ -7,6 +7,7 @@
 #include "node/bootstrap/probe.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -25,13 +26,24 @@ Message own_request(cluster::MessageKind kind, cluster::CommandBody body, const 
 
 }  // namespace
 
+void stop_founding(NodeConfig& config) {
+  add_founder_addresses(config.seeds, config);
+  config.founding.reset();
+  config.self = NodeId{};
+  config.bootstrap_expect = 0;
+}
+
 Status settle_founding(NodeConfig& config, const Storage& storage) {
-  if (!config.founding || config.founding->cluster != 0) return {};
+  if (!config.founding) return {};
   const auto known = cluster::read_identity(*storage.meta, system_table);
   if (!known) return known.error();
   if (!*known || (*known)->node == config.self) return {};
-  config.founding.reset();
-  config.self = NodeId{};
+  // The successor of a listed founder has an id that is not in the list.
+  const cluster::Settings& listed = *config.founding;
+  if (listed.cluster == 0 ||
+      (listed.cluster == (*known)->cluster &&
+       std::ranges::count(listed.nodes, (*known)->node, &cluster::Node::id) == 0))
+    stop_founding(config);
   return {};
 }
 
@@ -104,7 +116,7 @@ Task<Result<cluster::Welcome>> join_through(Loop& loop, std::vector<Seed> member
     const auto reply = co_await loop.peers().introduce(member.host, member.port, request, deadline);
     Result<cluster::Welcome> welcome = reply ? cluster::decode_welcome(*reply) : reply.error();
     if (welcome || is_refusal(welcome.error().code)) co_return welcome;
-    failure = welcome.error();
+    if (failure.code != ErrorCode::busy) failure = welcome.error();
   }
   co_return failure;
 }

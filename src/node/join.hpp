@@ -13,6 +13,9 @@
 
 namespace ouro::node {
 
+/// Makes `config` that of a node which can only join. The other founders become its seeds.
+void stop_founding(NodeConfig& config);
+
 /// What an empty directory would found by default does not count for one that joined a cluster.
 Status settle_founding(NodeConfig& config, const Storage& storage);
 

@@ -199,7 +199,8 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   const auto unready = [this] {
     std::vector<std::string> problems = parts_.readiness.problems(loop.clock().now());
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-    if (view->leaves(parts_.self.node) || view->node(parts_.self.node) == nullptr)
+    if ((view->leaves(parts_.self.node) && !view->parts().out.contains(parts_.self.node)) ||
+        view->node(parts_.self.node) == nullptr)
       problems.emplace_back("the node is leaving the cluster");
     if (std::string problem = gate->readiness_problem(); !problem.empty())
       problems.push_back(std::move(problem));

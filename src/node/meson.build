@@ -53,6 +53,11 @@ node_units = {
     'upkeep/space_reclaimer.cpp',
     'upkeep/startup_repair.cpp',
     'upkeep/storage_supervisor.cpp',
+    'autopilot/autopilot.cpp',
+    'autopilot/autopilot_peer.cpp',
+    'autopilot/mark_keeper.cpp',
+    'autopilot/rejoin.cpp',
+    'autopilot/rejoin_cleaner.cpp',
   ),
 }
 

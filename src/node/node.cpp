@@ -1,5 +1,6 @@
 #include "node/node.hpp"
 
+#include "api/http/audit_record.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/documents/workers_json.hpp"
 #include "api/monitoring/usage/size_report.hpp"
@@ -12,6 +13,9 @@
 #include "kv/repair/node_repair.hpp"
 #include "kv/storage/halving.hpp"
 #include "node/administration.hpp"
+#include "node/autopilot/autopilot.hpp"
+#include "node/autopilot/rejoin.hpp"
+#include "node/autopilot/rejoin_cleaner.hpp"
 #include "node/bootstrap/bootstrapper.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/control.hpp"
@@ -140,7 +144,11 @@ class Node::Impl {
   Task<Result<cluster::Identity>> settle_identity() {
     const auto known = cluster::read_identity(*storage_.meta, system_table);
     if (!known) co_return known.error();
-    if (*known) co_return resume_identity(world_, storage_, config_);
+    if (*known) {
+      const Result<cluster::Identity> resumed = resume_identity(world_, storage_, config_);
+      if (resumed || resumed.error().code != ErrorCode::denied) co_return resumed;
+      co_return co_await reconsider_refusal(world_, storage_, config_, resumed.error());
+    }
     bootstrapper_ = std::make_unique<Bootstrapper>(
         Bootstrapper::Parts{world_, storage_, config_, run_, closing_});
     co_return co_await bootstrapper_->run();
@@ -185,6 +193,7 @@ class Node::Impl {
     const kv::HomeMap map{world_.loop_count(), *stored};
     if (const Status built = build_loops(map); !built) co_return built.error();
     build_scrubs();
+    build_autopilot();
     hint_reader_.changed(-1);
     homes_ = std::make_unique<kv::Homes>(LoopServices::homes_of(loops_), map, kv::Homes::nowhere);
     transfer_homes_ =
@@ -206,9 +215,29 @@ class Node::Impl {
     Task<void> observing = on_executor(world_.loop(0).executor(), observe());
     co_await std::move(observing);
     scrub_->start();
+    start_autopilot();
     supervisor_.start_upkeep();
     if (const Status started = strong_->start(); !started) co_return started;
     co_return co_await access_->start();
+  }
+
+  void build_autopilot() {
+    const auto audit = [this](const std::string& what, bool refused) {
+      api::AuditRecord record{api::AuditRecord::Event::change, refused ? "refused" : "ok"};
+      record.detail = what;
+      api::write_audit(access_->control(), world_.control().clock().wall(), nullptr, record);
+    };
+    autopilot_.emplace(
+        Autopilot::Parts{world_, *control_, storage_, config_, *loops_.front()->hints, audit});
+    administration_->set_autopilot(autopilot_->peer());
+  }
+
+  void start_autopilot() {
+    autopilot_->start();
+    if (!is_rejoining(world_.files(), config_.directory)) return;
+    cleaner_.emplace(
+        RejoinCleaner::Parts{world_, *control_, *storage_.upkeep_lane, config_.directory});
+    cleaner_->start();
   }
 
   void build_scrubs() {
@@ -381,6 +410,7 @@ class Node::Impl {
     all.faults = [this] { return readiness_.faults(); };
     all.routes = [this] { return world_.lasting_routes(); };
     all.region_traffic = [this] { return world_.region_links().traffic(); };
+    all.autopilot = [this] { return autopilot_->own_report(); };
     all.storage = [this] { return supervisor_.report(); };
     all.workers = [this] {
       return api::WorkerReport{worker_statuses(world_), world_.control().clock().now()};
@@ -464,7 +494,10 @@ class Node::Impl {
       Task<void> closed = on_executor(world_.loop(0).executor(), observatory_->close());
       co_await std::move(closed);
     }
+    if (cleaner_) co_await cleaner_->close();
+    if (autopilot_) autopilot_->stop();
     if (control_) co_await control_->close();
+    if (autopilot_) co_await autopilot_->close();
     if (access_) co_await access_->close();
     if (strong_) co_await strong_->close();
     co_await on_loops(&LoopServices::close);
@@ -498,6 +531,8 @@ class Node::Impl {
   std::unique_ptr<kv::NodeRepair> repair_;
   std::optional<kv::ArcSurvey> arcs_;
   std::optional<NodeScrubs> scrub_;
+  std::optional<Autopilot> autopilot_;
+  std::optional<RejoinCleaner> cleaner_;
   std::optional<UsageMonitor> usage_monitor_;
   std::optional<SelfCheck> self_check_;
   StorageSupervisor supervisor_;
@@ -509,6 +544,8 @@ class Node::Impl {
 
 Result<std::unique_ptr<Node>> Node::open(World& world, NodeConfig config,
                                          std::function<void(Error)> failed) {
+  if (const Status prepared = prepare_rejoin(world.files(), config); !prepared)
+    return prepared.error();
   Result<Storage> storage = Storage::open(world, config);
   if (!storage) return storage.error();
   if (const Status settled = settle_founding(config, *storage); !settled) return settled.error();

@@ -21,7 +21,11 @@ PeerKeys peer_keys_of(const cluster::State& state) {
   PeerKeys keys;
   for (const auto& [node, key] : state.node_keys) {
     const cluster::Member* const owner = cluster::member(state, node);
-    keys[key] = {node, owner == nullptr || owner->lost};
+    const bool banned = owner != nullptr ? owner->lost : !may_inherit_key(state, node, {});
+    keys[key] = {node, banned};
+    if (banned || !supports(state.feature_level, Feature::autopilot)) continue;
+    keys[key].predecessors = former_key_owners(state, node);
+    keys[key].successors_from = state.next_node;
   }
   return keys;
 }

@@ -25,6 +25,7 @@ using Conditions = std::vector<Condition>;
 void check_peer_key(const SetupSigns& signs, Conditions& found) {
   for (const auto& [node, key] : signs.state.node_keys) {
     if (node == signs.self || key != signs.peer_key) continue;
+    if (std::ranges::count(former_key_owners(signs.state, node), signs.self) > 0) continue;
     const cluster::Member* const owner = cluster::member(signs.state, node);
     found.push_back({{.code = "peer_key_rejected",
                       .text = fmt::format("uses the TLS key of {}, so other nodes reject its new "
@@ -68,7 +69,7 @@ void check_admin_tokens(const SetupSigns& signs, Conditions& found) {
 // A later `ouro cluster weight` is deliberate, so only what differed at the start is reported.
 void check_overruled_settings(const SetupSigns& signs, Conditions& found) {
   const cluster::Member* const own = cluster::member(signs.state, signs.self);
-  if (own == nullptr) return;
+  if (own == nullptr || signs.state.autopilot.out.contains(signs.self)) return;
   const auto ignored = [&found](std::string_view setting, const auto& configured, const auto& is,
                                 std::string fix) {
     found.push_back({{.code = "setting_ignored",

@@ -59,6 +59,7 @@ struct Config {
   std::vector<PeerPlace> join;               ///< Members to ask to be let in.
   std::optional<unsigned> bootstrap_expect;  ///< Found a cluster of this many nodes from `join`.
   bool require_all_founders = false;         ///< Of the [[node]] tables, instead of a majority.
+  bool autopilot = false;                    ///< Of a cluster that this node bootstraps.
   std::vector<std::string> peer_address_map;  ///< See server/address_map.hpp.
   std::string data_dir = "./ouro-data";
   std::optional<std::string> bind;  ///< An address of this machine; default: the node's host.

@@ -10,6 +10,7 @@
 #include "net/os/signals.hpp"
 #include "net/os/this_process.hpp"
 #include "net/peer/host_addresses.hpp"
+#include "node/autopilot/rejoin.hpp"
 #include "node/node.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/nursery.hpp"
@@ -70,6 +71,7 @@ node::NodeConfig node_config(const Config& config) {
   }
   for (const PeerPlace& place : config.join) made.seeds.push_back({place.host, place.port});
   made.require_all_founders = config.require_all_founders;
+  made.autopilot = config.autopilot;
   made.bootstrap_expect = config.bootstrap_expect.value_or(0);
   made.name = self.name;
   made.zone = self.zone;
@@ -103,6 +105,11 @@ node::NodeConfig node_config(const Config& config) {
 /// Ends the process while coroutines still wait on the loops and refer to the node. What is on disk
 /// is complete at every moment, so nothing is lost by it. On any thread.
 [[noreturn]] void leave(const Status& status) {
+  if (!status && node::needs_restart(status.error())) {
+    spdlog::warn(R"(msg="node restarting" why={:?})", status.error().message);
+    flush_log();
+    spdlog::error(R"(msg="start the node again" why={:?})", net::restart_process().message);
+  }
   if (!status) {
     spdlog::error("msg=\"node shutting down\" why={:?}", to_string(status.error()));
     print_fatal(status.error().message);
@@ -359,7 +366,9 @@ class Run {
     if (!status || *status != cluster::MemberStatus::staged) return;
     spdlog::info("msg=\"node is staged and owns no data until a plan is committed\" node={}",
                  log_value(name));
-    print_now(name + " has joined and owns no data yet; run ouro cluster plan");
+    print_now(name + " has joined and owns no data yet; " +
+              (state->autopilot.enabled ? "the autopilot adds it once it is stable"
+                                        : "run ouro cluster plan"));
   }
 
   const ServeCommand& command_;

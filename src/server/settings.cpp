@@ -139,6 +139,10 @@ constexpr std::array table{
          .kind = Kind::truth,
          .help = "With [[node]] tables, bootstrap the cluster only when all of them respond, not a "
                  "majority."}),
+    plain<&Config::autopilot>({.name = "autopilot",
+                               .kind = Kind::truth,
+                               .help = "Bootstrap the cluster with the autopilot on. All initial "
+                                       "members need it; implies require_all_founders."}),
     Setting{
         .name = "http_names",
         .kind = Kind::list,

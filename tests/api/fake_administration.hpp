@@ -80,6 +80,9 @@ class FakeAdministration final : public ouro::cluster::Administration {
     co_return planner({});
   }
   ouro::Task<ouro::cluster::Outstanding> outstanding(ouro::Instant) override { co_return left; }
+  ouro::Task<ouro::Result<ouro::cluster::AutopilotReport>> autopilot(ouro::Instant) override {
+    co_return ouro::cluster::AutopilotReport();
+  }
   ouro::Task<ouro::Result<ouro::cluster::Applied>> commit(std::uint64_t hash, std::string asker,
                                                           ouro::Instant until) override {
     committed = hash;

@@ -188,4 +188,13 @@ Checked<cluster::ForgetLost> parse_takeover(std::string_view body, const State& 
   return lost;
 }
 
+Checked<CommandBody> parse_retire(std::string_view body, const State& state) {
+  JsonReader reader(body);
+  const std::vector<NodeId> named = nodes_of(reader, state, "nodes");
+  if (named.empty()) reader.fail("\"nodes\" must list the names of the nodes to retire");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  const std::set<NodeId> nodes(named.begin(), named.end());
+  return CommandBody(cluster::RetireMembers{{nodes.begin(), nodes.end()}});
+}
+
 }  // namespace ouro::api

@@ -54,4 +54,7 @@ Checked<std::optional<ring::Arc>> parse_arc(std::string_view body, std::uint32_t
 /// The nodes that a takeover of the metadata does without. It must accept the loss of data.
 Checked<cluster::ForgetLost> parse_takeover(std::string_view body, const cluster::State& state);
 
+/// {"nodes": [NAME, ...]}
+Checked<cluster::CommandBody> parse_retire(std::string_view body, const cluster::State& state);
+
 }  // namespace ouro::api

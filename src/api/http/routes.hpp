@@ -103,6 +103,11 @@ Task<HttpResponse> commit_plan(Call call);
 Task<HttpResponse> abort_change(Call call);
 Task<HttpResponse> take_over_metadata(Call call);
 Task<HttpResponse> double_arcs(Call call);
+Task<HttpResponse> get_autopilot(Call call);
+Task<HttpResponse> put_autopilot(Call call);
+Task<HttpResponse> unmark_autopilot(Call call);
+Task<HttpResponse> admit_member(Call call);
+Task<HttpResponse> retire_members(Call call);
 Task<HttpResponse> ask_what_if(Call call);
 
 // hints_routes.cpp

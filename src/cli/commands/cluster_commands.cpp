@@ -432,6 +432,7 @@ void add_cluster(CLI::App& app, Chosen& chosen) {
                                     "  ouro cluster rename-region default eu");
   rename.add_option("REGION", arguments.region, "Current name")->required();
   rename.add_option("NAME", arguments.new_name, "New name")->required();
+  add_cluster_autopilot(command, chosen);
   add_cluster_recover(command, chosen);
 }
 

@@ -105,6 +105,17 @@ void add_ttl_or_keep(CLI::App& command, std::optional<std::uint64_t>& seconds, b
       ->transform(CLI::Validator(convert, ""));
 }
 
+std::optional<std::uint64_t> parse_duration_seconds(std::string text) {
+  std::uint64_t seconds = 0;
+  try {
+    if (!convert_ttl(text).empty()) return std::nullopt;
+  } catch (const CLI::ValidationError&) {
+    return std::nullopt;
+  }
+  if (!CLI::detail::lexical_cast(text, seconds)) return std::nullopt;
+  return seconds;
+}
+
 void add_scope(CLI::App& command, std::string& scope) {
   command.add_option("--scope", scope, "Where quorums count: in one region, over all, or in each")
       ->check(CLI::IsMember({"local", "global", "each"}));

@@ -65,6 +65,8 @@ void add_timeout(CLI::App& command, unsigned& milliseconds, int most);
 void add_ttl(CLI::App& command, std::optional<std::uint64_t>& seconds);
 /// The same, but it also takes the word "keep", which sets `keep`.
 void add_ttl_or_keep(CLI::App& command, std::optional<std::uint64_t>& seconds, bool& keep);
+/// A duration in the syntax of --ttl. Nothing if it is invalid or 0.
+std::optional<std::uint64_t> parse_duration_seconds(std::string text);
 /// --scope.
 void add_scope(CLI::App& command, std::string& scope);
 /// --node and the flags for TLS and authentication, for a command without --timeout.
@@ -133,6 +135,7 @@ void add_bench(CLI::App& app, Chosen& chosen);
 void add_buckets(CLI::App& app, Chosen& chosen);
 void add_bundle(CLI::App& debug, Chosen& chosen);
 void add_cluster(CLI::App& app, Chosen& chosen);
+void add_cluster_autopilot(CLI::App& cluster, Chosen& chosen);
 void add_cluster_recover(CLI::App& cluster, Chosen& chosen);
 void add_config(CLI::App& app, Chosen& chosen);
 void add_demo(CLI::App& app, Chosen& chosen);

@@ -167,6 +167,7 @@ Status supervise(const DemoCommand& command) {
   Supervisor supervisor(files, command, *std::move(settings), *credentials, on_event);
   if (const Status started = supervisor.start(); !started) return started;
   if (const Status placed = supervisor.use_all_regions(); !placed) return placed;
+  if (const Status enabled = supervisor.enable_autopilot(); !enabled) return enabled;
   announce(supervisor.state(), command);
   announced = true;
   std::optional<DemoLoad> load;
@@ -224,6 +225,8 @@ void add_demo(CLI::App& app, Chosen& chosen) {
       ->check(CLI::Range(1, 1000));
   command.add_flag("--secure", demo->secure,
                    "Turn on TLS, authentication, encryption at rest and the audit log");
+  command.add_flag("--autopilot", demo->autopilot,
+                   "Turn the autopilot on, with down_after=20s and stable_for=5s");
   command.add_flag("--json", demo->json, "Print one JSON object per line");
   command.require_subcommand(0, 1);
   add_demo_controls(command, chosen, demo);

@@ -23,6 +23,7 @@ struct DemoCommand {
   std::optional<unsigned> load;  ///< Requests a second that it makes itself.
   bool json = false;
   bool secure = false;
+  bool autopilot = false;
   std::vector<std::string> regions{};
   unsigned round_trip_ms = 80;  ///< Between regions.
 };

@@ -82,6 +82,7 @@ Supervisor::Supervisor(FileSystem& files, const DemoCommand& command, cluster::S
                        client::Credentials credentials, DemoEvent on_event)
     : files_(files),
       dir_(command.dir),
+      autopilot_(command.autopilot),
       settings_(std::move(settings)),
       on_event_(std::move(on_event)) {
   state_.supervisor = own_pid();
@@ -133,6 +134,25 @@ Status Supervisor::use_all_regions() {
   return Error{ErrorCode::timeout,
                fmt::format("the defaults did not get all regions within {} s: {}",
                            start_max.count(), failure)};
+}
+
+Status Supervisor::enable_autopilot() {
+  if (!autopilot_) return {};
+  net::HttpClientRequest request;
+  request.method = "PUT";
+  request.target = "/v1/cluster/autopilot";
+  request.fields.emplace_back("Content-Type", "application/json");
+  request.body = R"({"enabled":true,"down_after_seconds":20,"stable_for_seconds":5})";
+  std::string failure;
+  const auto deadline = std::chrono::steady_clock::now() + start_max;
+  for (std::size_t turn = 0; std::chrono::steady_clock::now() < deadline; ++turn) {
+    const auto response =
+        call_member(state_, state_.members[turn % state_.members.size()], request);
+    if (response && response->status == 200) return {};
+    failure = response ? response->body : response.error().message;
+    if ((response && response->status < 500) || signals_.wait(look_interval) == Signal::stop) break;
+  }
+  return Error{ErrorCode::io, "cannot turn the autopilot on: " + failure};
 }
 
 void Supervisor::watch() {
@@ -195,6 +215,7 @@ void Supervisor::apply_requested_cut() {
 Status Supervisor::prepare(const cluster::Node& node) {
   if (const Status made = files_.create_directory(node_dir(dir_, node.name)); !made) return made;
   server::Config config = config_of(settings_, node, dir_);
+  config.autopilot = autopilot_;
   config.peer_address_map = address_maps_[config.region()];
   if (is_secure()) {
     config.security_dir = demo_security(dir_).node_dir(node.name);

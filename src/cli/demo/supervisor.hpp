@@ -38,6 +38,9 @@ class Supervisor {
   /// the demo has none. Errors as for start().
   Status use_all_regions();
 
+  /// With --autopilot, turns it on with timers that are short enough to watch.
+  Status enable_autopilot();
+
   /// Restarts nodes and cuts links on request, and notices deaths, until the user ends it.
   void watch();
 
@@ -62,6 +65,7 @@ class Supervisor {
 
   FileSystem& files_;
   std::string dir_;
+  bool autopilot_;
   cluster::Settings settings_;
   DemoEvent on_event_;
   SignalQueue signals_;

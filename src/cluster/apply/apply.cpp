@@ -51,6 +51,7 @@ Status check_member(const State& state, NodeId node) {
 }
 
 void remove_member(State& state, NodeId node) {
+  mark_unproven_removal(state, node);
   const auto at = state.members.find(node);
   if (const auto out = state.autopilot.out.extract(node)) at->second.name = out.mapped().name;
   state.removed.emplace(node, RemovedMember{at->second.name, at->second.instance, state.epoch});

@@ -48,7 +48,7 @@ std::string auto_action_text(const State& state, AutoAction action, NodeId node)
     case AutoAction::abort:
       return who + " went down while it received arcs, so the change is rolled back";
     case AutoAction::mark:
-      return "a node was lost while another is down, so writes may have a single copy";
+      return "a node was given up while another is down, so writes may have a single copy";
     case AutoAction::unmark:
       break;
   }
@@ -169,6 +169,20 @@ Result<Applied> act_at_once(State& state, NodeId node, AutoAction action, const 
 
 }  // namespace
 
+void mark_unproven_removal(State& state, NodeId node) {
+  const auto needs_proof = [&](const auto& entry) {
+    const Member& other = state.members.at(entry.first);
+    return entry.first != node && !other.lost && !other.leftover.empty();
+  };
+  if (!state.autopilot.enabled || state.autopilot.mark == SingleCopyMark::set ||
+      rejoin_of(state, node) != Rejoin::never || state.members.at(node).leftover.empty() ||
+      std::ranges::none_of(state.autopilot.out, needs_proof))
+    return;
+  set_mark(state, SingleCopyMark::set);
+  const Origin origin{std::string(autopilot_origin), state.audit.back().origin.wall_us};
+  record_action(state, origin, AutoAction::mark, NodeId{});
+}
+
 void end_automatic_actions(State& state, Change& change) {
   const bool automatic = change.began == state.autopilot.change;
   bool fences = false;
@@ -279,6 +293,7 @@ Result<Applied> carry_out(State& state, const SuspendMark& /*suspend*/, const Or
   begin(state);
   set_mark(state, SingleCopyMark::suspended);
   fence_all(state);  // stops the writes that began under the mark
+  settle(state);
   return told(state, origin, what);
 }
 

@@ -154,6 +154,8 @@ Status check_new_table(const State& state, const Table& target);
 /// Updates the autopilot's state for a change whose target has just taken effect. Leaves in
 /// `change.actions` what a rollback stages again.
 void end_automatic_actions(State& state, Change& change);
+/// Sets the single-copy mark if `node` goes without a proof while another member still needs one.
+void mark_unproven_removal(State& state, NodeId node);
 Result<Applied> carry_out(State& state, const SetAutopilot& set, const Origin& origin);
 Result<Applied> carry_out(State& state, const AutoStep& step, const Origin& origin);
 Result<Applied> carry_out(State& state, const ClaimName& claim, const Origin& origin);

@@ -109,17 +109,21 @@ class Decider {
     else
       refuse(node, action,
              {RefusalReason::unproven,
-              "the other nodes are not in sync: " + proof->second.status.error().message,
+              "the other nodes are not in sync: " + proof->second.status.error().message +
+                  ". Fix that first",
               node == NodeId{} ? "ouro cluster status" : lost_command(state_, {node})});
     return false;
   }
 
-  // P5. A lost node may have had the second copy of a write that is on a node that is down.
+  // P5. A node that an operator gives up may have the second copy of a write whose first copy is on
+  // another node that is down.
   void consider_mark() {
+    const std::map<NodeId, Seat> staying = seats_after(state_);
     bool any_lost = false, any_down = false;
     for (const auto& [node, known] : state_.members) {
-      any_lost = any_lost || known.lost;
-      any_down = any_down || (!known.lost && !facts_.is_alive(node) && !is_drained(state_, node));
+      if (is_drained(state_, node) || (!known.lost && facts_.is_alive(node))) continue;
+      const bool leaves = state_.table.seats.contains(node) && !staying.contains(node);
+      (known.lost || leaves ? any_lost : any_down) = true;
     }
     const SingleCopyMark mark = state_.autopilot.mark;
     if (any_lost && any_down && mark != SingleCopyMark::set)

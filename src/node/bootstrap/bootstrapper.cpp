@@ -48,7 +48,8 @@ void warn_of_predecessor(const cluster::Welcome& welcome, const NodeConfig& conf
     if (member.host == config.host && member.port == config.peer_port)
       spdlog::warn(
           "msg=\"this node has joined as a new member at the address of an old one; if that "
-          "member's disk was lost, run `ouro cluster lost` and `ouro cluster replace`\" node={} "
+          "member's disk was lost and the autopilot is off, run `ouro cluster lost` and `ouro "
+          "cluster replace`\" node={} "
           "old_node={}",
           to_integer(welcome.node), to_integer(member.node));
 }
@@ -115,7 +116,7 @@ NodeDescription Bootstrapper::describe() const {
   self.region = config.region;
   self.registration = registration_of(config, identity, parts_.run);
   self.settings_hash = record_.settings_hash;
-  self.requires_all = config.require_all_founders || !config.founding;
+  self.requires_all = config.require_all_founders || config.autopilot || !config.founding;
   return self;
 }
 
@@ -281,6 +282,10 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_joining(std::vector<Seed> members)
   }
   const Error& error = welcome.error();
   if (is_refusal(error.code)) co_return error;
+  if (error.code == ErrorCode::busy) {
+    log_waiting(error.message);
+    co_return Outcome();
+  }
   // A member that has received the request holds it until there is a leader.
   const bool member_exists = record_.cluster_seen || error.code == ErrorCode::timeout;
   const char* const advice =

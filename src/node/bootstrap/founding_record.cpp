@@ -25,13 +25,15 @@ void fields(auto& io, Founding& v) {
 
 namespace ouro::node {
 
-/// The regions of the founders end a record or message, and are omitted if none has one.
+/// The regions of the founders and `autopilot` end a record or message, and are omitted if unset.
 void founder_region_fields(auto& io, std::optional<cluster::Founding>& founding) {
   if (!founding) return;
   const auto has_region = [](const cluster::Founder& founder) { return !founder.region.empty(); };
-  if (!io.trailing(std::ranges::any_of(founding->founders, has_region))) return;
+  if (!io.trailing(founding->autopilot || std::ranges::any_of(founding->founders, has_region)))
+    return;
   for (cluster::Founder& founder : founding->founders)
     io(at_most(founder.region, cluster::StateLimits::name_bytes));
+  if (io.trailing(founding->autopilot)) io(founding->autopilot);
 }
 
 void fields(auto& io, Ballot& v) { io(v.round, fixed_width(v.proposer)); }

@@ -56,7 +56,9 @@ FoundingStep step_towards_cluster(const NodeConfig& config, const FoundingRecord
                                   const std::vector<PeerReport>& members, bool all_respond) {
   // Ids are never reused, but names are: only the most current report counts for a name.
   const std::size_t witnesses = config.founding ? members.size() : 1;
-  for (std::size_t i = 0; i < witnesses; ++i)
+  // With the autopilot, a founder that has lost its directory joins as a new node (P4).
+  const bool replaces = members.front().autopilot;
+  for (std::size_t i = 0; i < witnesses && !replaces; ++i)
     if (std::string objection = entry_objection(members[i], record); !objection.empty())
       return step_with_reason(FoundingAction::stop, std::move(objection));
 
@@ -70,6 +72,8 @@ FoundingStep step_towards_cluster(const NodeConfig& config, const FoundingRecord
   if (newest.epoch == 0)
     return step_with_reason(FoundingAction::wait,
                             "the cluster exists, but no responding member has its metadata yet");
+  if (replaces && !entry_objection(newest, record).empty())
+    return step_with_reason(FoundingAction::join, {});
   if (newest.record && newest.record->same_directory)
     return step_with_reason(FoundingAction::enter, {});
   if (!config.founding) return step_with_reason(FoundingAction::join, {});
@@ -198,6 +202,7 @@ std::uint64_t hash_founding_settings(const NodeConfig& config) {
     bytes += encode_fields(node.id, node.name, node.zone, node.weight);
     if (!settings.region_names.empty()) bytes += encode_fields(listed_region(settings, node));
   }
+  if (config.autopilot) bytes += "autopilot";
   return hash64(bytes);
 }
 
@@ -231,6 +236,7 @@ Result<cluster::Founding> make_founding(const NodeConfig& config,
   founding.hash_seed = settings.cluster != 0 ? settings.hash_seed : random.next();
   founding.arcs = settings.arcs;
   founding.defaults = settings.defaults;
+  founding.autopilot = config.autopilot;
   founding.feature_level = present.front().registration.features.max;
   for (const NodeDescription& node : present)
     founding.feature_level = std::min(founding.feature_level, node.registration.features.max);

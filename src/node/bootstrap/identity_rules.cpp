@@ -17,14 +17,14 @@ Error runs_twice(NodeId node, const Seed& other) {
                       to_integer(node), address_text(other))};
 }
 
-std::optional<StopReason> stop_if_expelled(const MemberRecord& record, const Seed& witness) {
+std::optional<StopReason> stop_if_expelled(const MemberRecord& record, const PeerReport& report) {
   if (record.fate == MemberFate::present) return std::nullopt;
   const bool removed = record.fate == MemberFate::removed;
   const std::string text = fmt::format(
       "this node was {}, as the member at {} reports: to bring the machine back, start it with an "
       "empty --data-dir and --join",
-      removed ? "removed from the cluster" : "declared lost", address_text(witness));
-  return StopReason{{ErrorCode::denied, text}, true, removed};
+      removed ? "removed from the cluster" : "declared lost", address_text(report.place));
+  return StopReason{{ErrorCode::denied, text}, true, removed, report.rejoin, report.members};
 }
 
 std::optional<StopReason> stop_if_superseded(const cluster::Identity& own, std::uint64_t run,
@@ -65,7 +65,7 @@ std::optional<StopReason> find_stop_reason(const cluster::Identity& own,
       // Its metadata is no evidence: a copy of the only voter writes a log of its own.
       if (yields_to(self, report.peer)) twin = &report;
     } else if (report.record) {
-      if (auto expelled = stop_if_expelled(*report.record, report.place)) return expelled;
+      if (auto expelled = stop_if_expelled(*report.record, report)) return expelled;
       if (!superseded) superseded = stop_if_superseded(own, self.registration.run, *report.record);
       if (report.record->run != 0) registered_runs.push_back(report.record->run);
     }

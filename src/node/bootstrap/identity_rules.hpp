@@ -14,6 +14,8 @@ struct StopReason {
   Error error;
   bool permanent = false;  ///< The directory must never run again.
   bool removed = false;    ///< The node was removed from its cluster.
+  cluster::Rejoin rejoin = cluster::Rejoin::never;
+  std::vector<PeerAddress> members{};  ///< Through which it can rejoin.
 };
 
 /// Whether the peer is a member of the same founding as this node. A peer that lists this directory

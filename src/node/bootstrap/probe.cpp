@@ -35,13 +35,20 @@ void fields(auto& io, PeerReport& v) {
   };
   io(v.peer, fixed_width(v.hash_seed), v.epoch, v.unused, v.record,
      sequence_of(v.members, cluster::StateLimits::members, address), v.other_run);
-  region_fields(io, v.durable_metadata || !v.peer.region.empty() || !v.losses.empty(),
-                v.peer.region, v.durable_metadata);
+  const bool has_autopilot = v.autopilot || v.rejoin != cluster::Rejoin::never;
+  const bool has_losses = has_autopilot || !v.losses.empty();
+  region_fields(io, v.durable_metadata || !v.peer.region.empty() || has_losses, v.peer.region,
+                v.durable_metadata);
   constexpr std::uint8_t losses_tag = 'l';
-  if (!io.trailing(!v.losses.empty())) return;
+  if (!io.trailing(has_losses)) return;
   std::uint8_t tag = losses_tag;
   io(tag);
   if (tag == losses_tag) io(at_most(v.losses, cluster::StateLimits::losses));
+  constexpr std::uint8_t autopilot_tag = 'a';
+  if (tag != losses_tag || !io.trailing(has_autopilot)) return;
+  tag = autopilot_tag;
+  io(tag);
+  if (tag == autopilot_tag) io(v.autopilot, at_most(v.rejoin, cluster::Rejoin::keep_data));
 }
 
 namespace {
@@ -98,6 +105,9 @@ PeerReport make_report(NodeDescription self, const cluster::State* state,
   report.epoch = state->epoch;
   report.unused = state->epoch == 1 && state->founding_id == 0;
   report.record = record_of(*state, sender);
+  report.autopilot = state->autopilot.enabled;
+  if (report.record && report.record->same_directory)
+    report.rejoin = rejoin_of(*state, report.record->node);
   for (const cluster::Loss& loss : state->losses) report.losses.push_back(loss.id);
   for (const auto& [node, member] : state->members)
     if (!member.lost) report.members.push_back({node, member.host, member.peer_port});

@@ -76,7 +76,9 @@ struct PeerReport {
   std::optional<Seed> other_run;
   /// The peer's cluster has regions, and its metadata includes all that it has ever applied.
   bool durable_metadata = false;
-  std::vector<cluster::LossId> losses = {};  ///< Of cluster::State::losses.
+  std::vector<cluster::LossId> losses = {};         ///< Of cluster::State::losses.
+  bool autopilot = false;                           ///< It is on.
+  cluster::Rejoin rejoin = cluster::Rejoin::never;  ///< Of the sender's directory.
 
   // Not on the wire.
   Seed place;                ///< The address that responded.

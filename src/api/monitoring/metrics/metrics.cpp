@@ -16,6 +16,7 @@ std::string Metrics::text(MetricsFormat format) const {
   write_usage(out, instruments_);
   write_traces(out, traffic_.spans);
   write_cluster(out, instruments_);
+  write_autopilot(out, instruments_);
   write_regions(out, *vitals);
   write_clocks(out, instruments_);
   write_hints(out, instruments_, *vitals);

@@ -27,6 +27,7 @@ void write_hints(Exposition& out, const Instruments& instruments, const Vitals& 
 void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases);
 void write_storage_health(Exposition& out, const Instruments& instruments);
 void write_shards(Exposition& out, const strong::Report& report);
+void write_autopilot(Exposition& out, const Instruments& instruments);
 void write_workers(Exposition& out, const WorkerReport& report);
 void write_process(Exposition& out, const Vitals& vitals);
 

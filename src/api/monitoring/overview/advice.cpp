@@ -2,6 +2,7 @@
 
 #include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/node_advice.hpp"
+#include "api/monitoring/overview/outage_advice.hpp"
 #include "api/monitoring/overview/redundancy_advice.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
@@ -64,6 +65,7 @@ class Rules {
     links();
     region_lag();
     region_backlog();
+    for (Advice& advice : outage_advice(now_)) found_.push_back(std::move(advice));
     absences();
     for (Advice& advice : node_advice(now_)) found_.push_back(std::move(advice));
     for (const NodeSituation& node : now_.nodes) {
@@ -313,7 +315,7 @@ class Rules {
                         node.name),
             shell_command(with_operands(
                 {"ouro", "cluster", node.status == "staged" ? "unstage" : "leave"}, {node.name})));
-      } else if (node.cut_off) {
+      } else if (node.cut_off || node.out) {
         continue;
       } else if (node.silent_for && *node.silent_for >= silent_long) {
         say(Severity::warning, "node_silent",
@@ -440,7 +442,7 @@ class Rules {
   }
 
   void topology() {
-    if (now_.staged > 0 && !now_.changing)
+    if (now_.staged > 0 && !now_.changing && !now_.joins_only)
       say(Severity::info, "plan_waits",
           fmt::format("{} staged change{} pending: review the plan and commit it", now_.staged,
                       now_.staged == 1 ? " is" : "s are"),

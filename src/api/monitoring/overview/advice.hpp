@@ -6,6 +6,7 @@
 
 #include "api/http/node_fault.hpp"
 #include "api/monitoring/overview/arc_health.hpp"
+#include "cluster/planning/autopilot_report.hpp"
 #include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/planning/redundancy.hpp"
 #include "kv/repair/region_report.hpp"
@@ -63,6 +64,9 @@ struct NodeSituation {
   std::vector<std::string> signers{}, trusted{};
   bool cut_off = false;         ///< No node of its region is up.
   bool stores_defaults = true;  ///< It is in the first region, and its weight is not 0.
+  std::string
+      zone{};  ///< With its region, if there are several. Empty if it has none or owns no arcs.
+  bool out = false;  ///< The autopilot has moved its arcs, and reports what else it needs.
 };
 
 /// Two live members that cannot connect in at least one direction. All by name.
@@ -123,6 +127,8 @@ struct Situation {
   std::vector<ShardOutage> shard_outages{};
   std::map<std::string, std::vector<std::string>> restores{};  ///< Locked buckets, by restore.
   std::vector<cluster::Exposure> exposures{};
+  std::vector<cluster::AutoRefusal> refusals{};
+  bool joins_only = false;  ///< The autopilot commits all that is staged.
   std::size_t arcs_with_holder_down = 0;
   bool too_many_fallback_nodes = false;  ///< See cluster::would_gain_from_fewer_fallbacks().
 };

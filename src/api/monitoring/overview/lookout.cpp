@@ -12,6 +12,9 @@ Task<OverviewParts> Lookout::look() const {
   parts.vitals = co_await documents_.of_all(std::move(request));
   const Instant deadline = loop_.clock().now() + NodeDocuments::peer_time;
   parts.outstanding = co_await instruments_.administration.outstanding(deadline);
+  auto report = co_await instruments_.administration.autopilot(loop_.clock().now() +
+                                                               NodeDocuments::peer_time);
+  if (report) parts.refusals = std::move(report->refusals);  // a missing leader has its own advice
   const raft::GroupStatus group = co_await instruments_.administration.group();
   parts.leader = group.leader;
   parts.voters = group.configuration.voters;

@@ -10,6 +10,7 @@
 #include "api/monitoring/overview/shard_overview.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "cluster/planning/autopilot_checks.hpp"
 #include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/holder_sets.hpp"
@@ -114,6 +115,8 @@ class Overview {
     if (const auto& backup = state.last_backup)
       now_.last_backup = LastBackup{backup->destination, backup_age(*backup, parts_.wall)};
     now_.restores = buckets_by_restore(state);
+    now_.refusals = parts_.refusals;
+    now_.joins_only = state.autopilot.enabled && !cluster::staging_objection(state);
     now_.exposures = cluster::exposures(state);
     look_at_holders();
 
@@ -184,6 +187,7 @@ class Overview {
   // A node that restarts with an empty directory and --join becomes a new member at its old
   // address.
   void look_for_successor(const cluster::Node& down, NodeSituation& situation) const {
+    if (parts_.state->autopilot.enabled) return;
     for (const cluster::Node& other : parts_.view->nodes()) {
       if (other.host != down.host || other.peer_port != down.peer_port || !is_up(other.id) ||
           parts_.state->table.seats.contains(other.id))
@@ -195,6 +199,12 @@ class Overview {
                    "and replace it with that node",
            .fix = shell_command(with_operands({"ouro", "cluster", "lost"}, {down.name}))});
     }
+  }
+
+  std::string zone_title(const cluster::Node& node) const {
+    if (node.zone.empty() || !parts_.view->is_in_ring(node)) return {};
+    if (!parts_.view->has_regions()) return node.zone;
+    return node.zone + " in region " + std::string(parts_.view->region_name(node.region));
   }
 
   Json entry(const cluster::Node& node) {
@@ -215,6 +225,8 @@ class Overview {
           state == cluster::swim::State::alive ? Duration(0) : parts_.now - liveness->since;
     const cluster::RegionId region = parts_.view->region_of(node.id);
     situation.cut_off = regions_.is_cut_off(node.id);
+    situation.out = parts_.state->autopilot.enabled && is_out(*parts_.state, node.id);
+    situation.zone = zone_title(node);
     situation.stores_defaults = node.weight > 0 && region == parts_.view->first_region();
     const std::size_t arcs = arcs_owned(*parts_.view, node);
     const double share = static_cast<double>(arcs) / parts_.view->ring().arc_count();

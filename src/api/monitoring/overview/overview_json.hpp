@@ -6,6 +6,7 @@
 #include "api/http/json.hpp"
 #include "api/monitoring/documents/document.hpp"
 #include "cluster/administration.hpp"
+#include "cluster/planning/autopilot_report.hpp"
 
 #include <memory>
 #include <string>
@@ -23,9 +24,10 @@ struct OverviewParts {
   WallTime wall = 0;                 ///< The same moment.
   std::vector<NodeDocument> vitals;  ///< Of all members.
   Reachable reachable;
-  bool https = false;                  ///< The scheme of members' URLs.
-  std::vector<NodeId> voters{};        ///< Of the metadata group.
-  cluster::Outstanding outstanding{};  ///< Of the running change.
+  bool https = false;                            ///< The scheme of members' URLs.
+  std::vector<NodeId> voters{};                  ///< Of the metadata group.
+  cluster::Outstanding outstanding{};            ///< Of the running change.
+  std::vector<cluster::AutoRefusal> refusals{};  ///< Of the autopilot.
 };
 
 std::string overview_json(const OverviewParts& parts);

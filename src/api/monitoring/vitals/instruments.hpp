@@ -74,6 +74,8 @@ struct Instruments {
     return std::map<NodeId, Duration>();
   };
   std::function<WorkerReport()> workers = [] { return WorkerReport(); };  ///< Any thread.
+  /// Empty unless this node is the metadata leader. Any thread.
+  std::function<cluster::AutopilotReport()> autopilot = [] { return cluster::AutopilotReport(); };
 };
 
 }  // namespace ouro::api

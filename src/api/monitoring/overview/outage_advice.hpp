@@ -1,0 +1,12 @@
+// Advice on zones that are down, and on what the autopilot refuses to do. Pure.
+#pragma once
+
+#include "api/monitoring/overview/advice.hpp"
+
+#include <vector>
+
+namespace ouro::api {
+
+std::vector<Advice> outage_advice(const Situation& situation);
+
+}  // namespace ouro::api

@@ -80,6 +80,16 @@ void deny_majority(Written& written) {
   written.primaries = std::min(written.primaries, written.replicas / 2);
 }
 
+/// For a write that is committed already, perhaps without a sync, and so cannot do without the
+/// mark.
+bool requests_mark(const cluster::Metadata& metadata, const WriteOrder& order,
+                   const Placed& placed) {
+  const Outcome<WriteDemands> demands = settle_terms(order, placed);
+  if (!demands || demands->mark == MarkNeed::none) return false;
+  metadata.request_mark();
+  return true;
+}
+
 /// Those of the node's own region that have not responded.
 NodeList local_replicas(const writing::PendingWrite& write, NodeId self) {
   const cluster::View& view = *write.placed.view;
@@ -286,9 +296,22 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   write->lookup = write->repeats ? Lookup::none : lookup_of(order, placed, *demands);
   if (write->lookup == Lookup::reachable && is_delayed(*write)) write->lookup = Lookup::majority;
   Outcome<NodeList> nodes = candidates(*write);
+  if (demands->mark != MarkNeed::none && awaits_mark(write, nodes.has_value())) return;
   if (!nodes) return write->finish(nodes.error());
   write->choice = writing::CoordinatorChoice(std::move(*nodes));
   if (!route(write)) stand_in_or_fail(write, quorum_not_met(0, demands->w, false));
+}
+
+/// P5. Requests the mark, and waits for it if the write cannot get two votes.
+bool WritePipeline::awaits_mark(const WritePtr& write, bool has_quorum) {
+  with_.metadata.request_mark();
+  if (has_quorum && write->demands.mark == MarkNeed::preferred) return false;
+  Failure failure = quorum_not_met(1, 2, false);
+  failure.detail =
+      "with the autopilot, the first write to a single replica needs the metadata leader: nothing "
+      "was written";
+  with_.nursery.spawn(plan_at(write, write->placed.view->epoch() + 1, std::move(failure)));
+  return true;
 }
 
 bool WritePipeline::is_delayed(const writing::PendingWrite& write) const {
@@ -671,7 +694,8 @@ Task<void> WritePipeline::renew(WritePtr write) {
     Task<bool> reached = reach_epoch(with_.metadata, with_.loop.clock(), next, write->deadline);
     if (!co_await std::move(reached)) co_return write->finish(changed);
     placed = place(with_.metadata.view(), write->order.name);
-  } while (!cluster::takes_values(*placed.bucket));
+  } while (!cluster::takes_values(*placed.bucket) ||
+           requests_mark(with_.metadata, write->order, placed));
   const Outcome<WriteDemands> demands = settle_terms(write->order, placed);
   if (!demands || placed.data_key != write->placed.data_key || is_removed(placed, with_.self))
     co_return write->finish(changed);

@@ -58,6 +58,7 @@ class WritePipeline {
 
   void plan(const WritePtr& write, bool first);
   bool is_delayed(const writing::PendingWrite& write) const;
+  bool awaits_mark(const WritePtr& write, bool has_quorum);
   Task<void> plan_at(WritePtr write, Epoch epoch, Failure otherwise);
   Outcome<NodeList> candidates(const writing::PendingWrite& write);
 

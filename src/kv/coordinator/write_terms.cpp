@@ -43,6 +43,15 @@ Overlap overlap_of(const cluster::Quorums& quorums) {
           several || largest.votes > 1};
 }
 
+void demand_two_synced_votes(WriteDemands& demands) {
+  if (demands.durability != cluster::Durability::disk) demands.mark = MarkNeed::preferred;
+  demands.durability = cluster::Durability::disk;
+  cluster::QuorumList& list = demands.quorums.lists.front();
+  if (list.votes > 1 || demands.quorums.current().size() > 1) return;
+  demands.mark = list.replicas.size() > 1 ? MarkNeed::preferred : MarkNeed::required;
+  list.votes = std::min<std::size_t>(2, list.replicas.size());
+}
+
 }  // namespace
 
 Outcome<WriteDemands> settle_terms(const WriteOrder& order, const Placed& placed) {
@@ -56,6 +65,7 @@ Outcome<WriteDemands> settle_terms(const WriteOrder& order, const Placed& placed
                        .quorums = quorums_of(placed, {cluster::Access::write, order.w, terms.pw,
                                                       terms.scope, origin})};
   if (!demands.quorums.error.empty()) return invalid_request(demands.quorums.error);
+  if (placed.view->parts().forbids_single_copy) demand_two_synced_votes(demands);
   const cluster::QuorumList& largest = demands.quorums.largest();
   demands.w = largest.votes;
   demands.pw = largest.primaries;

@@ -16,6 +16,13 @@
 
 namespace ouro::kv {
 
+/// Whether a write needs the autopilot's single-copy mark, which its view lacks (P5).
+enum class MarkNeed : std::uint8_t {
+  none,
+  preferred,  ///< Meanwhile its demands are raised to two synced votes.
+  required,   ///< It has only one replica.
+};
+
 /// The terms of one write, settled.
 struct WriteDemands {
   std::size_t w = 1;   ///< Replicas that must have it, or hints for them, in the largest list.
@@ -25,6 +32,7 @@ struct WriteDemands {
   cluster::Scope scope = cluster::Scope::local;
   cluster::RegionId origin{};
   cluster::Quorums quorums{};  ///< They live as long as the view in which the write was placed.
+  MarkNeed mark = MarkNeed::none;
 
   /// Whether the writes demand the same of their replicas, whichever those are.
   bool same_terms(const WriteDemands& other) const {

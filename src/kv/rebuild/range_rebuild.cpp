@@ -159,6 +159,7 @@ Task<Status> RangeRebuild::remove_stale_arcs(std::set<ArcId> stored) {
 // A transfer that goes on reading through an older snapshot would pair the old clock with the
 // missing rows. Hints are counted through a snapshot that must last for the whole start-up.
 Task<Status> RangeRebuild::discard(engine::Damage damage) {
+  if (damage.lost) parts_.node.metadata.note_data_loss();
   auto work = [&db = parts_.node.db, damage] {
     return engine::maintenance(db).quarantine(damage, damage.lost && damage.table != hints_table);
   };

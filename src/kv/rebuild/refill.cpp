@@ -127,6 +127,7 @@ cluster::ListParts refill_sources(const cluster::View& view, std::span<const Nod
 }
 
 Task<bool> refill_arc(RepairedNode& node, ArcId arc) {
+  node.metadata.note_data_loss();
   const std::shared_ptr<const cluster::View> view = node.metadata.view();
   const cluster::ListParts lists =
       refill_sources(*view, view->replicas(arc.arc, arc.n).reads, node.self);

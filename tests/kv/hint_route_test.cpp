@@ -45,6 +45,18 @@ TEST_CASE("a hint goes to its target as soon as that can be reached") {
   CHECK(five.route(five.owners[1], 99 * hour, five.others[0]) == HintRoute());
 }
 
+TEST_CASE("an old hint needs a majority of the owners while single copies are forbidden") {
+  Five five;
+  cluster::ViewParts parts = five.view.parts();
+  parts.forbids_single_copy = true;
+  five.view = cluster::View(parts);
+  five.away = {five.owners[1]};
+  const HintRoute route = five.route(five.owners[1], 1, five.others[0]);
+  CHECK((route.all && route.needed == 2));
+  five.away.push_back(five.owners[2]);
+  CHECK(five.route(five.owners[1], 1, five.others[0]) == HintRoute());
+}
+
 // With one replica the only copy of an acknowledged write may have been a hint; of three nodes one
 // alone would get it, after the other two were filled from it, and take it with it when it is lost.
 TEST_CASE("a hint of a bucket that has more replicas since goes to all of them") {

@@ -34,10 +34,11 @@ HintRoute route_hint(const cluster::View& view, const HintKey& key, WallTime sin
   // No bucket has such keys any more: nobody will ever ask for it.
   if (replicas.writes.empty()) return {{}, false, old};
   // It may have been a vote of its write, so as many must take it as a write needs; one that is too
-  // old makes do with anybody.
+  // old makes do with anybody, unless that could put both votes of its write on one disk (P5).
+  const bool one_suffices = old && !view.parts().forbids_single_copy;
   const auto wanted = [&](std::span<const NodeId> list) {
     const auto remain = static_cast<std::size_t>(std::ranges::count_if(list, std::not_fn(lost)));
-    return old ? std::size_t{1} : cluster::majority_of(remain);
+    return one_suffices ? std::size_t{1} : cluster::majority_of(remain);
   };
   const auto there_of = [&](std::span<const NodeId> list) {
     return static_cast<std::size_t>(
@@ -50,7 +51,7 @@ HintRoute route_hint(const cluster::View& view, const HintKey& key, WallTime sin
   const bool asks_old = view.phase(arc) == cluster::ArcPhase::write_both;
   if (too_few(replicas.writes) || (asks_old && too_few(replicas.joint))) return {};
 
-  HintRoute route{{}, !owner || moves, owner && !there};
+  HintRoute route{{}, !owner || moves || !one_suffices, owner && !there};
   for (const auto& list : {replicas.writes, asks_old ? replicas.joint : std::span<const NodeId>()})
     for (const NodeId node : list)
       if ((node == self || reachable(node)) && std::ranges::find(route.to, node) == route.to.end())

@@ -272,6 +272,39 @@ TEST_CASE("a busy key remembers an opaque key, also through a replica that misse
   CHECK(t.settled(first.name) == expected(kind, last));
 }
 
+TEST_CASE("a scan shows two attempts as one write, before and after they are merged",
+          "[attempts]") {
+  const bool deleted = GENERATE(false, true);
+  Cluster t;
+  kv::Put first = opaque(value_put("v"), 0);
+  first.name.bucket = "plain";
+  first.w = 1;
+  const std::vector<NodeId> replicas = t.replicas(first.name);
+  t.world.network().isolate(replicas[0]);
+  t.pass(5s);
+  REQUIRE(succeeded(t.put(replicas[0], first)));
+  REQUIRE(succeeded(t.put(replicas[1], first)));
+  first.value = SharedBytes();
+  if (deleted) REQUIRE(succeeded(t.put(replicas[1], opaque(first, 1))));
+  t.world.network().heal();
+  kv::List scan;
+  scan.bucket = "plain";
+  scan.order = kv::ListOrder::token;
+  scan.r = 3;
+  unsigned pages = 0;
+  for (int round = 0; round < 200; ++round) {
+    t.pass(50ms);
+    const auto page =
+        sim::run(t.world.scheduler(), sim::outside, t.world.list(replicas[1], scan, 3s), 10s)
+            .value();
+    if (!page || !*page) continue;
+    ++pages;
+    REQUIRE((*page)->items.size() == (deleted ? 0U : 1U));
+    if (!deleted) REQUIRE((*page)->items.front().siblings == 1);
+  }
+  CHECK(pages > 0);
+}
+
 TEST_CASE("an archived record cancels an attempt that was cut off", "[archive]") {
   const Kind kind = GENERATE(Kind::value, Kind::document, Kind::counter);
   CAPTURE(static_cast<int>(kind));

@@ -1,7 +1,9 @@
 // The keys of a page that are read one by one.
+#include "base/feature.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/scan/list_run.hpp"
+#include "kv/scan/wanted_keys.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -95,11 +97,18 @@ Task<Outcome<std::vector<PageValue>>> ListPath::read_key(Run& run, std::string_v
 }
 
 Task<Outcome<Listed>> ListPath::scan_key(Run& run, std::string key) {
-  auto read = co_await read_key(run, key, is_composite(run.bucket.type));
+  // Also for plain values, whose records tell which are attempts of one write.
+  const bool records = run.view->supports(Feature::bucket_types);
+  auto read = co_await read_key(run, key, records);
   if (!read) co_return read.error();
   Listed listed;
   listed.siblings = 0;
   std::vector<PageValue>& live = *read;
+  if (run.is_plain() && records) {
+    Result<std::vector<Sibling>> entries = entries_of(live);
+    if (!entries) co_return local_failure(entries.error());
+    live = page_key({}, {std::move(*entries), {}}, true).live;
+  }
   if (run.is_plain())
     co_return listed_of(std::move(key), std::move(live), run.bucket.conflicts, run.now)
         .value_or(listed);

@@ -64,6 +64,18 @@ TEST_CASE("values that did not know of each other are both there") {
   CHECK(shown(merged) == "a2 ");
 }
 
+TEST_CASE("a key has diverged if replicas hold concurrent writes, but not if one is behind") {
+  const auto diverges_from = [](ArcPage second_page) {
+    return merge_pages({page({first}, {key("a", {first})}), std::move(second_page)}, false)
+        .keys.at(0)
+        .diverged;
+  };
+  CHECK(diverges_from(page({other}, {key("a", {other})})));
+  CHECK(diverges_from(page({other}, {key("a", {})})));
+  CHECK_FALSE(diverges_from(page({}, {})));
+  CHECK_FALSE(diverges_from(page({first, second}, {key("a", {second})})));
+}
+
 TEST_CASE("what waits in a key's rest, or was passed over by a stream, is dead for it") {
   CHECK(shown(merge_pages({page({}, {key("a", {}, {first})}), page({first}, {key("a", {first})})},
                           false)) == "a0 ");

@@ -158,6 +158,13 @@ class Roles(ClusterTest):
         self.assert_problem(query(tenant, "shared/by-tenant", prefix="t2/", cursor=cursor), 403, "forbidden")
         self.assert_problem(query(tenant, "shared/by-tenant", prefix="t1/", cursor=cursor), 400, "bad_body")
 
+    def test_only_a_user_who_may_list_the_bucket_sees_oversized_keys(self):
+        store(self.admin, "shared", {"t3/big": {"tags": list(range(1001))}})
+        self.addCleanup(self.admin.delete, "t3/big", "shared")
+        create(self.admin, "shared/tags", {"fields": ["tags"], "delimiter": "/"})
+        for node, names in ((self.admin, ["t3/big"]), (self.user("narrow", ["list", "read"], prefix="t1/"), [])):
+            self.assertEqual(ok(node, "GET", "/v1/indexes/shared/tags")["oversized"], names)
+
     def test_a_query_needs_both_list_and_read(self):
         for verb in ("list", "read"):
             self.assert_problem(query(self.user(f"only-{verb}", [verb]), "shared/whole", count=True), 403, "forbidden")
@@ -255,6 +262,30 @@ class Indexes(ClusterTest):
         self.ouro("index", "drop", "cli", "recent")
         self.assertEqual(ok(self.node, "GET", "/v1/indexes/cli")["indexes"], [])
 
+    def test_operators_and_totals_work_in_every_kind_of_bucket(self):
+        sales = {"a": {"by": "Émile", "total": 0.1, "lines": [{"sku": "x", "n": 1}, {"sku": "y", "n": 2}]},
+                 "b": {"by": "ÉMILE", "total": 0.2, "lines": [{"sku": "x", "n": 2}], "error": {"code": 1}}}
+        for bucket, properties in {"s1": {}, "s2": {"type": "document"}, "s3": {"conflict": "strong"}}.items():
+            ok(self.node, "PUT", f"/v1/buckets/{bucket}", properties)
+            wait_until(lambda: self.node.get("a", bucket).status == 404, 30, "the bucket serves")
+            store(self.node, bucket, sales)
+            for where in ({"error": {"ne": None}}, {"error": {"exists": True}}, {"lines.0.n": {"in": [2, 3]}},
+                          {"any": [{"by": "émile"}, {"lines": {"element": {"sku": "x", "n": 2}}}]}):
+                self.assertEqual(keys(self.node, bucket, where=where), ["b"], (bucket, where))
+            self.assertEqual(query(self.node, bucket, sum="lines.n", group_by="lines.sku").json()["groups"],
+                             [{"value": "x", "count": 2, "sum": 3}, {"value": "y", "count": 1, "sum": 2}])
+            self.assertEqual(self.ouro("query", bucket, "--scan", '{"sum":"total","max":"total"}', "--json"),
+                             '{"count":2,"sum":0.3,"max":0.2}\n')
+        self.ouro("index", "create", "s2", "by", "--ignore-case", "by", "by")
+        self.assertEqual(self.ouro("query", "s2", "by", '{"where":{"by":"émile"},"group_by":"lines.sku"}').split(),
+                         ["GROUP", "COUNT", '"x"', "2", '"y"', "1"])
+
+    def test_a_count_of_large_values_spans_several_rounds(self):
+        for n in range(20):
+            store(self.node, "heavy", {f"k{n}": {"n": n, "text": "x" * 1_100_000}})
+        create(self.node, "heavy/n", {"fields": ["n"]})
+        self.assertEqual([count(self.node, "heavy/n"), count(self.node, "heavy", reverse=True)], [20, 20])
+
     def test_an_oversized_record_is_rejected_but_one_from_before_the_index_is_found(self):
         many, large = {"tags": list(range(1001))}, {"tags": [7], "text": "x" * (1 << 20)}
         store(self.node, "large", {"many": many, "small": {"tags": [7]}})
@@ -262,24 +293,31 @@ class Indexes(ClusterTest):
         create(self.node, "large/tags", {"fields": ["tags"]})
         self.assertEqual(keys(self.node, "large/tags", where={"tags": 7}, fields=[]), ["large", "many", "small"])
         self.assertEqual(keys(self.node, "large/tags", where={"tags": 1000}), ["many"])
-        for document in (many, large):
-            self.assert_problem(self.node.put("new", json.dumps(document), bucket="large"), 413, "value_too_large")
+        self.assert_problem(self.node.put("new", json.dumps(many), bucket="large"), 413, "value_too_large")
+        self.assertEqual(self.node.put("larger", json.dumps(large), bucket="large").status, 201)
+        wait_until(lambda: ["many"] in [each.get("oversized") for each in ok(self.node, "GET", "/v1/indexes")["indexes"]
+                                        if each["bucket"] == "large"], 30, "the oversized key is reported")
+        warning = r'index tags of large has oversized keys.*"many"'
+        self.assertRegex(self.ouro("index", "show", "large", "tags"), warning)
+        self.assertRegex(run_ouro("doctor", *self.cluster.cli_flags()).stdout.decode(), warning)
         self.assertEqual(self.node.get("new", "large").status, 404)
         self.assertEqual(self.node.put("new", json.dumps({"tags": list(range(1000))}), bucket="large").status, 201)
         self.assertEqual(self.node.put("text", "x" * (2 << 20), bucket="large").status, 201)
 
     def test_too_many_oversized_records_fail_a_query_until_they_are_deleted(self):
-        store(self.node, "crowded", {f"big{n}": {"tags": list(range(1001))} for n in range(17)}, consistency="all")
-        create(self.node, "crowded/tags", {"fields": ["tags"]})
+        store(self.node, "crowded", {f"big{n}": dict.fromkeys(["tags", "sizes"], list(range(32))) for n in range(1001)},
+              consistency="all")
+        create(self.node, "crowded/tags", {"fields": ["tags", "sizes"]})
         problem = self.assert_problem(query(self.node, "crowded/tags", where={"tags": 1}), 409, "too_many")
         self.assertIn("big", problem["detail"])
         self.assertEqual(self.node.delete("big0", "crowded", "?consistency=all").status, 204)
-        self.assertEqual(count(self.node, "crowded/tags", where={"tags": 1}), 16)
+        self.assertEqual(count(self.node, "crowded/tags", where={"tags": 1}), 1000)
 
     def test_bad_definitions_are_rejected(self):
         for definition in ([], {}, {"fields": []}, {"fields": "a"}, {"fields": [1]}, {"fields": [""]},
                            {"fields": ["-"]}, {"fields": ["a\\"]}, {"fields": ["a"], "unique": True},
-                           {"fields": ["a"], "delimiter": 1}):
+                           {"fields": ["a"], "delimiter": 1}, {"fields": ["a"], "ignore_case": ["b"]},
+                           {"fields": ["a"], "ignore_case": True}):
             with self.subTest(definition):
                 self.assert_problem(self.put_index("defined/i", definition), 400, "bad_body")
         self.assert_problem(self.put_index("defined/i", {"fields": list("abcde")}), 422, "refused")
@@ -302,7 +340,7 @@ class Indexes(ClusterTest):
         store(self.node, "asked", orders(range(3)))
         create(self.node, "asked/recent")
         cursor = query(self.node, "asked/recent", limit=1).json()["cursor"]
-        for body in ({"sort": "at"}, {"where": []}, {"where": {"at": [1]}}, {"where": {"at": {"ne": 1}}},
+        for body in ({"sort": "at"}, {"where": []}, {"where": {"at": [1]}}, {"where": {"at": {"in": 1}}},
                      {"where": {"at": {"gt": {}}}}, {"where": {"at": {"prefix": 1}}}, {"prefix": "o"}, {"limit": 0},
                      {"limit": "1"}, {"fields": "at"}, {"reverse": 1}, {"count": True, "limit": 1}, {"cursor": "?"},
                      {"cursor": cursor[:-4]}, {"cursor": cursor, "reverse": True},
@@ -321,7 +359,7 @@ class Backups(BackupTest):
         stored, destination = orders(range(200)), self.root / "backups"
         store(source, "orders", {**stored, "wide": {"customer": "wide", "at": list(range(1001))}})
         create(source, "orders/recent")
-        create(source, "orders/tenants", {"fields": ["at"], "delimiter": "0"})
+        create(source, "orders/tenants", {"fields": ["at"], "delimiter": "0", "ignore_case": ["at"]})
         self.backup("create", destination, *from_source)
         self.backup("restore", destination, *to_target)
         self.backup("restore", destination, "--bucket", "orders", "--as", "copy", *to_target)
@@ -333,7 +371,8 @@ class Backups(BackupTest):
             wait_until_ready(node, f"{bucket}/recent")
             self.assertEqual(keys(node, f"{bucket}/recent", where={"customer": "c2"}), latest(stored, "c2"))
             self.assertEqual(keys(node, f"{bucket}/recent", where={"customer": "wide"}), ["wide"])
-            self.assertEqual(ok(node, "GET", f"/v1/indexes/{bucket}/tenants")["delimiter"], "0")
+            tenants = ok(node, "GET", f"/v1/indexes/{bucket}/tenants")
+            self.assertEqual((tenants["delimiter"], tenants["ignore_case"]), ("0", ["at"]))
 
 
 if __name__ == "__main__":

@@ -63,6 +63,19 @@ class Requests(unittest.TestCase):
         self.assertEqual(self.bucket.count("i"), 7)
         self.assertEqual(self.bodies(), [{"count": True}, {"count": True, "cursor": "1"}])
 
+    def test_totals_of_pages_are_added_exactly(self):
+        one, true = {"value": 1, "count": 1, "sum": 0.1}, {"value": True, "count": 1, "sum": 2}
+        self.responses += [ok(count=1, sum=0.1, min=None, max="a", groups=[one], more=True, cursor="1"),
+                           ok(count=2, sum=10**40, min=7, max=9, groups=[true, one], more=False)]
+        groups = ouro.Totals(1, 2, value=True), ouro.Totals(2, Decimal("0.2"), value=1)
+        self.assertEqual(self.bucket.aggregate("i", sum="n", min="a", max="a", group_by="g"),
+                         ouro.Totals(3, Decimal(f"{10**40}.1"), 7, "a", groups=groups))
+
+    def test_the_groups_of_all_pages_are_bounded(self):
+        self.responses += [ok(count=1, groups=[{"value": first + n, "count": 1} for n in range(1000)], more=True,
+                              cursor="1") for first in (0, 1)]
+        self.assertRaisesRegex(ouro.NotApplied, "^too_many", self.bucket.aggregate, "i", group_by="g")
+
     def test_nodes_that_a_page_missed_are_reported(self):
         missed = {"Ouro-Missed": "n3, n6"}
         self.responses += [(200, missed, page("a", "1")[2]), page("b"), (200, missed, ok(count=1, more=False)[2])]
@@ -152,6 +165,14 @@ class Queries(ClusterTest):
         bucket.put_json("b", {"n": 1})
         long, short = (match.document["n"] for match in bucket.query(None))
         self.assertEqual((long, short, type(short)), (Decimal(digits), 1, int))
+
+    def test_an_aggregation_takes_and_returns_exact_numbers(self):
+        prices = self.client.bucket("prices")
+        self.assertEqual(prices.create_index("name", ["name"], ignore_case=["name"]).ignore_case, ("name",))
+        for cents in (93, 94):
+            prices.put(str(cents), f'{{"name":"Tea","price":90071992547409.{cents}}}')
+        where = {"name": {"in": {"TEA"}}, "price": {"ne": Decimal("90071992547409.94")}}
+        self.assertEqual(prices.aggregate("name", where, sum="price"), ouro.Totals(1, Decimal("90071992547409.93")))
 
     def test_a_strong_bucket_is_queried_without_an_index(self):
         bucket = self.client.create_bucket("exact", conflict="strong")

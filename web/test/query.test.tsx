@@ -116,3 +116,21 @@ it('loads a result in a background tab', async () => {
   showQuery('{"n":1}');
   await showsMatch('{"n":1}');
 });
+
+it('totals the groups of all pages exactly', async () => {
+  answerWith(async (_path, init) => {
+    const { sum, group_by, cursor } = JSON.parse(init!.body as string);
+    const part = { count: 1, sum: cursor ? 0.2 : 0.1 };
+    return Response.json(sum === 'n' ? { ...part, groups: [{ value: group_by, ...part }], more: !cursor, cursor: 'c' } : { items: [], more: false });
+  });
+  place.value = { view: 'data', query: { bucket: 'b', where: '{}', sum: 'n', group_by: '<b>' } };
+  render(<Search bucket="b" strong prefix="" />, root);
+  await act(() => root.querySelector<HTMLElement>('form button[type="button"]')!.click());
+  await vi.waitFor(() => expect([...root.querySelectorAll('tbody tr > *')].map((cell) => cell.textContent)).toEqual(['"<b>"', '2', '0.3', 'All matches', '2', '0.3']));
+});
+
+it('names the oversized keys of an index', async () => {
+  answerWith(async () => Response.json({ indexes: [{ name: 'i', fields: ['a'], ignore_case: ['a'], state: 'ready', percent: 100, oversized: ['big'] }] }));
+  render(<Search bucket="b" strong={false} prefix="" />, root);
+  await vi.waitFor(() => expect(root.querySelector('tbody')?.textContent).toMatch(/ignoring the case of a.*oversized keys, such as big/));
+});

@@ -5,7 +5,17 @@ import { addDecimal, addToKey, deleteKey, getKey, patchKey, putKey, type Deleted
 import type { Op } from './data/op.js';
 import type { AddOptions, CallOptions, ReadOptions, WriteOptions } from './data/options.js';
 import type { PageOptions, Pages } from './data/pages.js';
-import { count, query, type CountOptions, type Match, type QueryOptions, type Where } from './data/query.js';
+import {
+  aggregate,
+  count,
+  query,
+  type Aggregate,
+  type AggregateOptions,
+  type CountOptions,
+  type Match,
+  type QueryOptions,
+  type Where,
+} from './data/query.js';
 import type { Result } from './data/result.js';
 import { scan, type Item, type ScanOptions } from './data/scan.js';
 import { changeMembers, hasMember, listMembers, memberPatches, type Members } from './data/sets.js';
@@ -132,6 +142,11 @@ export class Bucket<T = unknown> {
   /** The number of keys that query() would list. */
   count(index: string | null, where: Where = {}, options: CountOptions = {}): Promise<number> {
     return count(this.#target, index, where, options);
+  }
+
+  /** Like count(), and also the sum, minimum and maximum of fields, optionally for each value of `groupBy`. */
+  aggregate(index: string | null, where: Where = {}, options: AggregateOptions = {}): Promise<Aggregate> {
+    return aggregate(this.#target, index, where, options);
   }
 
   /** Creates the index unless it exists, and waits until it is ready. A leading "-" makes a field descending. */

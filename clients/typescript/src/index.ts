@@ -10,7 +10,17 @@ export type { Deleted, Written } from './data/keys.js';
 export { Op, type KeyRange } from './data/op.js';
 export type { AddOptions, CallOptions, Consistency, ReadOptions, WriteOptions } from './data/options.js';
 export type { PageOptions, Pages } from './data/pages.js';
-export type { Condition, CountOptions, Match, QueryOptions, Where } from './data/query.js';
+export type {
+  Aggregate,
+  AggregateOptions,
+  Condition,
+  CountOptions,
+  Match,
+  Operators,
+  QueryOptions,
+  Totals,
+  Where,
+} from './data/query.js';
 export type { Result } from './data/result.js';
 export type { Item, ScanOptions } from './data/scan.js';
 export { DELETE, KEEP, type Change, type UpdateOptions } from './data/update.js';

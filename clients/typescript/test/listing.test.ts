@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { PageTotals } from '../src/data/totals.js';
 import { Client, fieldPath, Op, type Pages } from '../src/node/index.js';
 import { client, forward, nodes, notApplied, refuse, respond, scripted, times } from './support/helpers.js';
 
@@ -19,6 +20,29 @@ test('a query pages through an index, and its cursor continues after the limit',
   await orders.dropIndex('recent');
   await orders.dropIndex('recent');
   await expect(orders.getIndex('recent')).rejects.toMatchObject(notApplied('unknown_index'));
+});
+
+test('an aggregation groups the matches of an index that ignores case', async () => {
+  const sales = client.bucket('sales');
+  expect(await sales.createIndex('by', ['by'], { ignoreCase: ['by'] })).toMatchObject({ ignoreCase: ['by'] });
+  await sales.batch(['Ann', 'ANN', 'bob'].map((by, i) => Op.putJson(by, { by, total: (i + 1) / 10, paid: i > 0 })));
+  const where = { by: { in: ['ann'] }, any: [{ paid: true }, { total: { ne: 5 } }] };
+  const totals = await sales.aggregate('by', where, { sum: 'total', max: 'by', groupBy: 'paid' });
+  expect(totals).toMatchObject({ count: 2, sum: 0.3, max: 'Ann', groups: [{ value: false }, { exactSum: '0.2' }] });
+  await expect(sales.count('by', { any: [{ by: { eq: undefined } }] })).rejects.toThrow(TypeError);
+});
+
+test('pages are totaled exactly, and groups are sorted as in an index', () => {
+  const values = ['null', 'true', '-1e999', '-2', '0', '1.25', '1.5', '10', '"1"', '"\uffff"', '"\u{10000}"'];
+  const totals = new PageTotals();
+  for (const value of [...values].reverse().concat(values)) {
+    totals.add(`{"count":1,"sum":-0.001,"min":${value},"max":${value},"groups":[{"value":${value},"count":1}]}`);
+  }
+  expect(totals.overall).toEqual({ count: 22, sum: '-0.022', min: 'true', max: values.at(-1) });
+  expect(totals.groups().map(({ value, count }) => [value, count])).toEqual(values.map((value) => [value, 2]));
+  totals.add('{"count":0,"sum":9007199254740993.022}');
+  expect(totals.overall.sum).toBe('9007199254740993');
+  expect(() => totals.add('{"count":0,"sum":1e999999999}')).toThrow(/digits/);
 });
 
 test('a scan continues after an error', async () => {

@@ -1,5 +1,6 @@
 // The requests for indexes and queries.
 
+import { PageTotals } from '../../../clients/typescript/src/data/totals';
 import { documentTexts, queryBody, type QueryForm } from '../model/query';
 import { bucketPath, missedNodes, problemOf, send } from './client';
 import type { KeyName } from './types';
@@ -12,6 +13,9 @@ export interface Index {
   name: string;
   fields: string[];
   delimiter?: string;
+  ignore_case?: string[];
+  /** Present if keys exceed its limits. It names some if the user may list keys. */
+  oversized?: string[];
   state: 'building' | 'ready';
   percent: number;
   waiting_for?: string[];
@@ -27,6 +31,8 @@ export interface QueryResult {
   matches: Match[];
   count: number;
   examined: number;
+  /** Of a count. */
+  totals?: PageTotals;
   /** Absent after the last page. */
   cursor?: string;
   /** Unreachable nodes that may hold the only copies of some keys. */
@@ -44,9 +50,9 @@ export async function dropIndex(bucket: string, name: string): Promise<void> {
   if (!response.ok) throw await problemOf(response);
 }
 
-/** A page of matches from `cursor`, or with `counting` only their number. */
+/** A page of matches from `cursor`, or with `counting` only their totals. */
 export async function runQuery(bucket: string, form: QueryForm, counting: boolean, cursor?: string): Promise<QueryResult> {
-  const result: QueryResult = { matches: [], count: 0, examined: 0, cursor };
+  const result: QueryResult = { matches: [], count: 0, examined: 0, cursor, totals: counting ? new PageTotals() : undefined };
   for (let i = 0; i < requests_max && result.matches.length < matches_per_page; ++i) {
     const body = queryBody(form, { ...(counting ? { count: true } : { limit: matches_per_page - result.matches.length }), cursor: result.cursor });
     const response = await send(indexPath('/v1/query', bucket, form.index), { method: 'POST', headers: { 'Content-Type': 'application/json' }, body });
@@ -55,6 +61,7 @@ export async function runQuery(bucket: string, form: QueryForm, counting: boolea
     const { items = [], count = items.length, examined = 0, more, cursor: next } = JSON.parse(text) as { items?: Match[]; count?: number; examined?: number; more: boolean; cursor?: string };
     const documents = documentTexts(text);
     result.matches.push(...items.map((item, at) => ({ ...item, document: documents[at] })));
+    result.totals?.add(text);
     result.count += count;
     result.examined += examined;
     result.missed ??= missedNodes(response);

@@ -3,7 +3,16 @@
 
 import { tokenPattern } from './document';
 
-export interface QueryForm {
+/** The members of a request that name a path to total or group by. */
+export const aggregates = ['sum', 'min', 'max', 'group_by'] as const;
+export type AggregatePaths = Partial<Record<(typeof aggregates)[number], string>>;
+
+/** Each is undefined unless it is set. */
+export function aggregatePaths(from: AggregatePaths): AggregatePaths {
+  return Object.fromEntries(aggregates.map((name) => [name, from[name]?.trim() || undefined]));
+}
+
+export interface QueryForm extends AggregatePaths {
   /** Empty: a filtered key scan. */
   index: string;
   /** A JSON object, or empty. */
@@ -21,7 +30,7 @@ export function pathsOf(text: string): string[] {
 }
 
 /** The request body, with the fields of `more` added. Throws if `where` is not a JSON object. */
-export function queryBody({ where, prefix, fields, reverse }: QueryForm, more: { count?: true; limit?: number; cursor?: string } = {}): string {
+export function queryBody({ where, prefix, fields, reverse, ...totaled }: QueryForm, more: { count?: true; limit?: number; cursor?: string } = {}): string {
   const conditions = where.trim() || '{}';
   try {
     JSON.parse(conditions); // Checks the syntax only.
@@ -30,7 +39,7 @@ export function queryBody({ where, prefix, fields, reverse }: QueryForm, more: {
   }
   if (conditions[0] !== '{') throw new Error('The conditions must be a JSON object, such as {"customer": "ann"}.');
   const paths = pathsOf(fields);
-  const listing = more.count ? {} : { fields: paths.length ? paths : undefined, reverse: reverse || undefined };
+  const listing = more.count ? aggregatePaths(totaled) : { fields: paths.length ? paths : undefined, reverse: reverse || undefined };
   const rest = JSON.stringify({ prefix: prefix || undefined, ...listing, ...more }).slice(1);
   return `{"where":${conditions.match(tokenPattern)!.join('')}${rest === '}' ? '' : ','}${rest}`;
 }

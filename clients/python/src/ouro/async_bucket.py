@@ -18,8 +18,9 @@ from .errors import Error, NotApplied, OutcomeUnknown
 from .indexes import Index, create_index, drop_index, list_indexes, read_index
 from .members import AsyncMembers
 from .operations import Compare, Op, Result, TransactionResult
-from .queries import AsyncQuery, QueryRequests, Where, count_matches
+from .queries import AsyncQuery, QueryRequests, Where
 from .streams import AsyncScan, AsyncWatch, scan_query
+from .totals import Totals, read_totals
 from .values import Change, Data, Deleted, Entry, Patch, Value, WriteOptions, Written, to_bytes
 
 
@@ -192,11 +193,17 @@ class AsyncBucket:
     async def count(self, index: str | None, where: Where | None = None, *, prefix: Data = b"", consistency: str = "",
                     timeout: float | None = None) -> int:
         requests = QueryRequests(self.name, index, where, prefix, consistency, timeout)
-        return await count_matches(self._transport, requests)
+        return (await read_totals(self._transport, requests)).count
+
+    async def aggregate(self, index: str | None, where: Where | None = None, *, sum: str | None = None,
+                        min: str | None = None, max: str | None = None, group_by: str | None = None, prefix: Data = b"",
+                        consistency: str = "", timeout: float | None = None) -> Totals:
+        requests = QueryRequests(self.name, index, where, prefix, consistency, timeout)
+        return await read_totals(self._transport, requests, sum=sum, min=min, max=max, group_by=group_by)
 
     async def create_index(self, name: str, fields: Sequence[str], *, delimiter: str = "", wait: float = math.inf,
-                           timeout: float | None = None) -> Index:
-        return await create_index(self._transport, self.name, name, fields, delimiter, wait, timeout)
+                           ignore_case: Sequence[str] = (), timeout: float | None = None) -> Index:
+        return await create_index(self._transport, self.name, name, fields, delimiter, ignore_case, wait, timeout)
 
     async def get_index(self, name: str, *, timeout: float | None = None) -> Index:
         return await read_index(self._transport, self.name, name, timeout)

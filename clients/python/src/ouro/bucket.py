@@ -15,6 +15,7 @@ from .members import Members
 from .operations import Compare, Op, Result, TransactionResult
 from .queries import Query, Where
 from .streams import Scan, Watch
+from .totals import Totals
 from .values import Change, Data, Deleted, Entry, Patch, WriteOptions, Written
 
 
@@ -152,15 +153,26 @@ class Bucket:
         """
         return run(self._core.count(index, where, prefix=prefix, consistency=consistency, timeout=timeout))
 
+    def aggregate(self, index: str | None, where: Where | None = None, *, sum: str | None = None,
+                  min: str | None = None, max: str | None = None, group_by: str | None = None, prefix: Data = b"",
+                  consistency: str = "", timeout: float | None = None) -> Totals:
+        """Like count(), and also totals the values at the paths `sum`, `min` and `max`. Numbers are exact.
+
+        With `group_by`, the result has the same for each value of that path, for up to 1,000 values.
+        """
+        return run(self._core.aggregate(index, where, sum=sum, min=min, max=max, group_by=group_by, prefix=prefix,
+                                        consistency=consistency, timeout=timeout))
+
     def create_index(self, name: str, fields: Sequence[str], *, delimiter: str = "", wait: float = math.inf,
-                     timeout: float | None = None) -> Index:
+                     ignore_case: Sequence[str] = (), timeout: float | None = None) -> Index:
         """Creates an index on paths such as ["customer", "-at"], unless it exists. A "-" means descending.
 
         Returns once it is ready, or after `wait` seconds while the build continues. The timeout applies to each
         request. If the name has another definition, raises NotApplied with exists. A failure while
         waiting raises OutcomeUnknown; the call is safe to repeat.
         """
-        return run(self._core.create_index(name, fields, delimiter=delimiter, wait=wait, timeout=timeout))
+        return run(self._core.create_index(name, fields, delimiter=delimiter, wait=wait, ignore_case=ignore_case,
+                                           timeout=timeout))
 
     def get_index(self, name: str, *, timeout: float | None = None) -> Index:
         """The definition and the progress of the build. Raises NotApplied with unknown_index if there is none."""

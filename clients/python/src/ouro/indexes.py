@@ -22,6 +22,8 @@ class Index:
     state: str  # building or ready
     percent: float
     waiting_for: tuple[str, ...]  # the nodes that are still building it
+    ignore_case: tuple[str, ...] = ()
+    oversized: tuple[str, ...] | None = None  # if keys exceed its limits: the first of them, if the user may list keys
 
     @property
     def ready(self) -> bool:
@@ -30,7 +32,9 @@ class Index:
     @staticmethod
     def from_json(document: Json) -> "Index":
         return Index(document["name"], tuple(document["fields"]), document.get("delimiter") or "", document["state"],
-                     document["percent"], tuple(document.get("waiting_for", ())))
+                     document["percent"], tuple(document.get("waiting_for", ())),
+                     tuple(document.get("ignore_case", ())),
+                     tuple(document["oversized"]) if "oversized" in document else None)
 
 
 async def _change(transport: Transport, request: Request) -> Response:
@@ -71,8 +75,10 @@ async def _wait_until_ready(transport: Transport, bucket: str, name: str, wait: 
 
 
 async def create_index(transport: Transport, bucket: str, name: str, fields: Sequence[str], delimiter: str,
-                       wait: float, timeout: float | None) -> Index:
+                       ignore_case: Sequence[str], wait: float, timeout: float | None) -> Index:
     definition: Json = {"fields": path_list(fields)}
+    if ignore_case:
+        definition["ignore_case"] = path_list(ignore_case)
     if delimiter:
         definition["delimiter"] = delimiter
     await _change(transport, Request("PUT", index_path("indexes", bucket, name), body=definition, writes=True,

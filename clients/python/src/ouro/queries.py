@@ -6,13 +6,12 @@ from decimal import Decimal
 from typing import Any
 
 from ._pages import Pages, _AsyncItems, _BlockingItems, _Resumable
-from ._runtime import logger
 from ._transport import Request, Response, Transport
 from ._types import encode_json, path_list
 from ._wire import Json, bucket_path, bytes_of, index_path
 from .values import Data, to_bytes
 
-Where = Mapping[str, Any]  # for each path, a scalar or a mapping of eq, gt, gte, lt, lte and prefix
+Where = Mapping[str, Any]  # for each path, a scalar or a mapping of operators; for "any" and "all", a list of these
 
 
 @dataclass(frozen=True)
@@ -27,6 +26,16 @@ class Match:
         return Match(bytes_of(item, "key"), item["document"], item.get("etag", ""), item.get("siblings", 1))
 
 
+def _encode_exactly(value: object) -> bytes:
+    """Like encode_json(), but a Decimal becomes a number with all its digits."""
+    if isinstance(value, Mapping):
+        members = (encode_json(str(name)) + b":" + _encode_exactly(each) for name, each in value.items())
+        return b"{" + b",".join(members) + b"}"
+    if isinstance(value, (list, tuple, set, frozenset)):
+        return b"[" + b",".join(map(_encode_exactly, value)) + b"]"
+    return str(value).encode() if isinstance(value, Decimal) and value.is_finite() else encode_json(value)
+
+
 class QueryRequests:
     """Makes the requests of one query. Its conditions are copied, so the caller may change them afterwards."""
 
@@ -35,28 +44,14 @@ class QueryRequests:
         if where is not None and not isinstance(where, Mapping):
             raise TypeError(f"where is a mapping from paths to conditions, not a {type(where).__name__}")
         self._path = bucket_path("query", bucket) if index is None else index_path("query", bucket, index)
-        self._body: Json = {"where": json.loads(encode_json(where or {})), "prefix": to_bytes(prefix).decode()}
+        conditions = json.loads(_encode_exactly(where or {}), parse_float=Decimal, parse_int=_integer)
+        self._body: Json = {"where": conditions, "prefix": to_bytes(prefix).decode()}
         self._consistency, self._timeout = consistency, timeout
 
     def page(self, cursor: str, **more: object) -> Request:
         body = {name: value for name, value in {**self._body, "cursor": cursor}.items() if value}
-        return Request("POST", self._path, {"consistency": self._consistency}, body={**body, **more},
-                       timeout=self._timeout)
-
-
-async def count_matches(transport: Transport, requests: QueryRequests) -> int:
-    total, cursor = 0, ""
-    while True:
-        request = requests.page(cursor, count=True)
-        response = await transport.send(request)
-        if missed := response.headers.get("ouro-missed"):
-            logger.warning("the count of %s may be too low: some keys may be only on %s", request.path, missed)
-        with request.decoding():
-            page = response.json()
-            total += page["count"]
-            if not page["more"]:
-                return total
-            cursor = page["cursor"]
+        return Request("POST", self._path, {"consistency": self._consistency}, {"Content-Type": "application/json"},
+                       _encode_exactly({**body, **more}), timeout=self._timeout)
 
 
 def _integer(digits: str) -> int | Decimal:

@@ -17,6 +17,9 @@ export interface Index {
   /** A leading "-" means descending. */
   readonly fields: readonly string[];
   readonly delimiter?: string;
+  readonly ignoreCase?: readonly string[];
+  /** Present if keys exceed its limits: the first of them, if the user may list keys. */
+  readonly oversized?: readonly string[];
   readonly state: 'building' | 'ready';
   readonly percent: number;
   /** The nodes that are still building it. */
@@ -26,14 +29,18 @@ export interface Index {
 export interface IndexOptions extends CallOptions {
   /** Index each key prefix up to this text separately. */
   delimiter?: string;
+  /** The fields whose letter case is ignored. */
+  ignoreCase?: readonly string[];
   /** How long to wait until the index is ready. Default: no limit. */
   waitMs?: number;
 }
 
-type IndexJson = Omit<Index, 'waitingFor'> & { waiting_for?: string[] };
+type IndexJson = Omit<Index, 'waitingFor' | 'ignoreCase'> & { waiting_for?: string[]; ignore_case?: string[] };
 
-function indexOf({ name, fields, delimiter, state, percent, waiting_for: waitingFor = [] }: IndexJson): Index {
-  return { name, fields, delimiter: delimiter || undefined, state: required(state), percent, waitingFor };
+function indexOf(json: IndexJson): Index {
+  const { name, fields, percent, oversized, ignore_case: ignoreCase, waiting_for: waitingFor = [] } = json;
+  const delimiter = json.delimiter || undefined;
+  return { name, fields, delimiter, ignoreCase, oversized, state: required(json.state), percent, waitingFor };
 }
 
 export async function getIndex({ transport, bucket }: Target, name: string, options: CallOptions): Promise<Index> {
@@ -53,10 +60,10 @@ export async function createIndex(
   fields: readonly string[],
   options: IndexOptions,
 ): Promise<Index> {
-  checkOptions(options, [...CALL_OPTIONS, 'delimiter', 'waitMs']);
+  checkOptions(options, [...CALL_OPTIONS, 'delimiter', 'ignoreCase', 'waitMs']);
   const waitMs = checkRange('waitMs', options.waitMs ?? Infinity, 0);
   const path = indexPath('indexes', target.bucket, name);
-  const json = { fields, delimiter: options.delimiter || undefined };
+  const json = { fields, delimiter: options.delimiter || undefined, ignore_case: options.ignoreCase };
   await changeMetadata(target.transport, { method: 'PUT', path, json, options });
   const end = performance.now() + waitMs;
   try {

@@ -1,20 +1,32 @@
 // Queries for JSON objects by their fields.
 
-import { decodeJson, required, type Reply } from '../transport/reply.js';
+import { NotAppliedError } from '../errors.js';
+import { decodeJson, decodeText, required, type Reply } from '../transport/reply.js';
 import { bucketPath, indexPath } from '../transport/request.js';
 import { checkOptions } from '../util/checks.js';
-import { isPlainObject, type JsonOptions, type Scalar } from '../util/json.js';
+import { isPlainObject, parseJson, type JsonOptions, type Scalar } from '../util/json.js';
 import { READ_OPTIONS, type ReadOptions } from './options.js';
 import { PAGE_OPTIONS, pageOf, Pages, type PageJson, type PageOptions } from './pages.js';
 import type { Target } from './target.js';
+import { PageTotals, type ExactTotals } from './totals.js';
 import { keyOf, type Keyed, type KeyJson } from './value.js';
 
 const PAGE_SIZE = 100;
 
-/** A scalar that the field must equal, or operators that must all hold. */
-export type Condition = Scalar | { eq?: Scalar; gt?: Scalar; gte?: Scalar; lt?: Scalar; lte?: Scalar; prefix?: string };
-/** A condition for each dotted path. */
-export type Where = Readonly<Record<string, Condition>>;
+/** All of them must hold. */
+export interface Operators extends Partial<Record<'eq' | 'ne' | 'gt' | 'gte' | 'lt' | 'lte', Scalar>> {
+  prefix?: string;
+  in?: readonly Scalar[];
+  exists?: boolean;
+  /** Conditions that one object in the array must satisfy together. */
+  element?: Where;
+}
+/** A scalar that the field must equal, or operators. */
+export type Condition = Scalar | Operators;
+/** A condition for each dotted path. `any` and `all` take a list of alternatives, or of further conditions. */
+export interface Where {
+  readonly [path: string]: Condition | readonly Where[];
+}
 
 export interface CountOptions extends ReadOptions {
   /** A key prefix, for an index with a delimiter or a query without an index. */
@@ -25,6 +37,28 @@ export interface QueryOptions extends CountOptions, PageOptions, JsonOptions {
   reverse?: boolean;
   /** The paths to keep in each document. */
   fields?: readonly string[];
+}
+
+/** Each of the four is a dotted path. */
+export interface AggregateOptions extends CountOptions, JsonOptions {
+  sum?: string;
+  min?: string;
+  max?: string;
+  groupBy?: string;
+}
+
+export interface Totals {
+  readonly count: number;
+  /** The number that is nearest to `exactSum`. */
+  readonly sum: number;
+  readonly exactSum: string;
+  readonly min: Scalar;
+  readonly max: Scalar;
+}
+
+export interface Aggregate extends Totals {
+  /** Ascending by their value of the field `groupBy`. */
+  readonly groups: readonly (Totals & { readonly value: Scalar })[];
 }
 
 export interface Match<T = unknown> extends Keyed {
@@ -48,12 +82,12 @@ function matchOf<T>(json: MatchJson<T>): Match<T> {
 /** JSON would drop an undefined condition, and the query would match more than it should. */
 function copyConditions(conditions: unknown): object {
   if (!isPlainObject(conditions)) throw new TypeError('where is an object with a condition for each path');
-  return Object.fromEntries(
-    Object.entries(conditions).map(([name, condition]) => {
-      if (condition === undefined) throw new TypeError(`the condition "${name}" is undefined`);
-      return [name, isPlainObject(condition) ? copyConditions(condition) : condition];
-    }),
-  );
+  const copy = (name: string, condition: unknown): unknown => {
+    if (condition === undefined) throw new TypeError(`the condition "${name}" is undefined`);
+    if (Array.isArray(condition)) return Array.from(condition, (each) => copy(name, each));
+    return isPlainObject(condition) ? copyConditions(condition) : condition;
+  };
+  return Object.fromEntries(Object.entries(conditions).map(([name, condition]) => [name, copy(name, condition)]));
 }
 
 /** A function that sends the query with further fields in its body. */
@@ -87,15 +121,42 @@ export async function count(
   options: CountOptions,
 ): Promise<number> {
   checkOptions(options, [...READ_OPTIONS, 'prefix']);
+  return (await aggregate(target, index, where, options)).count;
+}
+
+export async function aggregate(
+  target: Target,
+  index: string | null,
+  where: Where,
+  options: AggregateOptions,
+): Promise<Aggregate> {
+  checkOptions(options, [...READ_OPTIONS, 'prefix', 'sum', 'min', 'max', 'groupBy', 'bigint']);
   const send = sender(target, index, where, options);
-  const counts = new Pages({}, 1, async (cursor) => {
-    const reply = await send({ count: true, cursor });
-    return decodeJson(reply, (json: PageJson & { count: number }) => pageOf(reply, json, [required(json.count)]));
+  const wanted = { count: true, sum: options.sum, min: options.min, max: options.max, group_by: options.groupBy };
+  const pages = new Pages({}, 1, async (cursor) => {
+    const reply = await send({ ...wanted, cursor });
+    return decodeText(reply, (text) => pageOf(reply, parseJson(text), [text]));
   });
-  let total = 0;
-  for await (const each of counts) total += each;
-  if (counts.missed) {
-    target.transport.logger?.warn(`a count in ${target.bucket} may be too low: keys may be only on ${counts.missed}`);
+  const totals = new PageTotals();
+  for await (const page of pages) {
+    try {
+      totals.add(page);
+    } catch (cause) {
+      const code = cause instanceof RangeError ? 'too_many' : 'bad_response';
+      throw new NotAppliedError({ code, detail: (cause as Error).message, cause });
+    }
   }
-  return total;
+  if (pages.missed) {
+    target.transport.logger?.warn(`a count in ${target.bucket} may be too low: keys may be only on ${pages.missed}`);
+  }
+  const scalarOf = (text: string) => parseJson<Scalar>(text, options);
+  const totalsOf = (exact: ExactTotals): Totals => ({
+    count: exact.count,
+    sum: Number(exact.sum),
+    exactSum: exact.sum,
+    min: scalarOf(exact.min),
+    max: scalarOf(exact.max),
+  });
+  const groups = totals.groups().map((group) => ({ value: scalarOf(group.value), ...totalsOf(group) }));
+  return { ...totalsOf(totals.overall), groups };
 }

@@ -12,7 +12,8 @@ import { Act, Bar, Panel, Refusal, Sign, Table, type Column } from '../../parts/
 import { may } from '../../session';
 import { mayWrite } from '../../state';
 
-function Progress({ index: { name, state, percent, waiting_for = [] } }: { index: Index }) {
+function Progress({ index: { name, state, percent, waiting_for = [], oversized } }: { index: Index }) {
+  if (state === 'ready' && oversized) return <Sign mood="warning">ready, but every query must read its oversized keys{oversized.length > 0 && `, such as ${keyText({ key: oversized.join(', ') })}`}</Sign>;
   if (state === 'ready') return <Sign mood="good">ready</Sign>;
   const done = `${Math.floor(percent)}%`;
   return (
@@ -24,17 +25,17 @@ function Progress({ index: { name, state, percent, waiting_for = [] } }: { index
 }
 
 function NewIndex({ bucket, onCreated }: { bucket: string; onCreated: () => void }) {
-  const blank = { name: '', fields: '', delimiter: '' };
+  const blank = { name: '', fields: '', ignoreCase: '', delimiter: '' };
   const [form, setForm] = useState(blank);
   const [problem, setProblem] = useState('');
   const field = (name: keyof typeof blank, label: string, placeholder: string) => (
-    <label class="field"><span>{label}</span><input value={form[name]} required={name !== 'delimiter'} placeholder={placeholder} autocomplete="off" onInput={(event) => setForm({ ...form, [name]: event.currentTarget.value })} /></label>
+    <label class="field"><span>{label}</span><input value={form[name]} required={name === 'name' || name === 'fields'} placeholder={placeholder} autocomplete="off" onInput={(event) => setForm({ ...form, [name]: event.currentTarget.value })} /></label>
   );
   const create = async (event: Event) => {
     event.preventDefault();
     setProblem('');
     try {
-      await put(indexPath('/v1/indexes', bucket, form.name), { fields: pathsOf(form.fields), delimiter: form.delimiter || undefined });
+      await put(indexPath('/v1/indexes', bucket, form.name), { fields: pathsOf(form.fields), ignore_case: form.ignoreCase ? pathsOf(form.ignoreCase) : undefined, delimiter: form.delimiter || undefined });
       setForm(blank);
       onCreated();
     } catch (error) {
@@ -47,6 +48,7 @@ function NewIndex({ bucket, onCreated }: { bucket: string; onCreated: () => void
       <form class="fields" aria-label="New index" onSubmit={create}>
         {field('name', 'Name', 'recent')}
         {field('fields', 'Fields', 'customer, -at')}
+        {field('ignoreCase', 'Ignore case of', 'none')}
         {field('delimiter', 'Delimiter', 'none')}
         <p class="quiet">A leading - makes a field descending. With a delimiter such as /, each key prefix is indexed separately.</p>
         <div class="buttons"><button class="main">Create index</button></div>
@@ -60,7 +62,7 @@ export function Indexes({ bucket, indexes: { data, problem, again } }: { bucket:
   const manages = mayWrite.value && may('bucket_admin', bucket);
   const columns: Column<Index>[] = [
     { name: 'Index', cell: ({ name }) => name },
-    { name: 'Fields', cell: ({ fields, delimiter }) => keyText({ key: fields.join(', ') + (delimiter ? `; per key prefix up to ${delimiter}` : '') }) },
+    { name: 'Fields', cell: ({ fields, ignore_case, delimiter }) => keyText({ key: fields.join(', ') + (ignore_case ? `; ignoring the case of ${ignore_case.join(', ')}` : '') + (delimiter ? `; per key prefix up to ${delimiter}` : '') }) },
     { name: 'State', cell: (index) => <Progress index={index} /> },
   ];
   if (manages) columns.push({ name: 'Action', cell: ({ name }) => <Act allowed kind="danger" sure="Confirm drop" run={() => dropIndex(bucket, name).then(again)}>Drop</Act> });

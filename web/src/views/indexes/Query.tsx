@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { runQuery, type Index, type Match, type QueryResult } from '../../api/indexes';
 import { keyText } from '../../model/bytes';
 import { count, plural } from '../../model/format';
-import { queryBody, type QueryForm } from '../../model/query';
+import { aggregatePaths, aggregates, queryBody, type QueryForm } from '../../model/query';
 import { operands } from '../../model/shell';
 import { useAsked } from '../../parts/asked';
 import { Command, Panel, Refusal, Select, Sign, Table } from '../../parts/basic';
@@ -13,6 +13,7 @@ import { Missed } from '../../parts/Missed';
 import { adjust, href, place } from '../../router';
 
 const preview_max = 300;
+const aggregateLabels = { sum: 'Sum of', min: 'Minimum of', max: 'Maximum of', group_by: 'Group by' };
 
 interface Run {
   form: QueryForm;
@@ -23,7 +24,7 @@ interface Run {
 
 function formInAddress(): QueryForm | null {
   const { index = '', where, keys: prefix = '', fields = '', reverse } = place.value.query;
-  return where === undefined ? null : { index, where, prefix, fields, reverse: !!reverse };
+  return where === undefined ? null : { index, where, prefix, fields, reverse: !!reverse, ...aggregatePaths(place.value.query) };
 }
 
 const preview = (document: string) => keyText({ key: document.length > preview_max ? `${document.slice(0, preview_max)}…` : document });
@@ -31,6 +32,19 @@ const preview = (document: string) => keyText({ key: document.length > preview_m
 function summary({ count: matches, examined, cursor }: QueryResult, counting: boolean): string {
   const found = `${counting && cursor ? 'At least ' : ''}${plural(matches, 'key')}${counting ? ' in total' : ' on this page'}`;
   return `${found}; ${count(examined)} examined.`;
+}
+
+function Totals({ form, result: { totals, cursor } }: { form: QueryForm; result: QueryResult }) {
+  if (!totals || !aggregates.some((name) => form[name])) return null;
+  const rows = [...totals.groups(), { value: 'All matches', ...totals.overall }];
+  type Row = (typeof rows)[number];
+  const computed = (['sum', 'min', 'max'] as const).filter((name) => form[name]).map((name) => ({ name: `${aggregateLabels[name]} ${form[name]}`, cell: (row: Row) => <code>{preview(row[name])}</code> }));
+  return (
+    <>
+      {cursor && <p><Sign mood="warning">These totals cover only the keys that were counted so far. The command below covers all.</Sign></p>}
+      <Table label="Totals" rows={rows} id={({ value }) => value} columns={[{ name: 'Group', cell: ({ value }) => preview(value) }, { name: 'Keys', cell: (row) => count(row.count) }, ...computed]} />
+    </>
+  );
 }
 
 function Results({ bucket, run: { form, counting } }: { bucket: string; run: Run }) {
@@ -49,6 +63,7 @@ function Results({ bucket, run: { form, counting } }: { bucket: string; run: Run
     <div ref={list} class="matches" tabIndex={-1} role="group" aria-label="Query result">
       {data ? <p role="status">{summary(data, counting)}</p> : <Refusal problem={problem} what="queries" />}
       <Missed what="Keys" nodes={data?.missed} />
+      {data && <Totals form={form} result={data} />}
       {data && data.matches.length > 0 && (
         <Table
           label="Matches"
@@ -83,15 +98,15 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
     show(shared, false);
   }, [sharedText]);
   const start = (counting: boolean) => {
-    adjust({ index: form.index, where: form.where.trim() || '{}', keys: takesPrefix ? form.prefix : '', fields: form.fields, reverse: form.reverse ? 1 : undefined });
+    adjust({ index: form.index, where: form.where.trim() || '{}', keys: takesPrefix ? form.prefix : '', fields: form.fields, reverse: form.reverse ? 1 : undefined, ...aggregatePaths(form) });
     show(formInAddress()!, counting);
   };
   const submit = (event: Event) => {
     event.preventDefault();
     start(false);
   };
-  const field = (name: 'where' | 'prefix' | 'fields', label: string, placeholder: string) => (
-    <label class="field"><span>{label}</span><input value={form[name]} placeholder={placeholder} autocomplete="off" spellcheck={false} onInput={(event) => setEdits({ ...edits, [name]: event.currentTarget.value })} /></label>
+  const field = (name: Exclude<keyof QueryForm, 'index' | 'reverse'>, label: string, placeholder: string) => (
+    <label class="field"><span>{label}</span><input value={form[name] ?? ''} placeholder={placeholder} autocomplete="off" spellcheck={false} onInput={(event) => setEdits({ ...edits, [name]: event.currentTarget.value })} /></label>
   );
   const choices = [...indexes.map(({ name }) => ({ value: name, label: name })), { value: '', label: 'None: read every key' }];
   return (
@@ -101,6 +116,8 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
         {field('where', 'Conditions', '{"customer": "ann", "total": {"gte": 10}}')}
         {takesPrefix && field('prefix', 'Keys under', index ? `t1${index.delimiter}` : 'all keys')}
         {field('fields', 'Return', 'all fields')}
+        <p class="quiet">Operators: eq, ne, gt, gte, lt, lte, prefix, in, exists and element; any lists alternatives. Count also computes the following.</p>
+        {aggregates.map((name) => field(name, aggregateLabels[name], 'none'))}
         <div class="tools">
           <div class="buttons">
             <button class="main">Run query</button>

@@ -317,6 +317,20 @@ paths:
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
+  /v1/indexes:
+    get:
+      operationId: get_all_indexes
+      tags: [indexes]
+      summary: List the indexes of all buckets
+      description: Needs feature level 5.
+      responses:
+        "200":
+          description: The indexes, by bucket and name.
+          content:
+            application/json:
+              schema: { type: object, required: [indexes], properties: { indexes: { type: array, items: { $ref: "#/components/schemas/SecondaryIndex" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/indexes/{bucket}:
     parameters: [{ $ref: "#/components/parameters/bucket" }]
     get:
@@ -1952,6 +1966,7 @@ components:
         name: { type: string, description: Ignored in a request. }
         fields: &index_fields { type: array, minItems: 1, maxItems: 4, items: { type: string }, description: "Dotted paths; a backslash escapes. A leading - makes a field descending." }
         delimiter: &index_delimiter { type: string, description: "Each key prefix up to its first occurrence is indexed separately. Keys without it are omitted." }
+        ignore_case: &index_ignore_case { type: array, items: { type: string }, description: The fields whose letter case is ignored. Needs feature level 5. }
     SecondaryIndex:
       type: object
       required: [name, fields, state, percent, waiting_for]
@@ -1959,6 +1974,10 @@ components:
         name: { type: string }
         fields: *index_fields
         delimiter: *index_delimiter
+        ignore_case: *index_ignore_case
+        bucket: { type: string, description: Only in the list of all buckets' indexes. }
+        version: { type: integer, description: "1 if it was created below feature level 5, otherwise 2." }
+        oversized: { type: array, items: { type: string }, description: "Present if keys exceed the limits of the index. The first 10, or none if the user may not list the bucket." }
         state: { enum: [building, ready], description: "ready: all reachable replicas have built it." }
         percent: { type: integer, minimum: 0, maximum: 100 }
         waiting_for: { type: array, items: { type: string }, description: The nodes that must still build it. }
@@ -1968,7 +1987,7 @@ components:
       properties:
         where:
           type: object
-          description: For each dotted path, a value or operators. All must hold, and one element of an array must satisfy all of a path's operators.
+          description: For each dotted path, a value or operators. All must hold, and one element of an array must satisfy all of a path's comparisons.
           additionalProperties:
             oneOf:
               - { $ref: "#/components/schemas/Scalar" }
@@ -1980,12 +1999,21 @@ components:
                   lt: { $ref: "#/components/schemas/Scalar" }
                   lte: { $ref: "#/components/schemas/Scalar" }
                   prefix: { type: string }
+                  in: { type: array, maxItems: 1000, items: { $ref: "#/components/schemas/Scalar" } }
+                  ne: { $ref: "#/components/schemas/Scalar" }
+                  exists: { type: boolean }
+                  element: { type: object, additionalProperties: true, description: "Conditions as in where, which one object at the path must satisfy." }
+              - { type: array, items: { type: object, additionalProperties: true }, description: "Only for the names any and all: conditions as in where, of which one or each must hold." }
         prefix: { type: string, description: "A key prefix. An index with a delimiter requires one that ends with it; other indexes reject it." }
         reverse: { type: boolean }
         limit: { type: integer, minimum: 1, maximum: 10000, description: "Default 100, or all for application/x-ndjson." }
         cursor: { type: string, description: The cursor from the previous page. }
         fields: { type: array, items: { type: string }, description: The paths to keep in each document. Arrays are kept whole. }
         count: { type: boolean, description: "Count the matches, without limit. While more is true, continue and add." }
+        sum: { type: string, description: A path whose numbers are added exactly. Implies count. }
+        min: { type: string, description: A path whose lowest value other than null is returned. Implies count. }
+        max: { type: string, description: The same for the highest value. }
+        group_by: { type: string, description: "A path. The totals are also returned for each of its values, up to 1,000. Implies count." }
     QueryPage:
       type: object
       required: [more, examined]
@@ -2002,6 +2030,21 @@ components:
               siblings: { type: integer, minimum: 2 }
               document: { type: object, additionalProperties: true }
         count: { $ref: "#/components/schemas/Count" }
+        sum: { type: number }
+        min: { $ref: "#/components/schemas/Scalar" }
+        max: { $ref: "#/components/schemas/Scalar" }
+        groups:
+          type: array
+          description: Ascending by value. Like the other totals, they cover only this page.
+          items:
+            type: object
+            required: [value, count]
+            properties:
+              value: { $ref: "#/components/schemas/Scalar" }
+              count: { $ref: "#/components/schemas/Count" }
+              sum: { type: number }
+              min: { $ref: "#/components/schemas/Scalar" }
+              max: { $ref: "#/components/schemas/Scalar" }
         more: { type: boolean, description: "A page may be short or empty and not be the last." }
         cursor: { type: string }
         examined: { $ref: "#/components/schemas/Count" }

@@ -1977,7 +1977,7 @@ components:
         ignore_case: *index_ignore_case
         bucket: { type: string, description: Only in the list of all buckets' indexes. }
         version: { type: integer, description: "1 if it was created below feature level 5, otherwise 2." }
-        oversized: { type: array, items: { type: string }, description: "Present if keys exceed the limits of the index. The first 10, or none if the user may not list the bucket." }
+        oversized: { type: array, items: { type: string }, description: "Present if keys exceed the limits of the index. The first 10, or none if the user may not list the bucket. A key that is not UTF-8 is written as base64: and its encoding." }
         state: { enum: [building, ready], description: "ready: all reachable replicas have built it." }
         percent: { type: integer, minimum: 0, maximum: 100 }
         waiting_for: { type: array, items: { type: string }, description: The nodes that must still build it. }

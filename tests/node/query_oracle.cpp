@@ -212,16 +212,13 @@ using GroupMap = std::map<json, json, ValueOrder>;
 
 void add_to_groups(GroupMap& groups, const json& query, const json& document) {
   const auto by = query.at("group_by").get<std::string>();
-  std::set<json> counted;
   const auto groups_of = [&](const json& part) {
     const std::vector<json> values = sort_values(part, by);
-    for (const json& value : values) {
-      json& count = groups.try_emplace(value, empty_totals(query)).first->second.at("count");
-      if (counted.insert(value).second) count = count.get<int>() + 1;
-    }
+    for (const json& value : values) groups.try_emplace(value, empty_totals(query));
     return std::set<json>(values.begin(), values.end());
   };
-  groups_of(document);
+  for (const json& group : groups_of(document))
+    groups.at(group)["count"] = groups.at(group).at("count").get<int>() + 1;
   for (const std::string name : {"sum", "min", "max"}) {
     if (!query.contains(name)) continue;
     const auto path = query.at(name).get<std::string>();

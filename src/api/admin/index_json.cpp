@@ -2,6 +2,8 @@
 
 #include "api/http/json_parts.hpp"
 #include "api/http/json_reader.hpp"
+#include "base/base64.hpp"
+#include "base/text.hpp"
 #include "kv/model/index/index_schema.hpp"
 
 #include <algorithm>
@@ -24,7 +26,10 @@ Json status_object(const IndexStatus& index) {
   object["percent"] = index.percent;
   object["waiting_for"] = index.waiting_for;
   object["version"] = index.definition.version;
-  if (index.oversized) object["oversized"] = index.oversized_keys;
+  if (index.oversized) object["oversized"] = Json::array();
+  for (const std::string& key : index.oversized_keys)
+    object["oversized"].push_back(is_utf8(key) ? key
+                                               : "base64:" + encode_base64(key, Base64::standard));
   if (!index.bucket.empty()) object["bucket"] = index.bucket;
   return object;
 }

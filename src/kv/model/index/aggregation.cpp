@@ -142,13 +142,12 @@ Error malformed_totals() { return {ErrorCode::corruption, "the totals of a query
 Result<QueryTotals> Aggregation::of(const JsonTree& document) const {
   QueryTotals totals;
   Status done;
-  if (!group_by.empty()) done = add_to_groups(totals, scalars_at(document, group_by), {});
+  if (!group_by.empty()) done = add_to_groups(totals, scalars_at(document, group_by), {1});
   if (done) done = add_path(totals, document, {AggregateKind::sum, sum}, group_by);
   if (done) done = add_path(totals, document, {AggregateKind::min, min}, group_by);
   if (done) done = add_path(totals, document, {AggregateKind::max, max}, group_by);
   if (!done) return done.error();
   totals.overall.count = 1;
-  for (auto& [value, group] : totals.groups) group.count = 1;
   return totals;
 }
 

@@ -40,12 +40,13 @@ bool waits_for_other_region(const cluster::View& view, const WriteOrder& order, 
 
 GuardedWrite guarded_write(const cluster::View& view, const WriteOrder& order) {
   const cluster::BucketProperties& bucket = view.bucket(order.name.bucket);
-  const bool replaces =
-      bucket.conflicts == cluster::Conflicts::lww || (!order.context && !bucket.require_context);
+  const bool lww = bucket.conflicts == cluster::Conflicts::lww;
+  const bool replaces = lww || (!order.context && !bucket.require_context);
   return {.name = order.name,
           .replaces = replaces,
           .local = order.terms.scope.value_or(bucket.scope) == cluster::Scope::local,
-          .needs_tombstone = replaces && order.removes};
+          .needs_tombstone = order.removes ? replaces : lww && ttl_of(order, bucket) != 0,
+          .idempotency_key = order.terms.idempotency_key};
 }
 
 }  // namespace
@@ -191,11 +192,17 @@ Task<std::vector<WriteResult>> Store::write_guarded(std::vector<writing::WritePt
   for (std::size_t i = 0; i < guarded.size(); ++i)
     if (!results[positions[i]].outcome) guarded[i].needs_tombstone = false;
   const Status completed = co_await former_->complete(guarded, deadline);
-  if (completed) co_return results;
-  Failure failure = too_late(0, 1, true);
-  failure.detail = completed.error().message;
-  for (std::size_t i = 0; i < guarded.size(); ++i)
-    if (guarded[i].needs_tombstone) results[positions[i]].outcome = failure;
+  for (std::size_t i = 0; i < guarded.size(); ++i) {
+    if (!guarded[i].needs_tombstone) continue;
+    Outcome<Written>& outcome = results[positions[i]].outcome;
+    if (completed) {  // a majority of primaries would promise that no value returns
+      outcome->primaries = std::min(outcome->primaries, outcome->replicas / 2);
+      continue;
+    }
+    Failure failure = too_late(0, 1, true);
+    failure.detail = completed.error().message;
+    outcome = std::move(failure);
+  }
   co_return results;
 }
 

@@ -172,12 +172,18 @@ TEST_CASE("a write moves its key out of the former generation, until that is dra
       s.soon([&] { return s.world.carry_out(eu1, cluster::TruncateBucket{"x"}, 5s).has_value(); }));
   must(s, eu1, "PUT", "/v1/buckets/plain", R"({"placement":"/"})");
   must(s, eu1, "PUT", "/v1/buckets/strong", R"({"conflict":"strong","shards":1,"regions":"eu:3"})");
-  must(s, eu1, "DELETE", "/v1/kv/plain/later");
+  kv::Remove keyed{{"plain", "later"}, {}, {}, {}};
+  keyed.terms.idempotency_key = "once";
+  REQUIRE(s.run(s.world.remove(eu1, keyed, 3s)));
   s.pass(2s);
-  for (const char* const key : {"plain/replaced", "plain/later", "strong/sum", "strong/job1"})
+  for (const char* const key :
+       {"plain/replaced", "plain/later", "strong/sum", "strong/job1", "strong/brief"})
     must(s, us1, "PUT", std::string("/v1/kv/") + key, "40");
   // Keys of different arcs have equal dots.
   for (int i = 0; i < 20; ++i) must(s, us1, "PUT", "/v1/kv/strong/k" + std::to_string(i), "v");
+  REQUIRE(s.run(s.world.remove(eu1, keyed, 3s)));
+  must(s, eu1, "POST", "/v1/txn/strong",
+       R"({"then":[{"op":"put","key":"brief","value":"v","ttl":1}]})");
   pause_repair(true);
   s.heal();
   REQUIRE(s.rest(eu1, "GET", "/v1/kv/strong/sum").status == 404);
@@ -188,6 +194,7 @@ TEST_CASE("a write moves its key out of the former generation, until that is dra
   s.pass(90s);
   CHECK(must(s, eu1, "GET", "/v1/kv/plain/replaced") == "new");
   CHECK(must(s, eu1, "GET", "/v1/kv/plain/later") == "40");
+  CHECK(s.rest(eu1, "GET", "/v1/kv/strong/brief").status == 404);
   CHECK(s.rest(eu1, "GET", "/v1/kv/strong/job1").status == 404);
   for (int i = 0; i < 20; ++i) must(s, eu1, "GET", "/v1/kv/strong/k" + std::to_string(i));
   s.count_crossings("stays-in-eu");

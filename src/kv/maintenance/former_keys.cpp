@@ -1,6 +1,7 @@
 #include "kv/maintenance/former_keys.hpp"
 
 #include "base/feature.hpp"
+#include "base/hash.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
@@ -114,9 +115,12 @@ Task<Status> FormerKeys::prepare_one(GuardedWrite& write, Instant deadline) {
 
 Task<Status> FormerKeys::complete_one(GuardedWrite& write, Instant deadline) {
   const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
-  if (!write.needs_tombstone || !is_draining(*view, write.name.bucket)) co_return Status();
+  if (!is_draining(*view, write.name.bucket)) write.needs_tombstone = false;
+  if (!write.needs_tombstone) co_return Status();
   const FormerKey tombstone = FormerKey(view, write.name).tombstone();
-  const Status written = co_await replicas_.edit(tombstone, DotSet(), deadline);
+  const std::uint64_t request = write.idempotency_key.empty() ? 0 : hash64(write.idempotency_key);
+  const Status written = co_await replicas_.edit(tombstone, DotSet(), deadline, request);
+  write.needs_tombstone = !written;
   // Deletes must work on full disks, and while all default regions are cut off. A value that turns
   // up later then counts as a concurrent write.
   if (written || written.error().code == ErrorCode::unreachable ||

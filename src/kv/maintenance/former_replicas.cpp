@@ -131,13 +131,15 @@ Task<void> FormerReplicas::merge_copy(const FormerKey& key, NodeId owner, Instan
 }
 
 // One owner suffices, because a key moves only after all owners were read.
-Task<Status> FormerReplicas::edit(const FormerKey& key, DotSet removed, Instant deadline) {
+Task<Status> FormerReplicas::edit(const FormerKey& key, DotSet removed, Instant deadline,
+                                  std::uint64_t request) {
   const Collaborators& with = parts_.with;
   std::vector<NodeId> owners = key.owners();
   std::ranges::stable_sort(owners, {}, [&](NodeId node) {
     return std::pair(!key.view->same_region(node, with.self), node != with.self);
   });
-  const FormerEdit order{key.view->changed_at(key.arc.arc), key.data_key, std::move(removed)};
+  const FormerEdit order{key.view->changed_at(key.arc.arc), key.data_key, std::move(removed),
+                         request};
   Status done = Error{ErrorCode::unreachable, "no replica of the former generation is reachable"};
   for (const NodeId owner : owners) {
     if (!responds(owner)) continue;
@@ -186,7 +188,7 @@ Task<Message> FormerReplicas::answer(Message request, Instant deadline) {
   if (!order) co_return encode_reply(Result<FormerNames>(order.error()));
   const bool is_whole = !parts_.with.reader.rebuilding().active();
   const std::uint64_t synced = is_whole ? parts_.progress.synced.load() : 0;
-  auto work = [&db = parts_.db, wanted = *order, now = parts_.with.time()] {
+  auto work = [&db = parts_.db, wanted = *order, now = parts_.with.clocks.span().steady] {
     return read_former_names(db, wanted, now);
   };
   auto reading = on_lane<FormerNames>(parts_.lane, std::move(work));
@@ -213,7 +215,7 @@ Task<Status> FormerReplicas::edit_here(FormerEdit order, Instant deadline) {
   write.deadline = deadline;
   write.time = with.clocks.span();
   if (order.removed.empty())
-    write.value.emplace();
+    write.value.emplace().idempotency_key = order.request != 0 ? std::to_string(order.request) : "";
   else
     write.context = std::move(order.removed);
   const Result<Coordinated> written = co_await with.homes.coordinate(std::move(write));

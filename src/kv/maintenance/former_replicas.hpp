@@ -62,7 +62,8 @@ class FormerReplicas {
   /// Merges the copies of the reachable owners; with `local`, only those in this node's region.
   Task<Merged> read(const FormerKey& key, bool local, Instant deadline);
   /// See FormerEdit. Tries one owner after another. Error unreachable if none is available.
-  Task<Status> edit(const FormerKey& key, DotSet removed, Instant deadline);
+  Task<Status> edit(const FormerKey& key, DotSet removed, Instant deadline,
+                    std::uint64_t request = 0);
   Task<Result<FormerNames>> list(NodeId node, FormerList order, Instant deadline);
 
   static bool is_request(std::uint16_t kind);

@@ -11,7 +11,7 @@ constexpr std::size_t former_key_max = 4 * key_size_max;
 }  // namespace
 
 void fields(auto& io, FormerEdit& v) {
-  io(v.epoch, at_most(v.data_key, former_key_max), v.removed);
+  io(v.epoch, at_most(v.data_key, former_key_max), v.removed, v.request);
 }
 void fields(auto& io, FormerList& v) {
   io(at_most(v.bucket, bucket_size_max), v.generation, at_most(v.start, former_key_max),

@@ -18,6 +18,8 @@ struct FormerEdit {
   Epoch epoch = 0;
   std::string data_key{};
   DotSet removed{};  ///< The values to remove. If it is empty, a tombstone is written.
+  /// A hash of the idempotency key, so that a retry does not renew the tombstone. 0: none.
+  std::uint64_t request = 0;
 };
 
 /// Asks for the keys that a node stores in [start, end). An empty `end` is no bound.

@@ -16,8 +16,10 @@ struct GuardedWrite {
   KeyName name;
   bool replaces = false;  ///< It supersedes values that its client has not read.
   bool local = false;     ///< It should not wait for other regions.
-  /// Set by the caller for a delete that replaces, and by prepare() if values could not be moved.
+  /// Set by the caller if the write leaves no lasting value, and by prepare() if values could not
+  /// be moved. complete() clears it once the tombstone is stored.
   bool needs_tombstone = false;
+  std::string idempotency_key{};
 };
 
 /// For use on one data loop.

@@ -63,8 +63,8 @@ StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const N
       loop_(loop),
       storage_(storage),
       directory_(config.directory),
-      // The engine limits the memtable to an eighth of its memory.
       repair_waits_(config.repair_waits),
+      // The engine limits the memtable to an eighth of its memory.
       reclaimer_({*storage.data, *storage.upkeep_lane, loop,
                   std::min(config.memtable_bytes, config.memory_bytes / 8)}),
       encryption_(loop, storage, config) {

@@ -479,6 +479,13 @@ Task<void> Control::register_run() {
     const auto done = co_await metadata_.propose(std::move(command), deadline);
     if (done || closing_) continue;
     if (done.error().code == ErrorCode::denied) co_await remember_refusal(done.error().message);
+    // The autopilot may have removed this node while it started.
+    if (done.error().code == ErrorCode::denied && metadata_.state()->autopilot.enabled &&
+        !fence_.may_mint()) {
+      Error why = co_await reconsider_refusal(parts_.world.direct(), parts_.storage, parts_.config,
+                                              done.error());
+      co_return failed_(std::move(why));
+    }
     if (is_refusal(done.error().code)) co_return failed_(done.error());
     if (!fence_.may_mint())
       spdlog::warn(

@@ -34,6 +34,15 @@ Advice said(const Situation& situation, const std::string& code) {
   return one == nullptr ? Advice() : *one;
 }
 
+TEST_CASE("a zone is reported once all of its nodes are down") {
+  Situation situation = healthy();
+  situation.nodes[0].zone = situation.nodes[1].zone = "a";
+  situation.nodes[0].silent_for = 5s;
+  CHECK(said(situation, "zone_down").text.empty());
+  situation.nodes[1].silent_for = 5s;
+  CHECK(said(situation, "zone_down").text.starts_with("all of zone a is down (n1"));
+}
+
 TEST_CASE("a node that is short of descriptors or connections is named, with a remedy") {
   Situation situation = healthy();
   NodeSituation::Limits& limits = situation.nodes[1].limits;

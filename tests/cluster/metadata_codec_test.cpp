@@ -71,7 +71,14 @@ std::vector<CommandBody> every_command() {
           DropIndex{"b", "i"},
           DeferShardMoves{300},
           Settled{NodeId(2), 300},
-          SetFallbackNodes{FallbackNodes::n}};
+          SetFallbackNodes{FallbackNodes::n},
+          SetAutopilot{true, 60, 5},
+          AutoStep{300, {{NodeId(2), AutoAction::out}}, {NodeId(1)}},
+          ClaimName{300, join(9, "n9")},
+          MarkSingleCopy{NodeId(2), true},
+          SuspendMark{},
+          AdmitMember{"n2"},
+          RetireMembers{{NodeId(2)}}};
 }
 
 State busy_state() {

@@ -22,6 +22,9 @@ sim_clients = declare_dependency(
 
 suites += {'node': [
   files(
+    'autopilot_sim_test.cpp',
+    'autopilot_stage.cpp',
+    'autopilot_test.cpp',
     'batch_test.cpp',
     'bucket_change_test.cpp',
     'change_sim_test.cpp',

@@ -89,6 +89,12 @@ TEST_CASE("later commands and optional fields keep their bytes") {
           "142 2601016f6301620002010169010166012f070000000000000000/ 0 1");
   command(DropIndex{"b", "i"}, "142 2701016f6301620169/ 0 1");
   command(DeferShardMoves{300}, "142 2801016f63ac02/ 0 1");
+  command(SetAutopilot{true, {}, 5}, "142 2b01016f630101000105/ 0 1");
+  command(AutoStep{300, {{NodeId(2), AutoAction::out}}, {NodeId(1)}},
+          "142 2c01016f63ac02010201010100/ 0 1");
+  command(MarkSingleCopy{NodeId(2), true}, "142 2e01016f630201/ 0 1");
+  command(AdmitMember{"a"}, "142 3001016f630161/ 0 1");
+  command(RetireMembers{{NodeId(2)}}, "142 3101016f630102/ 0 1");
   command(Settled{NodeId(2), 300}, "142 2901016f6302ac02/ 0 1");
   command(SetFallbackNodes{FallbackNodes::n}, "142 2a01016f6301/ 0 1");
   command(ReplaceBucket{"b", 7, properties()},
@@ -171,8 +177,9 @@ TEST_CASE("bootstrap messages keep their bytes") {
                 "040100000000000000020000000000000003016e017a05150000000000000016000000000000001704"
                 "686f737418191a1b06070000000000000001/ 0 2");
   const MemberRecord record{NodeId(10), MemberFate::removed, true, false, 11, 12, {"a", 13}};
-  const PeerReport report{self,          8,     9,  true, record, {{NodeId(14), "b", 15}},
-                          Seed{"c", 16}, false, {}, {},   false};
+  const PeerReport report{self,          8,     9,  true,  record, {{NodeId(14), "b", 15}},
+                          Seed{"c", 16}, false, {}, false, {},     {},
+                          false};
   check_message(report, encode_report, decode_report,
                 "171 "
                 "040100000000000000020000000000000003016e017a05150000000000000016000000000000001704"

@@ -122,7 +122,8 @@ class Decider {
     bool any_lost = false, any_down = false;
     for (const auto& [node, known] : state_.members) {
       if (is_drained(state_, node) || (!known.lost && facts_.is_alive(node))) continue;
-      const bool leaves = state_.table.seats.contains(node) && !staying.contains(node);
+      const bool leaves = state_.table.seats.contains(node) && !staying.contains(node) &&
+                          !(state_.change && state_.change->aborting);
       (known.lost || leaves ? any_lost : any_down) = true;
     }
     const SingleCopyMark mark = state_.autopilot.mark;

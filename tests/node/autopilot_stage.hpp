@@ -1,0 +1,81 @@
+// A simulated cluster with the autopilot, a supervisor, and clients that remember their writes.
+#pragma once
+
+#include "cluster/planning/autopilot_report.hpp"
+#include "tests/node/sim_cluster.hpp"
+#include "tests/node/sim_transport.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ouro::node {
+
+/// Machine i runs the node "ni" with a TLS key of that name, unless it replaces another. A failed
+/// expectation throws std::runtime_error.
+class AutopilotStage {
+ public:
+  /// Returns once the buckets "counters" and "strong" exist. `stable_for` is one second.
+  AutopilotStage(std::uint64_t seed, SimClusterOptions options, std::uint32_t down_after_seconds);
+
+  SimCluster& cluster() { return cluster_; }
+  /// The newest that a running node has had.
+  const cluster::State& state();
+  /// Nothing if no leader responds.
+  std::optional<cluster::AutopilotReport> report();
+  bool refuses(cluster::RefusalReason reason);
+  std::uint64_t count(cluster::AutoAction action);
+  Result<cluster::Applied> command(cluster::CommandBody body);
+
+  /// Lets time pass until `holds`, and meanwhile restarts the nodes that ask for it.
+  bool wait(Duration time, const std::function<bool()>& holds);
+  void pass(Duration time);
+  void await(const std::string& what, const std::function<bool()>& holds);
+  /// Until nothing is staged, moving or out, and there are so many members.
+  void await_members(std::size_t members);
+
+  const std::string& name_of(NodeId machine);
+  /// Starts an empty machine with the name, zone and key of `machine`.
+  NodeId add_successor(NodeId machine);
+  /// The machine's next start uses this directory.
+  void mount(NodeId machine, const std::string& directory) { directories_[machine] = directory; }
+  /// Cuts the machines off from all others, until the network heals.
+  void isolate(const std::set<NodeId>& machines);
+
+  /// Writes and deletes values, counters and strong keys through all nodes, in the background.
+  /// Half of the eventual writes have the query parameters `terms`.
+  void start_clients(Duration time, const std::string& terms = {});
+  /// Tries to write `count` new keys at once through one machine. Returns how many succeeded.
+  std::size_t write(NodeId machine, std::size_t count, const std::string& terms = {});
+  /// Waits until the replicas agree, and then checks everything that was acknowledged.
+  void verify();
+  [[nodiscard]] std::size_t acknowledged() const { return keys_.size(); }
+  /// The audit list and the present refusals.
+  std::vector<std::string> history();
+
+ private:
+  struct CounterRange {
+    int least = 0, most = 0;
+  };
+
+  SimClusterOptions complete(SimClusterOptions options);
+  consistency::RestResponse insist(const consistency::RestRequest& request);
+  Task<void> client(Instant end, std::string terms);
+  Task<void> write_key(std::uint64_t node, std::string bucket, std::string terms, bool removes);
+  Task<void> increment(std::uint64_t node, std::string terms);
+
+  std::map<NodeId, std::string> names_, zones_, directories_;
+  std::map<NodeId, std::unique_ptr<World>> worlds_;
+  SeededRandom random_;
+  SimCluster cluster_;
+  SimTransport transport_{cluster_};
+  std::shared_ptr<const cluster::State> newest_;
+  std::map<std::string, bool> keys_;  // by path: whether it must exist or must not
+  std::map<std::string, CounterRange> counters_;
+  std::size_t next_key_ = 0;
+  unsigned busy_ = 0;  // clients and writes
+};
+
+}  // namespace ouro::node

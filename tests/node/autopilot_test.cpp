@@ -1,0 +1,192 @@
+// The autopilot in simulated clusters, one situation at a time.
+#include "node/autopilot/rejoin.hpp"
+#include "tests/node/autopilot_stage.hpp"
+#include "tests/support/catch.hpp"
+
+namespace ouro::node::autopilot_test {
+namespace {
+
+using namespace std::chrono_literals;
+using cluster::AutoAction;
+using cluster::RefusalReason;
+using cluster::SingleCopyMark;
+
+constexpr NodeId m1{1}, m2{2}, m3{3}, m4{4}, m5{5};
+
+void await_refusal(AutopilotStage& stage, RefusalReason reason) {
+  stage.await(std::string(name(reason)), [&] { return stage.refuses(reason); });
+}
+
+void await_mark(AutopilotStage& stage, SingleCopyMark mark) {
+  stage.await("the mark changes", [&] { return stage.state().autopilot.mark == mark; });
+  stage.pass(1s);
+}
+
+TEST_CASE("a dead node is removed, and its directory joins again as a new node", "[autopilot]") {
+  AutopilotStage stage(1, {.nodes = 4}, 2);
+  stage.start_clients(20s);
+  stage.pass(3s);
+  stage.cluster().kill(m4);
+  stage.await_members(3);
+  stage.cluster().start(m4);
+  stage.await_members(4);
+  CHECK(member_named(stage.state(), "n4") == m5);
+  CHECK(stage.state().arc_count() == 64);
+  CHECK_FALSE(stage.cluster().machine(m4).disk().exists("/data0/removed"));
+  stage.cluster().kill(m4);
+  stage.cluster().start(m4);
+  stage.verify();
+  CHECK(stage.cluster().ready(m4));
+}
+
+TEST_CASE("a node with the only copy of writes stays a member until it returns", "[autopilot]") {
+  AutopilotStage stage(2, {.nodes = 4}, 2);
+  REQUIRE(stage.write(m1, 1, "w=1") == 1);
+  await_mark(stage, SingleCopyMark::set);
+  stage.isolate({m4});
+  REQUIRE(stage.write(m4, 40, "w=1") > 0);
+  stage.cluster().kill(m4);
+  await_refusal(stage, RefusalReason::marked);
+  REQUIRE(stage.command(cluster::SuspendMark()).has_value());
+  await_refusal(stage, RefusalReason::unproven);
+  stage.cluster().network().heal();
+  stage.cluster().start(m4);
+  stage.await_members(4);
+  await_mark(stage, SingleCopyMark::clear);
+  CHECK(stage.count(AutoAction::restore) == 1);
+  stage.verify();
+}
+
+TEST_CASE("without the mark, a node that is cut off acknowledges no single copy", "[autopilot]") {
+  AutopilotStage stage(3, {.nodes = 4}, 2);
+  stage.isolate({m4});
+  CHECK(stage.write(m4, 40, "w=1") == 0);
+  stage.await_members(3);
+  stage.cluster().network().heal();
+  stage.await_members(4);
+  stage.verify();
+}
+
+TEST_CASE("two dead nodes that may share a write are not removed", "[autopilot]") {
+  AutopilotStage stage(4, {.nodes = 9}, 10);
+  stage.isolate({m1, m4});  // of one zone
+  stage.pass(8s);
+  REQUIRE(stage.write(m1, 60) > 0);
+  for (const NodeId machine : {m1, m4}) stage.cluster().kill(machine);
+  await_refusal(stage, RefusalReason::unproven);
+  stage.cluster().network().heal();
+  stage.pass(5s);
+  for (const NodeId machine : {m1, m4}) stage.cluster().start(machine);
+  stage.await_members(9);
+  CHECK(stage.count(AutoAction::remove) == 0);
+  stage.verify();
+}
+
+TEST_CASE("an empty founder replaces itself, and its old volume is taken back", "[autopilot]") {
+  SimClusterOptions options;
+  SECTION("from a list of nodes") {}
+  SECTION("with --bootstrap-expect") {
+    options.configure = [](NodeId, NodeConfig& config) { use_bootstrap_expect(config); };
+  }
+  AutopilotStage stage(5, options, 600);
+  REQUIRE(stage.write(m1, 20, "w=1") == 20);
+  await_mark(stage, SingleCopyMark::set);
+  stage.isolate({m3});
+  REQUIRE(stage.write(m3, 20, "w=1") > 0);
+  stage.cluster().kill(m3);
+  stage.cluster().network().heal();
+  std::vector<NodeId> owners = stage.state().table.owners;
+  stage.mount(m3, "/empty");
+  stage.cluster().start(m3);
+  await_refusal(stage, RefusalReason::marked);
+  std::ranges::replace(owners, m3, m4);
+  CHECK(stage.state().table.owners == owners);
+  CHECK(member_named(stage.state(), "old-3") == m3);
+  CHECK(stage.state().node_keys.at(m4) == "n3");
+
+  stage.cluster().kill(m3);
+  stage.mount(m3, "/data0");
+  stage.cluster().start(m3);
+  stage.await("the successor is out", [&] { return is_out(stage.state(), m4); });
+  CHECK(member_named(stage.state(), "n3") == m3);
+  REQUIRE(stage.command(cluster::ForgetLost{{m4}}).has_value());
+  stage.await_members(3);
+  CHECK(stage.state().node_keys.at(m3) == "n3");
+  stage.verify();
+}
+
+TEST_CASE("a node that an operator removed joins again only after admit", "[autopilot]") {
+  AutopilotStage stage(6, {.nodes = 4}, 600);
+  SimCluster& cluster = stage.cluster();
+  cluster.kill(m4);
+  stage.pass(5s);
+  REQUIRE(stage.command(cluster::ForgetLost{{m4}}).has_value());
+  stage.await_members(3);
+  cluster.start(m4);
+  stage.pass(5s);
+  REQUIRE(cluster.failure(m4).has_value());
+  cluster.kill(m4);
+  REQUIRE(stage.command(cluster::AdmitMember{"n4"}).has_value());
+  stage.pass(1s);
+  cluster.start(m4);
+  stage.await_members(4);
+  CHECK(cluster.machine(m4).disk().exists("/data0/removed/4/data/CURRENT"));
+}
+
+TEST_CASE("a loss of data sets the mark only while a member is down", "[autopilot]") {
+  AutopilotStage stage(7, {}, 600);
+  stage.cluster().node(m1).metadata().note_data_loss();
+  stage.pass(35s);
+  stage.cluster().kill(m3);
+  stage.pass(5s);
+  CHECK(stage.state().autopilot.mark == SingleCopyMark::clear);
+  stage.cluster().kill(m2);
+  stage.cluster().node(m1).metadata().note_data_loss();
+  stage.pass(1s);
+  stage.cluster().kill(m1);
+  for (const NodeId machine : {m1, m2}) stage.cluster().start(machine);
+  await_mark(stage, SingleCopyMark::set);
+}
+
+TEST_CASE("buckets with r=1 and n=1 are served under the autopilot", "[autopilot]") {
+  AutopilotStage stage(8, {.nodes = 4}, 2);
+  cluster::SetBucket set{"values", {}};
+  set.properties.r = 1;
+  REQUIRE(stage.command(set).has_value());
+  stage.cluster().kill(m4);
+  stage.await_members(3);
+  set.properties.n = 1;
+  set.content = cluster::BucketContent::nothing;
+  REQUIRE(stage.command(set).has_value());
+  CHECK(stage.write(m1, 10) == 10);
+  CHECK(stage.state().autopilot.mark == SingleCopyMark::set);
+}
+
+TEST_CASE("setting the databases aside survives a crash at any point", "[autopilot]") {
+  SeededRandom random(1);
+  for (std::uint64_t changes = 0;; ++changes) {
+    CAPTURE(changes);
+    sim::FileSystem disk;
+    for (const std::string directory : {"/d", "/d/meta", "/d/data", "/d/data/lost"})
+      REQUIRE((disk.create_directory(directory) && disk.sync_directory(directory_of(directory)) &&
+               replace_file(disk, directory + "/file", directory)));
+    REQUIRE(needs_restart(
+        request_rejoin(disk, "/d", {m3, cluster::Rejoin::keep_data, {{m1, "m1", 1}}})));
+    NodeConfig config;
+    config.directory = "/d";
+    disk.stop_after_change(disk.changes() + changes);
+    const bool finished = prepare_rejoin(disk, config).has_value();
+    disk.crash(sim::random_crash_policy(random), changes);
+    config.bootstrap_expect = 3;
+    REQUIRE(prepare_rejoin(disk, config).has_value());
+    REQUIRE(finish_rejoin(disk, "/d").has_value());
+    CHECK(config.bootstrap_expect == 0);
+    CHECK(*disk.list("/d") == std::vector<std::string>{"file", "removed"});
+    CHECK(disk.bytes("/d/removed/3/data/lost/file") == "/d/data/lost");
+    CHECK(disk.bytes("/d/removed/3/meta/file") == "/d/meta");
+    if (finished) break;
+  }
+}
+
+}  // namespace
+}  // namespace ouro::node::autopilot_test

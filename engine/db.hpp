@@ -5,6 +5,7 @@
 // merged in the background. docs/internals/engine.md tells how, docs/formats.md what lies on disk.
 #pragma once
 
+#include "base/byte_slice.hpp"
 #include "base/file_system.hpp"
 #include "base/function.hpp"
 #include "base/result.hpp"
@@ -58,6 +59,13 @@ struct ReadOptions {
   /// Of a scan: keep in memory what is read for it. False is for long looks at what nobody will ask
   /// for again soon: they read ahead in large pieces, and drive nothing out of the cache.
   bool fill_cache = true;
+  /// Unless this is whole, a value that is in a value file (see TableSpec::split) is returned as
+  /// its head, followed by this slice of its body. Other values are returned whole. Scans read no
+  /// slices: they return the head alone.
+  ByteSlice body = {};
+  /// Of a get, in either mode: Error would_block once its blocks and values exceed this size. 0: no
+  /// limit.
+  std::uint32_t bytes_max = 0;
 };
 
 /// Keys from `start` (inclusive) to `end` (exclusive; empty: no end). Holds nothing if its end is
@@ -79,13 +87,16 @@ struct Stats {
   Sequence last_sequence = 0;
   std::uint64_t memtable_bytes = 0;
   std::uint64_t table_files = 0;
-  std::uint64_t table_bytes = 0;
+  std::uint64_t table_bytes = 0;  ///< Includes `value_bytes`.
   std::uint64_t commits = 0, commit_groups = 0, log_syncs = 0, log_bytes = 0;
   std::uint64_t flushes = 0, compactions = 0, compaction_bytes_read = 0,
                 compaction_bytes_written = 0;
   std::uint64_t cache_hits = 0, cache_misses = 0, filter_skips = 0;
   std::uint64_t scrubbed_bytes = 0, scrub_rounds = 0, scrub_damage = 0;  ///< By scrub().
   std::vector<std::uint64_t> files_per_level;
+  std::uint64_t value_files = 0;
+  std::uint64_t value_bytes = 0;
+  std::uint64_t value_garbage_bytes = 0;  ///< Of those, the ones that no table file points to.
 };
 
 /// Damage found by verify(): one sentence each, naming file and offset.

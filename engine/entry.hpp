@@ -14,7 +14,11 @@ using Sequence = std::uint64_t;
 /// Of entries that are older than every change of this database: those it took from another.
 constexpr Sequence ingested_sequence = 0;
 
-enum class EntryKind : std::uint8_t { put = 1, remove = 2 };
+enum class EntryKind : std::uint8_t {
+  put = 1,
+  remove = 2,
+  separated = 3,  ///< In table files only: a put whose value is a pointer into a value file.
+};
 
 /// Order everywhere: key ascending by bytes, then sequence descending (newest first).
 struct Entry {

@@ -46,7 +46,7 @@ struct DamagedFile {
 struct Health {
   WriteState writes = WriteState::accepting;
   std::optional<Error> cause;        ///< Set unless `writes` is accepting.
-  std::vector<DamagedFile> damaged;  ///< Live table files in which a read or the scrub failed.
+  std::vector<DamagedFile> damaged;  ///< Live files in which a read or the scrub failed.
   std::uint64_t suspensions = 0;
   std::uint64_t reclaimed_bytes = 0;
   std::uint64_t quarantined_files = 0;
@@ -100,7 +100,8 @@ class Maintenance {
   virtual void stop_resuming() = 0;
 
   /// Numbers of the live table files, oldest data first. Reclaiming in this order removes values
-  /// before the tombstones that hide them.
+  /// before the tombstones that hide them. The value files follow; the methods below take their
+  /// numbers too.
   virtual std::vector<std::uint64_t> table_files() const = 0;
   /// Estimates the share of overwritten, deleted and expired entries in one file by sampling, and
   /// rewrites the file without them if it reaches the limits or has slowed down many scans. Needs

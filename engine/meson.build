@@ -86,6 +86,12 @@ engine_sources = files(
   'table/partition_map.cpp',
   'db/range_purge.cpp',
   'db/sampling.cpp',
+  'compaction/value_picker.cpp',
+  'value/value_cache.cpp',
+  'value/value_file.cpp',
+  'value/value_format.cpp',
+  'value/value_scanner.cpp',
+  'value/value_writer.cpp',
 )
 
 engine = declare_dependency(

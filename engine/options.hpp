@@ -17,6 +17,13 @@ namespace ouro::engine {
 /// A table's position in Options::tables.
 using TableId = std::uint8_t;
 
+/// How a value is divided. Its *head* is `summary` followed by its first `prefix_size` bytes, and
+/// stays in the table file. The remaining bytes are its *body*, which goes to a value file.
+struct ValueSplit {
+  std::string summary;  ///< Must let the caller tell a head from a whole value.
+  std::size_t prefix_size = 0;
+};
+
 /// A named, ordered map of byte strings (a column family). All tables of a database share one log,
 /// and a batch across them is atomic.
 struct TableSpec {
@@ -36,6 +43,10 @@ struct TableSpec {
   /// Called under the same conditions. Readers must accept either form. Null: values never change.
   std::function<std::optional<std::string>(std::string_view key, std::string_view value)> shrink =
       {};
+  /// Divides a large value, or returns nothing to keep it in the table file. `may_drop` and
+  /// `shrink` are then given its head; what `shrink` returns is a whole value. Called by flushes
+  /// and compactions once value files are enabled. Null: all values stay in the table files.
+  std::function<std::optional<ValueSplit>(std::string_view key, std::string_view value)> split = {};
 };
 
 struct Options {

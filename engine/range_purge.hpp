@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -28,11 +29,12 @@ class RangePurge {
  private:
   Db& db_;
   TableRanges ranges_;
-  std::set<std::uint64_t> clean_files_;  // known to have no key in the ranges
+  std::set<std::uint64_t> clean_files_;                    // known to have no key in the ranges
+  std::optional<std::vector<std::uint64_t>> value_files_;  // still to be collected
   bool flushed_ = false;
 };
 
-/// In bytes of table files.
+/// In bytes of table files and value files.
 struct PurgeCost {
   std::uint64_t freed = 0;
   std::uint64_t rewritten = 0;

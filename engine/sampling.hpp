@@ -31,9 +31,10 @@ struct SampleOptions {
 
 struct SampledEntry {
   std::string_view key;
-  std::string_view value;
+  std::string_view value;   ///< Only the head, if the value is in a value file.
   double weight = 1;        ///< How many entries it stands for; 1 if it was certain to be chosen.
-  double stored_bytes = 0;  ///< Its share of its block on disk; 0 in a memtable.
+  double stored_bytes = 0;  ///< Its share of its block on disk, and its body; 0 in a memtable.
+  std::size_t value_size = value.size();  ///< Of the whole value.
 };
 
 using SampleVisitor = std::function<Status(const SampledEntry&)>;
@@ -43,7 +44,8 @@ using SampleVisitor = std::function<Status(const SampledEntry&)>;
 Status sample_table(const Db& db, TableId table, const SampleOptions& options,
                     const SampleVisitor& visit);
 
-/// The size on disk of the blocks that begin in `range`, garbage included. Reads only indexes.
+/// The size on disk of the blocks that begin in `range`, with their bodies and hidden entries.
+/// Reads only indexes.
 Result<std::uint64_t> stored_bytes(const Db& db, TableId table, const Range& range);
 
 }  // namespace ouro::engine

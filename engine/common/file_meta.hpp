@@ -15,6 +15,14 @@ namespace ouro::engine {
 /// Levels 0 (runs as flushed, may overlap) to level_count - 1.
 constexpr unsigned level_count = 7;
 
+/// The stored bytes that a table file points to in one value file.
+struct ValueFileUse {
+  std::uint64_t number = 0;
+  std::uint64_t bytes = 0;
+
+  bool operator==(const ValueFileUse&) const = default;
+};
+
 /// One SSTable as the manifest records it.
 struct FileMeta {
   std::uint64_t number = 0;  ///< Names the file; never reused within a database.
@@ -25,6 +33,8 @@ struct FileMeta {
   std::uint64_t entries = 0;
   Sequence min_sequence = 0, max_sequence = 0;
   std::uint64_t checksum = 0;  ///< hash64 of the whole file as it was written.
+  /// By ascending number. Those above `number` were written together with this file.
+  std::vector<ValueFileUse> values = {};
 
   bool operator==(const FileMeta&) const = default;
 };
@@ -43,5 +53,9 @@ Result<FileMeta> decode_file_meta(std::string_view bytes);
 inline bool overlaps(const FileMeta& file, std::string_view smallest, std::string_view largest) {
   return file.smallest <= largest && smallest <= file.largest;
 }
+
+bool uses_value_file(const FileMeta& file, std::uint64_t number);
+/// The size of the file and of the bodies that it points to.
+std::uint64_t size_with_values(const FileMeta& file);
 
 }  // namespace ouro::engine

@@ -7,6 +7,7 @@ namespace {
 
 constexpr std::string_view log_suffix = ".wal";
 constexpr std::string_view table_suffix = ".sst";
+constexpr std::string_view value_suffix = ".val";
 constexpr std::string_view manifest_prefix = "manifest-";
 constexpr std::string_view temporary_suffix = ".tmp";
 constexpr std::size_t number_width = 16;
@@ -45,6 +46,10 @@ std::string table_path(const std::string& directory, std::uint64_t number) {
   return directory + "/" + digits_of(number) + std::string(table_suffix);
 }
 
+std::string value_path(const std::string& directory, std::uint64_t number) {
+  return directory + "/" + digits_of(number) + std::string(value_suffix);
+}
+
 std::string manifest_path(const std::string& directory, std::uint64_t number) {
   return directory + "/" + std::string(manifest_prefix) + digits_of(number);
 }
@@ -60,6 +65,8 @@ std::optional<FileName> parse_file_name(std::string_view name) {
     return numbered(FileKind::log, name.substr(0, name.size() - log_suffix.size()));
   if (name.ends_with(table_suffix))
     return numbered(FileKind::table, name.substr(0, name.size() - table_suffix.size()));
+  if (name.ends_with(value_suffix))
+    return numbered(FileKind::values, name.substr(0, name.size() - value_suffix.size()));
   if (name.starts_with(manifest_prefix))
     return numbered(FileKind::manifest, name.substr(manifest_prefix.size()));
   return std::nullopt;

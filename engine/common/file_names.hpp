@@ -12,15 +12,21 @@
 
 namespace ouro::engine {
 
-enum class FileKind : std::uint8_t { log, table, manifest, current, lock, temporary };
+enum class FileKind : std::uint8_t { log, table, manifest, current, lock, temporary, values };
+
+/// Written once and then read at any offset, unlike a log.
+constexpr bool is_immutable(FileKind kind) {
+  return kind == FileKind::table || kind == FileKind::values;
+}
 
 struct FileName {
   FileKind kind;
-  std::uint64_t number = 0;  ///< Of logs, tables and manifests.
+  std::uint64_t number = 0;  ///< Of logs, tables, value files and manifests.
 };
 
 std::string log_path(const std::string& directory, std::uint64_t number);
 std::string table_path(const std::string& directory, std::uint64_t number);
+std::string value_path(const std::string& directory, std::uint64_t number);
 std::string manifest_path(const std::string& directory, std::uint64_t number);
 std::string current_path(const std::string& directory);
 std::string lock_path(const std::string& directory);

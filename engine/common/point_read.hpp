@@ -29,9 +29,10 @@ struct PointRead {
 
 struct Found {
   enum class Kind : std::uint8_t {
-    none,    ///< No version of the key here: look further down.
-    put,     ///< `value` is set.
-    remove,  ///< The key is absent: look no further.
+    none,       ///< No version of the key here: look further down.
+    put,        ///< `value` is set.
+    remove,     ///< The key is absent: look no further.
+    separated,  ///< `value` is an encoded ValuePointer.
   };
   Kind kind = Kind::none;
   Sequence sequence = 0;

@@ -31,15 +31,50 @@ bool large_enough(const TableReader& file, const Options& options) {
   return file.meta().size >= options.table_file_bytes / 4;
 }
 
+/// Where value files hold most of the data, merges are cheap, and only they reveal the garbage in
+/// those files. So the upper levels get half their usual share.
+Options options_for(const TableShape& shape, ValueShape values, Options options) {
+  std::uint64_t heads = 0, bodies = 0;
+  for (const auto& level : shape)
+    for (const ShapeFile& file : level) heads += file.meta->size;
+  for (const ValueFileShape& file : values) bodies += file.live;
+  if (bodies > 2 * heads) options.level_ratio *= 2;
+  return options;
+}
+
 }  // namespace
+
+std::vector<ValueFileShape> value_shape_of(const Version& version, TableId table) {
+  std::vector<ValueFileShape> shape;
+  for (const auto& [number, values] : version.value_files())
+    if (values.table == table)
+      shape.push_back({number, values.live, values.garbage(), values.file->is_damaged()});
+  if (shape.empty()) return shape;
+  for (const TableFile& file : version.files())
+    if (file->is_damaged())
+      for (ValueFileShape& values : shape)
+        values.damaged = values.damaged || uses_value_file(file->meta(), values.number);
+  return shape;
+}
+
+void add_relocations(CompactionPlan& plan, const Version& version, const Options& options,
+                     std::uint64_t room) {
+  const std::vector<ValueFileShape> values = value_shape_of(version, plan.table);
+  add_relocations(plan, {shape_of(version, plan.table), values, options, room});
+}
 
 std::optional<CompactionPlan> pick(const Version& version, const Options& options,
                                    std::optional<std::uint64_t> room) {
   std::optional<CompactionPlan> best;
+  const auto consider = [&best](std::optional<CompactionPlan> plan) {
+    if (plan && (!best || plan->score > best->score)) best = std::move(plan);
+  };
   for (std::size_t table = 0; table < version.table_count(); ++table) {
     const TableShape shape = shape_of(version, static_cast<TableId>(table));
-    auto plan = room ? pick_feasible(shape, options, *room) : pick(shape, options);
-    if (plan && (!best || plan->score > best->score)) best = std::move(plan);
+    const std::vector<ValueFileShape> values = value_shape_of(version, static_cast<TableId>(table));
+    const Options adapted = options_for(shape, values, options);
+    consider(room ? pick_feasible(shape, adapted, *room) : pick(shape, adapted));
+    consider(pick_collection(shape, values, options, room.value_or(UINT64_MAX)));
   }
   return best;
 }
@@ -230,6 +265,7 @@ void CompactionJob::begin(Part& part) {
   job.retention = retention_;
   job.replaced = parts_within(replaced_, part.begin, part.end);
   job.older = older();
+  job.relocate = plan_.relocate;
   if (plan_.in_place)
     job.shadowed = [this, file = inputs_[plan_.level].front().get()](const Entry& entry) {
       return is_shadowed(*version_, *file, entry, retention_.oldest());
@@ -295,6 +331,12 @@ VersionEdit CompactionJob::take_edit() {
 std::uint64_t CompactionJob::bytes_written() const {
   std::uint64_t bytes = 0;
   for (const Part& part : parts_) bytes += part.job->bytes_written();
+  return bytes;
+}
+
+std::uint64_t CompactionJob::bytes_read() const {
+  std::uint64_t bytes = bytes_read_;
+  for (const Part& part : parts_) bytes += part.job->bytes_relocated();
   return bytes;
 }
 

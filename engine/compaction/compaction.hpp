@@ -4,6 +4,7 @@
 #include "base/result.hpp"
 #include "engine/compaction/compaction_picker.hpp"
 #include "engine/compaction/table_job.hpp"
+#include "engine/compaction/value_picker.hpp"
 #include "engine/entry.hpp"
 #include "engine/table/table_store.hpp"
 #include "engine/version/version.hpp"
@@ -24,6 +25,12 @@ std::optional<CompactionPlan> pick(const Version& version, const Options& option
 
 /// Merges all of a table into its deepest level; nothing if it lies in one level below 0 already.
 std::optional<CompactionPlan> pick_all(const Version& version, TableId table);
+
+/// The value files of a table, by ascending number.
+std::vector<ValueFileShape> value_shape_of(const Version& version, TableId table);
+/// See add_relocations() in value_picker.hpp.
+void add_relocations(CompactionPlan& plan, const Version& version, const Options& options,
+                     std::uint64_t room);
 
 /// The memory of a merge.
 struct MergeBuffers {
@@ -74,7 +81,7 @@ class CompactionJob {
 
   const CompactionPlan& plan() const noexcept { return plan_; }
   std::size_t memory() const noexcept { return buffers_.bytes; }
-  std::uint64_t bytes_read() const noexcept { return bytes_read_; }
+  std::uint64_t bytes_read() const;
   std::uint64_t bytes_written() const;
 
  private:

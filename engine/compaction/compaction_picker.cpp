@@ -375,4 +375,14 @@ std::optional<CompactionPlan> pick(const TableShape& shape, const Options& optio
   return push_dense(shape, options);
 }
 
+CompactionPlan rewrite_plan(const FileMeta& file) {
+  CompactionPlan plan;
+  plan.table = file.table;
+  plan.level = plan.output_level = file.level;
+  plan.inputs = {file.number};
+  plan.may_move = false;
+  plan.in_place = true;
+  return plan;
+}
+
 }  // namespace ouro::engine

@@ -46,7 +46,12 @@ struct CompactionPlan {
   bool move_only = false;
   /// Ascending keys at which a new output file begins.
   std::vector<std::string> cuts = {};
+  /// Value files, ascending, from which the bodies of the rewritten entries are copied to new ones.
+  std::vector<std::uint64_t> relocate = {};
 };
+
+/// The plan that rewrites one file in place.
+CompactionPlan rewrite_plan(const FileMeta& file);
 
 /// The most that a picked merge reads, unless level 0 or two single files are larger than that.
 std::uint64_t merge_bytes_max(const Options& options);

@@ -71,6 +71,9 @@ void remove_tables(const TableStore& store, const VersionEdit& edit) {
     if (std::find(edit.removed.begin(), edit.removed.end(), file.number) != edit.removed.end())
       continue;
     static_cast<void>(store.files.remove(table_path(store.directory, file.number)));
+    for (const ValueFileUse& use : file.values)
+      if (use.number > file.number)
+        static_cast<void>(store.files.remove(value_path(store.directory, use.number)));
   }
 }
 

@@ -1,4 +1,5 @@
 #include "engine/compaction/garbage.hpp"
+#include "engine/value/entry_size.hpp"
 
 #include <algorithm>
 
@@ -33,7 +34,8 @@ bool is_in_memtable(const ReadState& state, TableId table, const Entry& entry, S
 
 Result<GarbageEstimate> GarbageSampler::estimate(const TableReader& file,
                                                  std::uint64_t seed) const {
-  const std::uint64_t stride = std::max<std::uint64_t>(file.meta().size / samples_per_file, 1);
+  const std::uint64_t stride =
+      std::max<std::uint64_t>(size_with_values(file.meta()) / samples_per_file, 1);
   GarbageEstimate total, sample;
   Section previous;
   for (std::uint64_t i = 0; i < samples_per_file; ++i) {
@@ -42,7 +44,7 @@ Result<GarbageEstimate> GarbageSampler::estimate(const TableReader& file,
     if (info->place != previous) {
       const auto block = file.read_uncached(info->place);
       if (!block) return block.error();
-      sample = examine(file, **block);
+      sample = examine(file, **block, info->place.size);
       total.cost += std::max(sample.cost, seek_cost_bytes);
       previous = info->place;
     }
@@ -52,36 +54,42 @@ Result<GarbageEstimate> GarbageSampler::estimate(const TableReader& file,
   return total;
 }
 
-GarbageEstimate GarbageSampler::examine(const TableReader& file, const Block& block) const {
-  std::uint64_t bytes = 0, dead = 0, pending = 0;
+GarbageEstimate GarbageSampler::examine(const TableReader& file, const Block& block,
+                                        std::uint64_t stored_size) const {
+  const StoredSizes sizes(block, stored_size);
+  std::uint64_t bytes = 0;
+  double all = 0, dead = 0, pending = 0;
   Entry newer;
   for (std::size_t i = 0; i < block.count(); ++i) {
     const Entry entry = block.entry(i);
-    const std::uint64_t size = entry.key.size() + entry.value.size();
-    bytes += size;
+    const double size = sizes.of(entry);
+    all += size;
+    bytes += entry.key.size() + entry.value.size();
     if ((i > 0 && newer.key == entry.key && newer.sequence <= oldest_) || is_dead(file, entry))
       dead += size;
     else if (is_in_memtable(state_, file.meta().table, entry, oldest_))
       pending += size;
     else
-      dead += saved_by_shrinking(entry);
+      dead += size * saved_by_shrinking(entry);
     newer = entry;
   }
-  const auto all = static_cast<double>(std::max<std::uint64_t>(bytes, 1));
-  return {static_cast<double>(dead) / all, static_cast<double>(dead + pending) / all, bytes};
+  return {dead / all, (dead + pending) / all, bytes};
 }
 
 bool GarbageSampler::is_dead(const TableReader& file, const Entry& entry) const {
   if (entry.sequence > oldest_) return false;
   if (is_shadowed(*state_.version, file, entry, oldest_)) return true;
-  if (entry.kind == EntryKind::put) return spec_.may_drop && spec_.may_drop(entry.key, entry.value);
+  if (entry.kind != EntryKind::remove)
+    return spec_.may_drop && spec_.may_drop(entry.key, head_of(entry));
   return !hides_older(file, entry) && (!spec_.may_forget || spec_.may_forget(entry.key));
 }
 
-std::uint64_t GarbageSampler::saved_by_shrinking(const Entry& entry) const {
-  if (!spec_.shrink || entry.kind != EntryKind::put || entry.sequence > oldest_) return 0;
-  const auto shrunk = spec_.shrink(entry.key, entry.value);
-  return shrunk ? entry.value.size() - std::min(entry.value.size(), shrunk->size()) : 0;
+double GarbageSampler::saved_by_shrinking(const Entry& entry) const {
+  if (!spec_.shrink || entry.kind == EntryKind::remove || entry.sequence > oldest_) return 0;
+  const auto shrunk = spec_.shrink(entry.key, head_of(entry));
+  const std::size_t size = entry.value.size() + stored_body_size(entry);
+  if (!shrunk || shrunk->size() >= size) return 0;
+  return static_cast<double>(size - shrunk->size()) / static_cast<double>(entry.key.size() + size);
 }
 
 bool GarbageSampler::hides_older(const TableReader& file, const Entry& entry) const {

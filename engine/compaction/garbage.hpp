@@ -17,7 +17,7 @@ bool is_shadowed(const Version& version, const TableReader& file, const Entry& e
 bool is_in_memtable(const ReadState& state, TableId table, const Entry& entry, Sequence oldest);
 
 struct GarbageEstimate {
-  double share = 0;              ///< Of the file's bytes, 0 to 1.
+  double share = 0;              ///< Of size_with_values(), 0 to 1.
   double share_after_flush = 0;  ///< Including entries that only a memtable shadows.
   std::uint64_t cost = 0;        ///< See Reclaimed::sampling_cost.
 };
@@ -32,9 +32,11 @@ class GarbageSampler {
   Result<GarbageEstimate> estimate(const TableReader& file, std::uint64_t seed) const;
 
  private:
-  GarbageEstimate examine(const TableReader& file, const Block& block) const;
+  GarbageEstimate examine(const TableReader& file, const Block& block,
+                          std::uint64_t stored_size) const;
   bool is_dead(const TableReader& file, const Entry& entry) const;
-  std::uint64_t saved_by_shrinking(const Entry& entry) const;
+  /// As a share of the entry.
+  double saved_by_shrinking(const Entry& entry) const;
   bool hides_older(const TableReader& file, const Entry& entry) const;
 
   const ReadState& state_;

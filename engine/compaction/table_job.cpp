@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/table/block.hpp"
+#include "engine/value/entry_size.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -47,7 +48,9 @@ Result<bool> TableJob::step(std::size_t input_bytes) {
       source_.seek(plan_.begin, sequence_max);
   }
   bool ended = false;
-  for (std::size_t taken = 0; taken < input_bytes && source_.valid(); source_.next()) {
+  const std::uint64_t relocated_before = relocated_;
+  for (std::size_t taken = 0;
+       taken + (relocated_ - relocated_before) < input_bytes && source_.valid(); source_.next()) {
     const Entry entry = source_.entry();
     ended = !plan_.end.empty() && entry.key >= plan_.end;
     if (ended) break;
@@ -80,7 +83,31 @@ Status TableJob::take(Entry entry) {
     if (Status closed = close_output(key_); !closed) return closed;
   if (!builder_)
     if (Status opened = open_output(); !opened) return opened;
+  if (entry.kind == EntryKind::separated ||
+      (value_threshold_ > 0 && entry.value.size() >= value_threshold_))
+    if (Status stored = store_body(entry); !stored) return stored;
   return builder_->add(entry);
+}
+
+Status TableJob::store_body(Entry& entry) {
+  Result<std::string_view> stored = entry.value;
+  if (entry.kind == EntryKind::separated) {
+    if (plan_.relocate.empty()) return {};
+    const ValuePointer pointer = value_pointer(entry.value);
+    if (!std::ranges::binary_search(plan_.relocate, pointer.file)) return {};
+    relocated_ += pointer.stored_size;
+    stored = values_.relocate(pointer);
+  } else {
+    const std::optional<ValueSplit> split = spec_.split(entry.key, entry.value);
+    if (!split || split->prefix_size > entry.value.size() - value_threshold_) return {};
+    // The head and its pointer must fit into an entry.
+    if (split->summary.size() + split->prefix_size > value_size_max / 2) return {};
+    stored = values_.add(entry.value, *split);
+  }
+  if (!stored) return stored.error();
+  entry.kind = EntryKind::separated;
+  entry.value = *stored;
+  return {};
 }
 
 // Outputs are cut only between keys, so that a key's versions never lie in two files of a level.
@@ -103,8 +130,9 @@ bool TableJob::keep(Entry& entry) {
 // `entry` is the newest version that everybody sees: older ones in this job's input follow, and are
 // not needed.
 bool TableJob::keep_settled(Entry& entry, Sequence newer) {
-  const bool filtered = entry.kind == EntryKind::put && !in_snapshot(newer);
-  if (filtered && spec_.may_drop && spec_.may_drop(entry.key, entry.value)) {
+  const bool filtered = entry.kind != EntryKind::remove && !in_snapshot(newer);
+  const std::string_view head = head_of(entry);
+  if (filtered && spec_.may_drop && spec_.may_drop(entry.key, head)) {
     if (!plan_.older->may_contain(entry.key)) return false;
     // Without a marker the older version below would be seen again.
     entry.kind = EntryKind::remove;
@@ -112,8 +140,8 @@ bool TableJob::keep_settled(Entry& entry, Sequence newer) {
     return true;
   }
   if (filtered && spec_.shrink) {
-    shrunk_ = spec_.shrink(entry.key, entry.value);
-    if (shrunk_) entry.value = *shrunk_;
+    shrunk_ = spec_.shrink(entry.key, head);
+    if (shrunk_) entry = {entry.key, entry.sequence, EntryKind::put, *shrunk_};
   }
   // A remove hides older versions, and is no use where there are none.
   if (entry.kind == EntryKind::remove && !plan_.older->may_contain(entry.key) &&
@@ -143,6 +171,8 @@ Status TableJob::close_output(const std::string& next) {
   builder_->set_replaced(
       parts_within(plan_.replaced, output_begin_, next.empty() ? plan_.end : next));
   output_begin_ = next;
+  // First, so that a complete table file never points into an incomplete value file.
+  if (Status finished = values_.finish_file(); !finished) return finished;
   auto file = builder_->finish();
   if (!file) return file.error();
   builder_.reset();
@@ -154,6 +184,7 @@ Status TableJob::close_output(const std::string& next) {
 std::vector<FileMeta> TableJob::take_files() {
   check(done_);
   paths_.clear();
+  values_.keep_files();
   return std::move(files_);
 }
 

@@ -6,6 +6,7 @@
 #include "engine/entry.hpp"
 #include "engine/table/table_builder.hpp"
 #include "engine/table/table_store.hpp"
+#include "engine/value/value_writer.hpp"
 #include "engine/version/older_data.hpp"
 
 #include <cstddef>
@@ -54,6 +55,8 @@ class TableJob {
     std::optional<OlderData> older;
     /// True for an entry that a file outside the job's input hides from every reader. May be null.
     std::function<bool(const Entry&)> shadowed = {};
+    /// Value files, ascending, whose bodies are copied to new ones.
+    std::vector<std::uint64_t> relocate = {};
   };
 
   /// `source` must outlive the job.
@@ -68,7 +71,8 @@ class TableJob {
   Result<bool> step(std::size_t input_bytes);
 
   std::uint64_t entries_read() const noexcept { return read_; }
-  std::uint64_t bytes_written() const noexcept { return bytes_written_; }
+  std::uint64_t bytes_written() const noexcept { return bytes_written_ + values_.bytes_written(); }
+  std::uint64_t bytes_relocated() const noexcept { return relocated_; }
   /// After the last step: the files, in key order. They are the caller's now.
   std::vector<FileMeta> take_files();
 
@@ -78,6 +82,9 @@ class TableJob {
   bool keep(Entry& entry);
   bool keep_settled(Entry& entry, Sequence newer);
   bool in_snapshot(Sequence newer) const;
+  /// Writes the body of the value to a value file if it belongs there, and makes `entry` point to
+  /// it.
+  Status store_body(Entry& entry);
   Status open_output();
   Status close_output(const std::string& next);
 
@@ -85,10 +92,12 @@ class TableJob {
   Plan plan_;
   EntryIterator& source_;
   std::unique_ptr<TableBuilder> builder_;
+  ValueWriter values_{store_};
   std::vector<FileMeta> files_;
   std::vector<std::string> paths_;  ///< Of all outputs; emptied by take_files().
   const TableSpec& spec_;
   const Sequence oldest_;
+  const std::size_t value_threshold_ = spec_.split ? store_.value_threshold.load() : 0;
   std::size_t next_cut_ = 0;
   std::string key_;           ///< The key of the last entry taken.
   bool cut_ = false;          ///< The next entry that is kept begins an output.
@@ -98,7 +107,7 @@ class TableJob {
   bool started_ = false;
   bool done_ = false;
   Sequence newer_ = 0;
-  std::uint64_t read_ = 0, dropped_ = 0, bytes_written_ = 0;
+  std::uint64_t read_ = 0, dropped_ = 0, bytes_written_ = 0, relocated_ = 0;
 };
 
 /// Writes all of `entries` (from the first) to one level 0 file, at once: a flush. Nothing if there

@@ -45,6 +45,13 @@ bool CompactionScheduler::is_behind() const {
          state_.waiting_memtables() >= options.memtables_max;
 }
 
+// A merge that fills the disk would suspend writes and free nothing. Half of the reserve stays
+// for the log and for flushes.
+std::uint64_t CompactionScheduler::room() const {
+  const auto free = config_.files.free_space(config_.options.directory);
+  return free ? *free - std::min(*free, space_.reserve_bytes() / 2) : UINT64_MAX;
+}
+
 void CompactionScheduler::schedule() {
   resting_.store(false);
   wake_lanes();
@@ -95,11 +102,7 @@ bool CompactionScheduler::begin_next_locked() {
   const auto version = state_.version();
   auto plan = pick(*version, options);
   if (plan && config_.managed.load()) {
-    // A merge that fills the disk would suspend writes and free nothing. Half of the reserve stays
-    // for the log and for flushes.
-    const auto free = config_.files.free_space(options.directory);
-    plan = pick(*version, options,
-                free ? *free - std::min(*free, space_.reserve_bytes() / 2) : UINT64_MAX);
+    plan = pick(*version, options, room());
     if (!plan) resting_.store(true);  // resume() looks again
   }
   if (!plan) return false;
@@ -109,6 +112,7 @@ bool CompactionScheduler::begin_next_locked() {
 
 void CompactionScheduler::begin_locked(std::shared_ptr<const Version> version,
                                        CompactionPlan plan) {
+  if (!version->value_files().empty()) add_relocations(plan, *version, config_.options, room());
   running_ = std::make_shared<RunningCompaction>(
       std::make_unique<CompactionJob>(store_, std::move(version), std::move(plan),
                                       state_.retention(), config_.lanes.compaction.size()));
@@ -204,19 +208,48 @@ Status CompactionScheduler::compact_all() {
 Result<std::uint64_t> CompactionScheduler::rewrite_file(std::uint64_t number) {
   Pause pause(*this);
   if (Status ended = pause.drain(); !ended) return ended.error();
-  const auto version = state_.version();
-  const TableFile file = version->find(number);
+  const TableFile file = state_.version()->find(number);
   if (!file) return std::uint64_t{0};
-  CompactionPlan plan;
-  plan.table = file->meta().table;
-  plan.level = plan.output_level = file->meta().level;
-  plan.inputs = {number};
-  plan.may_move = false;
-  plan.in_place = true;
-  begin_locked(version, std::move(plan));
+  const auto freed = rewrite(file->meta(), {}, pause.lock_);
+  if (!freed) return freed.error();
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(*freed, 0));
+}
+
+Result<std::uint64_t> CompactionScheduler::collect_values(
+    std::span<const ValueFileShape> candidates) {
+  const std::vector<std::uint64_t> batch =
+      collection_batch(candidates, config_.options, room() / 2);
+  std::int64_t total = 0;
+  for (std::size_t i = 0; i < batch.size();) {
+    Pause pause(*this);
+    if (Status ended = pause.drain(); !ended) return ended.error();
+    const std::vector<TableFile> users = state_.version()->users_of(batch[i]);
+    if (users.empty()) {
+      ++i;
+      continue;
+    }
+    const auto freed = rewrite(users.front()->meta(), batch, pause.lock_);
+    if (!freed) return freed.error();
+    total += *freed;
+  }
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(total, 0));
+}
+
+Result<std::int64_t> CompactionScheduler::rewrite(const FileMeta& file,
+                                                  std::vector<std::uint64_t> relocate,
+                                                  std::unique_lock<std::mutex>& lock) {
+  const auto before = state_.version();
+  CompactionPlan plan = rewrite_plan(file);
+  plan.relocate = std::move(relocate);
+  begin_locked(before, std::move(plan));
   const std::shared_ptr<RunningCompaction> running = running_;
-  if (Status done = finish_running(pause.lock_); !done) return done.error();
-  return file->meta().size - std::min(file->meta().size, running->bytes_written);
+  if (Status done = finish_running(lock); !done) return done.error();
+  const auto after = state_.version();
+  std::uint64_t removed = file.size;
+  for (const ValueFileUse& use : file.values)
+    if (!after->value_files().contains(use.number))
+      removed += before->value_files().at(use.number).file->size();
+  return static_cast<std::int64_t>(removed) - static_cast<std::int64_t>(running->bytes_written);
 }
 
 void CompactionScheduler::add_to(Stats& stats) const {

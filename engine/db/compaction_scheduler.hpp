@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <vector>
 
 namespace ouro::engine {
@@ -67,6 +68,10 @@ class CompactionScheduler {
   Status compact_all();
   /// Rewrites one table file without its garbage, on the caller's thread. Returns the bytes freed.
   Result<std::uint64_t> rewrite_file(std::uint64_t number);
+  /// Empties the first of these value files of one table, and as many of the next as fit, by
+  /// rewriting the table files that point into them. On the caller's thread. Returns the bytes
+  /// freed.
+  Result<std::uint64_t> collect_values(std::span<const ValueFileShape> candidates);
 
   /// Abandons the running compaction. The last call, after all jobs have ended.
   void close() { running_.reset(); }
@@ -74,6 +79,8 @@ class CompactionScheduler {
 
  private:
   bool is_behind() const;
+  /// How many bytes a compaction may write.
+  std::uint64_t room() const;
   /// Keeps one lane at work, or all of them while compaction is behind or a caller waits.
   void wake_lanes();
   void compaction_job(std::size_t lane);
@@ -83,6 +90,9 @@ class CompactionScheduler {
   void begin_locked(std::shared_ptr<const Version> version, CompactionPlan plan);
   Status step(RunningCompaction::Piece piece, std::unique_lock<std::mutex>& lock);
   void install_locked();
+  /// Returns by how much the files have shrunk, which may be negative.
+  Result<std::int64_t> rewrite(const FileMeta& file, std::vector<std::uint64_t> relocate,
+                               std::unique_lock<std::mutex>& lock);
   /// Returns when the compaction that runs now is installed, or given up with the error returned.
   Status finish_running(std::unique_lock<std::mutex>& lock);
   Status compact_table(TableId table, std::unique_lock<std::mutex>& lock);

@@ -102,7 +102,7 @@ Status check_is_new(FileSystem& files, const std::string& directory,
   for (const std::string& name : present) {
     const auto file = parse_file_name(name);
     if (!file) continue;
-    bool holds_data = file->kind == FileKind::table;
+    bool holds_data = is_immutable(file->kind);
     if (file->kind == FileKind::log) {
       const auto size = files.file_size(directory + "/" + name);
       if (!size) return size.error();

@@ -11,10 +11,12 @@
 #include "engine/db/range_filter.hpp"
 #include "engine/db/recovery.hpp"
 #include "engine/table/merging_iterator.hpp"
+#include "engine/value_files.hpp"
 #include "engine/version/point_lookup.hpp"
 #include "engine/wal/wal_reader.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <optional>
 #include <string>
@@ -28,6 +30,15 @@ constexpr unsigned pressure_full = 1000;
 constexpr std::size_t queue_share = 8;
 /// A small database starts with its indexes and filters in memory, and a large one starts as fast.
 constexpr std::uint64_t start_preload_bytes = 1 << 20;
+/// See docs/internals/engine.md for the measurement.
+constexpr std::size_t default_value_threshold = 1000;
+/// Rewriting a table file does not copy its bodies, so they count only this much toward its cost.
+constexpr double body_cost_share = 0.25;
+
+bool reaches_limits(const ValueFileShape& file, const ReclaimOptions& options) {
+  return !file.damaged && file.garbage >= options.garbage_bytes &&
+         file.garbage_share() * 1000 >= options.garbage_permille;
+}
 
 unsigned share(std::size_t part, std::size_t whole) {
   return static_cast<unsigned>(part * pressure_full / std::max<std::size_t>(whole, 1));
@@ -45,12 +56,13 @@ Result<std::shared_ptr<const Version>> with_files(const TableStore& store, const
 }
 
 // Of the files that were there before: those that the new manifest does not need.
-void remove_leftovers(const TableStore& store, const ManifestState& state,
+void remove_leftovers(const TableStore& store, const ManifestState& state, const Version& version,
                       const std::vector<std::string>& present) {
   for (const std::string& name : present) {
     const auto file = parse_file_name(name);
     if (!file || file->kind == FileKind::current || file->kind == FileKind::lock) continue;
     if (file->kind == FileKind::table && state.files.contains(file->number)) continue;
+    if (file->kind == FileKind::values && version.value_files().contains(file->number)) continue;
     // What cannot be removed now is removed by the next open.
     static_cast<void>(store.files.remove(store.directory + "/" + name));
   }
@@ -84,6 +96,11 @@ void enable_partitioned_tables(Db& db, std::size_t partition_bytes) {
   dynamic_cast<DbImpl&>(db).enable_partitioned_tables(partition_bytes);
 }
 
+void enable_value_files(Db& db, std::optional<std::size_t> threshold) {
+  check(threshold != std::size_t{0});
+  dynamic_cast<DbImpl&>(db).enable_value_files(threshold.value_or(default_value_threshold));
+}
+
 IndexMemory index_memory(const Db& db) { return dynamic_cast<const DbImpl&>(db).index_memory(); }
 
 Reserve reserve_of(const Db& db) {
@@ -96,6 +113,9 @@ Status discard_range(Db& db, TableId table, const Range& range) {
   auto* const impl = dynamic_cast<DbImpl*>(&db);
   if (dropped || dropped.error().code != ErrorCode::no_space || impl == nullptr) return dropped;
   if (Status freed = impl->drop_from_files(table, range); !freed) return freed;
+  for (auto files = impl->wasteful_value_files(); !files.empty(); files.pop_back())
+    if (const auto freed = impl->reclaim(files.back(), DbImpl::after_drop); !freed)
+      return freed.error();
   return db.drop_range(table, range);
 }
 
@@ -123,7 +143,7 @@ DbImpl::DbImpl(OpenedTables tables, FileSystem& files, Lanes lanes, std::unique_
               std::move(lanes)},
       lock_(std::move(lock)),
       store_(config_.options, files, load_fixed<std::uint64_t>(config_.identity.data())),
-      state_(config_, store_.partitions),
+      state_(config_, store_),
       errors_(config_, [this] { committer_.schedule(); }),
       queue_(std::max(16 * config_.options.commit_group_bytes,
                       config_.options.memory_bytes / queue_share)),
@@ -161,7 +181,7 @@ Status DbImpl::start(LoadedManifest loaded, const std::vector<std::string>& pres
   state.tables = config_.options.tables;
   if (Status recovered = recover(state, loaded.number == 0 ? nullptr : &logs); !recovered)
     return recovered;
-  remove_leftovers(store_, state, present);
+  remove_leftovers(store_, state, *state_.version(), present);
   space_.measure();
   compactions_.schedule();
   return {};
@@ -174,6 +194,7 @@ Status DbImpl::recover(ManifestState& state, const std::vector<std::uint64_t>* l
   for (const auto& [number, file] : state.files) present.added.push_back(file);
   auto version = with_files(store_, Version(config_.options.tables.size()), present);
   if (!version) return version.error();
+  if (!(*version)->value_files().empty()) enable_value_files(default_value_threshold);
   if (logs != nullptr) {
     auto recovered = recover_logs(store_, state, *logs);
     if (!recovered) return recovered.error();
@@ -231,7 +252,7 @@ Status DbImpl::get(std::span<Lookup> lookups, ReadOptions options) {
     if (held) kept = held->reading.share();
     held.reset();
   };
-  return look_up({present, config_.disk_ids, at_most, options.mode, store_.partitions,
+  return look_up({present, config_.disk_ids, at_most, options, store_.partitions,
                   options.mode == ReadMode::blocking ? &keep : nullptr},
                  lookups);
 }
@@ -247,7 +268,11 @@ std::unique_ptr<Iterator> DbImpl::scan(TableId table, Range range, ReadOptions o
   IterateOptions iterate{.mode = options.mode, .fill_cache = options.fill_cache};
   if (!range.end.empty()) iterate.last_prefix = key_prefix(range.end);
   auto sources = sources_of(*present, table, range, iterate);
-  ScanView view{.range = std::move(range), .at_most = at_most, .pin = present};
+  ScanView view{.range = std::move(range),
+                .at_most = at_most,
+                .pin = present,
+                .values = options.body.is_whole() ? &store_ : nullptr,
+                .mode = options.mode};
   if (config_.managed.load(std::memory_order_relaxed))
     view.dead = std::make_unique<DeadEntryCounter>(scan_waste_, *present, table,
                                                    config_.options.tables[table]);
@@ -332,6 +357,12 @@ Stats DbImpl::stats() const {
     stats.table_bytes += file->meta().size;
     ++stats.files_per_level[file->meta().level];
   }
+  for (const auto& [number, values] : present->version->value_files()) {
+    ++stats.value_files;
+    stats.value_bytes += values.file->size();
+    stats.value_garbage_bytes += values.garbage();
+  }
+  stats.table_bytes += stats.value_bytes;
   committer_.add_to(stats);
   stats.flushes = flusher_.flushes();
   compactions_.add_to(stats);
@@ -451,8 +482,9 @@ Result<RangeExport> DbImpl::export_range(TableId table, const Range& range,
   const Sequence at_most =
       options.snapshot != nullptr ? options.snapshot->sequence() : state_.visible();
   auto sources = sources_of(*present, id, range, past_cache);
-  const auto live = make_iterator(merge(std::move(sources)),
-                                  {.range = range, .at_most = at_most, .pin = std::move(present)});
+  const auto live = make_iterator(
+      merge(std::move(sources)),
+      {.range = range, .at_most = at_most, .pin = std::move(present), .values = &store_});
   const TableSpec& spec = config_.options.tables[id];
   const ExportTarget target{directory,
                             {.name = spec.name, .token_order = spec.token_order},
@@ -509,6 +541,10 @@ Status DbImpl::fill_checkpoint(const std::string& directory) {
             config_.files.link(table_path(store_.directory, number), table_path(directory, number));
         !linked)
       return linked;
+  for (const auto& [number, values] : pinned.version->value_files())
+    if (Status linked = config_.files.link(values.file->path(), value_path(directory, number));
+        !linked)
+      return linked;
   LogHeader header;
   header.number = state_.new_file_number();
   header.identity = config_.identity;
@@ -529,6 +565,9 @@ Result<VerifyReport> DbImpl::verify() {
   const auto version = state_.version();
   for (const TableFile& file : version->files())
     if (Status verified = file->verify(report); !verified) return verified.error();
+  for (const auto& [number, values] : version->value_files())
+    if (const auto verified = values.file->verify(0, UINT64_MAX, report); !verified)
+      return verified.error();
   if (Status verified = verify_logs(report); !verified) return verified.error();
   if (Status verified = versions_.verify(report); !verified) return verified.error();
   return report;
@@ -609,6 +648,8 @@ Health DbImpl::health() const {
   const auto version = state_.version();
   for (const TableFile& file : version->files())
     if (file->is_damaged()) health.damaged.push_back({file->meta().number, file->path()});
+  for (const auto& [number, values] : version->value_files())
+    if (values.file->is_damaged()) health.damaged.push_back({number, values.file->path()});
   health.suspensions = errors_.suspensions();
   health.reclaimed_bytes = reclaimed_bytes_.value();
   health.quarantined_files = quarantined_files_.value();
@@ -655,7 +696,38 @@ std::vector<std::uint64_t> DbImpl::table_files() const {
   numbers.reserve(files.size());
   for (auto file = files.rbegin(); file != files.rend(); ++file)
     numbers.push_back((*file)->meta().number);
+  for (const auto& [number, values] : version->value_files()) numbers.push_back(number);
   return numbers;
+}
+
+std::vector<std::uint64_t> DbImpl::wasteful_value_files() const {
+  const auto version = state_.version();
+  std::vector<std::uint64_t> numbers;
+  for (const auto& [number, values] : version->value_files())
+    if (reaches_limits({number, values.live, values.garbage()}, after_drop))
+      numbers.push_back(number);
+  std::ranges::stable_sort(numbers, std::greater<>(), [&version](std::uint64_t number) {
+    return version->value_files().at(number).live;
+  });
+  return numbers;
+}
+
+// Later files that reach the limits come along, so that they share the rewrite of the table files.
+Result<Reclaimed> DbImpl::reclaim_values(std::uint64_t number, const ReclaimOptions& options) {
+  std::vector<ValueFileShape> files;
+  if (const auto version = state_.version(); version->value_files().contains(number)) {
+    const LiveValueFile& values = version->value_files().at(number);
+    if (reaches_limits({number, values.live, values.garbage()}, options))
+      files = value_shape_of(*version, values.table);
+  }
+  std::erase_if(files, [&](const ValueFileShape& file) {
+    return file.number < number || !reaches_limits(file, options);
+  });
+  if (files.empty() || files.front().number != number) return Reclaimed();
+  const auto freed = compactions_.collect_values(files);
+  if (!freed) return freed.error();
+  reclaimed_bytes_.add(*freed);
+  return Reclaimed{.freed_bytes = *freed};
 }
 
 bool DbImpl::take_scan_cleanup_request() {
@@ -665,6 +737,7 @@ bool DbImpl::take_scan_cleanup_request() {
 }
 
 Result<Reclaimed> DbImpl::reclaim(std::uint64_t number, const ReclaimOptions& options) {
+  if (!state_.version()->find(number)) return reclaim_values(number, options);
   Reclaimed outcome;
   bool worthwhile = false, worthwhile_after_flush = false;
   {
@@ -678,9 +751,11 @@ Result<Reclaimed> DbImpl::reclaim(std::uint64_t number, const ReclaimOptions& op
                                    state_.retention().oldest());
       const auto garbage = sampler.estimate(*file, options.seed);
       if (!garbage) return garbage.error();
-      const auto size = static_cast<double>(file->meta().size);
-      const double limit = std::max(options.garbage_permille / 1000.0,
-                                    static_cast<double>(options.garbage_bytes) / size);
+      const auto size = static_cast<double>(size_with_values(file->meta()));
+      const double cost = std::lerp(static_cast<double>(file->meta().size), size, body_cost_share);
+      const double limit = std::max(options.garbage_permille / 1000.0 * cost,
+                                    static_cast<double>(options.garbage_bytes)) /
+                           size;
       outcome.sampling_cost = garbage->cost;
       worthwhile = garbage->share >= limit;
       worthwhile_after_flush = garbage->share_after_flush >= limit;
@@ -698,7 +773,14 @@ Result<Reclaimed> DbImpl::reclaim(std::uint64_t number, const ReclaimOptions& op
 }
 
 Result<Damage> DbImpl::assess(std::uint64_t number) {
-  const TableFile file = state_.share()->version->find(number);
+  const auto version = state_.version();
+  if (const auto values = version->value_files().find(number);
+      values != version->value_files().end()) {
+    const auto keys = find_lost_values(store_, *version, *values->second.file);
+    if (!keys) return keys.error();
+    return Damage{number, config_.caller_id(values->second.table), *keys};
+  }
+  const TableFile file = version->find(number);
   if (!file)
     return Error{ErrorCode::not_found, "table file " + std::to_string(number) + " is not in use"};
   const auto lost = find_lost_range(file);
@@ -709,9 +791,11 @@ Result<Damage> DbImpl::assess(std::uint64_t number) {
 Status DbImpl::quarantine(const Damage& damage, bool expire_snapshots) {
   CompactionScheduler::Pause pause(compactions_);
   if (Status ended = pause.drain(); !ended) return ended;
-  const TableFile file = state_.share()->version->find(damage.file);
-  if (!file) return {};
-  const auto edit = edit_for_quarantine(store_, file, damage);
+  const auto version = state_.version();
+  const TableFile file = version->find(damage.file);
+  if (!file && !version->value_files().contains(damage.file)) return {};
+  const auto edit = file ? edit_for_quarantine(store_, file, damage)
+                         : edit_for_value_quarantine(store_, *version, damage);
   if (!edit) return edit.error();
   // Before the new version is visible: readers take the version first and then check this.
   if (expire_snapshots) snapshots_valid_from_.store(state_.visible());

@@ -105,6 +105,11 @@ class DbImpl final : public Db, public Maintenance {
   Status enqueue(Batch batch, Durability durability, CommitDone done, ReserveAccess access);
   Reserve reserve() const { return {space_.reserve_bytes(), space_.full()}; }
   void enable_partitioned_tables(std::size_t bytes) { store_.partition_bytes.store(bytes); }
+  void enable_value_files(std::size_t threshold) { store_.value_threshold.store(threshold); }
+  /// Which value files are collected once ranges have been removed.
+  static constexpr ReclaimOptions after_drop{.garbage_permille = 100};
+  /// Their numbers, the one with the fewest live bytes last.
+  std::vector<std::uint64_t> wasteful_value_files() const;
   IndexMemory index_memory() const;
   std::size_t block_bytes() const { return config_.options.block_bytes; }
 
@@ -120,6 +125,7 @@ class DbImpl final : public Db, public Maintenance {
   Status verify_logs(VerifyReport& report);
   Status verify_log(std::uint64_t number, std::uint64_t end, VerifyReport& report);
   void remove_abandoned_logs();
+  Result<Reclaimed> reclaim_values(std::uint64_t number, const ReclaimOptions& options);
 
   DbConfig config_;
   const std::unique_ptr<FileLock> lock_;

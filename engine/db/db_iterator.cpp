@@ -1,4 +1,5 @@
 #include "engine/db/db_iterator.hpp"
+#include "engine/value/value_scanner.hpp"
 
 #include <algorithm>
 #include <string>
@@ -34,11 +35,12 @@ class DbIterator final : public Iterator {
   bool valid() const override { return valid_; }
   std::string_view key() const override { return entry_.key; }
   std::string_view value() const override { return entry_.value; }
-  Status status() const override { return entries_->status(); }
+  Status status() const override { return value_status_ ? entries_->status() : value_status_; }
 
  private:
   void position(std::string_view key) {
     untouched_ = false;
+    value_status_ = {};
     entries_->seek(key, view_.at_most);
     look();
     settle();
@@ -72,7 +74,8 @@ class DbIterator final : public Iterator {
       if (entry_.sequence > view_.at_most) {
         entries_->next();
         look();
-      } else if (entry_.kind == EntryKind::put) {
+      } else if (entry_.kind != EntryKind::remove) {
+        if (entry_.kind == EntryKind::separated && !load_value()) break;
         if (view_.dead) view_.dead->returned(entry_);
         return;
       } else {
@@ -85,8 +88,24 @@ class DbIterator final : public Iterator {
     valid_ = false;
   }
 
+  /// Replaces the pointer in entry_. False after an error.
+  bool load_value() {
+    const ValuePointer pointer = value_pointer(entry_.value);
+    entry_.value = pointer.head;
+    if (view_.values == nullptr) return true;
+    if (!values_) values_ = std::make_unique<ValueScanner>(*view_.values, view_.mode);
+    const Result<std::string_view> value = values_->read(pointer);
+    if (value)
+      entry_.value = *value;
+    else
+      value_status_ = value.error();
+    return value.has_value();
+  }
+
   ScanView view_;  // before the entries, which need what it pins
   std::unique_ptr<EntryIterator> entries_;
+  std::unique_ptr<ValueScanner> values_;
+  Status value_status_;
   Entry entry_;
   std::string key_;
   bool valid_ = false;  // entry_ is what entries_ shows, and this scan too

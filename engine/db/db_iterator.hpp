@@ -4,6 +4,7 @@
 #include "engine/db.hpp"
 #include "engine/db/scan_waste.hpp"
 #include "engine/entry.hpp"
+#include "engine/table/table_store.hpp"
 
 #include <memory>
 
@@ -14,6 +15,9 @@ struct ScanView {
   Sequence at_most = 0;
   std::shared_ptr<const void> pin;              ///< Keeps what the entries are read from.
   std::unique_ptr<DeadEntryCounter> dead = {};  ///< May be null. Refers to what `pin` keeps.
+  /// From where separated values are read. Null: the scan returns their heads.
+  const TableStore* values = nullptr;
+  ReadMode mode = ReadMode::blocking;
 };
 
 /// Stands on the first entry of the range when made.

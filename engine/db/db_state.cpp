@@ -6,12 +6,14 @@ namespace ouro::engine {
 namespace {
 
 constexpr std::size_t least_cache_share = 8;
+/// About how much larger data is in a cache than on disk.
+constexpr std::uint64_t cached_size_factor = 4;
 
 }  // namespace
 
-DbState::DbState(const DbConfig& config, PartitionCache& cache)
+DbState::DbState(const DbConfig& config, const TableStore& store)
     : config_(config),
-      cache_(cache),
+      store_(store),
       pages_(std::make_shared<PagePool>(
           config.options.memtable_bytes,
           [this] { config_.post(config_.lanes.flush, [this] { pages_->fill(); }); })),
@@ -33,7 +35,11 @@ void DbState::update(UniqueFunction<void(ReadState&)> change) {
     std::uint64_t largest = 0;
     for (const TableFile& file : next.version->files())
       largest = std::max(largest, file->meta().size);
-    largest_file_.store(largest, std::memory_order_relaxed);
+    // Collecting a value file rewrites a table file too.
+    std::uint64_t largest_values = 0;
+    for (const auto& [number, values] : next.version->value_files())
+      largest_values = std::max(largest_values, values.live);
+    largest_file_.store(largest + largest_values, std::memory_order_relaxed);
     share_memory(next);
     waiting_memtables_.store(next.waiting.size(), std::memory_order_relaxed);
   });
@@ -45,7 +51,18 @@ void DbState::share_memory(const ReadState& next) {
   for (const auto& generation : next.waiting) taken += generation->memtable->bytes();
   taken += lent_memory_.load() + merge_memory_.load();
   const std::size_t budget = config_.options.memory_bytes;
-  cache_.set_budget(std::max(budget / least_cache_share, budget - std::min(budget, taken)));
+  const std::size_t caches = std::max(budget / least_cache_share, budget - std::min(budget, taken));
+  // Every request needs heads, so values get what the table files cannot use, but at least their
+  // share.
+  std::uint64_t heads = 0, bodies = 0;
+  for (const auto& [number, values] : next.version->value_files()) bodies += values.live;
+  for (const TableFile& file : next.version->files()) heads += file->meta().size;
+  const std::uint64_t spare = caches - std::min<std::uint64_t>(caches, cached_size_factor * heads);
+  const std::uint64_t for_values =
+      std::min(cached_size_factor * bodies,
+               std::clamp<std::uint64_t>(spare, caches / least_cache_share, caches / 2));
+  store_.value_cache.set_capacity(for_values);
+  store_.partitions.set_budget(caches - for_values);
 }
 
 void DbState::lend_memory(std::size_t bytes) {

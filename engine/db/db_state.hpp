@@ -5,7 +5,7 @@
 #include "engine/db/db_config.hpp"
 #include "engine/db/snapshot_list.hpp"
 #include "engine/memtable/page_pool.hpp"
-#include "engine/table/partition_cache.hpp"
+#include "engine/table/table_store.hpp"
 #include "engine/version/current_state.hpp"
 
 #include <atomic>
@@ -19,7 +19,7 @@ namespace ouro::engine {
 /// Does no I/O, and reading takes no lock.
 class DbState {
  public:
-  DbState(const DbConfig& config, PartitionCache& cache);
+  DbState(const DbConfig& config, const TableStore& store);
 
   /// For short use without I/O; see Published.
   Published<ReadState>::Reading read() const { return current_.read(); }
@@ -64,7 +64,7 @@ class DbState {
   void share_memory(const ReadState& next);
 
   const DbConfig& config_;
-  PartitionCache& cache_;
+  const TableStore& store_;
   const std::shared_ptr<SnapshotList> snapshots_ = std::make_shared<SnapshotList>();
   const std::shared_ptr<PagePool> pages_;  // memtables that readers hold outlive the database
   std::atomic<std::size_t> lent_memory_{0};

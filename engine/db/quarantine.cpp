@@ -1,8 +1,12 @@
 #include "engine/db/quarantine.hpp"
 
 #include "engine/compaction/flush.hpp"
+#include "engine/db/range_edits.hpp"
+#include "engine/db/range_filter.hpp"
 #include "engine/table/readable_entries.hpp"
+#include "engine/value/value_scanner.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <string>
 #include <utility>
@@ -17,6 +21,49 @@ Status check_file_reachable(const TableReader& file) {
   const auto properties = file.replaced();
   if (properties || properties.error().code == ErrorCode::corruption) return {};
   return properties.error();
+}
+
+Status check_file_reachable(const ValueFile& file) {
+  Status frame = file.check_frame();
+  return frame || frame.error().code == ErrorCode::corruption ? Status() : frame;
+}
+
+/// The result of reading the entry's value, if it is in `file`.
+Status check_value(ValueScanner& values, const Entry& entry, const ValueFile& file) {
+  if (entry.kind != EntryKind::separated) return {};
+  const ValuePointer pointer = value_pointer(entry.value);
+  if (pointer.file != file.number()) return {};
+  const auto value = values.read(pointer);
+  return value ? Status() : Status(value.error());
+}
+
+// An unreadable value outside `damage.lost` is kept, and so fails the job.
+Status evacuate(const TableStore& store, const TableReader& table, const Damage& damage,
+                VersionEdit& edit) {
+  const auto file = ValueFile::open(store, damage.file);
+  if (!file) return file.error();
+  ValueScanner values(store);
+  TableJob::Plan plan;
+  plan.table = table.meta().table;
+  plan.level = table.meta().level;
+  plan.relocate = {damage.file};
+  plan.shadowed = [&](const Entry& entry) {
+    if (!damage.lost || !contains(*damage.lost, entry.key)) return false;
+    const Status read = check_value(values, entry, **file);
+    return !read && indicates_damage(read.error());
+  };
+  if (auto replaced = replaced_with(store, table)) plan.replaced = std::move(*replaced);
+  const auto entries = table.iterator(past_cache);
+  TableJob job(store, std::move(plan), *entries);
+  const auto done = job.step(std::numeric_limits<std::size_t>::max());
+  if (Status reachable = check_file_reachable(**file); !reachable) return reachable;
+  // The device responds, so the damage has grown and must be assessed again.
+  if (!done && done.error().code == ErrorCode::io)
+    return Error{ErrorCode::corruption, done.error().message};
+  if (!done) return done.error();
+  edit.removed.push_back(table.meta().number);
+  for (FileMeta& written : job.take_files()) edit.added.push_back(std::move(written));
+  return {};
 }
 
 bool lies_within(const std::optional<Range>& found, const std::optional<Range>& expected) {
@@ -67,6 +114,41 @@ Result<VersionEdit> edit_for_quarantine(const TableStore& store, const TableFile
     return Error{ErrorCode::corruption, file->path() + ": more blocks have become unreadable"};
   if (Status reachable = check_file_reachable(*file); !reachable) return reachable.error();
   return VersionEdit{job.take_files(), {file->meta().number}};
+}
+
+Result<std::optional<Range>> find_lost_values(const TableStore& store, const Version& version,
+                                              const ValueFile& file) {
+  if (Status reachable = check_file_reachable(file); !reachable) return reachable.error();
+  std::optional<Range> lost;
+  ValueScanner values(store);
+  for (const TableFile& table : version.users_of(file.number())) {
+    ReadableEntries entries(table);
+    for (entries.seek_to_first(); entries.valid(); entries.next()) {
+      const Status read = check_value(values, entries.entry(), file);
+      if (read) continue;
+      if (!indicates_damage(read.error())) return read.error();
+      const std::string key(entries.entry().key);
+      if (!lost) lost = Range{key, {}};
+      lost->start = std::min(lost->start, key);
+      lost->end = std::max(lost->end, key + '\0');
+    }
+    if (Status read = entries.status(); !read) return read.error();
+  }
+  if (Status reachable = check_file_reachable(file); !reachable) return reachable.error();
+  return lost;
+}
+
+Result<VersionEdit> edit_for_value_quarantine(const TableStore& store, const Version& version,
+                                              const Damage& damage) {
+  const std::string& path = version.value_files().at(damage.file).file->path();
+  if (Status kept = link_into_quarantine(store.files, path); !kept) return kept.error();
+  VersionEdit edit;
+  for (const TableFile& table : version.users_of(damage.file))
+    if (Status moved = evacuate(store, *table, damage, edit); !moved) {
+      remove_tables(store, edit);
+      return moved.error();
+    }
+  return edit;
 }
 
 }  // namespace ouro::engine

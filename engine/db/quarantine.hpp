@@ -18,4 +18,14 @@ Result<std::optional<Range>> find_lost_range(const TableFile& file);
 Result<VersionEdit> edit_for_quarantine(const TableStore& store, const TableFile& file,
                                         const Damage& damage);
 
+/// Damage::lost for a value file of `version`: the keys whose values in it cannot be read.
+Result<std::optional<Range>> find_lost_values(const TableStore& store, const Version& version,
+                                              const ValueFile& file);
+
+/// As edit_for_quarantine(), for the value file `damage.file` of `version`. Rewrites the table
+/// files that point into it without the entries whose values cannot be read, and relocates the
+/// others.
+Result<VersionEdit> edit_for_value_quarantine(const TableStore& store, const Version& version,
+                                              const Damage& damage);
+
 }  // namespace ouro::engine

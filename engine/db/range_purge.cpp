@@ -35,11 +35,19 @@ Result<bool> RangePurge::step() {
     if (!purged) return purged.error();
     if (*purged) return false;
   }
+  if (!value_files_) value_files_ = dynamic_cast<DbImpl&>(db_).wasteful_value_files();
+  if (!value_files_->empty()) {
+    const auto collected = maintenance(db_).reclaim(value_files_->back(), DbImpl::after_drop);
+    if (!collected) return collected.error();
+    value_files_->pop_back();
+    return false;
+  }
   if (flushed_) return true;
   // Last, because on a full disk the files must make room for it.
   if (const auto flushed = dynamic_cast<DbImpl&>(db_).flush_present(); !flushed)
     return flushed.error();
   flushed_ = true;
+  value_files_.reset();
   return false;
 }
 
@@ -52,10 +60,11 @@ PurgeCost estimate_purge(const Db& db, TableId table, std::vector<Range> ranges)
       const FileMeta& meta = file->meta();
       const std::span<const Range> within = ranges_within(meta, ranges);
       if (within.empty()) continue;
+      const std::uint64_t size = size_with_values(meta);
       const auto freed =
-          static_cast<std::uint64_t>(share_in(meta, within) * static_cast<double>(meta.size));
+          static_cast<std::uint64_t>(share_in(meta, within) * static_cast<double>(size));
       cost.freed += freed;
-      cost.rewritten += meta.size - freed;
+      cost.rewritten += size - freed;
     }
   return cost;
 }

@@ -6,6 +6,7 @@
 #include "engine/db/db_iterator.hpp"
 #include "engine/db/range_filter.hpp"
 #include "engine/table/merging_iterator.hpp"
+#include "engine/value/entry_size.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -19,7 +20,7 @@ namespace {
 /// With samples closer together than this, every block is read, however well it is compressed.
 constexpr std::uint64_t sample_stride_min = 256;
 
-/// The blocks of one file that may have keys of a range, as offsets.
+/// The blocks of one file that may have keys of a range, as logical offsets.
 struct FileSpan {
   const TableReader* file = nullptr;
   std::uint64_t begin = 0;
@@ -66,7 +67,7 @@ Result<std::vector<ChosenBlock>> choose_blocks(const std::vector<FileSpan>& span
     while (point < span.end) {
       const Result<BlockInfo> info = span.file->block_at(point);
       if (!info) return info.error();
-      const Section& place = info->place;
+      const Section& place = info->logical;
       chosen.push_back({span.file, *info, std::max(stride, place.size)});
       point += ((place.offset + place.size - 1 - point) / stride + 1) * stride;
     }
@@ -94,7 +95,7 @@ std::vector<ChosenBlock> thin_out(const std::vector<ChosenBlock>& blocks,
 
 /// Whether `entry` of `file` is what a read of its key returns.
 bool is_current(const ReadState& state, const TableReader& file, const Entry& entry) {
-  return entry.kind == EntryKind::put &&
+  return entry.kind != EntryKind::remove &&
          !is_in_memtable(state, file.meta().table, entry, sequence_max) &&
          !is_shadowed(*state.version, file, entry, sequence_max);
 }
@@ -104,12 +105,8 @@ Status visit_block(const ReadState& state, const ChosenBlock& chosen, const Rang
   const auto read = chosen.file->read_uncached(chosen.info.place);
   if (!read) return read.error();
   const Block& block = **read;
-  const auto raw_size = [](const Entry& entry) {
-    return static_cast<double>(entry.key.size() + entry.value.size());
-  };
-  double raw = 0;
-  for (std::size_t i = 0; i < block.count(); ++i) raw += raw_size(block.entry(i));
-  const auto stored = static_cast<double>(chosen.info.place.size);
+  const StoredSizes sizes(block, chosen.info.place.size);
+  const auto stored = static_cast<double>(chosen.info.logical.size);
   const double weight = static_cast<double>(chosen.stands_for) / stored;
   std::string_view previous;
   for (std::size_t i = 0; i < block.count(); ++i) {
@@ -117,7 +114,12 @@ Status visit_block(const ReadState& state, const ChosenBlock& chosen, const Rang
     const bool is_older = std::exchange(previous, entry.key) == entry.key;
     if (is_older || !contains(range, entry.key) || !is_current(state, *chosen.file, entry))
       continue;
-    const SampledEntry sampled{entry.key, entry.value, weight, stored * raw_size(entry) / raw};
+    SampledEntry sampled{entry.key, entry.value, weight, sizes.of(entry)};
+    if (entry.kind == EntryKind::separated) {
+      const ValuePointer pointer = value_pointer(entry.value);
+      sampled.value = pointer.head;
+      sampled.value_size = pointer.prefix_size + pointer.body_size;
+    }
     if (Status visited = visit(sampled); !visited) return visited;
   }
   return {};

@@ -65,7 +65,7 @@ Status VersionSet::install(const VersionEdit& edit, const Generation* flushed) {
   }
   if (Status logged = log_edit_locked(step); !logged) return logged;
   state_.update([&](ReadState& next) {
-    next.version = std::move(*version);
+    next.version = *version;
     if (flushed != nullptr) next.waiting.pop_back();
   });
   // Only now: until the edit was durable a crash would have brought these files back.
@@ -75,6 +75,8 @@ Status VersionSet::install(const VersionEdit& edit, const Generation* flushed) {
     if (moved) continue;
     if (const TableFile file = before->version->find(number)) file->mark_obsolete();
   }
+  for (const auto& [number, values] : before->version->value_files())
+    if (!(*version)->value_files().contains(number)) values.file->mark_obsolete();
   return rotate_manifest_locked();
 }
 

@@ -75,8 +75,8 @@ Result<std::unique_ptr<WritableFile>> EncryptedFileSystem::create(const std::str
   const std::optional<FileName> name = encryptable_file(path);
   const std::shared_ptr<const Keyring> keys = keyring();
   if (!name || keys->active() == nullptr) return disk_.create(path);
-  auto file = name->kind == FileKind::table ? disk_.create(path)
-                                            : create_staged_file(disk_, path + ".tmp", path);
+  auto file = is_immutable(name->kind) ? disk_.create(path)
+                                       : create_staged_file(disk_, path + ".tmp", path);
   if (!file) return file.error();
   return encrypt(std::move(*file), path, *name, *keys->active());
 }
@@ -84,7 +84,7 @@ Result<std::unique_ptr<WritableFile>> EncryptedFileSystem::create(const std::str
 Result<std::unique_ptr<WritableFile>> EncryptedFileSystem::encrypt(
     std::unique_ptr<WritableFile> file, const std::string& path, const FileName& name,
     const MasterKey& master) {
-  const bool chunked = name.kind == FileKind::table;
+  const bool chunked = is_immutable(name.kind);
   const SecretKey file_key = derive_key(seed_, std::to_string(keys_issued_.fetch_add(1)));
   FileCipher cipher = FileCipher::create(master, file_key, chunked ? chunk_bytes_ : 0, path);
   if (Status written = file->append(encode_encryption_header(name, cipher.keys())); !written)

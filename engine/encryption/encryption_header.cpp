@@ -30,7 +30,7 @@ std::uint64_t log_preamble_checksum(std::string_view preamble) {
 }
 
 std::string encode_preamble(const FileName& name) {
-  if (name.kind == FileKind::table) {
+  if (is_immutable(name.kind)) {
     std::string preamble = encode(TableHeader{encrypted_format_version, name.number, 0});
     preamble.resize(preamble_size);
     return preamble;
@@ -68,7 +68,7 @@ std::optional<FileName> encryptable_file(std::string_view path) {
       dot != std::string_view::npos && name[dot] == '.')
     name = name.substr(0, dot);
   const std::optional<FileName> file = parse_file_name(name);
-  const bool holds_data = file && (file->kind == FileKind::table || file->kind == FileKind::log ||
+  const bool holds_data = file && (is_immutable(file->kind) || file->kind == FileKind::log ||
                                    file->kind == FileKind::manifest);
   return holds_data ? file : std::nullopt;
 }

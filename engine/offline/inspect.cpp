@@ -1,6 +1,7 @@
 #include "engine/offline/inspect.hpp"
 
 #include "engine/common/file_names.hpp"
+#include "engine/db/db_iterator.hpp"
 #include "engine/table/block.hpp"
 #include "engine/table/merging_iterator.hpp"
 
@@ -9,44 +10,6 @@
 
 namespace ouro::engine {
 namespace {
-
-class LiveIterator final : public Iterator {
- public:
-  LiveIterator(std::unique_ptr<EntryIterator> source, Range range)
-      : source_(std::move(source)), range_(std::move(range)) {
-    LiveIterator::seek_to_first();
-  }
-
-  void seek(std::string_view key) override {
-    source_->seek(std::max<std::string_view>(key, range_.start), sequence_max);
-    skip_removed();
-  }
-  void seek_to_first() override { seek(range_.start); }
-  void next() override {
-    leave_key();
-    skip_removed();
-  }
-  bool valid() const override {
-    return source_->valid() && (range_.end.empty() || source_->entry().key < range_.end);
-  }
-  std::string_view key() const override { return source_->entry().key; }
-  std::string_view value() const override { return source_->entry().value; }
-  Status status() const override { return source_->status(); }
-
- private:
-  void leave_key() {
-    last_.assign(source_->entry().key);
-    do source_->next();
-    while (source_->valid() && source_->entry().key == last_);
-  }
-  void skip_removed() {
-    while (valid() && source_->entry().kind == EntryKind::remove) leave_key();
-  }
-
-  std::unique_ptr<EntryIterator> source_;
-  Range range_;
-  std::string last_;
-};
 
 Result<LogSurvey> replay(FileSystem& files, const std::string& directory,
                          const ManifestState& state) {
@@ -118,7 +81,9 @@ std::unique_ptr<Iterator> Inspector::scan(TableId table, const Range& range) con
   for (auto memtable = logs_.memtables.rbegin(); memtable != logs_.memtables.rend(); ++memtable)
     sources.push_back((*memtable)->iterator(table));
   version_->add_iterators(table, range, {.mode = ReadMode::blocking, .fill_cache = false}, sources);
-  return std::make_unique<LiveIterator>(merge(std::move(sources)), range);
+  return make_iterator(
+      merge(std::move(sources)),
+      {.range = range, .at_most = sequence_max, .pin = version_, .values = &store_->store});
 }
 
 Result<Survey> verify_database(FileSystem& files, const SurveyQuestion& question) {

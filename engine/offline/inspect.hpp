@@ -31,6 +31,7 @@ class Inspector {
   /// Tables by id, table files, and where the log begins.
   const ManifestState& state() const noexcept { return manifest_.state; }
   const std::vector<LogSegment>& segments() const noexcept { return logs_.segments; }
+  const Version& version() const noexcept { return *version_; }
   /// Changes that are only in the log.
   std::uint64_t logged_changes() const noexcept { return logs_.changes; }
   Sequence last_sequence() const noexcept;

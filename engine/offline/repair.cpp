@@ -117,6 +117,10 @@ class Repair {
         return false;
       case FileKind::table:
         return !kept_.contains(file->number);
+      case FileKind::values: {
+        const auto used = survey_.value_files.find(file->number);
+        return used == survey_.value_files.end() || used->second.state != TableState::whole;
+      }
       case FileKind::current:
       case FileKind::log:
       case FileKind::manifest:
@@ -134,6 +138,7 @@ class Repair {
       if (stays(table)) edit.files.added.push_back(table.meta);
     if (Status written = write_repaired(survey_, edit.files); !written) return written;
     report_.files_written = edit.files.added.size() - report_.files_kept;
+    add_unused_value_files(edit.files);
     if (Status kept = keep_lost(files_, directory_, report_.moved); !kept) return kept;
     if (Status switched = switch_to(edit); !switched) return switched;
     // From here on what is left to do is tidying.
@@ -143,6 +148,17 @@ class Repair {
       if (Status removed = files_.remove(directory_ + "/" + name); !removed) return removed;
     }
     return files_.sync_directory(directory_);
+  }
+
+  // The next open would delete an intact value file whose entries were all lost.
+  void add_unused_value_files(const VersionEdit& repaired) {
+    for (const auto& [number, file] : survey_.value_files) {
+      const auto uses = [wanted = number](const FileMeta& table) {
+        return uses_value_file(table, wanted);
+      };
+      if (file.state == TableState::whole && std::ranges::none_of(repaired.added, uses))
+        report_.moved.push_back(value_path("", number).substr(1));
+    }
   }
 
   Status begin() {

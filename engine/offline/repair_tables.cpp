@@ -38,9 +38,11 @@ class NewestIterator final : public EntryIterator {
   std::string key_;
 };
 
-Status write_job(const TableStore& store, TableJob::Plan plan, EntryIterator& source,
+Status write_job(const Survey& survey, TableJob::Plan plan, EntryIterator& source,
                  VersionEdit& edit) {
-  TableJob job(store, std::move(plan), source);
+  for (const auto& [number, file] : survey.value_files)
+    if (file.state != TableState::whole) plan.relocate.push_back(number);
+  TableJob job(survey.store->store, std::move(plan), source);
   for (;;) {
     const auto finished = job.step(SIZE_MAX);
     if (!finished) return finished.error();
@@ -56,12 +58,12 @@ Status rewrite(const Survey& survey, const SurveyedTable& table, VersionEdit& ed
   const auto reader = TableReader::open_damaged(store, table.meta);
   if (!reader) return reader.error();
   std::vector<std::string> known;  // the survey has reported it
-  SalvageIterator entries(*reader, known);
+  SalvageIterator entries(store, *reader, known);
   TableJob::Plan plan;
   plan.table = table.meta.table;
   plan.level = table.meta.level;
   plan.retention.visible = 0;  // as if every version could still be asked for
-  return write_job(store, std::move(plan), entries, edit);
+  return write_job(survey, std::move(plan), entries, edit);
 }
 
 Status replace_damaged(const Survey& survey, VersionEdit& edit) {
@@ -90,7 +92,7 @@ Status merge_table(const Survey& survey, TableId table, VersionEdit& edit) {
     if (!counts(*file) || file->meta.table != table) continue;
     auto reader = TableReader::open_damaged(store, file->meta);
     if (!reader) return reader.error();
-    sources.push_back(std::make_unique<SalvageIterator>(*reader, known));
+    sources.push_back(std::make_unique<SalvageIterator>(store, *reader, known));
   }
   if (sources.empty()) return {};
   NewestIterator newest(merge(std::move(sources)));
@@ -101,7 +103,7 @@ Status merge_table(const Survey& survey, TableId table, VersionEdit& edit) {
   plan.retention.visible = survey.last_sequence;
   // Markers of removed keys stay: whether one may go is decided by the compactions to come, which
   // know the table's owner.
-  return write_job(store, std::move(plan), newest, edit);
+  return write_job(survey, std::move(plan), newest, edit);
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "engine/table/table_store.hpp"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -38,6 +39,11 @@ struct SurveyedTable {
   std::uint64_t entries = 0;  ///< That could be read.
 };
 
+struct SurveyedValueFile {
+  TableState state = TableState::whole;  ///< Whole, damaged or missing.
+  std::uint64_t size = 0;
+};
+
 /// A TableStore together with the options that it refers to.
 struct OfflineStore {
   OfflineStore(Options options_, FileSystem& files, const DbIdentity& identity);
@@ -61,6 +67,8 @@ struct Survey {
   /// table file counts that is not known to have been given up or replaced.
   bool manifest_decides = false;
   std::vector<SurveyedTable> files;
+  /// Those that the table files point into, by number.
+  std::map<std::uint64_t, SurveyedValueFile> value_files;
   LogSurvey logs;
   std::uint64_t blocks = 0, entries = 0;
   std::uint64_t next_file_number = 1;  ///< Above all that was ever given out.

@@ -4,6 +4,7 @@
 #include "engine/common/printable.hpp"
 #include "engine/table/table_reader.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -68,18 +69,44 @@ class TablesSurvey {
            " to " + quoted(meta.largest);
   }
 
+  /// Verifies a value file the first time that a table file points into it.
+  Status survey_values(std::uint64_t number) {
+    const auto [at, is_new] = survey_.value_files.try_emplace(number);
+    if (!is_new) return {};
+    const auto file = ValueFile::open(survey_.store->store, number);
+    if (!file) {
+      if (file.error().code != ErrorCode::corruption) return file.error();
+      at->second.state = TableState::missing;
+      survey_.damage.push_back(file.error().message);
+      return {};
+    }
+    VerifyReport report;
+    if (const auto verified = (*file)->verify(0, UINT64_MAX, report); !verified)
+      return verified.error();
+    at->second = {report.damage.empty() ? TableState::whole : TableState::damaged, (*file)->size()};
+    survey_.blocks += report.blocks;
+    append(survey_.damage, report.damage);
+    return {};
+  }
+
   Status verify_named(SurveyedTable& table, const TableFacts& facts) {
+    bool values_whole = true;
+    for (const ValueFileUse& use : table.meta.values) {
+      if (Status surveyed = survey_values(use.number); !surveyed) return surveyed;
+      values_whole = values_whole && survey_.value_files.at(use.number).state == TableState::whole;
+    }
     auto reader = TableReader::open(survey_.store->store, table.meta);
     if (reader) {
       VerifyReport report;
       if (Status verified = (*reader)->verify(report); !verified) return verified;
       survey_.blocks += report.blocks;
       table.entries = report.entries;
-      if (report.damage.empty()) return {};
+      if (report.damage.empty() && values_whole) return {};
       append(survey_.damage, report.damage);
     } else {
       if (reader.error().code != ErrorCode::corruption) return reader.error();
-      survey_.damage.push_back(reader.error().message);
+      if (std::ranges::count(survey_.damage, reader.error().message) == 0)
+        survey_.damage.push_back(reader.error().message);
     }
     if (facts.meta) {
       // The keys and the level are the manifest's to tell.
@@ -132,10 +159,13 @@ class TablesSurvey {
       survey_.damage.push_back(reader.error().message);
       return {};
     }
-    SalvageIterator entries(*reader, survey_.damage);
+    SalvageIterator entries(survey_.store->store, *reader, survey_.damage);
     std::string first;
     std::string last;
     for (entries.seek_to_first(); entries.valid(); entries.next()) {
+      if (entries.entry().kind == EntryKind::separated)
+        if (Status surveyed = survey_values(value_pointer(entries.entry().value).file); !surveyed)
+          return surveyed;
       last.assign(entries.entry().key);
       if (table.entries++ == 0) first = last;
     }

@@ -96,9 +96,11 @@ Result<TableFacts> table_facts(FileSystem& files, const std::string& directory,
   return facts;
 }
 
-SalvageIterator::SalvageIterator(std::shared_ptr<const TableReader> table,
+SalvageIterator::SalvageIterator(const TableStore& store, std::shared_ptr<const TableReader> table,
                                  std::vector<std::string>& lost)
-    : source_(std::move(table), {.mode = ReadMode::blocking, .fill_cache = false}), lost_(lost) {}
+    : source_(std::move(table), {.mode = ReadMode::blocking, .fill_cache = false}),
+      values_(store),
+      lost_(lost) {}
 
 void SalvageIterator::seek(std::string_view key, Sequence sequence) {
   last_key_.clear();
@@ -119,6 +121,26 @@ void SalvageIterator::next() {
 }
 
 void SalvageIterator::skip_damage() {
+  std::string first;
+  std::uint64_t count = 0;
+  value_status_ = {};
+  for (;; source_.next()) {
+    skip_damaged_blocks();
+    if (!source_.valid() || source_.entry().kind != EntryKind::separated) break;
+    const auto value = values_.read(value_pointer(source_.entry().value));
+    if (!value && value.error().code != ErrorCode::corruption) value_status_ = value.error();
+    if (value || !value_status_) break;
+    if (count++ == 0)
+      first = value.error().message + "; the value of " + quoted(source_.entry().key) + " is lost";
+  }
+  if (count > 1) first += ", and those of the next " + std::to_string(count - 1) + " entries";
+  // A lost value file affects keys all over the table.
+  constexpr std::size_t reported_max = 1000;
+  if (count > 0 && (!std::exchange(lost_values_, true) || lost_.size() < reported_max))
+    lost_.push_back(std::move(first));
+}
+
+void SalvageIterator::skip_damaged_blocks() {
   std::string what;
   while (!source_.valid() && !source_.status()) {
     const Error error = source_.status().error();

@@ -9,6 +9,7 @@
 #include "engine/table/table_iterator.hpp"
 #include "engine/table/table_reader.hpp"
 #include "engine/table/table_store.hpp"
+#include "engine/value/value_scanner.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -36,24 +37,29 @@ struct TableFacts {
 Result<TableFacts> table_facts(FileSystem& files, const std::string& directory,
                                std::uint64_t number, std::uint64_t database_id);
 
-/// All entries that can be read: damaged blocks are left out, and told of. Other errors than
-/// corruption are not hidden. For one thread at a time.
+/// All entries that can be read: damaged blocks and values are left out, and told of. Other errors
+/// than corruption are not hidden. For one thread at a time.
 class SalvageIterator final : public EntryIterator {
  public:
   /// `lost` gets a sentence for each gap, naming file, offset and the keys around it.
-  SalvageIterator(std::shared_ptr<const TableReader> table, std::vector<std::string>& lost);
+  SalvageIterator(const TableStore& store, std::shared_ptr<const TableReader> table,
+                  std::vector<std::string>& lost);
 
   void seek(std::string_view key, Sequence sequence) override;
   void seek_to_first() override;
   void next() override;
-  bool valid() const override { return source_.valid(); }
+  bool valid() const override { return value_status_ && source_.valid(); }
   Entry entry() const override { return source_.entry(); }
-  Status status() const override { return source_.status(); }
+  Status status() const override { return value_status_ ? source_.status() : value_status_; }
 
  private:
   void skip_damage();
+  void skip_damaged_blocks();
 
   TableIterator source_;
+  ValueScanner values_;
+  Status value_status_;
+  bool lost_values_ = false;
   std::vector<std::string>& lost_;
   std::string last_key_;  ///< Empty: nothing was read yet.
 };

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "engine/batch.hpp"
+#include "engine/value/value_format.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -100,6 +101,9 @@ class Columns {
       at = put(at, values_, static_cast<std::size_t>(value_sizes.varint()));
     }
     offsets[count] = static_cast<std::uint32_t>(at - heap);
+    constexpr auto separated = static_cast<char>(EntryKind::separated);
+    for (std::size_t i = kinds_.find(separated); i < count; ++i)
+      if (kinds_[i] == separated && !decode_value_pointer(block.entry(i).value)) return false;
     return true;
   }
 
@@ -109,7 +113,8 @@ class Columns {
  private:
   static bool known(char kind) {
     return kind == static_cast<char>(EntryKind::put) ||
-           kind == static_cast<char>(EntryKind::remove);
+           kind == static_cast<char>(EntryKind::remove) ||
+           kind == static_cast<char>(EntryKind::separated);
   }
 
   static std::uint64_t narrow(std::string_view column, std::size_t index, std::size_t width) {

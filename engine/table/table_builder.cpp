@@ -6,6 +6,7 @@
 #include "engine/table/filter.hpp"
 #include "engine/table/partition_map.hpp"
 #include "engine/table/table_properties.hpp"
+#include "engine/value/value_format.hpp"
 
 #include <lz4.h>
 
@@ -75,15 +76,15 @@ void TableBuilder::begin_block(const Entry& first) {
   const std::size_t bytes = index_.size() + hashes_.size() * store_.options.filter_bits_per_key / 8;
   if (partition_bytes_ > 0 && bytes >= partition_bytes_ && first.key != last_key_)
     close_partition();
-  if (index_.count() == 0) ranges_.add(file_->size(), first, last_key_);
-  index_.add(file_->size(), first, last_key_);
+  if (index_.count() == 0) ranges_.add(file_->size(), first, last_key_, bodies_);
+  index_.add(file_->size(), first, last_key_, bodies_);
   ++blocks_;
 }
 
 void TableBuilder::close_partition() {
   const unsigned bits = store_.options.filter_bits_per_key;
   sections_.emplace_back(BlockType::filter, bits > 0 ? Filter::build(hashes_, bits).encode() : "");
-  sections_.emplace_back(BlockType::index, index_.finish(file_->size()));
+  sections_.emplace_back(BlockType::index, index_.finish(file_->size(), bodies_));
   index_ = {};
   hashes_.clear();
 }
@@ -98,8 +99,8 @@ Status TableBuilder::write_partitions(Footer& footer) {
     footer.index = *section;
   }
   if (partition_bytes_ > 0) {
-    const auto top =
-        write_section(BlockType::top_index, PartitionMap::encode(ranges_.finish(data_end), sizes));
+    const auto top = write_section(BlockType::top_index,
+                                   PartitionMap::encode(ranges_.finish(data_end, bodies_), sizes));
     if (!top) return top.error();
     footer.index = *top;
   }
@@ -123,6 +124,10 @@ void TableBuilder::note(const Entry& entry) {
   if (entry.kind == EntryKind::remove) ++removes_;
   key_bytes_ += entry.key.size();
   value_bytes_ += entry.value.size();
+  if (entry.kind != EntryKind::separated) return;
+  const ValuePointer pointer = value_pointer(entry.value);
+  value_uses_[pointer.file] += pointer.stored_size;
+  bodies_ += pointer.stored_size;
 }
 
 Status TableBuilder::write_block() {
@@ -206,6 +211,7 @@ Result<FileMeta> TableBuilder::finish() {
   status = append(encode(footer, seed_));
   if (status) status = file_->sync();
   if (!status) return status.error();
+  for (const auto& [number, bytes] : value_uses_) meta_.values.push_back({number, bytes});
   meta_.largest = last_key_;
   meta_.size = file_->size();
   meta_.checksum = file_hash_.finish();

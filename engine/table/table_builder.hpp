@@ -13,6 +13,7 @@
 #include "engine/table/table_store.hpp"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -79,6 +80,8 @@ class TableBuilder {
   std::uint64_t removes_ = 0;
   std::uint64_t key_bytes_ = 0;
   std::uint64_t value_bytes_ = 0;
+  std::map<std::uint64_t, std::uint64_t> value_uses_;  // stored bytes by value file
+  std::uint64_t bodies_ = 0;                           // their sum
   BlockBuilder block_;
   std::string compressed_;
   std::uint64_t blocks_ = 0;

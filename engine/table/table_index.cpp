@@ -16,7 +16,8 @@ constexpr std::size_t blocks_per_bucket = 2;
 
 }  // namespace
 
-void IndexBuilder::add(std::uint64_t offset, const Entry& first, std::string_view previous_last) {
+void IndexBuilder::add(std::uint64_t offset, const Entry& first, std::string_view previous_last,
+                       std::uint64_t bodies) {
   const std::uint64_t prefix = key_prefix(first.key);
   std::string separator;
   if (!prefixes_.empty() && key_prefix(previous_last) == prefix) {
@@ -25,11 +26,12 @@ void IndexBuilder::add(std::uint64_t offset, const Entry& first, std::string_vie
   }
   prefixes_.push_back(prefix);
   offsets_.push_back(offset);
+  bodies_.push_back(bodies);
   size_ += sizeof prefix + 3 + separator.size();
   separators_.push_back(std::move(separator));
 }
 
-std::string IndexBuilder::finish(std::uint64_t end) const {
+std::string IndexBuilder::finish(std::uint64_t end, std::uint64_t bodies) const {
   std::string heap;
   for (const std::string& separator : separators_) heap.append(separator);
   std::string out;
@@ -41,6 +43,10 @@ std::string IndexBuilder::finish(std::uint64_t end) const {
     put_varint(out, separators_[i].size());
   }
   out.append(heap);
+  if (bodies == 0) return out;
+  for (std::size_t i = 0; i < count(); ++i)
+    put_varint(out, bodies_[i] - (i > 0 ? bodies_[i - 1] : 0));
+  put_varint(out, bodies - bodies_.back());
   return out;
 }
 
@@ -75,6 +81,14 @@ bool Index::read_blocks(std::string_view bytes, std::uint64_t begin, std::uint64
     if (heap_size > 0) separator_ends_.push_back(static_cast<std::uint32_t>(separators));
   }
   separators_ = reader.bytes(heap_size);
+  if (reader.ok() && !reader.finished()) {
+    logical_offsets_ = offsets_;
+    std::uint64_t bodies = 0;
+    for (std::uint64_t& logical : logical_offsets_) {
+      bodies += reader.varint_up_to(INT64_MAX - bodies);
+      logical += bodies;
+    }
+  }
   return reader.finished() && offsets_.back() == end && separators == heap_size;
 }
 
@@ -119,12 +133,14 @@ std::size_t Index::prefetch(std::uint64_t prefix) const noexcept {
 }
 
 std::size_t Index::block_at(std::uint64_t offset) const noexcept {
-  const auto second = offsets_.begin() + 1;
-  return static_cast<std::size_t>(std::upper_bound(second, offsets_.end() - 1, offset) - second);
+  const auto second = logical_offsets().begin() + 1;
+  return static_cast<std::size_t>(std::upper_bound(second, logical_offsets().end() - 1, offset) -
+                                  second);
 }
 
 std::size_t Index::memory() const noexcept {
-  return (prefixes_.capacity() + offsets_.capacity()) * sizeof(std::uint64_t) +
+  return (prefixes_.capacity() + offsets_.capacity() + logical_offsets_.capacity()) *
+             sizeof(std::uint64_t) +
          (separator_ends_.capacity() + directory_.capacity()) * sizeof(std::uint32_t) +
          separators_.capacity();
 }

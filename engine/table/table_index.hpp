@@ -16,15 +16,17 @@ namespace ouro::engine {
 class IndexBuilder {
  public:
   /// `previous_last` is the last key of the block before (empty for the first block).
-  void add(std::uint64_t offset, const Entry& first, std::string_view previous_last);
+  /// `bodies` is the stored size of all bodies that the earlier blocks of the file point to.
+  void add(std::uint64_t offset, const Entry& first, std::string_view previous_last,
+           std::uint64_t bodies = 0);
   std::size_t count() const noexcept { return prefixes_.size(); }
   /// About the size of finish().
   std::size_t size() const noexcept { return size_; }
-  /// `end` is where the last block ends.
-  std::string finish(std::uint64_t end) const;
+  /// `end` is where the last block ends, and `bodies` is as in add().
+  std::string finish(std::uint64_t end, std::uint64_t bodies = 0) const;
 
  private:
-  std::vector<std::uint64_t> prefixes_, offsets_;
+  std::vector<std::uint64_t> prefixes_, offsets_, bodies_;
   std::vector<std::string> separators_;  // one for each block, mostly empty
   std::size_t size_ = 0;
 };
@@ -34,7 +36,8 @@ class IndexBuilder {
 ///   }[count] | heap
 /// with the separators in the heap. A block whose first key shares its 8-byte prefix with the last
 /// key before it has one (u64 sequence | key: its first entry); all others are told apart by the
-/// prefix alone.
+/// prefix alone. Once the file has pointers to value files, count + 1 varints follow: the size of
+/// the bodies before the first block, and of those of each block.
 ///
 /// In memory a table over the prefixes' leading bits leads to the few blocks that are left to
 /// search: evenly spread prefixes need one look, any others a binary search of what is crowded.
@@ -51,7 +54,11 @@ class Index {
   }
   /// Of the block's first key.
   std::uint64_t first_prefix(std::size_t block) const noexcept { return prefixes_[block]; }
-  /// The block that contains byte `offset` of the file, or the nearest one.
+  /// Where the block would begin if each block were followed by the bodies that it points to.
+  std::uint64_t logical_offset(std::size_t block) const noexcept {
+    return logical_offsets()[block];
+  }
+  /// The block that contains this logical offset, or the nearest one.
   std::size_t block_at(std::uint64_t offset) const noexcept;
   /// The last block that does not begin after (key, sequence); 0 if all do.
   std::size_t find(std::uint64_t prefix, std::string_view key, Sequence sequence) const noexcept;
@@ -65,6 +72,9 @@ class Index {
 
  private:
   bool read_blocks(std::string_view bytes, std::uint64_t begin, std::uint64_t end);
+  const std::vector<std::uint64_t>& logical_offsets() const noexcept {
+    return logical_offsets_.empty() ? offsets_ : logical_offsets_;
+  }
   void make_directory();
   std::size_t bucket_of(std::uint64_t prefix) const noexcept;
   std::size_t lower_bound(std::uint64_t prefix) const noexcept;
@@ -81,6 +91,7 @@ class Index {
   std::vector<std::uint64_t> offsets_;         // one more than blocks
   std::vector<std::uint32_t> separator_ends_;  // empty if there are no separators
   std::string separators_;
+  std::vector<std::uint64_t> logical_offsets_;  // empty if they equal offsets_
 };
 
 }  // namespace ouro::engine

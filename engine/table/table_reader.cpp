@@ -9,13 +9,23 @@
 
 #include <lz4.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::engine {
+namespace {
+
+Section logical_extent(const Index& index, std::size_t block) {
+  return {index.logical_offset(block),
+          index.logical_offset(block + 1) - index.logical_offset(block)};
+}
+
+}  // namespace
 
 Result<std::shared_ptr<TableReader>> TableReader::open(const TableStore& store, FileMeta meta) {
   std::shared_ptr<TableReader> reader(new TableReader(store, std::move(meta)));
-  const Status loaded = reader->load(Trust::everything);
+  Status loaded = reader->load(Trust::everything);
+  if (loaded) loaded = reader->open_value_files();
   if (!loaded) return loaded.error();
   return reader;
 }
@@ -40,17 +50,17 @@ TableReader::~TableReader() {
   store_.partitions.forget(slots_);
   if (!obsolete_.load(std::memory_order_acquire)) return;
   file_.reset();
-  // A file that cannot be removed now is found and removed when the database is opened again.
-  if (store_.discard)
-    store_.discard(path_);
-  else
-    static_cast<void>(store_.files.remove(path_));
+  store_.remove_obsolete(path_);
 }
 
 Error TableReader::damaged(std::uint64_t offset, std::string_view what) const {
   mark_damaged();
+  return corruption_at(path_, offset, what);
+}
+
+Error corruption_at(const std::string& path, std::uint64_t offset, std::string_view what) {
   return {ErrorCode::corruption,
-          path_ + " at " + std::to_string(offset) + ": " + std::string(what) +
+          path + " at " + std::to_string(offset) + ": " + std::string(what) +
               "; the file is damaged: without another replica, run `ouro engine repair`"};
 }
 
@@ -77,6 +87,31 @@ Status TableReader::load(Trust trust) {
   removes_ = footer->removes;
   properties_ = footer->properties;
   return {};
+}
+
+Status TableReader::open_value_files() {
+  for (const ValueFileUse& use : meta_.values) {
+    auto file = ValueFile::open(store_, use.number);
+    if (!file) return file.error();
+    if (!(*file)->frame_status()) return (*file)->frame_status();
+    value_files_.push_back(std::move(*file));
+  }
+  return {};
+}
+
+Result<SharedBytes> TableReader::read_value(const ValuePointer& pointer, const ReadOptions& options,
+                                            Guard& guard) const {
+  const ValueCache::Key key{pointer.file, pointer.offset};
+  const bool whole = options.body.is_whole();
+  if (whole)
+    if (auto cached = store_.value_cache.find(key)) return std::move(*cached);
+  const auto file = std::ranges::lower_bound(value_files_, pointer.file, {}, &ValueFile::number);
+  if (file == value_files_.end() || (*file)->number() != pointer.file)
+    return damaged(0, "an entry points to a value file that the manifest does not list");
+  guard.release();
+  Result<SharedBytes> value = (*file)->read(pointer, options.body, options.mode);
+  if (value && whole && options.fill_cache) store_.value_cache.insert(key, *value);
+  return value;
 }
 
 Result<PartitionMap> TableReader::read_map(const Footer& footer) const {
@@ -328,8 +363,10 @@ Status TableReader::get_from(BlockPosition place, const PointRead& read, Found& 
   const Entry entry = place.block->entry(place.at);
   if (entry.key != read.key) return {};
   found.sequence = entry.sequence;
-  found.kind = entry.kind == EntryKind::put ? Found::Kind::put : Found::Kind::remove;
-  if (entry.kind == EntryKind::put) found.value = SharedBytes(std::move(place.block), entry.value);
+  found.kind = Found::Kind::remove;
+  if (entry.kind == EntryKind::remove) return {};
+  found.kind = entry.kind == EntryKind::put ? Found::Kind::put : Found::Kind::separated;
+  found.value = SharedBytes(std::move(place.block), entry.value);
   return {};
 }
 
@@ -393,18 +430,21 @@ Result<BlockInfo> TableReader::block_at(std::uint64_t offset) const {
   if (!partition) return partition.error();
   const Index& index = (*partition)->index;
   const std::size_t number = index.block_at(offset);
-  return BlockInfo{{index.offset(number), index.stored_size(number)}, index.first_prefix(number)};
+  return BlockInfo{{index.offset(number), index.stored_size(number)},
+                   index.first_prefix(number),
+                   logical_extent(index, number)};
 }
 
 Result<Section> TableReader::block_before(std::string_view key) const {
   if (key <= meta_.smallest) return Section{map_.ranges().offset(0), 0};
-  if (key > meta_.largest) return Section{map_.ranges().offset(map_.count()), 0};
+  if (key > meta_.largest)
+    return Section{map_.ranges().offset(map_.count()) + size_with_values(meta_) - meta_.size, 0};
   const std::uint64_t prefix = key_prefix(key);
   const auto partition = pin_index(map_.find(prefix, key), {.fill_cache = map_.count() == 1});
   if (!partition) return partition.error();
   const Index& index = (*partition)->index;
   const std::size_t number = index.find(prefix, key, sequence_max);
-  return Section{index.offset(number), index.stored_size(number)};
+  return logical_extent(index, number);
 }
 
 Result<std::shared_ptr<const Block>> TableReader::read_uncached(const Section& block) const {

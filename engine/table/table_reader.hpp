@@ -16,6 +16,7 @@
 #include "engine/table/table_format.hpp"
 #include "engine/table/table_index.hpp"
 #include "engine/table/table_store.hpp"
+#include "engine/value/value_file.hpp"
 
 #include <atomic>
 #include <cstdint>
@@ -44,6 +45,9 @@ inline bool indicates_damage(const Error& error) {
   return error.code == ErrorCode::corruption || error.code == ErrorCode::io;
 }
 
+/// The error for a failed check in a table file or a value file.
+Error corruption_at(const std::string& path, std::uint64_t offset, std::string_view what);
+
 /// Names a data block of a file.
 struct BlockId {
   std::size_t partition = 0;
@@ -55,6 +59,7 @@ struct BlockId {
 struct BlockInfo {
   Section place;
   std::uint64_t first_prefix = 0;  ///< key_prefix() of its first key.
+  Section logical = {};            ///< See Index::logical_offset().
 };
 
 /// Where a search in a block ended.
@@ -86,7 +91,8 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   const FileMeta& meta() const noexcept { return meta_; }
   /// Bytes of memory, without what the caches hold.
   std::size_t memory() const noexcept {
-    return sizeof(TableReader) + map_.memory() + slots_.capacity() * sizeof(PartitionSlot);
+    return sizeof(TableReader) + map_.memory() + slots_.capacity() * sizeof(PartitionSlot) +
+           value_files_.size() * (sizeof(ValueFileUse) + sizeof(std::shared_ptr<ValueFile>));
   }
   /// The share of the cache that keeps lookups cheap. An unpartitioned index and filter are too
   /// large to load for a lookup. Of the partitioned ones, the filters above the last level suffice,
@@ -96,6 +102,10 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   /// reduces.
   Status preload(std::uint64_t& bytes) const;
   const std::string& path() const noexcept { return path_; }
+  /// In the order of FileMeta::values. Empty after open_damaged().
+  const std::vector<std::shared_ptr<ValueFile>>& value_files() const noexcept {
+    return value_files_;
+  }
   /// How many of the entries are removes.
   std::uint64_t removes() const noexcept { return removes_; }
   /// What the file has taken the place of, by its properties; nothing if they are
@@ -129,6 +139,11 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   /// All steps at once.
   Status get(const PointRead& read, Found& found) const;
 
+  /// Follows a pointer of this file, through the cache. Uses the mode, `body` and `fill_cache` of
+  /// `options`.
+  Result<SharedBytes> read_value(const ValuePointer& pointer, const ReadOptions& options,
+                                 Guard& guard) const;
+
   /// False if the table certainly has no version of the key. May wait for the disk; true if the
   /// filter cannot be read.
   bool may_contain(std::string_view key, std::uint64_t hash) const;
@@ -140,10 +155,10 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   /// Damage goes into the report; an Error means that the check itself could not be done.
   Status verify(VerifyReport& report) const;
 
-  /// The data block that contains byte `offset` of the file, or the nearest one.
+  /// The data block that contains this logical offset, or the nearest one.
   Result<BlockInfo> block_at(std::uint64_t offset) const;
-  /// The data block in which a search for `key` starts. Up to the first key and after the last, an
-  /// empty section at that end of the data blocks.
+  /// The logical extent of the block in which a search for `key` starts. Up to the first key and
+  /// after the last, an empty section at that end of the data blocks.
   Result<Section> block_before(std::string_view key) const;
   /// A data block from the disk, bypassing the cache.
   Result<std::shared_ptr<const Block>> read_uncached(const Section& block) const;
@@ -176,6 +191,7 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   enum class Trust : std::uint8_t { everything, entries };
 
   Status load(Trust trust);
+  Status open_value_files();
   Status check_header() const;
   Result<Footer> read_footer() const;
   Status check_footer(const Footer& footer) const;
@@ -215,6 +231,7 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   bool partitioned_ = false;
   mutable std::vector<PartitionSlot> slots_;  ///< Two for each partition.
   PartitionMap map_;
+  std::vector<std::shared_ptr<ValueFile>> value_files_;
   mutable std::atomic<std::uint64_t> loaded_bytes_{0};  ///< Of indexes and filters, on demand.
   std::atomic<bool> obsolete_{false};
   mutable std::atomic<bool> damaged_{false};

@@ -6,20 +6,33 @@
 #include "engine/options.hpp"
 #include "engine/table/block_cache.hpp"
 #include "engine/table/partition_cache.hpp"
+#include "engine/value/value_cache.hpp"
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 
 namespace ouro::engine {
+
+class ValueFile;
 
 /// Owned by the database; outlives every reader, builder and job made with it. The members are set
 /// once before the first use and then only read (cache and counters are thread-safe).
 struct TableStore {
   TableStore(const Options& options_, FileSystem& files_, std::uint64_t database_id_)
       : options(options_), files(files_), database_id(database_id_), cache(options_.memory_bytes) {}
+
+  /// A file that cannot be removed now is removed when the database is opened again.
+  void remove_obsolete(const std::string& path) const {
+    if (discard)
+      discard(path);
+    else
+      static_cast<void>(files.remove(path));
+  }
 
   const Options& options;
   FileSystem& files;
@@ -28,6 +41,11 @@ struct TableStore {
   mutable PartitionCache partitions{cache};
   /// See enable_partitioned_tables(); 0: files are not partitioned. May change at any time.
   std::atomic<std::size_t> partition_bytes{0};
+  /// See enable_value_files(); 0: no further values are separated. May change at any time.
+  std::atomic<std::size_t> value_threshold{0};
+  mutable ValueCache value_cache;
+  mutable std::mutex value_files_mutex;
+  mutable std::map<std::uint64_t, std::weak_ptr<ValueFile>> value_files;  ///< Kept by ValueFile.
   std::string directory;  ///< Where the table files lie; named as file_names.hpp says.
   std::function<std::uint64_t()> next_number;  ///< A file number never handed out before.
   /// Removes a file that nobody needs any more; called on whichever thread dropped it last. Null:

@@ -19,6 +19,7 @@ enum class Tag : std::uint32_t {
   last_sequence = 4,
   add_file = 5,
   remove_file = 6,
+  add_file_with_values = 7,
 };
 constexpr std::uint32_t ignorable_bit = 0x80000000;
 constexpr std::size_t name_size_max = 32;
@@ -72,6 +73,7 @@ Status decode_record(std::uint32_t tag, std::string_view bytes, ManifestEdit& ed
     case Tag::last_sequence:
       return store(number_in(bytes), [&](std::uint64_t n) { edit.last_sequence = n; });
     case Tag::add_file:
+    case Tag::add_file_with_values:
       return store(decode_file_meta(bytes),
                    [&](FileMeta f) { edit.files.added.push_back(std::move(f)); });
     case Tag::remove_file:
@@ -92,7 +94,8 @@ std::string encode(const ManifestEdit& edit) {
   if (edit.next_file_number != 0) put_number(out, Tag::next_file_number, edit.next_file_number);
   if (edit.last_sequence != 0) put_number(out, Tag::last_sequence, edit.last_sequence);
   for (const std::uint64_t number : edit.files.removed) put_number(out, Tag::remove_file, number);
-  for (const FileMeta& file : edit.files.added) put_record(out, Tag::add_file, encode(file));
+  for (const FileMeta& file : edit.files.added)
+    put_record(out, file.values.empty() ? Tag::add_file : Tag::add_file_with_values, encode(file));
   return out;
 }
 

@@ -37,6 +37,32 @@ bool find_in_memtables(const ReadState& state, TableId table, const PointRead& r
                      [&](const auto& generation) { return look(*generation); });
 }
 
+/// False once the lookups have exceeded ReadOptions::bytes_max.
+bool charge(const LookupView& view, std::size_t bytes) {
+  return view.options.bytes_max == 0 || (view.bytes += bytes) <= view.options.bytes_max;
+}
+
+Error over_read_limit() {
+  return {ErrorCode::would_block, "the values exceed the limit of this read"};
+}
+
+/// Turns a pointer that was found in `file` into what the caller has asked for.
+Status follow_pointer(const LookupView& view, const TableReader& file, Found& found,
+                      TableReader::Guard& guard) {
+  const ValuePointer pointer = value_pointer(found.value);
+  const std::size_t wanted = view.options.body.size_in(pointer.body_size);
+  found.kind = Found::Kind::put;
+  if (wanted == 0) {
+    found.value = found.value.part(found.value.size() - pointer.head.size());
+    return {};
+  }
+  if (!charge(view, wanted)) return over_read_limit();
+  Result<SharedBytes> value = file.read_value(pointer, view.options, guard);
+  if (!value) return value.error();
+  found.value = std::move(*value);
+  return {};
+}
+
 /// One key on its way through the tables.
 class Walk {
  public:
@@ -45,7 +71,7 @@ class Walk {
         guard_(guard),
         lookup_(lookup),
         table_(view.disk_ids[lookup.table]),
-        read_(lookup.key, view.at_most, view.mode) {}
+        read_(lookup.key, view.at_most, view.options.mode) {}
 
   void prefetch() {
     prefetch_memtables(view_.state, table_, read_);
@@ -67,11 +93,12 @@ class Walk {
     return false;
   }
 
-  void prefetch_block() { file_->prefetch_block(id_, view_.mode, guard_); }
+  void prefetch_block() { file_->prefetch_block(id_, view_.options.mode, guard_); }
 
   Status take_block() {
-    auto block = file_->block(id_, view_.mode, guard_);
+    auto block = file_->block(id_, view_.options.mode, guard_);
     if (!block) return block.error();
+    if (!charge(view_, (*block)->memory())) return over_read_limit();
     (*block)->prefetch_search(read_.prefix);
     place_ = {id_, std::move(*block), 0};
     return {};
@@ -83,6 +110,8 @@ class Walk {
     Found found;
     if (Status read = file_->get_from(std::move(place_), read_, found, guard_); !read)
       return read.error();
+    if (found.kind == Found::Kind::separated)
+      if (Status read = follow_pointer(view_, *file_, found, guard_); !read) return read.error();
     if (found.kind == Found::Kind::put) lookup_.value = std::move(found.value);
     return found.kind != Found::Kind::none;
   }
@@ -167,7 +196,7 @@ class Group {
 
 Status look_up_one(const LookupView& view, Lookup& lookup) {
   const TableId table = view.disk_ids[lookup.table];
-  const PointRead read(lookup.key, view.at_most, view.mode);
+  const PointRead read(lookup.key, view.at_most, view.options.mode);
   prefetch_memtables(view.state, table, read);
   Candidates candidates;
   view.state.version->find_candidates(table, read, candidates);
@@ -179,6 +208,8 @@ Status look_up_one(const LookupView& view, Lookup& lookup) {
     if (Status status = candidates[i].get(read, candidates.partition(i), found, guard); !status)
       return status;
     if (found.kind == Found::Kind::none) continue;
+    if (found.kind == Found::Kind::separated)
+      if (Status status = follow_pointer(view, candidates[i], found, guard); !status) return status;
     if (found.kind == Found::Kind::put) lookup.value = std::move(found.value);
     break;
   }

@@ -14,9 +14,10 @@ struct LookupView {
   const ReadState& state;
   std::span<const TableId> disk_ids;  ///< Position in Options::tables -> id on disk.
   Sequence at_most;
-  ReadMode mode;
+  const ReadOptions& options;
   const PartitionCache& partitions;
   const std::function<void()>* before_io;  ///< Called before each read from a file; may be null.
+  mutable std::size_t bytes = 0;           ///< Counted against ReadOptions::bytes_max.
 };
 
 /// Sets the value of each lookup whose key has one. One key takes the straight way; of many the

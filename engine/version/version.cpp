@@ -1,5 +1,6 @@
 #include "engine/version/version.hpp"
 
+#include "base/check.hpp"
 #include "engine/table/block.hpp"
 #include "engine/table/level_iterator.hpp"
 
@@ -34,7 +35,8 @@ std::span<const TableFile> files_within(std::span<const TableFile> files, std::s
 
 Result<std::shared_ptr<const Version>> Version::apply(const VersionEdit& edit,
                                                       const std::vector<TableFile>& added) const {
-  auto next = std::make_shared<Version>(*this);
+  auto next = std::make_shared<Version>(0);
+  next->tables_ = tables_;
   for (const std::uint64_t number : edit.removed) {
     const Status removed = next->remove(number);
     if (!removed) return removed.error();
@@ -49,6 +51,7 @@ Result<std::shared_ptr<const Version>> Version::apply(const VersionEdit& edit,
   }
   const Status checked = next->check_and_summarize();
   if (!checked) return checked.error();
+  next->list_value_files();
   return std::shared_ptr<const Version>(std::move(next));
 }
 
@@ -67,6 +70,7 @@ Status Version::remove(std::uint64_t number) {
 
 Status Version::add(const TableFile& file) {
   const FileMeta& meta = file->meta();
+  check(file->value_files().size() == meta.values.size());
   if (meta.table >= tables_.size() || meta.level >= level_count)
     return broken(meta.number, "it belongs to a table or level that does not exist");
   if (find(meta.number)) return broken(meta.number, "it is added twice");
@@ -160,6 +164,25 @@ std::vector<TableFile> Version::files() const {
   for (const Levels& levels : tables_)
     for (const Level& level : levels) all.insert(all.end(), level.files.begin(), level.files.end());
   return all;
+}
+
+void Version::list_value_files() {
+  for (const TableFile& table : files())
+    for (std::size_t i = 0; i < table->value_files().size(); ++i) {
+      const ValueFileUse& use = table->meta().values[i];
+      LiveValueFile& values = value_files_[use.number];
+      if (!values.file) values = {table->value_files()[i], table->meta().table};
+      values.live += use.bytes;
+    }
+  memory_ += value_files_.size() * (sizeof(ValueFile) + sizeof(LiveValueFile));
+}
+
+std::vector<TableFile> Version::users_of(std::uint64_t value_file) const {
+  std::vector<TableFile> users = files();
+  std::erase_if(users, [value_file](const TableFile& file) {
+    return !uses_value_file(file->meta(), value_file);
+  });
+  return users;
 }
 
 }  // namespace ouro::engine

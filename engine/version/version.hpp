@@ -8,8 +8,10 @@
 #include "engine/entry.hpp"
 #include "engine/table/table_reader.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -31,6 +33,17 @@ struct Level {
   std::vector<TableFile> files;
   std::uint64_t bytes = 0;
   std::vector<std::uint64_t> largest_prefixes;  ///< key_prefix of each file's largest key.
+};
+
+/// A value file that table files of a version point into.
+struct LiveValueFile {
+  std::shared_ptr<ValueFile> file;
+  TableId table = 0;
+  std::uint64_t live = 0;  ///< The bytes that they point to.
+
+  std::uint64_t garbage() const {
+    return file->chunk_bytes() - std::min(live, file->chunk_bytes());
+  }
 };
 
 /// Files whose key range holds a key, newest first. The version keeps them.
@@ -99,6 +112,12 @@ class Version {
   TableFile find(std::uint64_t number) const;
   /// All files, table by table, level by level.
   std::vector<TableFile> files() const;
+  /// By number.
+  const std::map<std::uint64_t, LiveValueFile>& value_files() const noexcept {
+    return value_files_;
+  }
+  /// The table files that point into a value file.
+  std::vector<TableFile> users_of(std::uint64_t value_file) const;
 
  private:
   using Levels = std::array<Level, level_count>;
@@ -106,9 +125,11 @@ class Version {
   Status remove(std::uint64_t number);
   Status add(const TableFile& file);
   Status check_and_summarize();
+  void list_value_files();
   static const TableReader* file_for(const Level& level, const PointRead& read);
 
   std::vector<Levels> tables_;
+  std::map<std::uint64_t, LiveValueFile> value_files_;
   std::size_t memory_ = 0, cache_need_ = 0;
 };
 

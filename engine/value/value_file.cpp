@@ -1,0 +1,186 @@
+#include "engine/value/value_file.hpp"
+
+#include "base/coding.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/common/scratch.hpp"
+#include "engine/table/table_format.hpp"
+#include "engine/table/table_reader.hpp"
+
+#include <lz4.h>
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <mutex>
+#include <utility>
+
+namespace ouro::engine {
+
+Result<std::shared_ptr<ValueFile>> ValueFile::open(const TableStore& store, std::uint64_t number) {
+  {
+    const std::lock_guard lock(store.value_files_mutex);
+    if (const auto known = store.value_files.find(number); known != store.value_files.end())
+      if (auto shared = known->second.lock()) return shared;
+  }
+  const std::string path = value_path(store.directory, number);
+  auto file = store.files.open(path);
+  if (!file && file.error().code == ErrorCode::not_found)
+    return Error{ErrorCode::corruption, path + ": missing, but a table file refers to it"};
+  if (!file) return file.error();
+  std::shared_ptr<ValueFile> opened(new ValueFile(store, number, std::move(*file)));
+  opened->frame_status_ = opened->check_frame();
+  if (!opened->frame_status_ && opened->frame_status_.error().code != ErrorCode::corruption)
+    return opened->frame_status_.error();
+  const std::lock_guard lock(store.value_files_mutex);
+  std::weak_ptr<ValueFile>& slot = store.value_files[number];
+  if (auto shared = slot.lock()) return shared;
+  slot = opened;
+  return opened;
+}
+
+ValueFile::ValueFile(const TableStore& store, std::uint64_t number,
+                     std::unique_ptr<RandomFile> file)
+    : store_(store),
+      number_(number),
+      path_(value_path(store.directory, number)),
+      seed_(table_seed(store.database_id, number)),
+      file_(std::move(file)),
+      size_(file_->size()) {}
+
+ValueFile::~ValueFile() {
+  {
+    const std::lock_guard lock(store_.value_files_mutex);
+    const auto slot = store_.value_files.find(number_);
+    if (slot != store_.value_files.end() && slot->second.expired()) store_.value_files.erase(slot);
+  }
+  file_.reset();
+  if (obsolete_.load(std::memory_order_acquire)) store_.remove_obsolete(path_);
+}
+
+std::uint64_t ValueFile::chunk_bytes() const noexcept {
+  return size_ - std::min<std::uint64_t>(size_, table_header_size + chunk_overhead);
+}
+
+Error ValueFile::corrupt(std::uint64_t offset, std::string_view what) const {
+  damaged_.store(true, std::memory_order_relaxed);
+  return corruption_at(path_, offset, what);
+}
+
+Status ValueFile::check_frame() const {
+  if (chunk_bytes() == 0) return corrupt(size_, "the file is truncated");
+  std::array<char, table_header_size> front{};
+  if (Status got = read_stored(0, front, ReadMode::blocking); !got) return got;
+  const auto header = decode_table_header({front.data(), front.size()});
+  if (header && header->version > value_format_version)
+    return Error{ErrorCode::unsupported, path_ + ": format version " +
+                                             std::to_string(header->version) +
+                                             "; use the build that wrote it"};
+  if (!header || header->version != value_format_version || header->number != number_ ||
+      header->database_id != store_.database_id)
+    return corrupt(0, "the header is not that of this value file");
+  std::array<char, chunk_overhead> back{};
+  const std::uint64_t end = size_ - back.size();
+  if (Status got = read_stored(end, back, ReadMode::blocking); !got) return got;
+  if (!decode_value_chunk({back.data(), back.size()}, seed_ ^ end))
+    return corrupt(end, "the end marker is missing");
+  return {};
+}
+
+Status ValueFile::read_stored(std::uint64_t offset, std::span<char> into, ReadMode mode) const {
+  Status got = file_->read(offset, into, mode);
+  if (!got && indicates_damage(got.error())) damaged_.store(true, std::memory_order_relaxed);
+  return got;
+}
+
+Result<ValueChunk> ValueFile::open_chunk(std::string_view stored, std::uint64_t offset) const {
+  if (const auto chunk = decode_value_chunk(stored, seed_ ^ offset)) return *chunk;
+  return corrupt(offset, "a value's checksum does not match");
+}
+
+Status ValueFile::unpack(std::string_view stored, std::uint64_t offset,
+                         std::span<char> into) const {
+  while (!into.empty()) {
+    if (stored.size() < chunk_overhead) return corrupt(offset, "a value is truncated");
+    const std::size_t length = stored_chunk_size(stored);
+    const Result<ValueChunk> chunk = open_chunk(stored.substr(0, length), offset);
+    if (!chunk) return chunk.error();
+    const std::string_view payload = chunk->payload;
+    const std::size_t raw = std::min(into.size(), value_chunk_bytes);
+    const bool fits =
+        chunk->compressed
+            ? LZ4_decompress_safe(payload.data(), into.data(), static_cast<int>(payload.size()),
+                                  static_cast<int>(raw)) == static_cast<int>(raw)
+            : payload.copy(into.data(), raw) == raw && payload.size() == raw;
+    if (!fits) return corrupt(offset, "a value does not have its recorded size");
+    into = into.subspan(raw);
+    stored.remove_prefix(length);
+    offset += length;
+  }
+  return {};
+}
+
+Result<SharedBytes> ValueFile::read(const ValuePointer& pointer, ByteSlice slice,
+                                    ReadMode mode) const {
+  constexpr std::size_t read_bytes_max = 8 * value_chunk_bytes;
+  const std::string_view front = slice.is_whole() ? pointer.prefix() : pointer.head;
+  const std::size_t begin = slice.begin_in(pointer.body_size),
+                    wanted = slice.size_in(pointer.body_size);
+  const std::size_t skipped = begin % value_chunk_bytes, first = begin - skipped;
+  const std::size_t chunks = (skipped + wanted + value_chunk_bytes - 1) / value_chunk_bytes;
+  const std::size_t raw = std::min(chunks * value_chunk_bytes, pointer.body_size - first);
+  Reader sizes(pointer.chunk_sizes);
+  std::uint64_t offset = pointer.offset;
+  for (std::size_t at = 0; at < first; at += value_chunk_bytes) offset += sizes.varint();
+
+  const auto buffer = std::make_shared_for_overwrite<char[]>(front.size() + raw);
+  for (std::span<char> rest(buffer.get() + front.size(), raw); !rest.empty();) {
+    const std::span<char> piece = rest.first(std::min(rest.size(), read_bytes_max));
+    std::size_t length = 0;
+    for (std::size_t at = 0; at < piece.size(); at += value_chunk_bytes) length += sizes.varint();
+    thread_local Scratch scratch;
+    const std::span<char> stored = scratch.take(length);
+    Status got = read_stored(offset, stored, mode);
+    if (got) got = unpack({stored.data(), length}, offset, piece);
+    if (!got) return got.error();
+    offset += length;
+    rest = rest.subspan(piece.size());
+  }
+  char* const start = buffer.get() + skipped;
+  std::ranges::copy(front, start);
+  return SharedBytes(std::shared_ptr<const void>(buffer, start), {start, front.size() + wanted});
+}
+
+Result<std::uint64_t> ValueFile::verify(std::uint64_t offset, std::uint64_t bytes,
+                                        VerifyReport& report) const {
+  const std::uint64_t end = offset + std::min(bytes, size_ - offset);
+  Status checked;
+  if (offset == 0) {
+    ++report.files;
+    checked = check_frame();
+    offset = table_header_size;
+  }
+  while (checked && offset < end) checked = verify_chunks(offset, end - offset, report);
+  if (checked) return offset;
+  if (checked.error().code != ErrorCode::corruption) return checked.error();
+  report.damage.push_back(checked.error().message);
+  return size_;
+}
+
+Status ValueFile::verify_chunks(std::uint64_t& offset, std::uint64_t bytes,
+                                VerifyReport& report) const {
+  constexpr std::uint64_t largest = value_chunk_bytes + chunk_overhead;
+  std::string piece(std::min(std::clamp(bytes, largest, 16 * largest), size_ - offset), '\0');
+  if (Status got = read_stored(offset, piece, ReadMode::blocking); !got) return got;
+  std::string_view rest = piece;
+  while (piece.size() - rest.size() < bytes && rest.size() >= chunk_overhead &&
+         stored_chunk_size(rest) <= rest.size()) {
+    const std::size_t length = stored_chunk_size(rest);
+    if (const auto chunk = open_chunk(rest.substr(0, length), offset); !chunk) return chunk.error();
+    ++report.blocks;
+    rest.remove_prefix(length);
+    offset += length;
+  }
+  if (rest.size() == piece.size()) return corrupt(offset, "a value has an invalid size");
+  return {};
+}
+
+}  // namespace ouro::engine

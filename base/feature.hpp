@@ -145,6 +145,8 @@ enum class Feature : std::uint16_t {
   query_pushdown,
   /// Nodes store the schedule and the position of their scrubs.
   stored_scrubs,
+  /// Large values are stored in value files, and a strong read can ask for a part of one.
+  value_files,
   /// Buckets have quotas, and users have rate limits in bytes.
   quotas,
   /// Documents record what their writes removed, and which write set each field.

@@ -4,5 +4,6 @@
 
 #include "engine/db.hpp"
 #include "engine/maintenance.hpp"
+#include "engine/value_files.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/thread_lane.hpp"

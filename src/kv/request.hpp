@@ -1,6 +1,7 @@
 // What a client asks of the database, and what it may be told.
 #pragma once
 
+#include "base/byte_slice.hpp"
 #include "base/node_id.hpp"
 #include "base/shared_bytes.hpp"
 #include "cluster/state/quorum.hpp"
@@ -10,6 +11,7 @@
 #include <boost/system/result.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -95,6 +97,15 @@ struct Remove {
   WriteTerms terms{};
 };
 
+struct FoundValue;
+
+/// For a read that may not need a whole value. Siblings are always returned whole.
+struct PartialRead {
+  ByteSlice slice{};  ///< Of a large value, only this may be returned.
+  /// Whether a partial value, read at that time, is enough. If not, it is read whole. Null: it is.
+  std::function<bool(const FoundValue&, WallTime)> suffices{};
+};
+
 struct Get {
   KeyName name;
   std::optional<unsigned> r;  ///< Replicas that must agree; default: the bucket's.
@@ -102,6 +113,7 @@ struct Get {
   std::optional<unsigned> pr{};  ///< How many of them must be primaries; default: the bucket's.
   std::optional<cluster::Scope> scope{};  ///< Where `r` and `pr` count; default: the bucket's.
   bool restoring = false;                 ///< As WriteTerms::restoring.
+  PartialRead partial{};
 };
 
 /// One of the values that a key has at the same time.
@@ -112,6 +124,10 @@ struct FoundValue {
   WallTime modified = 0;  ///< When it was written, by the cluster's time, in microseconds.
   WallTime expires = 0;   ///< 0: never.
   std::string meta{};     ///< As Put::meta.
+  std::size_t partial_size =
+      0;  ///< Not 0: the size of the value, of which `value` is only the slice that was asked for.
+
+  std::size_t size() const { return partial_size != 0 ? partial_size : value.size(); }
 };
 
 /// The answer to a Get that had its quorum. No values: the key does not exist (or was deleted).

@@ -97,6 +97,7 @@ struct NodeConfig {
 
   std::size_t memory_bytes = std::size_t{512} << 20;  ///< Of the data engine, all told.
   std::size_t memtable_bytes = std::size_t{64} << 20;
+  std::optional<std::size_t> value_threshold{};  ///< See engine::enable_value_files().
   std::size_t read_threads = 8;        ///< Reads that may wait for the disk at once. At least 1.
   std::size_t compaction_threads = 2;  ///< At work while compaction is behind. At least 1.
   /// How fast what is on disk is read over again in search of damage; 0: never.

@@ -5,6 +5,7 @@
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/state_view.hpp"
 #include "engine/partitioned_tables.hpp"
+#include "engine/value_files.hpp"
 #include "kv/model/run_counters.hpp"
 #include "node/autopilot/rejoin.hpp"
 #include "node/bootstrap/founding_record.hpp"
@@ -191,6 +192,8 @@ void Control::adopt(const cluster::State& state) {
   parts_.world.set_feature_level(state.feature_level);
   if (supports(state.feature_level, Feature::partitioned_tables))
     engine::enable_partitioned_tables(*parts_.storage.data);
+  if (supports(state.feature_level, Feature::value_files))
+    engine::enable_value_files(*parts_.storage.data, parts_.config.value_threshold);
   if (cluster::becomes_guarded(std::exchange(level_, state.feature_level), state.feature_level))
     nursery_.spawn(commit_meta(cluster::identity_update(system_table, parts_.identity, level_)));
 }

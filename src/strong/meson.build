@@ -54,6 +54,7 @@ strong_units = {
     'model/locks.cpp',
     'model/plan.cpp',
     'model/rows.cpp',
+    'model/key_head.cpp',
     'model/shard_clock.cpp',
     'service/feed_fetch.cpp',
     'service/listing.cpp',

@@ -1,6 +1,7 @@
 // The requests that a strong bucket serves, their results and their failures.
 #pragma once
 
+#include "base/byte_slice.hpp"
 #include "base/shared_bytes.hpp"
 #include "runtime/clock.hpp"
 
@@ -175,6 +176,9 @@ struct Txn {
   std::vector<Operation> otherwise{};
   std::string idempotency_key{};  ///< Empty: none. Ignored if neither branch writes.
   Caller caller{};
+  /// Of a single get without conditions, from feature level 5: only this much of a large value is
+  /// wanted.
+  ByteSlice slice{};
 };
 
 /// A version of a key.
@@ -186,6 +190,8 @@ struct Value {
   WallTime modified = 0;     ///< By the wall clock of the leader that wrote it; informational.
   std::uint64_t ttl_ms = 0;  ///< Remaining time, at least 1; 0: never expires.
   Revision lease = 0;        ///< 0: none.
+  std::uint64_t partial_size =
+      0;  ///< Not 0: the size of the value, of which `bytes` is only Txn::slice.
 };
 
 struct Listed {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include "api/data/preconditions.hpp"
 #include "api/http/negotiation.hpp"
 
 namespace ouro::api {
@@ -110,6 +111,13 @@ Continuation get_value(Call& call, HttpResponse& response) {
     return {};
   }
   kv::Get& get = std::get<kv::Get>(read->order->operation);
+  const bool is_head = read->asked.method == HttpMethod::head;
+  get.partial.slice = likely_slice(read->order->fields, is_head);
+  if (!get.partial.slice.is_whole())
+    get.partial.suffices = [&fields = read->order->fields, is_head](const kv::FoundValue& value,
+                                                                    WallTime now) {
+      return slice_suffices(fields, is_head, value, now);
+    };
   kv::EagerReader* const reader = call.services.reader;
   Continuation rest = reader != nullptr ? reader->start_get(get, read->journey, read->found)
                                         : get_from_coordinator(*read, get);

@@ -27,6 +27,24 @@ std::optional<std::size_t> position(std::string_view digits) {
   return error == std::errc() ? value : std::string_view::npos;
 }
 
+/// Nothing unless the field is a single range of bytes.
+std::optional<ByteSlice> parse_byte_range(std::string_view field) {
+  constexpr std::string_view unit = "bytes=";
+  if (!field.starts_with(unit)) return std::nullopt;
+  const std::string_view range = trimmed(field.substr(unit.size()));
+  const std::size_t dash = range.find('-');
+  if (dash == range.npos || range.find(',') != range.npos) return std::nullopt;
+  const auto narrow = [](std::size_t number) {
+    return static_cast<std::uint32_t>(std::min<std::size_t>(number, UINT32_MAX - 1));
+  };
+  const auto first = position(range.substr(0, dash));
+  const auto last = position(range.substr(dash + 1));
+  if (dash == 0 && last) return ByteSlice{0, narrow(*last), true};
+  if (first && dash + 1 == range.size()) return ByteSlice{narrow(*first)};
+  if (!first || !last || *last < *first) return std::nullopt;
+  return ByteSlice{narrow(*first), narrow(*last - *first) + 1};
+}
+
 }  // namespace
 
 Precondition judge(const KvFields& fields, std::string_view etag, WallTime modified, WallTime now) {
@@ -47,29 +65,29 @@ Precondition judge(const KvFields& fields, std::string_view etag, WallTime modif
 
 std::optional<ByteRange> wanted_range(const KvFields& fields, std::string_view etag,
                                       std::size_t size) {
-  constexpr std::string_view unit = "bytes=";
-  if (!fields.range.starts_with(unit)) return std::nullopt;
+  const std::optional<ByteSlice> slice = parse_byte_range(fields.range);
+  if (!slice) return std::nullopt;
   // A date in If-Range is too coarse to tell two versions of one second apart. A weak ETag may
   // be that of a compressed response, whose offsets are not those of the value.
   const bool same =
       fields.if_range.data() == nullptr ||
       (!etag.empty() && !fields.if_range.starts_with("W/") && bare_etag(fields.if_range) == etag);
-  const std::string_view range = trimmed(fields.range.substr(unit.size()));
-  const std::size_t dash = range.find('-');
-  if (!same || dash == range.npos || range.find(',') != range.npos) return std::nullopt;
+  if (!same) return std::nullopt;
+  if (!slice->from_end && slice->offset >= size) return ByteRange{};
+  return ByteRange{slice->begin_in(size), slice->size_in(size)};
+}
 
-  const auto first = position(range.substr(0, dash));
-  const auto last = position(range.substr(dash + 1));
-  if (dash == 0) {  // the last so many bytes
-    if (!last) return std::nullopt;
-    const std::size_t count = std::min(*last, size);
-    return ByteRange{size - count, count};
-  }
-  const bool open = dash + 1 == range.size();
-  if (!first || (!open && (!last || *last < *first))) return std::nullopt;
-  if (*first >= size) return ByteRange{};
-  const std::size_t end = open ? size : std::min(*last, size - 1) + 1;
-  return ByteRange{*first, end - *first};
+ByteSlice likely_slice(const KvFields& fields, bool is_head) {
+  if (!fields.want_repr_digest.empty()) return {};
+  if (is_head) return no_bytes;
+  if (const std::optional<ByteSlice> range = parse_byte_range(fields.range)) return *range;
+  return fields.if_none_match.empty() && fields.if_modified_since.empty() ? ByteSlice() : no_bytes;
+}
+
+bool slice_suffices(const KvFields& fields, bool is_head, const kv::FoundValue& value,
+                    WallTime now) {
+  return is_head || judge(fields, value.etag, value.modified, now) != Precondition::serve ||
+         wanted_range(fields, value.etag, value.size()).has_value();
 }
 
 }  // namespace ouro::api

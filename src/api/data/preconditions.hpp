@@ -4,6 +4,8 @@
 #pragma once
 
 #include "api/data/kv_fields.hpp"
+#include "base/byte_slice.hpp"
+#include "kv/request.hpp"
 #include "runtime/clock.hpp"
 
 #include <cstddef>
@@ -34,5 +36,11 @@ struct ByteRange {
 /// several ranges at once, which a server may leave out, or If-Range names another version).
 std::optional<ByteRange> wanted_range(const KvFields& fields, std::string_view etag,
                                       std::size_t size);
+
+/// The part of the value that a GET, or a HEAD if `is_head`, is likely to need.
+ByteSlice likely_slice(const KvFields& fields, bool is_head);
+/// Whether that slice of `value` is all that the response needs.
+bool slice_suffices(const KvFields& fields, bool is_head, const kv::FoundValue& value,
+                    WallTime now);
 
 }  // namespace ouro::api

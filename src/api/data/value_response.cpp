@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <utility>
 #include "api/http/negotiation.hpp"
+#include "base/check.hpp"
 
 namespace ouro::api {
 namespace {
@@ -60,16 +61,23 @@ SharedBytes part_of(const SharedBytes& value, std::size_t begin, std::size_t siz
 /// The value, or the part of it that is asked for.
 void serve(HttpResponse& response, kv::FoundValue& value, const KvFields& fields,
            const Asked& asked) {
-  const std::size_t size = value.value.size();
+  const std::size_t size = value.size();
   if (size >= ranges_from) response.set("Accept-Ranges", "bytes");
   const auto range =
       asked.method == HttpMethod::get ? wanted_range(fields, value.etag, size) : std::nullopt;
+  const bool is_slice = value.partial_size != 0;
+  if (!range && is_slice) {
+    check(asked.method == HttpMethod::head);
+    response.head_content_length = size;
+    return;
+  }
   if (!range) return set_body(response, asked, std::move(value.value));
   response.status = 206;
   const std::size_t last = range->begin + range->size - 1;
   response.set("Content-Range", "bytes " + std::to_string(range->begin) + "-" +
                                     std::to_string(last) + "/" + std::to_string(size));
-  set_body(response, asked, part_of(value.value, range->begin, range->size));
+  set_body(response, asked,
+           is_slice ? std::move(value.value) : part_of(value.value, range->begin, range->size));
 }
 
 HttpResponse unsatisfiable(std::size_t size, const Asked& asked) {
@@ -103,9 +111,9 @@ HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& as
   const Precondition verdict = judge(fields, value.etag, value.modified, found.as_of);
   if (verdict == Precondition::failed) return precondition_failed(asked);
   const bool unchanged = verdict == Precondition::not_modified;
-  const auto range = wanted_range(fields, value.etag, value.value.size());
+  const auto range = wanted_range(fields, value.etag, value.size());
   if (!unchanged && range && range->size == 0 && asked.method == HttpMethod::get)
-    return unsatisfiable(value.value.size(), asked);
+    return unsatisfiable(value.size(), asked);
   HttpResponse response = new_response(unchanged ? 304 : 200, asked);
   set_etag(response, value.etag);
   response.fields.add("Last-Modified", last_modified(value, found));

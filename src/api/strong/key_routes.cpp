@@ -1,6 +1,7 @@
 // GET, PUT, DELETE and add of one key in a strong bucket, and transactions over several.
 #include "api/data/kv_operation.hpp"
 #include "api/data/kv_terms.hpp"
+#include "api/data/preconditions.hpp"
 #include "api/data/typed_operation.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/digest.hpp"
@@ -11,6 +12,7 @@
 #include "api/strong/request_json.hpp"
 #include "api/strong/response_json.hpp"
 #include "api/strong/strong_call.hpp"
+#include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -250,17 +252,41 @@ std::optional<Problem> authorize_txn(const Call& call, const strong::Txn& txn) {
   return std::nullopt;
 }
 
+/// Reads only the slice that the request is likely to need, and the whole value if that was too
+/// little.
+Task<strong::Outcome<strong::TxnResult>> read_needed_bytes(const Call& call, KeyRequest& request,
+                                                           ByteSlice slice, WallTime now) {
+  KeyRequest partial = request;
+  partial.txn.slice = slice;
+  strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, partial);
+  if (!outcome) co_return outcome;
+  const strong::Value& value = outcome->results.front().value;
+  const bool is_head = call.asked.method == HttpMethod::head;
+  if (value.partial_size == 0) co_return outcome;
+  if (value.bytes.size() == slice.size_in(value.partial_size) &&
+      slice_suffices(request.fields, is_head, found_value(value, now), now))
+    co_return outcome;
+  co_return co_await execute_key_request(call, request);
+}
+
 }  // namespace
 
 Task<HttpResponse> get_strong_value(Call call) {
   Checked<KeyRequest> request = read_key_request(call, KeyVerb::get);
   if (!request) co_return problem_response(request.error(), call.asked);
-  strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, *request);
+  const ByteSlice slice = likely_slice(request->fields, call.asked.method == HttpMethod::head);
+  const bool whole =
+      slice.is_whole() || !call.services.metadata.view()->supports(Feature::value_files);
+  const WallTime began = call.services.clock.wall();
+  auto reading =
+      whole ? execute_key_request(call, *request) : read_needed_bytes(call, *request, slice, began);
+  strong::Outcome<strong::TxnResult> outcome = co_await std::move(reading);
   if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   strong::OperationResult& result = outcome->results.front();
   const strong::Revision lease = result.value.lease;
   kv::Found found = by_majority(call, &kv::Found::answered);
-  found.as_of = call.services.clock.wall();
+  // The conditions of a partial value were judged at `began`.
+  found.as_of = result.value.partial_size != 0 ? began : call.services.clock.wall();
   if (result.existed) found.values.push_back(found_value(std::move(result.value), found.as_of));
   if (result.existed && wants_sha256(request->fields.want_repr_digest))
     co_await add_digest(found.values.front());

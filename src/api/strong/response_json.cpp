@@ -124,7 +124,8 @@ kv::FoundValue found_value(strong::Value value, WallTime now) {
           strong::format_revision(value.etag),
           value.modified,
           value.ttl_ms == 0 ? 0 : now + value.ttl_ms * 1000,
-          std::move(value.meta)};
+          std::move(value.meta),
+          value.partial_size};
 }
 
 std::string txn_result_json(const strong::TxnResult& result) {

@@ -67,6 +67,25 @@ std::string segment_table(const Json& segments) {
   return aligned(rows);
 }
 
+Json value_totals(const engine::Version& version, std::size_t table) {
+  std::uint64_t files = 0, bytes = 0, garbage = 0;
+  for (const auto& [file_number, values] : version.value_files()) {
+    if (values.table != table) continue;
+    ++files;
+    bytes += values.file->size();
+    garbage += values.garbage();
+  }
+  return {{"files", files}, {"bytes", bytes}, {"garbage_bytes", garbage}};
+}
+
+std::string value_file_table(const Json& files) {
+  if (files.empty()) return "";
+  std::vector<std::vector<std::string>> rows{{"VALUE FILE", "STATE", "BYTES"}};
+  for (const Json& file : files)
+    rows.push_back({file.at("file"), file.at("state"), number(file.at("bytes"))});
+  return "\n" + aligned(rows);
+}
+
 const char* method_name(engine::RepairMethod method) {
   switch (method) {
     case engine::RepairMethod::none:
@@ -103,7 +122,8 @@ Json stats_json(const std::string& directory, const engine::Inspector& inspector
     tables.push_back({{"id", i},
                       {"name", state.tables[i].name},
                       {"token_order", state.tables[i].token_order},
-                      {"levels", std::move(list)}});
+                      {"levels", std::move(list)},
+                      {"values", value_totals(inspector.version(), i)}});
   }
   return {{"schema", "ouro.engine.stats/1"},
           {"directory", directory},
@@ -125,6 +145,9 @@ std::string stats_text(const Json& stats) {
     for (const Json& level : table.at("levels"))
       rows.push_back({table.at("name"), order, number(level.at("level")), number(level.at("files")),
                       number(level.at("bytes")), number(level.at("entries"))});
+    if (const Json& values = table.at("values"); values.at("files") != 0)
+      rows.push_back({table.at("name"), order, "values", number(values.at("files")),
+                      number(values.at("bytes")), "-"});
   }
   return fmt::format("database {}  {}  last sequence {}  {} only in the log\n\n{}\n{}",
                      stats.at("identity").get<std::string>(),
@@ -143,11 +166,17 @@ Json verify_json(const std::string& directory, const engine::Survey& survey) {
                      {"bytes", table.meta.size},
                      {"entries", table.meta.entries},
                      {"entries_readable", table.entries}});
+  Json value_files = Json::array();
+  for (const auto& [file_number, values] : survey.value_files)
+    value_files.push_back({{"file", name_of(engine::value_path("", file_number))},
+                           {"state", engine::name(values.state)},
+                           {"bytes", values.size}});
   return {{"schema", "ouro.engine.verify/1"},
           {"directory", directory},
           {"damaged", !survey.damage.empty()},
           {"identity", identity_text(survey.identity)},
           {"table_files", std::move(files)},
+          {"value_files", std::move(value_files)},
           {"log_segments", segments_json(survey.logs.segments)},
           {"blocks", survey.blocks},
           {"entries", survey.entries},
@@ -163,7 +192,8 @@ std::string verify_text(const Json& report) {
     rows.push_back({file.at("file"), file.at("state"), file.at("table"), number(file.at("level")),
                     number(file.at("bytes")), number(file.at("entries"))});
   const std::string found = report.at("damaged").get<bool>() ? "corrupt" : "no corruption found";
-  return fmt::format("{}\n{}{}{}\n{}: {} in {}, {} in the log\n", aligned(rows),
+  return fmt::format("{}\n{}{}{}\n{}: {} in {}, {} in the log\n",
+                     aligned(rows) + value_file_table(report.at("value_files")),
                      segment_table(report.at("log_segments")), lines(report, "notes", "notes"),
                      lines(report, "damage", "corruption"), found,
                      with_noun(report.at("entries"), "entry", "entries"),

@@ -138,7 +138,7 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
   const Instant began = with.loop.clock().now();
   const WallTime as_of = with.time();
   const Result<LocalObject> here =
-      co_await read_replica(with, placed.arc, placed.data_key, as_of, deadline);
+      co_await read_replica(with, placed.arc, placed.data_key, as_of, deadline, no_bytes);
   if (!here && here.error().code == ErrorCode::timeout) co_return not_begun(demands);
   if (!here) co_return local_failure(here.error());
   const auto answers = std::make_shared<Answers>(with.loop.clock());

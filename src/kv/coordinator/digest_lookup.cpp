@@ -55,7 +55,7 @@ bool DigestLookup::add(const WritePtr& write) {
   if (!write->order.terms.idempotency_key.empty())
     write->begun = with_.homes.stamp_at(placed.arc, as_of);
   const std::optional<LocalObject> here =
-      replica_at_hand(with_, placed.arc, placed.data_key, as_of);
+      replica_at_hand(with_, placed.arc, placed.data_key, as_of, no_bytes);
   if (!here) return false;
   if (peers->empty()) {
     on_verdict_(write, Verdict::agreed);

@@ -1,6 +1,7 @@
 #include "kv/coordinator/quorum_read.hpp"
 
 #include "base/check.hpp"
+#include "kv/coordinator/partial_read.hpp"
 #include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/stand_ins.hpp"
@@ -47,8 +48,8 @@ Task<Result<FetchAnswer>> fetch_here(HintCollaborators with, ArcId arc, FetchOrd
   const Instant began = with.loop.clock().now();
   PeerWatch::Call call(with.watch, PeerWatch::own_disk, PeerWatch::Call::Kind::read);
   const bool unconfirmed = is_unconfirmed(with, arc, order.global);
-  Result<LocalObject> local =
-      co_await read_replica(with, arc, std::move(order.data_key), order.as_of, deadline);
+  Result<LocalObject> local = co_await read_replica(with, arc, std::move(order.data_key),
+                                                    order.as_of, deadline, order.slice);
   span.end();
   if (!local) co_return local.error();
   call.answered();
@@ -148,8 +149,7 @@ Found found_of(const Placed& placed, const Object& object, const DotSet& context
   Found found;
   if (placed.bucket->type == cluster::BucketType::value) {
     for (const Sibling* sibling : shown(object.live, placed.bucket->conflicts, as_of))
-      found.values.push_back({sibling->value, sibling->content_type, to_string(sibling->dot),
-                              date_of(*sibling), sibling->expires, sibling->meta});
+      found.values.push_back(found_value_of(*sibling));
     found.context = fits_token(context)
                         ? context_token(placed, context)
                         : context_token(placed, client_context(context, live_dots(object)));
@@ -173,8 +173,11 @@ Epoch arc_epoch(const Placed& placed) { return placed.view->changed_at(placed.ar
 
 FetchOrder fetch_order(const ReadQuestion& question, bool digest_only, bool kept) {
   const Placed& placed = question.placed;
-  return {arc_epoch(placed), placed.data_key, placed.arc.n, digest_only, kept, question.as_of, {},
-          question.global};
+  FetchOrder order{
+      arc_epoch(placed), placed.data_key, placed.arc.n, digest_only, kept, question.as_of, {},
+      question.global};
+  if (!digest_only) order.slice = question.slice();
+  return order;
 }
 
 /// The usual read: this node's copy is in memory, and one other primary only has to agree.
@@ -219,6 +222,7 @@ class Reading {
     ReadState state = look();
     while (state != ReadState::done && state != ReadState::lost) {
       if (state == ReadState::need_data) ask_for_objects();
+      if (state == ReadState::need_repair && needs_whole_values()) co_return start_over();
       if (state == ReadState::need_repair) repair_others();
       auto heard = co_await answers_->next(std::min(give_up_at(), late));
       if (heard) std::visit([this](auto& what) { take(std::move(what)); }, *heard);
@@ -243,11 +247,23 @@ class Reading {
       if (late_now) late = hedge ? now + patience_ : std::max(too_long, now + patience_);
     }
     if (state == ReadState::lost) co_return unmet(quorum_not_met);
+    if (needs_whole_values()) co_return start_over();
     repair_others();
     co_return found();
   }
 
  private:
+  bool needs_whole_values() const {
+    return has_partial(quorum_.answer().live) &&
+           (!quorum_.repairs().empty() || !has_wanted_bytes(question_, quorum_.answer()));
+  }
+
+  // The caller discards this failure, unless a replica has sent partial values unasked.
+  Failure start_over() {
+    question_.partial = nullptr;
+    return quorum_not_met(0, question_.r, false);
+  }
+
   // With several lists, moves a replica of one that is short to the next place. False if no replica
   // is left that could help.
   bool choose_next() {

@@ -27,6 +27,11 @@ struct ReadQuestion {
   std::optional<LocalObject> at_hand;
   bool global = false;  ///< The only list spans several regions.
   bool in_fallback_region = false;
+  /// Null: values are read whole. read_from_quorum() resets it if the read must be repeated that
+  /// way.
+  const PartialRead* partial = nullptr;
+
+  ByteSlice slice() const { return partial != nullptr ? partial->slice : ByteSlice(); }
 };
 
 /// The result from `question.at_hand`, which it uses up. `second`: the context of another primary

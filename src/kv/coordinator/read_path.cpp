@@ -1,6 +1,7 @@
 #include "kv/coordinator/read_path.hpp"
 
 #include "kv/coordinator/fallback_region.hpp"
+#include "kv/coordinator/partial_read.hpp"
 #include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/flow/value_throttle.hpp"
@@ -19,7 +20,8 @@ namespace {
 std::size_t throttled_size(const std::optional<LocalObject>& here) {
   std::size_t bytes = 0;
   if (here)
-    for (const Sibling& sibling : here->object.live) bytes += size_of(sibling);
+    for (const Sibling& sibling : here->object.live)
+      bytes += is_partial(sibling) ? sibling.value.size() : size_of(sibling);
   return bytes > ValueThrottle::small_value ? bytes : 0;
 }
 
@@ -85,6 +87,7 @@ Continuation ReadPath::start(const Get& request, const ClusterClock::Reading& ti
     return {};
   }
   Read read{request, journey, outcome, {}};
+  if (!request.partial.slice.is_whole()) read.question.partial = &request.partial;
   if (!time.in_doubt && try_locally(read, time.span)) return {};
   return wait(std::move(read), !time.in_doubt);
 }
@@ -135,7 +138,13 @@ bool ReadPath::try_locally(Read& read, const TimeSpan& time) {
   if (std::ranges::count(placed.replicas.reads, with_.self) == 0) return false;
   if (question.global && with_.reader.rebuilding().is_regional(placed.arc)) return false;
   OpenSpan span = tracer_.begin(read.journey.trace, "storage");
-  question.at_hand = replica_at_hand(with_, placed.arc, placed.data_key, question.as_of);
+  question.at_hand =
+      replica_at_hand(with_, placed.arc, placed.data_key, question.as_of, question.slice());
+  if (question.partial != nullptr && question.at_hand &&
+      !has_wanted_bytes(question, question.at_hand->object)) {
+    question.partial = nullptr;
+    question.at_hand = replica_at_hand(with_, placed.arc, placed.data_key, question.as_of);
+  }
   span.end();
   if (!question.at_hand) return false;
   read.journey.storage = with_.loop.clock().now() - time.at;
@@ -166,8 +175,10 @@ Continuation ReadPath::wait(Read read, bool tried) {
         co_return;
       }
     }
+    const PartialRead* const partial = question.partial;
     const bool stale =
         co_await read_from_quorum(with_, tracer_, *fetcher_, question, read.journey, read.outcome);
+    if (question.partial != partial) continue;
     if (read.outcome && question.in_fallback_region) read.outcome->primaries = 0;
     if (!stale) co_return;
     // The arc has other replicas since: asked again, under the newer view.

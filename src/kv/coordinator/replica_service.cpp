@@ -295,7 +295,8 @@ std::optional<Message> ReplicaService::cached_reply(const MessageView& fetch) {
   FetchAnswer answer;
   if (order->global && with_.reader.rebuilding().is_regional(*arc)) return std::nullopt;
   answer.unconfirmed = is_unconfirmed(with_, *arc, order->global);
-  std::optional<LocalObject> local = replica_at_hand(with_, *arc, order->data_key, order->as_of);
+  std::optional<LocalObject> local =
+      replica_at_hand(with_, *arc, order->data_key, order->as_of, order->wanted());
   if (!local) return std::nullopt;
   load_.read(*arc);
   answer.digest = digest(local->object);
@@ -337,7 +338,7 @@ Task<Message> ReplicaService::answer_fetch(Message request, Instant deadline) {
     co_return encode_fetch_reply(refilled_regionally(), epoch);
   const bool unconfirmed = is_unconfirmed(with_, *arc, order->global);
   Result<LocalObject> local =
-      co_await read_replica(with_, *arc, order->data_key, order->as_of, deadline);
+      co_await read_replica(with_, *arc, order->data_key, order->as_of, deadline, order->wanted());
   if (!local) co_return encode_fetch_reply(local.error(), epoch);
   FetchAnswer answer;
   answer.unconfirmed = unconfirmed;

@@ -59,7 +59,7 @@ std::uint64_t digest(const Object& object) {
 std::size_t size_of(const Sibling& sibling) {
   constexpr std::size_t fixed = 64;  // dot, stamps and lengths
   constexpr std::size_t receipt = 28, tag = 20, source = 32;
-  std::size_t size = fixed + sibling.value.size() + sibling.content_type.size() +
+  std::size_t size = fixed + value_size_of(sibling) + sibling.content_type.size() +
                      sibling.meta.size() + sibling.idempotency_key.size() + sibling.history.size() +
                      (sibling.source ? source : 0);
   for (const Receipt& each : sibling.receipts) size += each.tag ? receipt + tag : receipt;

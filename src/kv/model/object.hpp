@@ -7,6 +7,7 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/model/stamp.hpp"
 
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -106,7 +107,20 @@ struct Sibling {
   WriteId source{};
   /// Of a document's root or hidden entry: see kv/model/types/document_history.hpp.
   SharedBytes history{};
+  /// Not 0: the value has this size, but `value` holds at most a slice of it (partial_record.hpp).
+  /// Such an entry can be compared, replaced and expired, but not stored or replicated.
+  std::size_t partial_size = 0;
+  std::uint64_t partial_hash = 0;  ///< Its content_hash() in that case.
 };
+
+inline bool is_partial(const Sibling& sibling) { return sibling.partial_size != 0; }
+inline bool has_partial(const std::vector<Sibling>& live) {
+  return std::ranges::any_of(live, is_partial);
+}
+/// Of the whole value.
+inline std::size_t value_size_of(const Sibling& sibling) {
+  return is_partial(sibling) ? sibling.partial_size : sibling.value.size();
+}
 
 /// When the value was written, in microseconds since 1970. Only stamps order values.
 inline std::uint64_t date_of(const Sibling& sibling) {
@@ -168,6 +182,9 @@ SharedBytes head_of_record(const SharedBytes& record, const Object& object);
 /// encode_record() does not write, unsupported for a later version. Damage inside of a value cannot
 /// be seen here: blocks, log records and frames carry checksums for that.
 Result<Object> decode_record(const SharedBytes& record);
+/// The same for a head alone. Sets Sibling::partial_size, and `trailing` to the bytes after the
+/// head.
+Result<Object> decode_record_head(const SharedBytes& bytes, SharedBytes& trailing);
 
 /// When the last value of a record expires; 0 if one never does, if dots rest in it, or if it is
 /// damaged. Cheap where nothing expires: compactions ask it of every record.

@@ -2,6 +2,7 @@
 #include "base/check.hpp"
 #include "base/hash.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/model/strict_reader.hpp"
 #include "kv/model/types/document.hpp"
 #include "kv/model/types/document_history.hpp"
@@ -117,7 +118,7 @@ void put_sibling(std::string& out, const Sibling& sibling, char version) {
   writer.sized(sibling.content_type);
   writer.sized(sibling.meta);
   writer.sized(sibling.idempotency_key);
-  writer.varint(sibling.value.size());
+  writer.varint(value_size_of(sibling));
 }
 
 /// The entries of one write are adjacent, so a source is stored only where it changes.
@@ -222,23 +223,16 @@ void read_sibling(Reader& reader, StrictReader& strict, char version, Sibling& s
   value_size = strict.number(value_size_max);
 }
 
-/// Fills `object` from a head whose checksum was right; its values lie in `record` from `at` on.
-Status read_head(std::string_view head, const SharedBytes& record, std::size_t at, char version,
-                 Object& object) {
+/// Fills `object` from a head whose checksum was right. All its values are left partial.
+Status read_head(std::string_view head, char version, Object& object) {
   Reader reader(head);
   StrictReader strict(reader);
   const std::uint64_t count = strict.number(sibling_count_max);
   for (std::uint64_t i = 0; i < count; ++i) {
-    std::size_t size = 0;
     Sibling& sibling = object.live.emplace_back();
-    read_sibling(reader, strict, version, sibling, size);
+    read_sibling(reader, strict, version, sibling, sibling.partial_size);
     if (!strict.ok()) return damaged("a value's description is malformed");
     if (i > 0 && sibling.dot <= object.live[i - 1].dot) return damaged("values are out of order");
-    if (size > record.size() - at) return damaged("a value is truncated");
-    sibling.value = record.part(at, size);
-    at += size;
-    if (version >= typed_record_version && !has_valid_bytes(sibling))
-      return damaged("a part of a document or a counter is malformed");
   }
   if (!strict.ok()) return damaged("the number of values is malformed");
   Result<DotSet> rest = DotSet::decode(reader);
@@ -249,9 +243,22 @@ Status read_head(std::string_view head, const SharedBytes& record, std::size_t a
     return damaged("the data after the dead dots is malformed");
   if (version != record_version && version != version_for(object.live))
     return damaged("version " + std::to_string(int{version}) + " with nothing that needs it");
-  if (at != record.size()) return damaged("bytes follow the values");
   object.rest = std::move(*rest);
   return {};
+}
+
+Status read_checked_head(Reader& reader, Object& object) {
+  StrictReader strict(reader);
+  const auto version = reader.fixed<char>();
+  const auto checksum = reader.fixed<std::uint32_t>();
+  if (!reader.ok()) return damaged("shorter than its fixed part");
+  if (!is_supported(version))
+    return Error{ErrorCode::unsupported, "object record: version " + std::to_string(int{version}) +
+                                             ", but this build supports only versions 2 to 6"};
+  const std::string_view head = strict.text(reader.rest().size());
+  if (!strict.ok()) return damaged("the head is truncated");
+  if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");
+  return read_head(head, version, object);
 }
 
 struct Expiries {
@@ -260,7 +267,7 @@ struct Expiries {
 };
 
 Expiries expiries_of(std::string_view record) {
-  Reader reader(record);
+  Reader reader(without_summary(record));
   StrictReader strict(reader);
   const auto version = reader.fixed<char>();
   const auto checksum = reader.fixed<std::uint32_t>();
@@ -314,6 +321,7 @@ SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& r
 }
 
 std::vector<SharedBytes> record_pieces(SharedBytes head, const std::vector<Sibling>& live) {
+  check(!has_partial(live));
   std::vector<SharedBytes> pieces;
   pieces.reserve(1 + live.size());
   pieces.push_back(std::move(head));
@@ -336,22 +344,27 @@ std::uint64_t last_expiry(std::string_view record) { return expiries_of(record).
 
 std::uint64_t last_value_expiry(std::string_view record) { return expiries_of(record).of_values; }
 
+Result<Object> decode_record_head(const SharedBytes& bytes, SharedBytes& trailing) {
+  Reader reader(bytes.view());
+  Object object;
+  if (const Status status = read_checked_head(reader, object); !status) return status.error();
+  trailing = bytes.part(bytes.size() - reader.rest().size());
+  return object;
+}
+
 Result<Object> decode_record(const SharedBytes& record) {
   Reader reader(record.view());
-  StrictReader strict(reader);
-  const auto version = reader.fixed<char>();
-  const auto checksum = reader.fixed<std::uint32_t>();
-  if (!reader.ok()) return damaged("shorter than its fixed part");
-  if (!is_supported(version))
-    return Error{ErrorCode::unsupported, "object record: version " + std::to_string(int{version}) +
-                                             ", but this build supports only versions 2 to 6"};
-  const std::string_view head = strict.text(record.size());
-  if (!strict.ok()) return damaged("the head is truncated");
-  if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");
   Object object;
-  const Status status =
-      read_head(head, record, record.size() - reader.rest().size(), version, object);
-  if (!status) return status.error();
+  if (const Status status = read_checked_head(reader, object); !status) return status.error();
+  std::size_t at = record.size() - reader.rest().size();
+  for (Sibling& sibling : object.live) {
+    const std::size_t size = std::exchange(sibling.partial_size, 0);
+    if (size > record.size() - at) return damaged("a value is truncated");
+    sibling.value = record.part(at, size);
+    at += size;
+    if (!has_valid_bytes(sibling)) return damaged("a part of a document or a counter is malformed");
+  }
+  if (at != record.size()) return damaged("bytes follow the values");
   return object;
 }
 

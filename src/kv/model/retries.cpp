@@ -177,6 +177,7 @@ void for_each_other_attempt(const std::vector<Sibling>& live, Visit visit) {
 
 std::uint64_t content_hash(const Sibling& value) {
   if (value.removed) return 0;
+  if (is_partial(value)) return value.partial_hash;
   return hash64(value.value.view(), hash64(value.content_type, hash64(value.meta)));
 }
 

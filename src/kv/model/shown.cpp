@@ -34,6 +34,7 @@ bool later(const Sibling& a, const Sibling& b) {
 }
 
 bool same_content(const Sibling& a, const Sibling& b) {
+  if (is_partial(a) || is_partial(b)) return content_hash(a) == content_hash(b);
   return a.content_type == b.content_type && a.meta == b.meta && a.value.view() == b.value.view();
 }
 

@@ -15,7 +15,7 @@ inline std::size_t live_value_bytes(const Object& object) {
   std::size_t bytes = 0;
   for (const Sibling& sibling : object.live)
     if (!sibling.removed)
-      bytes += 1 + sibling.value.size() + sibling.content_type.size() + sibling.meta.size();
+      bytes += 1 + value_size_of(sibling) + sibling.content_type.size() + sibling.meta.size();
   return bytes;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "kv/model/closed_boots.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -22,10 +23,10 @@ Word hash_rests(engine::Db& db, ArcId arc, const std::optional<DotSet>& only,
   for (rows->seek_to_first(); rows->valid(); rows->next()) {
     const Result<std::string_view> key = parse_rest_key(rows->key());
     if (!key) return key.error();
-    const auto record = db.get(data_table, *key);
+    const auto record = db.get(data_table, *key, {.body = no_bytes});
     if (!record) return record.error();
     if (!*record) continue;
-    const Result<Object> object = decode_record(**record);
+    const Result<Object> object = decode_any_record(**record);
     if (!object) return object.error();
     DotSet rest = only ? object->rest.intersection(*only) : object->rest;
     rest.subtract(passed.dead_for(*key));  // only owners that have rewritten the key have done so

@@ -1,6 +1,7 @@
 #include "kv/repair/dot_log.hpp"
 
 #include "kv/model/object.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/tables.hpp"
 
@@ -25,10 +26,10 @@ DotSet up_to(const Interval& interval, const Dot& dot) {
 
 /// When the key's newest value was written; 0 if it has none.
 Result<WallTime> newest_value(engine::Db& db, std::string_view data_key) {
-  const auto record = db.get(data_table, data_key);
+  const auto record = db.get(data_table, data_key, {.body = no_bytes});
   if (!record) return record.error();
   if (!*record) return WallTime{0};
-  const Result<Object> object = decode_record(**record);
+  const Result<Object> object = decode_any_record(**record);
   if (!object) return object.error();
   WallTime newest = 0;
   for (const Sibling& sibling : object->live) newest = std::max(newest, date_of(sibling));

@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/storage/tables.hpp"
 
@@ -15,13 +16,13 @@ void count_overdue(std::string_view key, std::string_view record, const RegionBa
                    RegionBacklog& backlog) {
   const WallTime expiry = last_expiry(record);
   if (expiry == 0 || expiry > query.expired_before) return;
-  const Result<Object> object = decode_record(SharedBytes(nullptr, record));
+  const Result<Object> object = decode_any_record(SharedBytes(nullptr, record));
   if (!object) return;
   const auto has_records = [](const Sibling& value) { return remains_of(value).has_value(); };
   if (expiry <= query.horizon && std::ranges::none_of(object->live, has_records)) return;
   const bool is_value = !std::ranges::all_of(object->live, &Sibling::removed);
   ++(is_value ? backlog.expired_values : backlog.idempotency_records);
-  backlog.bytes += key.size() + record.size();
+  backlog.bytes += key.size() + whole_record_size(record);
 }
 
 }  // namespace
@@ -30,6 +31,7 @@ Result<RegionBacklog> sample_backlog(engine::Db& db, const RegionBacklogQuery& q
                                      const std::function<double(ring::Token)>& share_before) {
   engine::ReadOptions options;
   options.fill_cache = false;
+  options.body = no_bytes;
   const auto rows = db.scan(data_table, {}, options);
   RegionBacklog backlog;
   std::size_t count = 0, bytes = 0;

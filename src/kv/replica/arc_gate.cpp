@@ -1,6 +1,7 @@
 #include "kv/replica/arc_gate.hpp"
 
 #include "base/check.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/halving.hpp"
@@ -35,6 +36,12 @@ std::vector<ArcId> parts_of(ArcId from, unsigned since, const cluster::View& vie
   return parts;
 }
 
+/// A change never leaves a partial value. So a key that has one is as on the disk, and may be read
+/// again.
+bool is_loaded(const HomeState::KeyState& state, ByteSlice slice) {
+  return state.loaded && !(slice.is_whole() && has_partial(state.object.live));
+}
+
 void take_loaded(HomeState::KeyState& state, LocalObject local) {
   state.object = std::move(local.object);
   state.object.rest.subtract(local.passed);
@@ -44,15 +51,17 @@ void take_loaded(HomeState::KeyState& state, LocalObject local) {
 
 /// The clock is in memory already, so most keys need one lookup. Only a stored rest is affected by
 /// the arc's other rows.
-Result<LocalObject> read_for_update(const HomeParts& parts, ArcId arc, const std::string& key) {
+Result<LocalObject> read_for_update(const HomeParts& parts, ArcId arc, const std::string& key,
+                                    ByteSlice slice) {
   engine::ReadOptions options;
   options.mode = ReadMode::cached;
+  options.body = slice;
   const Result<std::optional<SharedBytes>> row = parts.db.get(data_table, key, options);
   if (!row) return row.error();
   if (!*row) return LocalObject();
-  Result<Object> object = decode_record(**row);
+  Result<Object> object = decode_any_record(**row);
   if (!object) return object.error();
-  if (!object->rest.empty()) return parts.reader.read_cached(arc, key);
+  if (!object->rest.empty()) return parts.reader.read_cached(arc, key, slice);
   return LocalObject{std::move(*object), {}, {}};
 }
 
@@ -87,30 +96,30 @@ Status ArcGate::admit_stream(ArcId arc, Epoch epoch) {
   return {};
 }
 
-Status ArcGate::load_now(ArcId arc, HeldKey key) {
+Status ArcGate::load_now(ArcId arc, HeldKey key, ByteSlice slice) {
   if (Status in = enter(arc); !in) return in;
   // A request of before that comes late must not say where the key's changes are counted.
   if (state_.parted_from(arc, key->first)) return counted_elsewhere();
   key->second.arc = arc;
-  if (key->second.loaded) return {};
+  if (is_loaded(key->second, slice)) return {};
   if (key->first.empty()) return {};  // no key: dots of the other half of a cut arc
-  Result<LocalObject> local = read_for_update(parts_, arc, key->first);
+  Result<LocalObject> local = read_for_update(parts_, arc, key->first, slice);
   if (!local) return local.error();
   take_loaded(key->second, std::move(*local));
   return {};
 }
 
-Task<Status> ArcGate::load_key(ArcId arc, HeldKey key, Instant deadline) {
-  const Status cached = load_now(arc, key);
+Task<Status> ArcGate::load_key(ArcId arc, HeldKey key, Instant deadline, ByteSlice slice) {
+  const Status cached = load_now(arc, key, slice);
   if (cached || cached.error().code != ErrorCode::would_block) co_return cached;
   const std::uint64_t drops = state_.arcs[arc].drops;
   const Deadline until{&parts_.clock, deadline};
-  Result<LocalObject> local = co_await parts_.reader.read(arc, key->first, until);
+  Result<LocalObject> local = co_await parts_.reader.read(arc, key->first, until, slice);
   if (!local) co_return local.error();
   if (state_.arcs[key->second.arc].drops != drops)
     co_return Error{ErrorCode::busy, "the key's arc was removed from this node during the request"};
   // Another change of the key may have loaded it, and changed it, meanwhile.
-  if (!key->second.loaded) take_loaded(key->second, std::move(*local));
+  if (!is_loaded(key->second, slice)) take_loaded(key->second, std::move(*local));
   co_return Status();
 }
 

@@ -46,10 +46,12 @@ class ArcGate {
   Status admit_stream(ArcId arc, Epoch epoch);
 
   /// Loads a held key, unless it is loaded, and assigns it to `arc`. Error would_block if that
-  /// needs the disk.
-  Status load_now(ArcId arc, HeldKey key);
+  /// needs the disk. With no_bytes as `slice`, large values may be left partial; a later call
+  /// without it loads them.
+  Status load_now(ArcId arc, HeldKey key, ByteSlice slice = {});
   /// The same, waiting for the disk until `deadline`.
-  Task<Status> load_key(ArcId arc, HeldKey key, Instant deadline = Instant::max());
+  Task<Status> load_key(ArcId arc, HeldKey key, Instant deadline = Instant::max(),
+                        ByteSlice slice = {});
 
  private:
   using ArcState = HomeState::ArcState;

@@ -133,6 +133,7 @@ struct HomeState {
   /// Where the key is counted, if its bucket has taken its part of the arc's clock with it.
   std::optional<ArcId> parted_from(ArcId arc, std::string_view data_key) const;
   cluster::Conflicts conflicts_of(std::string_view data_key) const;
+  bool is_indexed(std::string_view data_key) const { return indexes && indexes->covers(data_key); }
 
   /// Makes a key's rest complete, and returns what to take out of it again before it is stored.
   static DotSet fold_passed(const ArcState& arc, const std::string& key, Object& object);

@@ -26,6 +26,7 @@ class Watching {
     for (const auto& [name, key] : state_.keys) {
       const auto arc = state_.arcs.find(key.arc);
       const bool in_part = arc != state_.arcs.end() && arc->second.parts > 0;
+      if (has_partial(key.object.live)) continue;  // unchanged since it was read
       if (key.loaded && (key.pending > 0 || in_part)) watch.note(name, key.object);
     }
   }

@@ -55,8 +55,9 @@ struct KeyWriter::Member {
   std::size_t bytes = 0;     ///< Of the values that it brings.
   std::optional<Hold> hold;  ///< Empty if nothing is stored here, and once the member has ended.
   Status status;
-  bool announced = false;  ///< A write: reported when it was queued.
-  bool repairs = false;    ///< A frame: it brings what this replica had missed.
+  ByteSlice slice = no_bytes;  ///< Whole once the change is known to need the old values.
+  bool announced = false;      ///< A write: reported when it was queued.
+  bool repairs = false;        ///< A frame: it brings what this replica had missed.
 };
 
 class KeyWriter::Group {
@@ -325,11 +326,25 @@ KeyWriter::Cut KeyWriter::admit(Group& group, std::size_t begin, std::size_t end
 Status KeyWriter::admit(Group& group, Member& member, Instant now) {
   if (now >= member.deadline) return begun_too_late();
   if (member.hold)
-    if (const Status loaded = gate_.load_now(member.arc, member.hold->key()); !loaded)
+    if (const Status loaded = gate_.load_now(member.arc, member.hold->key(), member.slice); !loaded)
       return not_begun(loaded.error());
   if (Status fit = group.precheck(member, now); !fit) return fit;
   // After loading, not before: a change that a clock read on this loop does not show is not let in.
   return gate_.admit(member.arc, member.epoch);
+}
+
+/// Group::decide() for an admitted member. Loads the key's values if the rules turn out to need
+/// them.
+Result<bool> KeyWriter::decide(Group& group, std::size_t index, Changes& changes) {
+  Member& member = group.members[index];
+  if (!member.status) return member.status.error();
+  Result<bool> decided = group.decide(index, changes);
+  if (decided || decided.error().code != ErrorCode::would_block) return decided;
+  check(member.hold.has_value() && !member.slice.is_whole());
+  member.slice = {};
+  if (const Status loaded = gate_.load_now(member.arc, member.hold->key()); !loaded)
+    return not_begun(loaded.error());
+  return group.decide(index, changes);
 }
 
 /// Decides and queues the batch from `begin` to `cut`. Returns whether anything was queued. If the
@@ -345,14 +360,14 @@ bool KeyWriter::commit(const Run& run, std::size_t begin, Cut& cut, std::size_t 
   std::size_t row_bytes = 0;
   for (std::size_t i = begin; i < cut.end; ++i) {
     Member& member = group.members[i];
-    if (!member.status) {
+    const Result<bool> changes_key = decide(group, i, changes);
+    if (!changes_key) {
+      member.status = changes_key.error();
       (member.status.error().code == ErrorCode::would_block ? cold : ended).push_back(i);
       continue;
     }
-    const Result<bool> changes_key = group.decide(i, changes);
-    if (!changes_key) member.status = changes_key.error();
-    (changes_key && *changes_key ? changed : ended).push_back(i);
-    if (!changes_key || !*changes_key) continue;
+    (*changes_key ? changed : ended).push_back(i);
+    if (!*changes_key) continue;
     durability = std::max(durability, member.durability);
     if (state_.indexes) row_bytes += derive_rows(*state_.indexes, changes.all().back());
     if (row_bytes > batch_bytes_max && i + 1 < cut.end) cut = {i + 1, true};
@@ -390,7 +405,8 @@ Task<void> KeyWriter::load(Run run, std::size_t index) {
   Group& group = *run;
   while (true) {
     Member& member = group.members[index];
-    const Status loaded = co_await gate_.load_key(member.arc, member.hold->key(), member.deadline);
+    const Status loaded =
+        co_await gate_.load_key(member.arc, member.hold->key(), member.deadline, member.slice);
     if (loaded) {
       advance(run, index, index + 1);
     } else {
@@ -417,7 +433,13 @@ Task<Status> KeyWriter::expire(ArcId arc_id, std::string data_key, WallTime now)
   if (state_.under_way >= HomeState::under_way_max) co_return state_.too_busy();
   const UnderWay counted(state_);
   const Hold hold(state_, std::move(data_key));
-  const Status loaded = co_await gate_.load_key(arc_id, hold.key());
+  Status loaded = co_await gate_.load_key(arc_id, hold.key(), Instant::max(), no_bytes);
+  const auto stays = [now](const Sibling& value) {
+    return is_partial(value) && !expired(value, now);
+  };
+  if (loaded && (state_.is_indexed(hold.key()->first) ||
+                 std::ranges::any_of(hold.key()->second.object.live, stays)))
+    loaded = co_await gate_.load_key(arc_id, hold.key());
   if (!loaded) co_return loaded;
   if (const Status in = gate_.part(arc_id); !in) co_return in;
   if (state_.dropping(arc_id) || state_.parted_from(arc_id, hold.key()->first)) co_return Status();

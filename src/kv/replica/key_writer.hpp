@@ -80,6 +80,7 @@ class KeyWriter {
   void advance(const Run& run, std::size_t begin, std::size_t end);
   Cut admit(Group& group, std::size_t begin, std::size_t end);
   Status admit(Group& group, Member& member, Instant now);
+  Result<bool> decide(Group& group, std::size_t index, Changes& changes);
   bool commit(const Run& run, std::size_t begin, Cut& cut, std::size_t end);
   Task<void> load(Run run, std::size_t index);
   static void finish(const Run& run, std::span<const std::size_t> ended);

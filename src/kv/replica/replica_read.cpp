@@ -34,8 +34,9 @@ Result<std::size_t> leave_out_expired(const Collaborators& with, ArcId arc,
 }  // namespace
 
 std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
-                                           const std::string& data_key, WallTime as_of) {
-  Result<LocalObject> local = with.reader.read_cached(arc, data_key);
+                                           const std::string& data_key, WallTime as_of,
+                                           ByteSlice slice) {
+  Result<LocalObject> local = with.reader.read_cached(arc, data_key, slice);
   if (!local || with.reader.rebuilding().covers(arc)) return std::nullopt;
   const Result<std::size_t> expired = leave_out_expired(with, arc, data_key, as_of, local->object);
   if (!expired || *expired > 0) return std::nullopt;
@@ -43,9 +44,9 @@ std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
 }
 
 Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::string data_key,
-                                       WallTime as_of, Instant deadline) {
+                                       WallTime as_of, Instant deadline, ByteSlice slice) {
   const Deadline until{&with.loop.clock(), deadline};
-  Result<LocalObject> local = co_await with.reader.read(arc, data_key, until);
+  Result<LocalObject> local = co_await with.reader.read(arc, data_key, until, slice);
   if (!local && local.error().code == ErrorCode::busy)
     with.statistics.refusals[Refusal::reads].add();
   if (!local) co_return local;

@@ -13,13 +13,15 @@ namespace ouro::kv {
 /// The same as read_replica() tells, if memory and page cache can tell it now. Most reads end here:
 /// it costs no coroutine.
 std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
-                                           const std::string& data_key, WallTime as_of);
+                                           const std::string& data_key, WallTime as_of,
+                                           ByteSlice slice = {});
 
 /// The key as this node durably holds it, without the values that have expired both at the reader's
 /// time `as_of` (0: it did not say) and at this node's TimeSpan::steady. They are gone here before
-/// this answers (KeyWriter::expire()). The read is abandoned after `deadline`.
+/// this answers (KeyWriter::expire()). The read is abandoned after `deadline`. `slice` is as in
+/// LocalReader::read().
 Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::string data_key,
-                                       WallTime as_of, Instant deadline);
+                                       WallTime as_of, Instant deadline, ByteSlice slice = {});
 
 /// Homes::unconfirmed() for a read that counts over several regions if `global`, or in this one.
 inline bool is_unconfirmed(const Collaborators& with, ArcId arc, bool global) {

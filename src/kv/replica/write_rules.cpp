@@ -76,7 +76,7 @@ std::size_t quota_size(const Object& object, cluster::BucketType type, std::uint
     return document_text(object.live, now).size() + document_meta(object.live, now).size();
   std::size_t size = 0;
   for (const Sibling& entry : object.live)
-    if (is_visible(entry, now)) size += 1 + entry.value.size() + entry.meta.size();
+    if (is_visible(entry, now)) size += 1 + value_size_of(entry) + entry.meta.size();
   return type == cluster::BucketType::counter ? std::min<std::size_t>(size, 1) : size;
 }
 
@@ -169,6 +169,16 @@ const cluster::CounterSlot* slot_in(const cluster::View* view, const Actor& boot
   return slot != slots.end() && slot->second.boot == boot.boot ? &slot->second : nullptr;
 }
 
+Error values_needed() { return {ErrorCode::would_block, "the key's values are not loaded"}; }
+
+bool replaces_partial_values(const Object& object, const LocalWrite& write) {
+  if (write.typed) return false;
+  if (!write.context || write.terms.conflicts == cluster::Conflicts::lww) return true;
+  return std::ranges::all_of(object.live, [&write](const Sibling& value) {
+    return !is_partial(value) || write.context->contains(value.dot);
+  });
+}
+
 Error stamps_ahead() {
   return {ErrorCode::unreachable,
           "this node issued timestamps far ahead of its clock: another replica must coordinate"};
@@ -190,6 +200,9 @@ Status WriteRules::begin(LocalWrite& write) const {
 }
 
 Result<Coordinated> WriteRules::write_key(LocalWrite& write, HeldKey key, Changes& changes) {
+  if (has_partial(key->second.object.live) &&
+      (state_.is_indexed(key->first) || !replaces_partial_values(key->second.object, write)))
+    return values_needed();
   if (const Status begun = begin(write); !begun) return begun.error();
   const TimeSpan& time = *write.time;
   // Stamps from a clock that was ahead would lead for as long as its error was large.
@@ -224,18 +237,12 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   if (counter_max - arc.counter < sibling_count_max)
     return not_registered();  // this node was removed
   result.dot = {parts_.self, arc.counter + 1};
-  const bool indexed = state_.indexes && state_.indexes->covers(data_key);
+  const bool indexed = state_.is_indexed(data_key);
   // A node that stands in has no state of the key but the draft.
   const std::vector<Sibling> fetched =
       indexed && write.elsewhere ? draft.object.live : std::vector<Sibling>();
-  const bool limited = write.terms.over_quota && write.value && !write.value->removed;
-  const std::size_t size = limited ? quota_size(draft.object, write.terms.type, now) : 0;
-  const std::optional<EarlierWrite> archived = find_archived(write, data_key, draft);
-  const Status changed = write.typed ? change_typed(write, key, archived, draft, result)
-                                     : change_values(write, archived, draft, result);
-  if (!changed) return changed.error();
-  if (limited && quota_size(draft.object, write.terms.type, now) > size)
-    return Error{ErrorCode::quota_exceeded, cluster::quota_exceeded_text};
+  if (const Status changed = change_key(write, data_key, key, draft, result); !changed)
+    return changed.error();
   if (indexed) {
     draft.rows = state_.indexes->changes(data_key, write.elsewhere ? fetched : key.object.live,
                                          draft.object.live);
@@ -274,13 +281,32 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   return result;
 }
 
+/// Applies the write to the draft, unless it is a retry or exceeds a quota.
+Status WriteRules::change_key(LocalWrite& write, const std::string& data_key, const KeyState& key,
+                              Draft& draft, Coordinated& result) {
+  const std::uint64_t now = write.time->earliest;
+  const bool limited = write.terms.over_quota && write.value && !write.value->removed;
+  const std::size_t size = limited ? quota_size(draft.object, write.terms.type, now) : 0;
+  const std::optional<EarlierWrite> archived = find_archived(write, data_key, draft);
+  const Status changed = write.typed ? change_typed(write, key, archived, draft, result)
+                                     : change_values(write, archived, draft, result);
+  if (!changed) return changed.error();
+  if (has_partial(draft.object.live)) {
+    check(draft.minted == 0);  // a retry, which replicates the values that the key has
+    return values_needed();
+  }
+  if (draft.minted == 0 && parts_.statistics != nullptr) parts_.statistics->retries_found.add();
+  if (limited && quota_size(draft.object, write.terms.type, now) > size)
+    return Error{ErrorCode::quota_exceeded, cluster::quota_exceeded_text};
+  return {};
+}
+
 /// A retry changes nothing, and its response is that of the earlier write.
 Status WriteRules::acknowledge_again(const EarlierWrite& earlier, const LocalWrite& write,
                                      Coordinated& result) const {
   if (!earlier.same) return reused();
   result.dot = earlier.dot;
   result.existed = result.existed || (write.value && write.value->removed);  // until that delete
-  if (parts_.statistics != nullptr) parts_.statistics->retries_found.add();
   return {};
 }
 
@@ -522,6 +548,9 @@ Result<bool> WriteRules::merge_frame(const AddressedFrame& told, HeldKey key,
   draft.seen = changes.seen(arc_id);
   const DotSet passed = state_.fold_passed(arc, key->first, draft.object);
   Change merged = merge(draft.object, draft.seen, frame);
+  if (has_partial(state.object.live) &&
+      (has_partial(draft.object.live) || state_.is_indexed(key->first)))
+    return values_needed();
   draft.learned = std::move(merged.learned);
   const auto minted = state_.reconcile_retries(arc, key, draft.object, draft.seen, merged);
   if (!minted) return minted.error();

@@ -11,6 +11,8 @@ namespace ouro::kv {
 
 /// Decides over the newest state of a key that is loaded and admitted, without I/O. Nothing may
 /// suspend until the changes are committed, so that the state cannot change under the decision.
+/// Error would_block, with nothing changed: the key has partial values, and the change needs them
+/// whole.
 class WriteRules {
  public:
   using Changes = HomeState::Changes;
@@ -45,6 +47,8 @@ class WriteRules {
                                             const Draft& draft) const;
   std::optional<DotSet> known_dots(const LocalWrite& write, const Object& object,
                                    const DotSet& seen) const;
+  Status change_key(LocalWrite& write, const std::string& data_key, const KeyState& key,
+                    Draft& draft, Coordinated& result);
   Status change_values(LocalWrite& write, std::optional<EarlierWrite> earlier, Draft& draft,
                        Coordinated& result);
   Status change_typed(LocalWrite& write, const KeyState& key, std::optional<EarlierWrite> earlier,

@@ -121,11 +121,15 @@ Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order,
   while (!window.complete()) {
     const Window::Wanted& first = window.arcs.front();
     const std::size_t needed = first.told.size() + first.missing();
-    if (clock.now() >= deadline) co_return too_late(first.told.size(), needed, false);
+    if (clock.now() >= deadline)
+      co_return (coverage_.waits_for_slow() ? quorum_not_met : too_late)(first.told.size(), needed,
+                                                                         false);
     Window::Plan plan = window.plan(coverage_, reachable, terms_.make_do);
+    if (plan.empty() && !window.complete() && coverage_.wait_for_slow(reachable)) continue;
     if (plan.empty() && !window.complete())
       co_return quorum_not_met(first.told.size(), needed, false);
-    FanOut<Order> fan_out(parts_.with, parts_.source, deadline);
+    FanOut<Order> fan_out(parts_.with, parts_.source, deadline,
+                          coverage_.waits_for_slow() ? deadline - clock.now() : page_failover_time);
     // One of them brings the values: this node, or else one of its region, if it is among them.
     NodeId bearer = parts_.with.self;
     if (!plan.contains(bearer) && !plan.empty()) {
@@ -139,6 +143,7 @@ Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order,
       if (!window.take(node, plan[node], std::move(page))) coverage_.failed(node);
     for (const auto& [node, error] : responses.failed) {
       coverage_.failed(node);
+      if (error.code == ErrorCode::timeout) coverage_.timed_out(node);
       if (error.code == ErrorCode::corruption) corruption_ = error.message;
     }
     if (responses.aborted) co_return cluster_changed_during_scan();

@@ -81,4 +81,14 @@ std::size_t Coverage::rank(NodeId node) const {
   return static_cast<std::size_t>(std::ranges::find(chosen_, node) - chosen_.begin());
 }
 
+bool Coverage::wait_for_slow(const Reachable& reachable) {
+  if (waits_for_slow_) return false;
+  for (const NodeId node : slow_) {
+    if (!responds(node, reachable)) continue;
+    failed_.erase(node);
+    waits_for_slow_ = true;
+  }
+  return waits_for_slow_;
+}
+
 }  // namespace ouro::kv

@@ -59,6 +59,13 @@ class Coverage {
 
   /// Is not chosen any more.
   void failed(NodeId node) { failed_.insert(node); }
+  /// A node that has failed may only be slow.
+  void timed_out(NodeId node) { slow_.insert(node); }
+  /// For a request that cannot do without the slow nodes: makes those that are reachable eligible
+  /// again, once. Returns whether there were any.
+  bool wait_for_slow(const Reachable& reachable);
+  /// True from then on: responses are awaited until the request's deadline.
+  bool waits_for_slow() const { return waits_for_slow_; }
   bool has_failed(NodeId node) const { return failed_.contains(node); }
 
   /// Whether the node is in the region of `self`.
@@ -71,7 +78,8 @@ class Coverage {
   std::shared_ptr<const cluster::View> view_;
   ReplicaSurvey survey_;
   std::vector<NodeId> chosen_;  // in the order in which they were chosen first
-  std::set<NodeId> failed_;
+  std::set<NodeId> failed_, slow_;
+  bool waits_for_slow_ = false;
 };
 
 }  // namespace ouro::kv

@@ -20,6 +20,9 @@ class Inbox;
 
 namespace ouro::kv {
 
+/// After this long without a response, a scan turns to another replica if there is one.
+constexpr Duration page_failover_time = std::chrono::seconds(2);
+
 /// Sends each node its request, collects the responses until a timeout, and reports which nodes
 /// failed. The caller plans the requests and merges the pages. `Order` is PageOrder, LookOrder or
 /// NameOrder. For one round on one loop. Borrows its arguments; requests may outlive it.
@@ -39,7 +42,7 @@ class FanOut {
 
   /// The round ends after `timeout`, or at `deadline` if that is sooner.
   FanOut(const Collaborators& with, PageSource& source, Instant deadline,
-         Duration timeout = std::chrono::seconds(2));
+         Duration timeout = page_failover_time);
 
   /// Starts the request in the background. Each node, this one included, gets at most one.
   void send(NodeId node, Order order);

@@ -91,7 +91,7 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
   }
   bool unbuilt = false;
   while (true) {
-    auto responses = co_await ask_all(plan, order, deadline);
+    auto responses = co_await ask_all(plan, order, deadline, coverage.waits_for_slow());
     if (responses.aborted == ErrorCode::stale_epoch) co_return cluster_changed_during_scan();
     // A node does not know the order of its names.
     if (responses.aborted) co_return std::optional<ToldNames>();
@@ -105,21 +105,25 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
     }
     for (const auto& [node, error] : responses.failed) {
       coverage.failed(node);
+      if (error.code == ErrorCode::timeout) coverage.timed_out(node);
       unbuilt = unbuilt || (order.index != 0 && error.code == ErrorCode::not_found);
     }
-    if (with_.loop.clock().now() >= deadline)
+    if (with_.loop.clock().now() >= deadline && !coverage.waits_for_slow())
       co_return too_late(0, plan->needed[order.only_arc.value_or(0)], false);
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);
+    const auto reachable = [this](NodeId node) { return with_.loop.peers().reachable(node); };
+    if (!made && coverage.wait_for_slow(reachable)) made = make_plan(view, asked, coverage);
     if (!made) co_return unbuilt ? index_building() : made.error();
     plan = *made;
   }
 }
 
 Task<FanOut<NameOrder>::Responses> NameReader::ask_all(PlanPointer plan, NameOrder order,
-                                                       Instant deadline) {
+                                                       Instant deadline, bool patient) {
   const std::array errors{ErrorCode::stale_epoch, ErrorCode::unsupported};
   const std::span<const ErrorCode> abort_on(errors.data(), order.index == 0 ? errors.size() : 1);
-  FanOut<NameOrder> fan_out(with_, source_, deadline);
+  FanOut<NameOrder> fan_out(with_, source_, deadline,
+                            patient ? deadline - with_.loop.clock().now() : page_failover_time);
   const std::uint64_t keys = order.keys;
   std::optional<NameOrder> own;
   for (const auto& [node, share] : plan->shares) {

@@ -60,7 +60,8 @@ class NameReader {
   Outcome<PlanPointer> make_plan(std::shared_ptr<const cluster::View> view, const Asked& asked,
                                  Coverage& coverage) const;
   bool still_good(const Plan& plan, const cluster::View& view, const Asked& asked) const;
-  Task<FanOut<NameOrder>::Responses> ask_all(PlanPointer plan, NameOrder order, Instant deadline);
+  Task<FanOut<NameOrder>::Responses> ask_all(PlanPointer plan, NameOrder order, Instant deadline,
+                                             bool patient);
 
   Collaborators with_;
   PageSource& source_;

@@ -2,6 +2,7 @@
 
 #include "kv/model/index/index_schema.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/page_scan.hpp"
@@ -96,7 +97,7 @@ NamedKey key_of(const NameOrder& order, Place place, Object object) {
     PageValue value{sibling.dot,
                     sibling.stamp,
                     sibling.expires,
-                    sibling.value.size(),
+                    value_size_of(sibling),
                     std::move(sibling.content_type),
                     {},
                     sibling.stamp_lead};
@@ -123,9 +124,15 @@ class PageMaker {
   Result<std::size_t> add(std::span<Place> places) {
     std::size_t added = 0;
     // In slices, because all records of one lookup are in memory at once.
-    while (added < places.size() && bytes_ < limits_.bytes) {
-      const std::size_t count = std::min<std::size_t>(lookups_at_once, places.size() - added);
+    while (added < places.size() && !is_full()) {
+      if (on_loop() && visited_ > loop_read_bytes_max)
+        return Error{ErrorCode::would_block, "the page is too large for an event loop"};
+      const std::size_t count = std::min<std::size_t>(slice_size_, places.size() - added);
       const Result<std::size_t> slice = add_slice(places.subspan(added, count));
+      if (!slice && slice.error().code == ErrorCode::would_block && !on_loop() && count > 1) {
+        slice_size_ = 1;  // the records are large
+        continue;
+      }
       if (!slice) return slice.error();
       added += *slice;
     }
@@ -136,16 +143,29 @@ class PageMaker {
   std::size_t visited() const { return visited_; }
 
  private:
+  bool is_full() const { return bytes_ >= limits_.bytes || visited_ >= limits_.visited_bytes; }
+  bool on_loop() const { return options_.mode == ReadMode::cached; }
+  bool needs_values(const Place& place) const {
+    return (order_.values || order_.records) && order_.full.contains(place.arc);
+  }
+
   Result<std::size_t> add_slice(std::span<Place> places) {
-    std::vector<engine::Lookup> lookups;
-    lookups.reserve(places.size());
-    for (const Place& place : places) lookups.push_back({data_table, place.data_key, {}});
-    if (const Status found = db_.get(lookups, options_); !found) return found.error();
-    for (std::size_t i = 0; i < lookups.size(); ++i) {
-      if (bytes_ >= limits_.bytes) return i;
-      const auto& record = lookups[i].value;  // none if its time was over
+    std::vector<engine::Lookup> whole, heads;
+    (needs_values(places.front()) ? whole : heads).reserve(places.size());
+    for (const Place& place : places)
+      (needs_values(place) ? whole : heads).push_back({data_table, place.data_key, {}});
+    engine::ReadOptions options = options_;
+    if (on_loop() || places.size() > 1) options.bytes_max = loop_read_bytes_max;
+    if (const Status found = db_.get(whole, options); !found) return found.error();
+    options.body = no_bytes;
+    if (const Status found = db_.get(heads, options); !found) return found.error();
+    auto next_whole = whole.begin(), next_head = heads.begin();
+    for (std::size_t i = 0; i < places.size(); ++i) {
+      if (is_full()) return i;
+      // None if its time was over.
+      const auto& record = (needs_values(places[i]) ? next_whole : next_head)++->value;
       if (record) visited_ += places[i].data_key.size() + record->size();
-      Result<Object> object = record ? decode_record(*record) : Result<Object>(Object());
+      Result<Object> object = record ? decode_any_record(*record) : Result<Object>(Object());
       if (!object) return object.error();
       // Only what it knows to be dead is left, or idempotency records. A first member is returned
       // even so, because it stands for the members that were skipped.
@@ -154,7 +174,7 @@ class PageMaker {
       keys_.push_back(key_of(order_, std::move(place), std::move(*object)));
       bytes_ += size_of(keys_.back());
     }
-    return lookups.size();
+    return places.size();
   }
 
   engine::Db& db_;
@@ -163,6 +183,7 @@ class PageMaker {
   const engine::ReadOptions& options_;
   std::vector<NamedKey> keys_;
   std::size_t bytes_ = 0, visited_ = 0;
+  std::size_t slice_size_ = lookups_at_once;
 };
 
 Result<NamePage> read_forwards(NameRows& names, PageMaker& page, const NameOrder& order,

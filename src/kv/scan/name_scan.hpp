@@ -12,6 +12,7 @@ namespace ouro::kv {
 struct NameLimits {
   std::size_t bytes = std::size_t{4} << 20;  ///< Of the values and keys in the answer.
   std::size_t rows = std::size_t{1} << 16;   ///< Names that are looked at, whosever they are.
+  std::size_t visited_bytes = std::size_t{16} << 20;  ///< Of the records that are read for them.
 };
 
 /// Names and objects of one state of the database. Errors: would_block, with ReadMode::cached, if

@@ -16,6 +16,9 @@
 
 namespace ouro::kv {
 
+/// A page that reads more than this is left to a lane, so that it does not block an event loop.
+constexpr std::uint32_t loop_read_bytes_max = 1 << 20;
+
 /// Which keys of a bucket are wanted, by their names.
 struct KeyFilter {
   std::string prefix;

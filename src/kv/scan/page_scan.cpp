@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/set_rows.hpp"
 #include "kv/scan/wanted_keys.hpp"
@@ -20,7 +21,7 @@ namespace {
 
 Result<PageKey> page_key_of(std::string_view data_key, std::string_view record,
                             const PageOrder& order) {
-  Result<Object> object = decode_record(SharedBytes(nullptr, record));
+  Result<Object> object = decode_any_record(SharedBytes(nullptr, record));
   if (!object) return object.error();
   return page_key(data_key, std::move(*object), order);
 }
@@ -48,9 +49,14 @@ ArcSnapshot snapshot_of(engine::Db& db, const PageOrder& order) {
   return {&db, db.snapshot(), nullptr, {order.arcs.front(), order.n, order.arc_count}};
 }
 
+ByteSlice wanted_bytes(const PageOrder& order) {
+  return order.values || order.records ? ByteSlice() : no_bytes;
+}
+
 std::unique_ptr<engine::Iterator> scan(const ArcSnapshot& at, engine::Range range,
-                                       const PageOrder& order) {
+                                       const PageOrder& order, ByteSlice slice) {
   engine::ReadOptions options;
+  options.body = slice;
   options.snapshot = at.snapshot.get();
   std::unique_ptr<engine::Iterator> rows = at.db->scan(data_table, std::move(range), options);
   if (!order.first_members) return rows;
@@ -99,19 +105,22 @@ Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits&
     const auto places = ranges_to_read(here, order, wanted.range(arc));
     if (!places) return places.error();
     for (auto place = places->begin(); place != places->end() && told->end.empty(); ++place) {
-      const auto rows = scan(here, *place, order);
+      const auto rows = scan(here, *place, order, wanted_bytes(order));
       for (rows->seek_to_first(); rows->valid(); rows->next()) {
         if (full()) {
           told->end = rows->key();
           break;
         }
-        visited += rows->key().size() + rows->value().size();
+        // All replicas of a backup's read stop at the same key, whether or not they return values.
+        const std::size_t row_size =
+            rows->key().size() +
+            (order.whole ? whole_record_size(rows->value()) : rows->value().size());
+        visited += row_size;
         if (!wanted(rows->key())) continue;
         Result<PageKey> key = page_key_of(rows->key(), rows->value(), order);
         if (!key) return key.error();
         ++keys;
-        // All replicas of a backup's read stop at the same key, whether or not they return values.
-        bytes += order.whole ? rows->key().size() + rows->value().size() : size_of(*key);
+        bytes += order.whole ? row_size : size_of(*key);
         told->keys.push_back(std::move(*key));
       }
       if (const Status status = rows->status(); !status) return status.error();
@@ -127,13 +136,17 @@ Result<Page> read_last(engine::Db& db, const PageOrder& order, const PageLimits&
   Result<ArcPage> told = begin_arc(at);
   if (!told) return told.error();
   const engine::Range range = wanted.range(order.arcs.front());
-  const auto rows = scan(at, range, order);
-  const std::string begin = begin_of_last(*rows, range, order.keys);
+  TailLimit limit{limits.visited_bytes};
+  if (wanted_bytes(order).is_whole()) limit.size_of = whole_record_size;
+  const auto heads = scan(at, range, order, no_bytes);
+  const std::string begin = begin_of_last(*heads, range, order.keys, limit);
+  if (const Status status = heads->status(); !status) return status.error();
+  const auto rows = scan(at, {begin, range.end}, order, wanted_bytes(order));
   Page page;
   std::deque<PageKey> last;
   std::size_t bytes = 0;
   bool left_out = begin != range.start;
-  for (rows->seek(begin); rows->valid(); rows->next()) {
+  for (rows->seek_to_first(); rows->valid(); rows->next()) {
     page.visited += rows->key().size() + rows->value().size();
     if (!wanted(rows->key())) continue;
     Result<PageKey> key = page_key_of(rows->key(), rows->value(), order);
@@ -160,6 +173,8 @@ Result<Page> look_at(engine::Db& db, const LookOrder& order, ReadMode mode) {
   for (const std::string& key : order.data_keys) lookups.push_back({data_table, key, {}});
   engine::ReadOptions options;
   options.mode = mode;
+  if (!order.records) options.body = no_bytes;
+  if (mode == ReadMode::cached) options.bytes_max = loop_read_bytes_max;
   if (const Status found = db.get(lookups, options); !found) return found.error();
   ArcPage told;
   told.arc = order.arc;

@@ -1,6 +1,7 @@
 #include "kv/scan/query_scan.hpp"
 
 #include "base/hash.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/query_judge.hpp"
 #include "kv/scan/query_rows.hpp"
@@ -48,18 +49,20 @@ class RecordExaminer {
 
  private:
   Status add(Nominee& nominee, NamePage& page) {
+    const ring::Arc arc = ring::arc_of(nominee.token, order_.arc_count);
+    engine::ReadOptions options = options_;
+    if (!order_.full.contains(arc)) options.body = no_bytes;
     const auto record =
         db_.get(data_table,
-                data_key({nominee.token, order_.bucket, order_.generation, nominee.key}), options_);
+                data_key({nominee.token, order_.bucket, order_.generation, nominee.key}), options);
     if (!record) return record.error();
-    if (!*record) return {};  // it has expired
-    read_bytes_ += (*record)->size();
+    if (!*record) return {};                     // it has expired
+    read_bytes_ += whole_record_size(**record);  // so that all replicas end the round alike
     if (options_.mode == ReadMode::cached && read_bytes_ > read_bytes_on_loop_max)
       return Error{ErrorCode::would_block, "the query needs a lane"};
-    Result<Object> object = decode_record(**record);
+    Result<Object> object = decode_any_record(**record);
     if (!object) return object.error();
     if (std::ranges::all_of(object->live, &Sibling::removed)) return {};
-    const ring::Arc arc = ring::arc_of(nominee.token, order_.arc_count);
     page.keys.push_back(
         {std::move(nominee.position), arc, digest(*object), order_.full.contains(arc)});
     NamedKey& key = page.keys.back();

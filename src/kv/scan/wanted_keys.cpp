@@ -16,7 +16,7 @@ PageValue listed_value(Sibling sibling, bool values) {
   PageValue value{sibling.dot,
                   sibling.stamp,
                   sibling.expires,
-                  sibling.value.size(),
+                  value_size_of(sibling),
                   std::move(sibling.content_type),
                   {},
                   sibling.stamp_lead};

@@ -60,7 +60,7 @@ Result<std::vector<ArcTally>> tally_arcs(const engine::Db& db, const cluster::Vi
     ArcTally& arc = arcs[view.arc_of(key->token)];
     const bool certain = entry.weight <= 1;
     if (certain) arc.sampled_stored = std::max(0.0, arc.sampled_stored - entry.stored_bytes);
-    const double bytes = entry.weight * static_cast<double>(entry.key.size() + entry.value.size());
+    const double bytes = entry.weight * static_cast<double>(entry.key.size() + entry.value_size);
     KeysAndBytes& total = (certain ? arc.certain : arc.sampled)[family_of(view, *key)];
     total.keys += entry.weight;
     total.bytes += bytes;

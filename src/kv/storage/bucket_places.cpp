@@ -182,7 +182,7 @@ Result<SweepPiece> sweep_piece(engine::Db& db, const cluster::View& view,
   const auto is_full = [&] {
     return piece.batch.count() >= 2 * limits.keys || piece.visited >= limits.visited_bytes;
   };
-  const auto rows = db.scan(data_table, {start, {}});
+  const auto rows = db.scan(data_table, {start, {}}, {.body = no_bytes});
   bool positioned = false;
   const auto first = static_cast<std::uint32_t>(Reader(start).big64() >> (64 - place_bits));
   for (std::uint32_t place = first; place < dropped.to_read.size(); ++place) {

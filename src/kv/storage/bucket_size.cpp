@@ -5,6 +5,7 @@
 #include "engine/db.hpp"
 #include "engine/sampling.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
@@ -80,7 +81,7 @@ class BucketSizeEstimator {
   }
 
  private:
-  static constexpr engine::ReadOptions uncached{.fill_cache = false};
+  static constexpr engine::ReadOptions uncached{.fill_cache = false, .body = no_bytes};
 
   struct Name {
     ring::Token token = 0;
@@ -116,7 +117,7 @@ class BucketSizeEstimator {
   /// Adds a key to its class, unless it has no live value.
   Status add_key(SizeClasses& classes, std::string_view key, std::string_view record,
                  double weight) const {
-    const Result<Object> object = decode_record(SharedBytes(nullptr, record));
+    const Result<Object> object = decode_any_record(SharedBytes(nullptr, record));
     if (!object) return object.error();
     bool live = false, expires = false;
     std::size_t bytes = key.size();
@@ -124,7 +125,7 @@ class BucketSizeEstimator {
       if (sibling.removed || expired(sibling, query_.now)) continue;
       live = true;
       expires = expires || sibling.expires != 0;
-      bytes += sibling.value.size();
+      bytes += value_size_of(sibling);
     }
     if (!live) return {};
     SizeClass& found = classes[static_cast<unsigned>(std::bit_width(bytes))];

@@ -1,6 +1,7 @@
 #include "kv/storage/expiry.hpp"
 
 #include "base/check.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/storage_key.hpp"
@@ -55,7 +56,7 @@ WallTime ExpiryHorizon::synced(std::string_view data_key) const {
 
 bool ExpiryHorizon::passed(std::string_view data_key, std::string_view record) const {
   if (!reached(last_expiry(record))) return false;
-  const Result<Object> object = decode_record(SharedBytes(nullptr, record));
+  const Result<Object> object = decode_any_record(SharedBytes(nullptr, record));
   const auto is_needed = [heard = synced(data_key)](const Sibling& value) {
     const std::optional<Sibling> remains = remains_of(value);
     return remains && !expired(*remains, heard);
@@ -68,13 +69,13 @@ bool ExpiryHorizon::passed(std::string_view data_key, std::string_view record) c
 std::optional<std::string> ExpiryHorizon::without_values(std::string_view record) const {
   const WallTime expiry = last_value_expiry(record);
   if (!reached(expiry)) return std::nullopt;
-  Result<Object> object = decode_record(SharedBytes(nullptr, record));
+  Result<Object> object = decode_any_record(SharedBytes(nullptr, record));
   if (!object) return std::nullopt;  // reads and the scrub report it
   drop_expired(*object, cluster::Conflicts::siblings, expiry);
-  if (object->empty()) return std::nullopt;
+  if (object->empty() || has_partial(object->live)) return std::nullopt;
   std::string shrunk;
   for (const SharedBytes& piece : encode_record(*object)) shrunk.append(piece.view());
-  if (shrunk.size() >= record.size()) return std::nullopt;
+  if (shrunk.size() >= whole_record_size(record)) return std::nullopt;
   return shrunk;
 }
 

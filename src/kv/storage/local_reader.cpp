@@ -1,5 +1,6 @@
 #include "kv/storage/local_reader.hpp"
 
+#include "kv/model/partial_record.hpp"
 #include "kv/model/passed.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
@@ -11,11 +12,12 @@
 
 namespace ouro::kv {
 
-Task<Result<LocalObject>> LocalReader::read(ArcId arc, std::string data_key, Deadline deadline) {
-  Result<LocalObject> answer = read_now(arc, data_key, ReadMode::cached);
+Task<Result<LocalObject>> LocalReader::read(ArcId arc, std::string data_key, Deadline deadline,
+                                            ByteSlice slice) {
+  Result<LocalObject> answer = read_cached(arc, data_key, slice);
   if (answer || answer.error().code != ErrorCode::would_block) co_return answer;
-  auto work = [this, arc, data_key = std::move(data_key)] {
-    return read_now(arc, data_key, ReadMode::blocking);
+  auto work = [this, arc, slice, data_key = std::move(data_key)] {
+    return read_now(arc, data_key, {.body = slice});
   };
   auto reading = on_lane<LocalObject>(lane_, disk_queue_, deadline, std::move(work));
   co_return co_await std::move(reading);
@@ -35,9 +37,10 @@ void LocalReader::ring_has(unsigned bits) {
   }
 }
 
-Result<LocalObject> LocalReader::read_now(ArcId arc, const std::string& data_key, ReadMode mode) {
-  Result<Rows> rows = rows_of(arc, data_key, mode);
-  if (rows && rows->none() && arc.parent() != arc) rows = shared_rows(arc, data_key, mode);
+Result<LocalObject> LocalReader::read_now(ArcId arc, const std::string& data_key,
+                                          const engine::ReadOptions& options) {
+  Result<Rows> rows = rows_of(arc, data_key, options);
+  if (rows && rows->none() && arc.parent() != arc) rows = shared_rows(arc, data_key, options);
   if (!rows) return rows.error();
   // What was cut in two since has no rows under this name.
   if (arc.bits < newest_bits_.load())
@@ -45,7 +48,7 @@ Result<LocalObject> LocalReader::read_now(ArcId arc, const std::string& data_key
 
   LocalObject local;
   if (rows->object) {
-    Result<Object> object = decode_record(*rows->object);
+    Result<Object> object = decode_any_record(*rows->object);
     if (!object) return object.error();
     local.object = std::move(*object);
   }
@@ -64,34 +67,33 @@ Result<LocalObject> LocalReader::read_now(ArcId arc, const std::string& data_key
 }
 
 Result<LocalReader::Rows> LocalReader::rows_of(ArcId arc, const std::string& data_key,
-                                               ReadMode mode) {
-  Result<Rows> rows = own_rows(arc, data_key, mode);
-  if (rows && rows->none() && arc.bits > oldest_bits_) return inherited_rows(arc, data_key, mode);
+                                               const engine::ReadOptions& options) {
+  Result<Rows> rows = own_rows(arc, data_key, options);
+  if (rows && rows->none() && arc.bits > oldest_bits_)
+    return inherited_rows(arc, data_key, options);
   return rows;
 }
 
 // A bucket that parted from others may not have taken its part of their clock with it yet. Once it
 // has, their clock says so, and what is not stored under its own name never was.
 Result<LocalReader::Rows> LocalReader::shared_rows(ArcId arc, const std::string& data_key,
-                                                   ReadMode mode) {
-  Result<Rows> shared = rows_of(arc.parent(), data_key, mode);
+                                                   const engine::ReadOptions& options) {
+  Result<Rows> shared = rows_of(arc.parent(), data_key, options);
   if (!shared) return shared;
-  if (!shared->clock) return rows_of(arc, data_key, mode);
+  if (!shared->clock) return rows_of(arc, data_key, options);
   unsigned parted = 0;
   const Result<DotSet> clock = decode_clock(*shared->clock, &parted);
   if (!clock) return clock.error();
-  if (parted >= cluster::birth_of(arc.n)) return rows_of(arc, data_key, mode);
+  if (parted >= cluster::birth_of(arc.n)) return rows_of(arc, data_key, options);
   return shared;
 }
 
 Result<LocalReader::Rows> LocalReader::own_rows(ArcId arc, const std::string& data_key,
-                                                ReadMode mode) {
+                                                const engine::ReadOptions& options) {
   const std::string clock = clock_key(arc);
   std::string stream;
   std::array<engine::Lookup, 3> lookups{
       {{data_table, data_key, {}}, {clocks_table, clock, {}}, {clocks_table, {}, {}}}};
-  engine::ReadOptions options;
-  options.mode = mode;
   // Looked for only where there may be one; asked again if the first of all appeared meanwhile.
   std::size_t count = 0;
   while (count < (stream_rows_.load() > 0 ? std::size_t{3} : std::size_t{2})) {
@@ -107,7 +109,7 @@ Result<LocalReader::Rows> LocalReader::own_rows(ArcId arc, const std::string& da
 // An arc without rows may be a part of one that was not cut yet. Cutting takes the rows of the
 // whole away and gives its halves theirs at one moment, so at most one of all names has any.
 Result<LocalReader::Rows> LocalReader::inherited_rows(ArcId arc, const std::string& data_key,
-                                                      ReadMode mode) {
+                                                      const engine::ReadOptions& options) {
   std::vector<std::string> clocks, streams;
   for (ArcId of = arc; of.bits >= oldest_bits_; of = of.whole()) {
     clocks.push_back(clock_key(of));
@@ -117,8 +119,6 @@ Result<LocalReader::Rows> LocalReader::inherited_rows(ArcId arc, const std::stri
   std::vector<engine::Lookup> lookups{{data_table, data_key, {}}};
   for (const auto* const names : {&clocks, &streams})
     for (const std::string& name : *names) lookups.push_back({clocks_table, name, {}});
-  engine::ReadOptions options;
-  options.mode = mode;
   const Status found = db_.get(lookups, options);
   if (!found) return found.error();
   Rows rows{std::move(lookups[0].value), {}, {}};

@@ -36,10 +36,12 @@ class LocalReader {
 
   /// Error busy when too many reads wait for the disk; timeout as soon as the deadline passes;
   /// stale_epoch when the arc was cut in two; corruption and io as the engine tells them.
-  Task<Result<LocalObject>> read(ArcId arc, std::string data_key, Deadline deadline = {});
+  /// Unless `slice` is whole, large values may be partial (Sibling::partial_size).
+  Task<Result<LocalObject>> read(ArcId arc, std::string data_key, Deadline deadline = {},
+                                 ByteSlice slice = {});
   /// What memory and page cache tell at once; error would_block if they cannot.
-  Result<LocalObject> read_cached(ArcId arc, const std::string& data_key) {
-    return read_now(arc, data_key, ReadMode::cached);
+  Result<LocalObject> read_cached(ArcId arc, const std::string& data_key, ByteSlice slice = {}) {
+    return read_now(arc, data_key, {.mode = ReadMode::cached, .body = slice});
   }
 
   /// More (or fewer) arcs have a stream row from now on: reads look for it while there are any.
@@ -58,11 +60,14 @@ class LocalReader {
 
  private:
   struct Rows;
-  Result<LocalObject> read_now(ArcId arc, const std::string& data_key, ReadMode mode);
-  Result<Rows> own_rows(ArcId arc, const std::string& data_key, ReadMode mode);
-  Result<Rows> inherited_rows(ArcId arc, const std::string& data_key, ReadMode mode);
-  Result<Rows> rows_of(ArcId arc, const std::string& data_key, ReadMode mode);
-  Result<Rows> shared_rows(ArcId arc, const std::string& data_key, ReadMode mode);
+  Result<LocalObject> read_now(ArcId arc, const std::string& data_key,
+                               const engine::ReadOptions& options);
+  Result<Rows> own_rows(ArcId arc, const std::string& data_key, const engine::ReadOptions& options);
+  Result<Rows> inherited_rows(ArcId arc, const std::string& data_key,
+                              const engine::ReadOptions& options);
+  Result<Rows> rows_of(ArcId arc, const std::string& data_key, const engine::ReadOptions& options);
+  Result<Rows> shared_rows(ArcId arc, const std::string& data_key,
+                           const engine::ReadOptions& options);
 
   engine::Db& db_;
   Lane& lane_;

@@ -6,13 +6,17 @@
 
 namespace ouro::kv {
 
-std::string begin_of_last(engine::Iterator& rows, const engine::Range& range, std::size_t wanted) {
+std::string begin_of_last(engine::Iterator& rows, const engine::Range& range, std::size_t wanted,
+                          const TailLimit& limit) {
   constexpr int steps_max = 4096;
   const std::size_t enough = 2 * wanted + 64;
-  const auto count = [&rows, enough] {
-    std::size_t keys = 0;
-    for (; rows.valid() && keys < enough; rows.next()) ++keys;
-    return keys;
+  const auto count = [&] {
+    std::size_t keys = 0, first = 0, others = 0;
+    for (; rows.valid() && keys < enough; rows.next()) {
+      (keys++ == 0 ? first : others) += limit.size_of(rows.value());
+      if (others > limit.bytes) return enough;
+    }
+    return first + others >= limit.bytes / 4 ? std::max(keys, wanted) : keys;
   };
   rows.seek_to_first();
   if (!rows.valid() || count() < enough) return range.start;

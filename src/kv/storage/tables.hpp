@@ -2,9 +2,11 @@
 #pragma once
 
 #include "engine/options.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/storage/expiry.hpp"
 #include "kv/storage/names.hpp"
 
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -18,10 +20,21 @@ constexpr engine::TableId hints_table = 3;    ///< writes kept for nodes that co
 constexpr engine::TableId names_table =
     4;  ///< bucket and key -> where it lies (kv/storage/names.hpp)
 
+/// Keeps a partial record in the table file.
+inline std::optional<engine::ValueSplit> split_record(std::string_view /*key*/,
+                                                      std::string_view bytes) {
+  const SharedBytes record(nullptr, bytes);
+  const Result<Object> object = decode_record(record);
+  std::optional<std::string> summary = object ? record_summary(object->live) : std::nullopt;
+  if (!summary) return std::nullopt;
+  return engine::ValueSplit{std::move(*summary), head_of_record(record, *object).size()};
+}
+
 /// What Options::tables must say. With a horizon, which must outlive the database, compactions let
 /// expired values go.
 inline std::vector<engine::TableSpec> data_tables(const ExpiryHorizon* horizon = nullptr) {
   engine::TableSpec data{"data", true}, names{"names", false};
+  data.split = split_record;
   if (horizon != nullptr) {
     data.may_drop = [horizon](std::string_view key, std::string_view record) {
       return horizon->passed(key, record);

@@ -307,7 +307,7 @@ Result<FoundKeys> keys_between(const ArcSnapshot& at, const std::string& start,
 Result<FoundKeys> rows_between(engine::Db& db, engine::TableId table, const engine::Range& range,
                                const ScanLimits& limits) {
   FoundKeys found{{}, range.end};
-  const auto rows = db.scan(table, range);
+  const auto rows = db.scan(table, range, {.body = no_bytes});
   for (rows->seek_to_first(); rows->valid(); rows->next()) {
     if (found.keys.size() >= limits.keys) {
       found.end = rows->key();

@@ -1,6 +1,7 @@
 #include "kv/wire/wire.hpp"
 
 #include "base/coding.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/wire/proto_messages.hpp"
 
 #include <algorithm>
@@ -63,7 +64,8 @@ namespace fetch_tag {
 constexpr std::uint32_t data_key = proto::bytes(16), n = proto::number(17),
                         digest_only = proto::number(18), as_of = proto::fixed64(19),
                         kept = proto::number(20), global = proto::number(21),
-                        request_key = proto::fixed64(30);
+                        request_key = proto::fixed64(30), slice_size = proto::number(26),
+                        slice_offset = proto::number(27), slice_from_end = proto::number(28);
 }
 namespace reply_tag {  // of ApplyReply and FetchReply
 constexpr std::uint32_t error = proto::number(1), detail = proto::bytes(2),
@@ -181,12 +183,6 @@ void add_relay(Message& request, const RelayTerms& terms, std::span<const Dot> n
   out.put(apply_tag::relay_node, to_integer(terms.dot.actor.node));
   out.put(apply_tag::relay_boot, terms.dot.actor.boot);
   out.put(apply_tag::relay_counter, terms.dot.counter);
-}
-
-Message refusal() {
-  Message message;
-  message.kind = static_cast<std::uint16_t>(MessageKind::refused);
-  return message;
 }
 
 Message encode(const WriteOrder& order) {
@@ -320,7 +316,7 @@ Result<ApplyOrder> decode_apply(const MessageView& message) {
 }
 
 Message encode(const FetchOrder& order) {
-  return pack(MessageKind::fetch, 8, order.data_key.size(), [&order](proto::FieldWriter& out) {
+  return pack(MessageKind::fetch, 11, order.data_key.size(), [&order](proto::FieldWriter& out) {
     out.put(request_tag::epoch, order.epoch);
     out.put(fetch_tag::data_key, order.data_key);
     out.put(fetch_tag::n, order.n);
@@ -329,6 +325,10 @@ Message encode(const FetchOrder& order) {
     out.put(fetch_tag::kept, order.kept);
     out.put(fetch_tag::global, order.global);
     out.put(fetch_tag::request_key, order.request_key);
+    if (order.slice.is_whole()) return;
+    out.put_present(fetch_tag::slice_size, order.slice.size);
+    out.put(fetch_tag::slice_offset, order.slice.offset);
+    out.put(fetch_tag::slice_from_end, order.slice.from_end);
   });
 }
 
@@ -344,6 +344,9 @@ Result<FetchOrder> decode_fetch(const MessageView& message) {
     if (field.tag == fetch_tag::kept) order.kept = field.value != 0;
     if (field.tag == fetch_tag::global) order.global = field.value != 0;
     if (field.tag == fetch_tag::request_key) order.request_key = field.value;
+    if (field.tag == fetch_tag::slice_size) order.slice.size = field.value32();
+    if (field.tag == fetch_tag::slice_offset) order.slice.offset = field.value32();
+    if (field.tag == fetch_tag::slice_from_end) order.slice.from_end = field.value != 0;
   });
   if (!read) return undecodable(message);
   return order;
@@ -464,8 +467,7 @@ Message encode_fetch_reply(const Result<FetchAnswer>& answer, Epoch epoch) {
     out.put(reply_tag::archived, archived);
   });
   if (answer->object && !answer->object->live.empty())
-    message.attachment =
-        record_pieces(encode_record_head(answer->object->live, {}), answer->object->live);
+    message.attachment = encode_any_record(answer->object->live);
   return message;
 }
 
@@ -488,7 +490,7 @@ Result<FetchAnswer> decode_fetch_reply(const MessageView& message) {
   answer.object.emplace();
   const SharedBytes record = message.attachment();
   if (record.empty()) return answer;
-  Result<Object> object = decode_record(record);
+  Result<Object> object = decode_any_record(record);
   if (!object) return object.error();
   answer.object = std::move(*object);
   return answer;

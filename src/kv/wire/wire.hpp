@@ -1,6 +1,7 @@
 // What nodes ask each other about keys, as values, and their bytes (messages.proto).
 #pragma once
 
+#include "base/byte_slice.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "kv/journey.hpp"
@@ -89,6 +90,10 @@ struct FetchOrder {
   TraceContext trace{};
   bool global = false;            ///< The response counts in a quorum over several regions.
   std::uint64_t request_key = 0;  ///< RequestId::key to look up in the archive; 0: none.
+  /// Unless it is whole, the response may have partial values. Earlier releases ignore it.
+  ByteSlice slice{};
+
+  ByteSlice wanted() const { return digest_only ? no_bytes : slice; }
 };
 
 struct FetchAnswer {

@@ -1,4 +1,5 @@
 #include "kv/wire/wire_parts.hpp"
+#include "kv/wire/wire.hpp"
 
 #include <string_view>
 #include <utility>
@@ -45,3 +46,13 @@ Result<std::string_view> reply_body(std::uint16_t kind, const Message& message) 
 }
 
 }  // namespace ouro::kv::wire_parts
+
+namespace ouro::kv {
+
+Message refusal() {
+  Message message;
+  message.kind = static_cast<std::uint16_t>(MessageKind::refused);
+  return message;
+}
+
+}  // namespace ouro::kv

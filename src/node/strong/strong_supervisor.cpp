@@ -2,6 +2,7 @@
 
 #include "base/feature.hpp"
 #include "engine/partitioned_tables.hpp"
+#include "engine/value_files.hpp"
 #include "kv/rebuild/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/strong/shard_faults.hpp"
@@ -129,9 +130,12 @@ Task<Status> StrongSupervisor::maintain() {
     const Status opened = co_await open_database();
     if (!opened) co_return opened;
   }
-  if (const auto state = parts_.metadata.state();
-      !worker_.closing() && state && supports(state->feature_level, Feature::partitioned_tables))
-    engine::enable_partitioned_tables(*database_.db());
+  if (const auto state = parts_.metadata.state(); !worker_.closing() && state) {
+    if (supports(state->feature_level, Feature::partitioned_tables))
+      engine::enable_partitioned_tables(*database_.db());
+    if (supports(state->feature_level, Feature::value_files))
+      engine::enable_value_files(*database_.db(), parts_.config.value_threshold);
+  }
   if (!attached_) co_return co_await attach();
   co_return co_await repair_files();
 }

@@ -84,7 +84,7 @@ Status rewrite_stored_file(engine::EncryptedFileSystem& files, engine::Db& db,
   // The names in lost/ identify a repair, so the temporary file must not be among them.
   if (file.archived)
     return files.reencrypt(file.path, directory_of(directory_of(file.path)) + "/reencrypt.tmp");
-  if (file.name.kind != engine::FileKind::table) return engine::maintenance(db).renew_logs();
+  if (!engine::is_immutable(file.name.kind)) return engine::maintenance(db).renew_logs();
   const auto rewritten = engine::maintenance(db).reclaim(file.name.number, {});
   return rewritten ? Status() : Status(rewritten.error());
 }

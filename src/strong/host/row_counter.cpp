@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "strong/host/shard_rows.hpp"
+#include "strong/row_heads.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -15,7 +16,7 @@ constexpr std::size_t counted_lookups_max = 256;  // in one job on the lane
 RowTotals size_of_row(const RowCounter::Parts& parts, std::string_view key,
                       std::string_view value) {
   const std::optional<std::uint64_t> stored = parts.client_bytes(key, value);
-  return {row_change_size(key, value), {stored ? 1U : 0U, stored.value_or(0)}};
+  return {row_change_size(key, whole_row_size(key, value)), {stored ? 1U : 0U, stored.value_or(0)}};
 }
 
 void replace_row(RowTotals& totals, const RowTotals& before, const RowTotals& after) {
@@ -71,7 +72,7 @@ Result<bool> RowCounter::Update::run() {
   for (std::size_t lookups = 0; !changes_.empty(); changes_.pop_back()) {
     if (lookups++ == counted_lookups_max) return false;
     const Change& change = changes_.back();
-    const auto read = rows->get(change.key, {.snapshot = before_.get()});
+    const auto read = rows->get(change.key, {.snapshot = before_.get(), .body = no_bytes});
     if (!read) return read.error();
     const std::optional<SharedBytes>& old = *read;
     replace_row(count_.totals, old ? size_of_row(parts_, change.key, old->view()) : RowTotals(),
@@ -103,12 +104,15 @@ Status RowCounter::Update::select_changes() {
 }
 
 Status RowCounter::Update::scan_chunk(const Rows& rows) {
-  const auto add = [this](std::string_view key, std::string_view value) {
-    replace_row(count_.totals, {}, size_of_row(parts_, key, value));
-  };
-  Result<RowChunk> chunk = read_row_chunk(rows, after_.get(), count_.next, chunk_bytes, add);
-  if (!chunk) return chunk.error();
-  count_.next = std::move(chunk->next);
+  const auto row = rows.scan({count_.next, {}},
+                             {.snapshot = after_.get(), .fill_cache = false, .body = no_bytes});
+  std::size_t visited = 0;
+  for (row->seek_to_first(); row->valid() && visited < chunk_bytes; row->next()) {
+    visited += row_change_size(row->key(), row->value().size());
+    replace_row(count_.totals, {}, size_of_row(parts_, row->key(), row->value()));
+  }
+  if (Status read = row->status(); !read) return read;
+  count_.next = row->valid() ? row->key() : std::string_view();
   count_.complete = count_.next.empty();
   return {};
 }

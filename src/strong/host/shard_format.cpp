@@ -2,7 +2,9 @@
 
 #include "base/coding.hpp"
 #include "raft/format.hpp"
+#include "strong/row_heads.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -55,7 +57,14 @@ Status visit_row_changes(std::string_view command, std::size_t key_bytes_max, co
 
 }  // namespace
 
-std::vector<engine::TableSpec> shard_tables() { return {{"log", false}, {"rows", false}}; }
+std::vector<engine::TableSpec> shard_tables() {
+  engine::TableSpec rows{"rows", false};
+  rows.split = [](std::string_view key, std::string_view row) {
+    constexpr std::size_t slot_prefix_size = replica_prefix_size + sizeof(std::uint32_t);
+    return split_key_row(key.substr(std::min(key.size(), slot_prefix_size)), row);
+  };
+  return {{"log", false}, std::move(rows)};
+}
 
 std::string replica_prefix(ShardId id) {
   std::string prefix;
@@ -149,11 +158,11 @@ void append_row_change(std::string& command, std::string_view key,
   if (value) command.append(*value);
 }
 
-std::size_t row_change_size(std::string_view key, std::string_view value) {
+std::size_t row_change_size(std::string_view key, std::size_t value_size) {
   std::string sizes;
   put_varint(sizes, key.size());
-  put_varint(sizes, value.size() + 1);
-  return sizes.size() + key.size() + value.size();
+  put_varint(sizes, value_size + 1);
+  return sizes.size() + key.size() + value_size;
 }
 
 bool is_rows_entry(const raft::Entry& entry) {

@@ -91,7 +91,7 @@ std::string empty_rows_command();
 void append_row_change(std::string& command, std::string_view key,
                        std::optional<std::string_view> value);
 /// What append_row_change() adds for a put.
-std::size_t row_change_size(std::string_view key, std::string_view value);
+std::size_t row_change_size(std::string_view key, std::size_t value_size);
 
 bool is_rows_entry(const raft::Entry& entry);
 /// `value` is nothing if the row is removed.

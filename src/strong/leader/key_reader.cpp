@@ -1,6 +1,8 @@
 #include "strong/leader/key_reader.hpp"
 
+#include "strong/leader/head_rows.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/key_head.hpp"
 
 #include <algorithm>
 #include <map>
@@ -12,10 +14,11 @@ namespace {
 
 /// `wanted_size` sums the values that were wanted so far.
 KeyState key_state_of(KeyRow row, bool with_value, std::uint64_t& wanted_size) {
-  const std::uint64_t size = row.value.size() + row.meta.size();
+  const std::uint64_t size = row.value_size() + row.meta.size();
   if (with_value) wanted_size += size;
   if (!with_value || wanted_size > txn_read_size_max) {
     row.value = {};
+    row.partial_size = 0;
     row.meta.clear();
   }
   return {std::move(row), size};
@@ -27,7 +30,7 @@ using FoundKeys = std::map<std::string, KeyState, std::less<>>;
 Status scan_for_existence(const Rows& rows, const KeyRange& range, FoundKeys& found) {
   std::set<Revision> leases;
   const auto visit = [&](std::string_view row_name, const SharedBytes& stored) {
-    std::optional<KeyRow> row = from_bytes<KeyRow>(stored);
+    std::optional<KeyRow> row = decode_key_row(stored);
     if (!row) return ScanStep::corrupt;
     const Revision lease = row->lease;
     if (!leases.insert(lease).second) return ScanStep::next;
@@ -35,7 +38,7 @@ Status scan_for_existence(const Rows& rows, const KeyRange& range, FoundKeys& fo
     found.emplace(row_name.substr(1), key_state_of(std::move(*row), false, wanted_size));
     return lease == 0 || leases.size() == existence_keys_max ? ScanStep::stop : ScanStep::next;
   };
-  return scan_rows(rows, rows_of(range), nullptr, visit);
+  return scan_rows(HeadRows(rows), rows_of(range), nullptr, visit);
 }
 
 /// Stops once the keys exceed the limits of a transaction.
@@ -47,7 +50,7 @@ Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& read
     if (found.size() > txn_range_keys_max || key_bytes > txn_range_key_bytes_max)
       return ScanStep::stop;
     if (found.contains(key)) return ScanStep::next;
-    std::optional<KeyRow> row = from_bytes<KeyRow>(stored);
+    std::optional<KeyRow> row = decode_key_row(stored);
     if (!row) return ScanStep::corrupt;
     KeyState state = key_state_of(std::move(*row), reads.wants_value_in_range(key), wanted_size);
     state.row.value = SharedBytes(std::string(state.row.value.view()));
@@ -55,9 +58,13 @@ Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& read
     key_bytes += key.size();
     return ScanStep::next;
   };
+  const HeadRows heads(rows);
+  const bool wants_values =
+      std::ranges::count(reads.ranges, RangeDetail::values, &NamedRange::detail) > 0;
+  const Rows& source = wants_values ? rows : heads;
   for (const NamedRange& named : reads.ranges) {
     if (named.detail == RangeDetail::existence) continue;
-    if (const Status scanned = scan_rows(rows, rows_of(named.range), nullptr, visit); !scanned)
+    if (const Status scanned = scan_rows(source, rows_of(named.range), nullptr, visit); !scanned)
       return scanned.error();
   }
   // Last, because their keys have no values and do not count toward the limits.
@@ -77,9 +84,10 @@ template <class Overlay>
 Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode mode,
                               const ReadSet& reads, ShardTime time) {
   SeenRows seen;
-  const auto get = [&](const std::string& key) -> Result<std::optional<SharedBytes>> {
+  const auto get = [&](const std::string& key,
+                       ByteSlice slice) -> Result<std::optional<SharedBytes>> {
     const Journal::PendingRow* const row = pending(key);
-    if (row == nullptr) return rows.get(key, {.mode = mode});
+    if (row == nullptr) return rows.get(key, {.mode = mode, .body = slice});
     seen.ticket = std::max(seen.ticket, row->ticket);
     return row->value;
   };
@@ -88,16 +96,17 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
   std::uint64_t wanted_size = 0;
   for (const NamedKey& named : reads.keys) {
     const std::string key = row_key(RowKind::key, named.key);
-    const Result<std::optional<SharedBytes>> stored = get(key);
+    const Result<std::optional<SharedBytes>> stored =
+        get(key, named.with_value ? named.slice : no_bytes);
     if (!stored) return stored.error();
     KeyState& state = seen.read.keys.emplace_back();
     if (!*stored) continue;
-    std::optional<KeyRow> row = from_bytes<KeyRow>(**stored);
+    std::optional<KeyRow> row = decode_key_row(**stored);
     if (!row) return corrupt_row(key);
     state = key_state_of(std::move(*row), named.with_value, wanted_size);
   }
   if (!reads.receipt.empty()) {
-    Result<std::optional<SharedBytes>> stored = get(row_key(RowKind::receipt, reads.receipt));
+    Result<std::optional<SharedBytes>> stored = get(row_key(RowKind::receipt, reads.receipt), {});
     if (!stored) return stored.error();
     seen.read.receipt = std::move(*stored);
   }

@@ -12,6 +12,7 @@
 #include "strong/leader/sweeper.hpp"
 #include "strong/leader/term_context.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/key_head.hpp"
 
 #include <utility>
 #include <vector>
@@ -225,8 +226,8 @@ std::unique_ptr<ShardMachine> make_machine(Leadership& leadership) {
 
 std::optional<std::uint64_t> client_bytes(std::string_view key, std::string_view value) {
   if (!key.starts_with(static_cast<char>(RowKind::key))) return std::nullopt;
-  const std::optional<KeyRow> row = from_bytes<KeyRow>(SharedBytes(nullptr, value));
-  return key.size() - 1 + (row ? row->value.size() : 0);
+  const std::optional<KeyRow> row = decode_key_row(SharedBytes(nullptr, value));
+  return key.size() - 1 + (row ? row->value_size() : 0);
 }
 
 }  // namespace ouro::strong

@@ -1,8 +1,10 @@
 #include "strong/leader/read_server.hpp"
 
 #include "strong/leader/coordinator.hpp"
+#include "strong/leader/head_rows.hpp"
 #include "strong/leader/reverse_scan.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/key_head.hpp"
 
 #include <algorithm>
 #include <set>
@@ -15,6 +17,8 @@ constexpr Duration pin_idle_max = std::chrono::seconds(60);
 /// Beyond it, a cut whose list is finished is lost, or else the one that was used least recently.
 constexpr std::size_t pins_max = 1024;
 constexpr std::size_t shard_page_bytes_max = std::size_t{4} << 20;
+/// Of the rows that are read for a page, whether or not it returns their values.
+constexpr std::size_t shard_page_visited_max = std::size_t{16} << 20;
 constexpr std::size_t listed_item_overhead = 64;
 
 constexpr Duration held_lease_timeout = std::chrono::seconds(1);
@@ -30,18 +34,20 @@ struct PageSource {
 Outcome<Page> scan_page(const Rows& rows, const PageCall& request, const PageSource& source) {
   const std::size_t bytes_max = std::min<std::size_t>(request.bytes_max, shard_page_bytes_max);
   Page page;
-  std::size_t bytes = 0;
+  std::size_t bytes = 0, visited = 0;
   bool overdue = false;
   const auto visit = [&](std::string_view key, const SharedBytes& stored) {
-    page.more =
-        !page.items.empty() && (page.items.size() >= request.items_max || bytes >= bytes_max);
+    page.more = !page.items.empty() && (page.items.size() >= request.items_max ||
+                                        bytes >= bytes_max || visited >= shard_page_visited_max);
     if (page.more) return ScanStep::stop;
-    std::optional<KeyRow> row = from_bytes<KeyRow>(stored);
+    visited += stored.size();
+    std::optional<KeyRow> row = decode_key_row(stored);
     if (!row) return ScanStep::corrupt;
     if (source.ended && source.ended->contains(row->lease)) return ScanStep::next;
     overdue = is_overdue(row->expires, source.arrived);
     if (overdue) return ScanStep::stop;
-    const std::size_t size = row->value.size();
+    const std::size_t size = row->value_size();
+    row->partial_size = 0;
     row->value = request.values ? SharedBytes(std::string(row->value.view())) : SharedBytes();
     bytes += listed_item_overhead + key.size() + row->content_type.size() + row->meta.size() +
              row->value.size();
@@ -50,7 +56,9 @@ Outcome<Page> scan_page(const Rows& rows, const PageCall& request, const PageSou
     return ScanStep::next;
   };
   const auto scan = request.reverse ? scan_rows_in_reverse : scan_rows;
-  const Status scanned = scan(rows, rows_of(request.range), source.snapshot.get(), visit);
+  const HeadRows heads(rows);
+  const Status scanned =
+      scan(request.values ? rows : heads, rows_of(request.range), source.snapshot.get(), visit);
   if (!scanned) return storage_failure(scanned.error());
   if (overdue) return overdue_key();
   return page;

@@ -1,6 +1,8 @@
 #include "strong/leader/sweeper.hpp"
 
+#include "strong/leader/head_rows.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/key_head.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -123,7 +125,7 @@ Result<Sweeper::Found> Sweeper::run(const Rows& rows, const Scan& scan) {
     std::optional<ShardTime> due = 0;
     bool selected = true;
     if (purges) {
-      const std::optional<KeyRow> row = from_bytes<KeyRow>(value);
+      const std::optional<KeyRow> row = decode_key_row(value);
       if (!row) return ScanStep::corrupt;
       selected = row->lease != 0 && row->lease < scan.bound;
     } else {
@@ -142,7 +144,7 @@ Result<Sweeper::Found> Sweeper::run(const Rows& rows, const Scan& scan) {
     return ScanStep::next;
   };
   std::string end = rows_of(static_cast<RowKind>(scan.from.front())).end;
-  const Status scanned = scan_rows(rows, {scan.from, std::move(end)}, nullptr, visit);
+  const Status scanned = scan_rows(HeadRows(rows), {scan.from, std::move(end)}, nullptr, visit);
   if (!scanned) return scanned.error();
   // Rows that are written later sort after those that were due.
   if (!purges && !found.rows.empty()) found.resume = found.rows.back() + '\0';

@@ -227,7 +227,7 @@ class TxnRun {
     if (!with_value) return;
     read_size_ += state.size;
     // The shard counts the rows of ended leases too, and omits the values beyond the limit.
-    if (state.row.value.size() + state.row.meta.size() < state.size)
+    if (state.row.value_size() + state.row.meta.size() < state.size)
       read_size_ += txn_read_size_max;
   }
 

@@ -62,7 +62,12 @@ void fields(auto& io, OperationResult& v) {
   io(v.kind, v.existed, v.value);
   io.added(v.range);
 }
-void fields(auto& io, TxnResult& v) { io(v.succeeded, v.compared, v.results); }
+void fields(auto& io, TxnResult& v) {
+  io(v.succeeded, v.compared, v.results);
+  if (v.results.size() != 1) return;
+  std::uint64_t& partial_size = v.results.front().value.partial_size;
+  if (io.trailing(partial_size != 0)) io(partial_size);
+}
 void fields(auto& io, Lease& v) { io(v.id, v.ttl_seconds, v.remaining_ms, v.user, v.locks); }
 void fields(auto& io, LockGrant& v) { io(v.lease, v.token, v.position); }
 void fields(auto& io, HeldLock& v) { io(v.name, v.lease, v.token, v.waiters, v.user); }
@@ -109,7 +114,11 @@ void fields(auto& io, EventRow& v) { io(v.time, v.events); }
 
 void fields(auto& io, KeyRange& v) { io(v.start, v.end); }
 void fields(auto& io, FeedPosition& v) { io(v.recovered_era, v.count); }
-void fields(auto& io, TxnCall& v) { io(v.txn, v.wall); }
+void fields(auto& io, TxnCall& v) {
+  io(v.txn, v.wall);
+  ByteSlice& slice = v.txn.slice;
+  if (io.trailing(!slice.is_whole())) io(slice.offset, slice.size, slice.from_end);
+}
 void fields(auto& io, PrepareCall& v) { io(v.attempt, v.reads, v.grows); }
 void fields(auto& io, ResolveCall& v) { io(v.attempt, v.part); }
 void fields(auto& io, InquireCall& v) { io(v.attempt, v.shard, v.revision); }

@@ -308,6 +308,10 @@ TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence) 
       keys.push_back({operation.key, operation.kind != Operation::Kind::get, !replaces});
     }
   }
+  const bool is_single_operation =
+      txn.compare.empty() && txn.then.size() == 1 && txn.otherwise.empty();
+  if (is_single_operation && !keys.empty() && !keys.front().exclusive)
+    keys.front().slice = txn.slice;
   TxnPlan plan = plan_keys(std::move(keys), traits_of(txn), layout);
   for (const RangeUse& use : ranges_of(txn, reads_existence)) plan_range(use, layout, plan);
   if (plan.traits.writes && !txn.idempotency_key.empty()) {

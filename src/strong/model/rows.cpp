@@ -79,7 +79,8 @@ Value value_of(KeyRow row, ShardTime now) {
           std::move(row.meta),
           row.modified,
           ttl_ms,
-          row.lease};
+          row.lease,
+          row.partial_size};
 }
 
 }  // namespace ouro::strong

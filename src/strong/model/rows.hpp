@@ -111,6 +111,10 @@ struct KeyRow {
   std::string content_type{};
   std::string meta{};
   SharedBytes value{};
+  /// Not 0: the size of the value, of which `value` is only a slice (key_head.hpp). Never encoded.
+  std::uint64_t partial_size = 0;
+
+  std::uint64_t value_size() const { return partial_size != 0 ? partial_size : value.size(); }
 };
 
 struct ReceiptRow {
@@ -123,6 +127,7 @@ struct NamedKey {
   std::string key{};
   bool exclusive = false;   ///< Either branch writes it.
   bool with_value = false;  ///< Evaluation may need its value.
+  ByteSlice slice{};        ///< As Txn::slice. Not encoded, so other shards read the whole value.
 };
 
 /// A range that a transaction names.

@@ -18,8 +18,12 @@ struct Listed {
 constexpr Listed gauges[] = {
     {"ouro_storage_memtable_bytes", "Size of the memtables that are not yet flushed.",
      &Stats::memtable_bytes},
-    {"ouro_storage_table_bytes", "Total size of table files.", &Stats::table_bytes},
+    {"ouro_storage_table_bytes", "Total size of table files and value files.", &Stats::table_bytes},
     {"ouro_storage_table_files", "Number of table files.", &Stats::table_files},
+    {"ouro_storage_value_files", "Number of value files.", &Stats::value_files},
+    {"ouro_storage_value_bytes", "Total size of value files.", &Stats::value_bytes},
+    {"ouro_storage_value_garbage_bytes", "Bytes in value files that no table file points to.",
+     &Stats::value_garbage_bytes},
 };
 constexpr Listed counters[] = {
     {"ouro_storage_commits", "Write batches committed.", &Stats::commits},

@@ -1,0 +1,36 @@
+// A partial record is a record without its values. It stays in the table file when the values go to
+// a value file, and serves the requests that need only versions, sizes and metadata:
+//   0xff | varint count | u64 content_hash() of each entry | the record's head | a slice of its
+//   values
+#pragma once
+
+#include "base/result.hpp"
+#include "base/shared_bytes.hpp"
+#include "kv/model/object.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+/// What precedes the record's head. Nothing for documents and counters, whose entries are needed to
+/// merge them.
+std::optional<std::string> record_summary(const std::vector<Sibling>& live);
+
+/// The pieces of a record without a residual context. It is partial if any of `live` is.
+std::vector<SharedBytes> encode_any_record(const std::vector<Sibling>& live);
+
+/// As decode_record(), but also accepts a partial record, and then sets Sibling::partial_size. Its
+/// slice is kept only if exactly one entry has a value.
+Result<Object> decode_any_record(const SharedBytes& record);
+
+/// A whole record as it is; of a partial one, the bytes from its head on.
+std::string_view without_summary(std::string_view record);
+
+/// The size of the whole record.
+std::size_t whole_record_size(std::string_view record);
+
+}  // namespace ouro::kv

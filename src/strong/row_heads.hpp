@@ -1,0 +1,18 @@
+// What the host, which does not interpret rows, needs in order to keep their values in value files.
+#pragma once
+
+#include "engine/options.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <string_view>
+
+namespace ouro::strong {
+
+/// For engine::TableSpec::split. Nothing for other kinds of row.
+std::optional<engine::ValueSplit> split_key_row(std::string_view key, std::string_view row);
+
+/// The size of a row of any kind, of which `bytes` may be only the head.
+std::size_t whole_row_size(std::string_view key, std::string_view bytes);
+
+}  // namespace ouro::strong

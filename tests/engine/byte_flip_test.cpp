@@ -57,7 +57,8 @@ void check_flip(const sim::FileSystem& whole, State expected, const std::string&
   const auto report = db->verify();
   REQUIRE(report);
   // What was read by the open and found good is written anew: only table files stay as they are.
-  if (path.ends_with(".sst") && files->exists(path)) REQUIRE_FALSE(report->damage.empty());
+  if ((path.ends_with(".sst") || path.ends_with(".val")) && files->exists(path))
+    REQUIRE_FALSE(report->damage.empty());
 }
 
 template <class Check>
@@ -96,20 +97,20 @@ void flip_killed_database() {
 
 TEST_CASE("a flipped byte anywhere in a killed database never changes an answer",
           "[engine][flips]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   flip_killed_database();
 }
 
 TEST_CASE("a flipped byte anywhere in an encrypted database is corruption, never a key error",
           "[engine][flips][encryption]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   const EncryptedTestDbs encrypted;
   flip_killed_database();
 }
 
 TEST_CASE("a flipped byte anywhere in a closed database never changes an answer",
           "[engine][flips]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   sim::FileSystem files;
   State expected;
   {

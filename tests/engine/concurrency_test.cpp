@@ -38,6 +38,7 @@ class Stress {
     options_.memory_bytes = 24 << 10;
     options_.table_file_bytes = 1500;
     options_.memtable_bytes = 16 << 10;
+    for (TableSpec& table : options_.tables) table.split = split_after_eight;
     for (TableSpec& table : options_.tables) table.token_order = token_order;
     files_.set_cache_misses(200);
     open();
@@ -49,6 +50,7 @@ class Stress {
       writers.emplace_back([this, writer] { write(writer); });
     // In one of the two runs, and while the writers are at work.
     if (options_.tables[0].token_order) enable_partitioned_tables(*db_, 30);
+    if (options_.tables[0].token_order) enable_value_files(*db_, 1);
     for (unsigned reader = 0; reader < 4; ++reader)
       others.emplace_back([this, reader] { read(reader); });
     others.emplace_back([this] { scan(); });

@@ -123,13 +123,13 @@ void sweep(const Setting& setting, std::uint64_t seed, std::uint64_t first, std:
 
 TEST_CASE("a crash at any operation loses nothing acknowledged and invents nothing",
           "[engine][crash]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   sweep({}, torture::seed(1), 0, torture::step());
 }
 
 TEST_CASE("a crash at any operation of an encrypted database loses nothing acknowledged",
           "[engine][crash][encryption]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   const EncryptedTestDbs encrypted;
   sweep({}, torture::seed(1), 0, torture::step(3));
 }
@@ -141,6 +141,7 @@ TEST_CASE("other histories survive crashes too", "[engine][crash]") {
 
 TEST_CASE("a crash between any two steps of the parts of a compaction loses nothing",
           "[engine][crash]") {
+  const auto format = each_db_format();
   for (std::uint64_t number = 11; number < torture::pick(14, 13); ++number)
     sweep(in_parts(), torture::seed(number), number % torture::step(11), torture::step(11));
 }

@@ -4,6 +4,7 @@
 #include "base/random.hpp"
 #include "engine/db.hpp"
 #include "engine/partitioned_tables.hpp"
+#include "engine/value_files.hpp"
 #include "sim/file_system.hpp"
 #include "sim/lane.hpp"
 #include "tests/engine/test_formats.hpp"
@@ -55,11 +56,15 @@ class TestDb {
 
   Status open() {
     const std::vector<Lane*> compaction(compaction_lanes_, &lane);
+    const std::size_t threshold = PartitionedTestTables::value_threshold;
+    for (TableSpec& table : options_.tables)
+      if (threshold > 0 && !table.split) table.split = split_after_eight;
     auto opened = Db::open(options_, files_, {lane, lane, compaction});
     if (!opened) return opened.error();
     db_ = std::move(*opened);
     if (const std::size_t bytes = PartitionedTestTables::partition_bytes; bytes > 0)
       enable_partitioned_tables(*db_, bytes);
+    if (threshold > 0) enable_value_files(*db_, threshold);
     return {};
   }
   void close() {

@@ -58,7 +58,7 @@ void sweep(std::uint64_t seed, ErrorCode code) {
 }
 
 TEST_CASE("a device error at any operation loses nothing acknowledged", "[engine][fault]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   for (std::uint64_t number = 1; number <= torture::times(2, 10); ++number)
     sweep(torture::seed(number), ErrorCode::io);
 }
@@ -70,7 +70,7 @@ TEST_CASE("a full disk at any operation loses nothing acknowledged", "[engine][f
 
 TEST_CASE("an error at any operation of an encrypted database loses nothing acknowledged",
           "[engine][fault][encryption]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   const EncryptedTestDbs encrypted;
   sweep(torture::seed(1), ErrorCode::no_space);
   if (torture::is_long()) sweep(torture::seed(2), ErrorCode::io);

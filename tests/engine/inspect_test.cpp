@@ -38,7 +38,7 @@ Survey verified(FileSystem& files) {
 }
 
 TEST_CASE("an inspected database shows what an open would, log included", "[engine][inspect]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   Offline f;
   const auto inspector = inspected(f.files);
   CHECK(content_of(*inspector, "data") == f.data);
@@ -85,7 +85,7 @@ TEST_CASE("an inspected database cannot be opened meanwhile", "[engine][inspect]
 }
 
 TEST_CASE("a whole database verifies, whatever a kill left behind", "[engine][inspect]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   Offline f;
   const Survey survey = verified(f.files);
   CHECK(survey.damage.empty());
@@ -105,7 +105,7 @@ TEST_CASE("a log's torn tail is a note and no damage", "[engine][inspect]") {
 }
 
 TEST_CASE("every flipped bit of a file that counts is found or does no harm", "[engine][inspect]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   Offline f;
   std::vector<std::string> paths = f.live_tables();
   paths.push_back(f.manifest());

@@ -50,7 +50,7 @@ struct Managed {
   Damage corrupt(int number) {
     const auto names = files.list("db");
     for (const std::string& name : *names) {
-      if (!name.ends_with(".sst")) continue;
+      if (!name.ends_with(".sst") && !name.ends_with(".val")) continue;
       const std::size_t at = files.bytes("db/" + name).find(model.at(key(number)).substr(8, 16));
       if (at != std::string::npos) files.flip("db/" + name, at);
     }
@@ -183,7 +183,7 @@ TEST_CASE("a full disk takes deletes, and reclaiming their space lets writes in 
 
 TEST_CASE("reclaiming removes deleted, overwritten and expired values and nothing else",
           "[engine][maintenance]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   for (const std::string how : {"delete", "overwrite", "expire"}) {
     CAPTURE(how);
     std::atomic<bool> expired = false;
@@ -224,7 +224,7 @@ TEST_CASE("reclaiming removes deleted, overwritten and expired values and nothin
 }
 
 TEST_CASE("reclaiming at random moments never changes the content", "[engine][maintenance]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   Managed t;
   for (int i = 0; i < 1500; ++i) {
     const std::string key = Managed::key(static_cast<int>(t.random.below(80)));
@@ -264,7 +264,7 @@ TEST_CASE("a scan that skips many dead entries has them removed", "[engine][main
 }
 
 TEST_CASE("quarantine loses only keys in the range that it named before", "[engine][maintenance]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   Managed t;
   t.fill(100, 200);
   REQUIRE(t.db->compact_sync());
@@ -288,7 +288,7 @@ TEST_CASE("quarantine loses only keys in the range that it named before", "[engi
 }
 
 TEST_CASE("a damaged file that must stay does not stop writes", "[engine][maintenance]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   Managed t;
   t.fill(20, 200);
   REQUIRE(t.db->flush_sync());

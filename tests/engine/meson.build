@@ -49,7 +49,7 @@ engine_tests += files(
   'survey_test.cpp',
 )
 engine_tests += files('maintenance_test.cpp', 'encryption_test.cpp', 'compaction_scale_test.cpp')
-engine_tests += files('partition_test.cpp', 'range_purge_test.cpp')
+engine_tests += files('partition_test.cpp', 'range_purge_test.cpp', 'value_files_test.cpp')
 if engine_tests.length() > 0
   suites += {'engine': [engine_tests, [engine, sim, threads, golden_root]]}
 endif

@@ -115,7 +115,7 @@ void check_seed(std::uint64_t seed, std::size_t count) {
 }
 
 TEST_CASE("the same operations give the same answers under any options", "[engine][metamorphic]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   for (std::uint64_t round = 1; round <= torture::times(4, 40); ++round)
     check_seed(torture::seed(round), torture::pick(500, 1500));
 }

@@ -177,7 +177,7 @@ class Player {
 
 // The long form does a million operations.
 TEST_CASE("a database under random use says what a map says", "[engine][model]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   for (std::uint64_t number = 1; number <= torture::times(12, 40); ++number) {
     const std::uint64_t seed = torture::seed(number);
     CAPTURE(seed);

@@ -158,6 +158,7 @@ class Player {
 };
 
 TEST_CASE("databases that pass ranges to each other say what maps say", "[ranges][model]") {
+  const auto format = each_db_format();
   for (std::uint64_t number = 1; number <= torture::times(12, 100); ++number) {
     const std::uint64_t seed = torture::seed(number);
     CAPTURE(seed);

@@ -89,6 +89,7 @@ void check_outcome(FileSystem& files, const Content& before, const Content& afte
   // No rubbish stays: what lies there is what counts.
   db.lane.run_all();
   REQUIRE(files_in(files, "db", ".sst").size() == db->stats().table_files);
+  REQUIRE(files_in(files, "db", ".val").size() == db->stats().value_files);
   REQUIRE(db->compact_sync());
   REQUIRE(db.content(0) == found);
 }
@@ -161,6 +162,7 @@ void sweep_faults(const Story& story, ErrorCode code) {
 }
 
 TEST_CASE("a crash during a drop leaves the range whole or gone", "[ranges][crash]") {
+  const auto format = each_db_format();
   sweep_crashes(drop_story());
 }
 
@@ -174,6 +176,7 @@ TEST_CASE("a failure during a drop leaves the range whole or gone", "[ranges][fa
 }
 
 TEST_CASE("a failure during an ingest leaves all of it or nothing", "[ranges][fault]") {
+  const auto format = each_db_format();
   sweep_faults(ingest_story(), ErrorCode::io);
   sweep_faults(ingest_story(), ErrorCode::no_space);
 }

@@ -77,7 +77,7 @@ TEST_CASE("a lost or damaged CURRENT is replaced and no table file is written an
 }
 
 TEST_CASE("a lost manifest is rebuilt from the table files and logs", "[engine][repair]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   for (const bool current_too : {false, true}) {
     Offline f;
     REQUIRE(f.files.remove(f.manifest()));
@@ -109,7 +109,7 @@ TEST_CASE("a manifest damaged anywhere costs nothing", "[engine][repair]") {
 }
 
 TEST_CASE("entries of a damaged block are lost, all others stay", "[engine][repair]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   for (const bool with_manifest : {true, false}) {
     Offline f;
     const std::string path = f.largest_table();
@@ -136,7 +136,7 @@ TEST_CASE("entries of a damaged block are lost, all others stay", "[engine][repa
 }
 
 TEST_CASE("the sentence about a damaged block names file, offset and keys", "[engine][repair]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   Offline f;
   const std::string path = f.largest_table();
   f.files.flip(path, 300);

@@ -8,6 +8,7 @@
 // A batch is made of its number and the seed alone, so the content after any number is known.
 #include "base/random.hpp"
 #include "engine/db.hpp"
+#include "engine/value_files.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/thread_lane.hpp"
 
@@ -80,7 +81,11 @@ class Writer {
     options.wal_segment_bytes = 96 << 10;
     options.manifest_bytes = 4 << 10;
     options.level0_runs_max = 2;
+    options.tables[0].split = [](std::string_view, std::string_view) {
+      return std::optional(ValueSplit());
+    };
     db_ = expect(Db::open(options, files_, {commit_, flush_, {&compact_a_, &compact_b_}}));
+    if (seed % 2 == 0) enable_value_files(*db_, 32);
   }
 
   std::uint64_t last() {

@@ -76,7 +76,7 @@ unsigned damage(sim::FileSystem& disk, const std::string& directory,
   const auto names = disk.list(directory);
   REQUIRE(names);
   for (const std::string& name : *names) {
-    if (!name.ends_with(".sst")) continue;
+    if (!name.ends_with(".sst") && !name.ends_with(".val")) continue;
     const std::string path = directory + "/" + name;
     const std::string bytes = disk.bytes(path);
     for (const std::string& value : values) {

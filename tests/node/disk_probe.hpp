@@ -31,7 +31,7 @@ struct DiskProbe {
 
   std::uint64_t data_bytes() const {
     std::uint64_t bytes = 0;
-    for (const char* suffix : {".sst", ".wal"})
+    for (const char* suffix : {".sst", ".val", ".wal"})
       for (const std::string& path : files(data, suffix)) bytes += *disk().file_size(path);
     return bytes;
   }

@@ -41,7 +41,7 @@ void corrupt(RegionStage& s, NodeId node, const std::string& text) {
   const auto names = disk.list(directory);
   REQUIRE(names);
   for (const std::string& name : *names) {
-    if (!name.ends_with(".sst")) continue;
+    if (!name.ends_with(".sst") && !name.ends_with(".val")) continue;
     const std::string path = std::string(directory).append("/").append(name);
     if (const std::size_t at = disk.bytes(path).find(text); at != std::string::npos)
       disk.flip(path, at);

@@ -111,7 +111,8 @@ class ResourceFaults {
   }
 
   void rot(const DiskProbe& probe) {
-    const std::vector<std::string> tables = probe.files(DiskProbe::data, ".sst");
+    std::vector<std::string> tables = probe.files(DiskProbe::data, ".sst");
+    for (const std::string& values : probe.files(DiskProbe::data, ".val")) tables.push_back(values);
     if (tables.empty()) return;
     const std::string& path = tables[random_.below(tables.size())];
     const std::uint64_t size = *probe.disk().file_size(path);

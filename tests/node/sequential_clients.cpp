@@ -163,6 +163,12 @@ class SequentialClients::Clients {
     const RequestScope scope = draw_scope(cluster_, at, random_);
     const auto quorums = parse_quorums(cluster_, at, bucket, strict, scope);
     kv::Get request{{bucket, key.history.key}, quorums.r, {}, quorums.pr, scope.scope};
+    // Both kinds of partial read must end with all bytes: a long range, and a head that is not
+    // enough.
+    const std::uint64_t form = random_.below(4);
+    if (form == 0) request.partial = {{0, 1 << 20}};
+    if (form == 1)
+      request.partial = {no_bytes, [](const kv::FoundValue&, WallTime) { return false; }};
     const Instant began = now();
     const auto found = co_await cluster_.get(at, std::move(request), timeout);
     const Ack ack = ack_of(found, quorums, scope);

@@ -65,6 +65,7 @@ SimCluster::SimCluster(std::uint64_t seed, SimClusterOptions options)
       clock_(scheduler_, sim::outside) {
   // Nodes in trouble say so, and here they all are.
   spdlog::set_level(std::getenv("OURO_SIM_LOG") ? spdlog::level::info : spdlog::level::off);
+  options_.random_value_files = options.random_value_files || options.random_encryption;
   options_.random_encryption = options.random_encryption && seed_encrypts(seed);
   settings_.cluster = 7;
   settings_.hash_seed = seed;
@@ -241,6 +242,8 @@ NodeConfig SimCluster::config_of(NodeId machine) const {
   config.transfer_bytes_per_second = options_.transfer_bytes_per_second;
   config.memory_bytes = 256 << 10;
   config.memtable_bytes = 32 << 10;  // small, so that tables are written and merged often
+  if (options_.random_value_files && (seed_ / 3 + to_integer(machine)) % 3 != 0)
+    config.value_threshold = 1;
   if (options_.configure) options_.configure(machine, config);
   return config;
 }

@@ -48,6 +48,9 @@ struct SimClusterOptions {
   std::vector<std::string> regions = {};
   sim::SiteLink region_link = {std::chrono::milliseconds(40)};  ///< Each way between two regions.
   ScrubTimes scrub = {};
+  /// Two machines in three put even the smallest values into value files. Implied by
+  /// `random_encryption`.
+  bool random_value_files = false;
 };
 
 /// Turns a founder's configuration into one with --bootstrap-expect and the founders as seeds.
@@ -67,6 +70,7 @@ inline constexpr ScrubTimes frequent_scrubs{
 /// For half of the seeds, even small arcs take several chunks, so that faults interrupt streams.
 inline void vary_chunks(SimClusterOptions& options, std::uint64_t seed) {
   if (seed % 4 < 2) options.repair.chunk_keys = 1 + seed / 4 % 4;
+  options.random_value_files = true;
 }
 
 /// The same, and for half of the seeds the scrubs run too.

@@ -80,7 +80,7 @@ struct Nodes {
       }
     REQUIRE(places > 0);
   }
-  void corrupt_value(const std::string& key, std::string_view suffix = ".sst") {
+  void corrupt_value(const std::string& key, std::string_view suffix = {}) {
     corrupt(DiskProbe::data, suffix, model.at(key).substr(100, 16));
   }
   /// Flips the first data block of each of n1's files of a table.

@@ -30,7 +30,7 @@ unsigned damage(sim::FileSystem& disk, const std::string& directory, const std::
   const auto names = disk.list(directory);
   REQUIRE(names);
   for (const std::string& name : *names) {
-    if (!name.ends_with(".sst")) continue;
+    if (!name.ends_with(".sst") && !name.ends_with(".val")) continue;
     const std::string path = directory + "/" + name;
     const std::string bytes = disk.bytes(path);
     for (std::size_t from = 0; from + part <= text.size(); from += part) {

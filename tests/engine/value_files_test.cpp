@@ -1,0 +1,329 @@
+// Value files: partial reads, space, corruption and repair.
+#include "base/coding.hpp"
+#include "base/random.hpp"
+#include "engine/encryption/key_usage.hpp"
+#include "engine/maintenance.hpp"
+#include "engine/offline/repair.hpp"
+#include "engine/range_purge.hpp"
+#include "engine/sampling.hpp"
+#include "tests/engine/db_fixture.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ouro::engine::value_files_test {
+namespace {
+
+Options value_options() {
+  Options options = small_options();
+  options.memtable_bytes = options.table_file_bytes = options.wal_segment_bytes = 32 << 10;
+  options.memory_bytes = 1 << 20;
+  options.manifest_bytes = 1 << 20;
+  options.level_ratio = Options().level_ratio;
+  options.tables[0].split = [](std::string_view, std::string_view) {
+    return std::optional(ValueSplit{"head:", 8});
+  };
+  return options;
+}
+
+struct Fixture {
+  explicit Fixture(Options options = value_options()) : db(files, std::move(options)) {
+    REQUIRE(db.open());
+    upkeep().manage({});
+  }
+  Maintenance& upkeep() { return maintenance(*db); }
+  static std::string key(std::uint64_t number) { return "k" + std::to_string(100'000 + number); }
+
+  std::string noise(std::size_t size) {
+    std::string value;
+    while (value.size() < size) put_fixed(value, random.next());
+    return value;
+  }
+  void put(std::uint64_t number, const std::string& value) {
+    REQUIRE(db.put(0, key(number), model[key(number)] = value));
+    db.lane.run_all();
+  }
+  void flush() {
+    REQUIRE(db->flush_sync());
+    db.lane.run_all();
+  }
+  /// In scattered order, so that each value file spans all keys.
+  void fill(std::uint64_t count, std::size_t size = 2000) {
+    for (std::uint64_t i = 0; i < count; ++i) put(i * 7919 % count, noise(size));
+    flush();
+  }
+  void reclaim_all(unsigned permille) {
+    for (const std::uint64_t file : upkeep().table_files())
+      REQUIRE(upkeep().reclaim(file, {permille, 0, random.next()}));
+    db.lane.run_all();
+  }
+  std::vector<std::string> paths(std::string_view suffix = ".val") {
+    std::vector<std::string> found;
+    const auto names = files.list("db");
+    for (const std::string& name : *names)
+      if (name.ends_with(suffix)) found.push_back("db/" + name);
+    return found;
+  }
+  /// Of the files on disk to the live values.
+  double space_ratio() {
+    std::size_t stored = 0, live = 0;
+    for (const char* suffix : {".sst", ".val"})
+      for (const std::string& path : paths(suffix)) stored += *files.file_size(path);
+    for (const auto& [name, value] : model) live += value.size();
+    return static_cast<double>(stored) / static_cast<double>(live);
+  }
+  /// Flips byte `offset` of a key's value, in every value file that has it.
+  void corrupt(std::uint64_t number, std::size_t offset = 100) {
+    for (const std::string& path : paths())
+      if (const auto at = files.bytes(path).find(model.at(key(number)).substr(offset, 16));
+          at != std::string::npos)
+        files.flip(path, at);
+  }
+  void forbid_value_reads() {
+    files.fail_when([](sim::Operation operation, const std::string& path) {
+      return operation == sim::Operation::read && path.ends_with(".val")
+                 ? std::optional(ErrorCode::io)
+                 : std::nullopt;
+    });
+  }
+  std::string read(std::uint64_t number, ByteSlice slice) {
+    const auto found = db->get(0, key(number), {.body = slice});
+    REQUIRE((found && *found));
+    return std::string((*found)->view());
+  }
+  std::string head(std::uint64_t number) { return "head:" + model.at(key(number)).substr(0, 8); }
+  bool matches_model() { return db.content(0) == model; }
+
+  PartitionedTestTables format{200, 100};
+  sim::FileSystem files;
+  TestDb db;
+  SeededRandom random{1};
+  Content model;
+};
+
+TEST_CASE("reads of heads touch no value file", "[values]") {
+  Fixture t;
+  t.put(40, "small");
+  t.fill(40);
+  t.forbid_value_reads();
+  CHECK(t.read(7, no_bytes) == t.head(7));
+  CHECK(t.read(40, no_bytes) == "small");
+  const auto rows = t.db->scan(0, {}, {.body = no_bytes});
+  for (std::uint64_t i = 0; i < 40; ++i, rows->next())
+    REQUIRE((rows->valid() && rows->value() == t.head(i)));
+  CHECK(code_of(t.db->get(0, t.key(7))) == ErrorCode::io);
+  CHECK(t.db.content(0).contains("error"));
+}
+
+TEST_CASE("a slice of a value reads only its chunks", "[values]") {
+  Fixture t;
+  const std::string value = t.noise(100'000) + std::string(600'000, 'c') + t.noise(100'000);
+  t.put(0, value);
+  t.flush();
+  CHECK(t.space_ratio() < 0.3);
+  CHECK(t.matches_model());
+  t.corrupt(0);
+  const std::string body = value.substr(8);
+  for (const ByteSlice slice :
+       {ByteSlice{65'536, 1}, {131'071, 2}, {70'000}, {0, 5, true}, {799'990, 100}, {900'000, 1}}) {
+    CAPTURE(slice.offset, slice.size);
+    CHECK((t.read(0, slice) ==
+           t.head(0) + body.substr(slice.begin_in(body.size()), slice.size_in(body.size()))));
+  }
+  CHECK(code_of(t.db->get(0, t.key(0), {.body = {65'535, 2}})) == ErrorCode::corruption);
+}
+
+TEST_CASE("a value that was read is cached, and a get keeps to its limit", "[values]") {
+  Fixture t;
+  t.fill(40);
+  CHECK(code_of(t.db->get(0, t.key(3), {.bytes_max = 1000})) == ErrorCode::would_block);
+  CHECK(t.read(3, {}) == t.model.at(t.key(3)));
+  t.forbid_value_reads();
+  CHECK(t.read(3, {}) == t.model.at(t.key(3)));
+}
+
+TEST_CASE("a fill copies few values, and overwrites stay within 1.5 times the live data",
+          "[values]") {
+  Fixture t;
+  t.fill(600, 4000);
+  CHECK(t.db->stats().compaction_bytes_written < 600 * 4000 / 2);
+  double worst = 0;
+  for (int i = 0; i < 1500; ++i) {
+    t.put(t.random.below(600), t.noise(4000));
+    if (i % 8 == 0) worst = std::max(worst, t.space_ratio());
+  }
+  CHECK(worst < 1.5);
+  CHECK(t.matches_model());
+}
+
+TEST_CASE("small value files are joined", "[values]") {
+  Fixture t;
+  for (std::uint64_t i = 0; i < 100; ++i) {
+    t.put(i * 37 % 100, t.noise(200));
+    t.flush();
+  }
+  CHECK(t.paths().size() < 12);
+  CHECK(t.matches_model());
+}
+
+TEST_CASE("the space of removed values comes back without further writes", "[values]") {
+  std::string expired_before;
+  bool shrinks = false;
+  Options options = value_options();
+  options.tables[0].may_drop = [&](std::string_view key, std::string_view) {
+    return !shrinks && key < expired_before;
+  };
+  options.tables[0].shrink = [&](std::string_view key, std::string_view value) {
+    return key < expired_before && value.starts_with("head:") ? std::optional<std::string>("rest")
+                                                              : std::nullopt;
+  };
+  Fixture t(options);
+  t.fill(300);
+  t.model.erase(t.model.begin(), t.model.find(t.key(150)));
+  SECTION("deleted") {
+    for (std::uint64_t i = 0; i < 150; ++i) REQUIRE(t.db.remove(0, t.key(i)));
+    t.reclaim_all(200);
+  }
+  SECTION("expired") {
+    expired_before = t.key(150);
+    t.reclaim_all(200);
+  }
+  SECTION("shrunk") {
+    expired_before = t.key(150);
+    shrinks = true;
+    t.reclaim_all(200);
+    for (std::uint64_t i = 0; i < 150; ++i) t.model[t.key(i)] = "rest";
+  }
+  SECTION("dropped") { REQUIRE(t.db->drop_range(0, {{}, t.key(150)})); }
+  SECTION("purged on a full disk") {
+    constexpr std::uint64_t large = 1 << 30;
+    t.files.set_capacity(large);
+    t.files.set_capacity(large - *t.files.free_space("db") + 50'000);
+    RangePurge purge(*t.db, {{0, {{{}, t.key(150)}}}});
+    for (Result<bool> done = false; !*done; t.db.lane.run_all())
+      REQUIRE((done = purge.step()).has_value());
+  }
+  t.db.lane.run_all();
+  CHECK(t.space_ratio() < 1.3);
+  CHECK(t.matches_model());
+}
+
+TEST_CASE("snapshots, iterators and checkpoints keep their values through a collection",
+          "[values]") {
+  Fixture t;
+  t.fill(60);
+  const Content before = t.model;
+  REQUIRE(t.db->checkpoint("copy"));
+  const auto snapshot = t.db->snapshot();
+  const auto rows = t.db->scan(0, {});
+  t.fill(60);
+  t.reclaim_all(0);
+  CHECK((t.db.content(0, snapshot.get()) == before));
+  Content scanned;
+  for (; rows->valid(); rows->next()) scanned.emplace(rows->key(), rows->value());
+  CHECK((scanned == before));
+  TestDb copy(t.files, small_options("copy"));
+  REQUIRE(copy.open());
+  CHECK((copy.content(0) == before));
+}
+
+TEST_CASE("samples find a few large values among many small ones, without reading them",
+          "[values]") {
+  Fixture t;
+  for (std::uint64_t i = 0; i < 2000; ++i) t.put(i, t.noise(i % 700 == 350 ? 200'000 : 16));
+  REQUIRE(t.db->compact_sync());
+  t.forbid_value_reads();
+  double bytes = 0;
+  REQUIRE(sample_table(*t.db, 0, {.blocks = 16}, [&bytes](const SampledEntry& entry) {
+    bytes += entry.weight * static_cast<double>(entry.value_size);
+    return Status();
+  }));
+  CHECK(std::abs(bytes - 632'000) < 40'000);
+  CHECK(*stored_bytes(*t.db, 0, {t.key(1000), t.key(1100)}) / 10'000 == 20);
+  CHECK(*stored_bytes(*t.db, 0, {t.key(1100), t.key(1200)}) < 10'000);
+}
+
+TEST_CASE("the scrub finds a corrupt value, and quarantine loses only its key", "[values]") {
+  Fixture t;
+  t.fill(100);
+  t.corrupt(42);
+  while (!t.db->scrub(5000).round_complete) {
+  }
+  const Health health = t.upkeep().health();
+  REQUIRE(health.damaged.size() == 1);
+  CHECK(health.damaged[0].path.ends_with(".val"));
+  REQUIRE(t.db->compact_sync());
+  const auto damage = t.upkeep().assess(health.damaged[0].number);
+  REQUIRE((damage && damage->lost));
+  CHECK(damage->lost->start == t.key(42));
+  CHECK(damage->lost->end == t.key(42) + '\0');
+  CHECK(code_of(t.upkeep().quarantine({damage->file, 0, {}}, true)) == ErrorCode::corruption);
+  REQUIRE(t.upkeep().quarantine(*damage, true));
+  t.db.lane.run_all();
+  t.model.erase(t.key(42));
+  CHECK(t.matches_model());
+  CHECK(t.db->verify()->damage.empty());
+  CHECK(t.paths().size() == t.db->stats().value_files);
+  CHECK(t.files.list("db/quarantine")->size() == 1);
+}
+
+TEST_CASE("repair keeps every value that can still be read", "[values]") {
+  Fixture t;
+  t.fill(100);
+  t.db.close();
+  const std::string path = t.paths().front();
+  SECTION("a flipped value") { t.corrupt(42); }
+  SECTION("a flipped header") { t.files.flip(path, 3); }
+  SECTION("a truncated file") { t.files.truncate(path, 5000); }
+  SECTION("a missing file") { REQUIRE(t.files.remove(path)); }
+  SECTION("no manifest") {
+    t.corrupt(42);
+    for (const std::string& file : t.paths(""))
+      if (file.starts_with("db/manifest")) REQUIRE(t.files.remove(file));
+  }
+  std::string stored;
+  for (const std::string& file : t.paths()) stored += t.files.bytes(file);
+  std::erase_if(t.model, [&stored](const auto& row) {
+    return stored.find(row.second.substr(8)) == std::string::npos;
+  });
+  const auto report = repair(t.files, "db", {.tables = value_options().tables});
+  REQUIRE((report && report->done));
+  REQUIRE(t.db.open());
+  CHECK(t.model.size() > 70);
+  CHECK(t.matches_model());
+  CHECK(t.db->verify()->damage.empty());
+}
+
+TEST_CASE("value files are encrypted, and reclaiming each file replaces them all", "[values]") {
+  const EncryptedTestDbs encrypted;
+  Fixture t;
+  t.fill(100);
+  const std::vector<std::string> before = t.paths();
+  const auto stored = list_stored_files(t.files, "db");
+  REQUIRE(before.size() > 3);
+  for (const std::string& path : before) {
+    CHECK(t.files.bytes(path).find(t.model.at(t.key(42)).substr(100, 16)) == std::string::npos);
+    CHECK(std::ranges::count(*stored, path, &StoredFile::path) == 1);
+  }
+  t.reclaim_all(0);
+  for (const std::string& path : before) CHECK_FALSE(t.files.exists(path));
+  CHECK(t.matches_model());
+}
+
+TEST_CASE("compaction moves the values of older table files", "[values]") {
+  Fixture t;
+  enable_value_files(*t.db, 1 << 20);
+  t.fill(50);
+  CHECK(t.paths().empty());
+  enable_value_files(*t.db, 100);
+  t.reclaim_all(0);
+  CHECK(t.db->stats().value_bytes > 50 * 2000);
+  CHECK(t.matches_model());
+}
+
+}  // namespace
+}  // namespace ouro::engine::value_files_test

@@ -35,6 +35,9 @@ struct OpenOptions {
   /// Not 0: replaces cache_bytes with one budget for memtables, indexes, filters and blocks. A
   /// memtable is an eighth of it. LevelDB has no such budget.
   std::size_t memory_bytes = 0;
+  /// RocksDB keeps values in blob files, with garbage collection. Ouro separates large values
+  /// anyway.
+  bool blobs = false;
 };
 
 /// Pairs for writers that run at the same time. Safe to use from any thread.

@@ -3,6 +3,7 @@
 #include "bench/engine/process.hpp"
 #include "engine/db.hpp"
 #include "engine/partitioned_tables.hpp"
+#include "engine/value_files.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/thread_lane.hpp"
 
@@ -10,6 +11,7 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +26,9 @@ engine::Options options_for(const OpenOptions& open) {
   options.directory = open.directory;
   options.identity = 1;
   options.tables = {{.name = "bench", .token_order = true}};
+  options.tables[table].split = [](std::string_view, std::string_view) {
+    return std::optional(engine::ValueSplit());
+  };
   options.memtable_bytes = memtable_bytes;
   options.memtables_max = memtables_max;
   options.block_bytes = block_bytes;
@@ -63,6 +68,7 @@ class Ouro final : public Engine {
     if (!db) fail("ouro: " + to_string(db.error()));
     db_ = std::move(*db);
     engine::enable_partitioned_tables(*db_);
+    engine::enable_value_files(*db_);
   }
 
   void put(std::string_view key, std::string_view value) override {

@@ -95,6 +95,8 @@ std::string to_json(const Report& report) {
   rate("cold_get");
   add(json, report, "cold_written", "cold_fill", "written",
       report.ratio_to_rocksdb("cold_fill", "written"));
+  add(json, report, "large_written", "large_fill", "written",
+      report.ratio_to_rocksdb("large_fill", "written"));
   add(json, report, "get_instructions", "callgrind", "get_instructions",
       report.ratio("callgrind", "get_instructions", false));
   add(json, report, "put_instructions", "callgrind", "put_instructions",

@@ -163,6 +163,8 @@ std::string to_table(const Report& report) {
   table.figures("  bytes written per byte", "cold_fill", "written",
                 report.ratio_to_rocksdb("cold_fill", "written"), "<= 1", two_places);
   rate("cold: get, reads/s", "cold_get", ">= 1.2");
+  table.figures("64 KiB: written per byte", "large_fill", "written",
+                report.ratio_to_rocksdb("large_fill", "written"), "<= 1", two_places);
   table.figures("instructions per get", "callgrind", "get_instructions",
                 report.ratio("callgrind", "get_instructions", false), "");
   table.figures("instructions per put", "callgrind", "put_instructions",

@@ -68,6 +68,9 @@ rocksdb::Options options_for(const OpenOptions& open) {
   auto table = table_options(open.memory_bytes != 0 ? open.memory_bytes : open.cache_bytes);
   if (open.memory_bytes != 0) fit_budget(open.memory_bytes, options, table);
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  options.enable_blob_files = options.enable_blob_garbage_collection = open.blobs;
+  options.blob_compression_type = rocksdb::kLZ4Compression;
+  options.blob_file_size = table_file_bytes;
   if (open.count_log) options.statistics = rocksdb::CreateDBStatistics();
   return options;
 }

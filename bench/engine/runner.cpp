@@ -27,6 +27,7 @@ struct Stage {
   bool tokens = false;  ///< Peers store tokens as Ouro does.
   bool extra = false;   ///< Left out when a quick run on a busy machine is late.
   bool cold = false;    ///< The data is 20 times the memory, and not in the page cache.
+  bool large = false;   ///< The data fills large_fill_memtables, and RocksDB uses blob files.
 };
 
 std::vector<Stage> stages_for(const Settings& settings) {
@@ -47,7 +48,12 @@ std::vector<Stage> stages_for(const Settings& settings) {
            .shape = cold_shape(settings),
            .workloads = {{"cold_fill", fill_and_rest, true}, {"cold_get", get_cold}},
            .tokens = true,
-           .cold = true}};
+           .cold = true},
+          {.name = "large",
+           .shape = large_shape(settings),
+           .workloads = {{"large_fill", fill_and_rest, true}},
+           .tokens = true,
+           .large = true}};
 }
 
 /// One round's work on one stage.
@@ -82,11 +88,12 @@ class StageRun {
     const std::string what = std::string(workload.name) + " of " + contestant.kind.name +
                              ", round " + std::to_string(round_ + 1);
     if (interrupted() || lost_.count(contestant.kind.name + stage.name) != 0) return;
-    if (stage.cold && contestant.kind.name == "leveldb") return;
+    if ((stage.cold || stage.large) && contestant.kind.name == "leveldb") return;
     const std::string directory = directory_of(stage, contestant);
     if (stage.cold && !workload.loads) evict_files(directory);
     constexpr std::size_t data_per_memory = 20;
-    const std::size_t memory = stage.cold ? stage.shape.raw_bytes() / data_per_memory : 0;
+    std::size_t memory = stage.cold ? stage.shape.raw_bytes() / data_per_memory : 0;
+    if (stage.large) memory = 8 * stage.shape.raw_bytes() / large_fill_memtables;
     auto metrics = in_child([&] {
       const std::uint64_t seed = settings_.seed + round_;
       const Data data(stage.shape, settings_.seed);
@@ -94,7 +101,8 @@ class StageRun {
                                                 .cache_bytes = settings_.cache_for(stage.shape),
                                                 .tokens = stage.tokens,
                                                 .count_log = workload.run == write_amplification,
-                                                .memory_bytes = memory});
+                                                .memory_bytes = memory,
+                                                .blobs = stage.large});
       return workload.run({*engine, data, settings_.effort, seed});
     });
     if (!metrics) {

@@ -19,7 +19,8 @@ usage: engine [options]
   --markdown           the table as docs/benchmarks.md has it
   --only NAME[,NAME]   fillrandom get get_missing scan multiget overwrite_while_reading durable
                        seed_shape disk_bytes write_amplification callgrind; only if named, with
-                       ten times the keys and a twentieth of their size as memory: cold_fill cold_get
+                       ten times the keys and a twentieth of their size as memory: cold_fill cold_get;
+                       only if named, 140 memtables of 64 KiB values against BlobDB: large_fill
   --engines NAME[,..]  ouro rocksdb leveldb
   --keys N             of 16 + 100 bytes (1000000), and of the seed's 500 + 500 bytes
   --rounds N           the report has the medians (5)
@@ -100,13 +101,13 @@ const std::vector<std::string>& workload_names() {
                                               "durable",     "seed_shape",
                                               "disk_bytes",  "write_amplification",
                                               "cold_fill",   "cold_get",
-                                              "callgrind"};
+                                              "large_fill",  "callgrind"};
   return names;
 }
 
 bool Settings::wants(std::string_view workload) const {
   if (!only.empty()) return std::find(only.begin(), only.end(), workload) != only.end();
-  if (workload.starts_with("cold_")) return false;  // they take minutes
+  if (workload.starts_with("cold_") || workload == "large_fill") return false;  // they take minutes
   // Ten overwrites of a small set are no compaction to speak of.
   if (workload == "write_amplification") return !quick;
   return workload != "callgrind" || callgrind;

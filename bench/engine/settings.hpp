@@ -45,6 +45,12 @@ inline Shape seed_shape(const Settings& settings) {
 
 inline Shape cold_shape(const Settings& settings) { return {.keys = 10 * settings.keys}; }
 
+/// With the default number of keys, a memtable has its usual 64 MiB.
+constexpr std::size_t large_fill_memtables = 140;
+inline Shape large_shape(const Settings& settings) {
+  return {large_fill_memtables * (1 + settings.keys / 977), 16, 64 << 10, true};
+}
+
 /// What --only takes.
 const std::vector<std::string>& workload_names();
 

@@ -63,6 +63,8 @@ shared_module('fast_clock', 'fast_clock.cpp', gnu_symbol_visibility: 'default', 
 # Measurements to run by hand, see the first lines of each source.
 if get_option('bench')
   executable('sim_speed', 'sim_speed.cpp', dependencies: [sim])
+  executable('value_threshold', 'value_threshold.cpp', dependencies: [sim, net, engine], implicit_include_directories: false,
+    include_directories: here)
 endif
 
 # The planner next to other ways to place replicas, see docs/internals/ring.md.

@@ -28,15 +28,16 @@ void write_random(std::uint64_t state, char* out, std::size_t size) {
   }
 }
 
-/// Pieces of `piece` bytes whose second half repeats the first.
-std::string make_pool(std::size_t piece, std::uint64_t seed) {
+/// Pieces of `piece` bytes whose second half repeats the first if `compressible`.
+std::string make_pool(std::size_t piece, bool compressible, std::uint64_t seed) {
   SeededRandom random(seed);
   std::string pool;
+  const std::size_t repeated = compressible ? piece / 2 : 0;
   while (pool.size() < pool_bytes) {
     const std::size_t begin = pool.size();
-    for (std::size_t i = 0; i < (piece + 1) / 2; ++i)
+    for (std::size_t i = 0; i < piece - repeated; ++i)
       pool.push_back(static_cast<char>(' ' + random.below('~' - ' ')));
-    pool.append(pool, begin, piece / 2);
+    pool.append(pool, begin, repeated);
   }
   return pool;
 }
@@ -44,7 +45,7 @@ std::string make_pool(std::size_t piece, std::uint64_t seed) {
 }  // namespace
 
 Data::Data(const Shape& shape, std::uint64_t seed)
-    : shape_(shape), seed_(seed), pool_(make_pool(shape.value_bytes, seed)) {
+    : shape_(shape), seed_(seed), pool_(make_pool(shape.value_bytes, shape.compressible, seed)) {
   check(shape.keys > 0 && shape.keys <= 0xffffffff);
 }
 

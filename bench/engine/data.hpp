@@ -15,6 +15,7 @@ struct Shape {
   std::size_t key_bytes = 16;  ///< Up to 16: decimal numbers; more: letters and digits at random.
   std::size_t value_bytes = 100;
   bool value_is_key = false;
+  bool compressible = true;  ///< To half their size.
 
   std::uint64_t raw_bytes() const { return keys * (key_bytes + value_bytes); }
 };

@@ -48,7 +48,7 @@ inline Shape cold_shape(const Settings& settings) { return {.keys = 10 * setting
 /// With the default number of keys, a memtable has its usual 64 MiB.
 constexpr std::size_t large_fill_memtables = 140;
 inline Shape large_shape(const Settings& settings) {
-  return {large_fill_memtables * (1 + settings.keys / 977), 16, 64 << 10, true};
+  return {large_fill_memtables * (1 + settings.keys / 977), 16, 64 << 10, false, false};
 }
 
 /// What --only takes.

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -23,6 +24,7 @@ namespace ouro::node {
 namespace {
 
 constexpr std::size_t surveyed_buckets_max = 100'000;
+constexpr std::size_t rechecked_buckets_max = 4;
 constexpr std::size_t unlisted_sizes_max = 1024;
 constexpr std::size_t bucket_measurements_max = 2;
 constexpr Duration counted_size_lifetime = std::chrono::seconds(10);
@@ -97,6 +99,7 @@ class BucketSizeCache final : public Worker {
     Instant measured;
     bool had_hints = false;
     bool requested = false;  // by document()
+    bool changed = false;    // since the measurement before
 
     bool is_old(Instant now) const {
       const bool counted = size.accuracy == kv::SizeAccuracy::counted;
@@ -155,6 +158,8 @@ class BucketSizeCache final : public Worker {
       survey.left = due_buckets(quotas_turn_);
       survey.wanted = false;
     } else {
+      if (quotas_turn_ && ++since_recheck_ > 2 * rechecked_buckets_max && began >= next_recheck_)
+        recheck_changing(survey.left, began);
       done = co_await measure(survey.left.back(), false);
       survey.left.pop_back();
     }
@@ -163,6 +168,25 @@ class BucketSizeCache final : public Worker {
     rested_ =
         std::max(rested_, began - size_survey_duty * size_survey_burst) + size_survey_duty * work;
     co_return done ? WorkerStep::progress() : WorkerStep::of(done, Duration());
+  }
+
+  /// A pass over many buckets takes long, so some that are filling go ahead of the others.
+  void recheck_changing(std::vector<std::string>& left, Instant now) {
+    const std::shared_ptr<const cluster::View> view = from_.metadata.view();
+    std::vector<std::pair<double, std::string>> changing;
+    for (const auto& [name, entry] : sizes_) {
+      if (!entry.changed || now - entry.measured < quota_size_lifetime) continue;
+      if (const auto quota = static_cast<double>(view->bucket(name).quota); quota > 0)
+        changing.emplace_back(-entry.size.bytes / quota, name);
+    }
+    std::ranges::sort(changing);
+    changing.resize(std::min(changing.size(), rechecked_buckets_max));
+    for (auto& [fullness, name] : changing) {
+      std::erase(left, name);
+      left.push_back(std::move(name));
+    }
+    since_recheck_ = 0;
+    next_recheck_ = now + quota_size_lifetime;
   }
 
   Task<Status> list_buckets() {
@@ -209,12 +233,16 @@ class BucketSizeCache final : public Worker {
     const bool had_hints = from_.hints.any();
     auto measurement = on_lane<kv::BucketSize>(from_.lane, std::move(work));
     const Result<kv::BucketSize> size = co_await std::move(measurement);
+    const Entry* const before = find(bucket, *view);
+    const bool changed =
+        before != nullptr && size && std::abs(size->bytes - before->size.bytes) > size->bytes / 100;
     sizes_.erase(bucket);
     if (!size) co_return size.error();
     if (sizes_.size() >= names_.size() + unlisted_sizes_max)
       std::erase_if(sizes_, [this](const auto& entry) { return !names_.contains(entry.first); });
-    sizes_[bucket] = {*size,    view->bucket(bucket).generation, version, time_.now(), had_hints,
-                      requested};
+    sizes_[bucket] = {
+        *size,  view->bucket(bucket).generation, version, time_.now(), had_hints, requested,
+        changed};
     co_return Status();
   }
 
@@ -226,6 +254,8 @@ class BucketSizeCache final : public Worker {
   std::optional<Version> listed_;
   Survey all_, with_quota_;
   bool quotas_turn_ = false;
+  std::size_t since_recheck_ = 0;  // measurements
+  Instant next_recheck_{};
   Instant rested_ = Instant::min();
 };
 

@@ -38,10 +38,11 @@ class Tenants(Users, ClusterTest):
         self.expect(200, shop.ask("GET", "/v1/kv/goods/shop/a", headers={"Accept-Encoding": "gzip"}))
         self.await_metric('ouro_user_sent_bytes_total{user="shop"}', 5000)
         self.expect(403, shop.get("foreign", bucket="goods"))
+        self.expect(400, shop.get("shop/a", bucket="goods", query="?r=many"))
         self.expect(404, shop.get("shop/none", bucket="goods"))
         puts = [{"op": "put", "bucket": "goods", "key": f"shop/{i}", "value": "1234"} for i in range(3)]
         self.expect(200, send(shop, "POST", "/v1/batch", {"ops": puts}))
-        self.await_metric('ouro_user_requests_total{user="shop"}', 5)
+        self.await_metric('ouro_user_requests_total{user="shop"}', 6)
         self.await_metric('ouro_bucket_requests_total{bucket="goods"}', 7)
         self.await_metric('ouro_bucket_received_bytes_total{bucket="goods"}', 5012)
         self.await_metric('ouro_bucket_errors_total{bucket="goods"}', 1)

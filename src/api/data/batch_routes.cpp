@@ -242,6 +242,7 @@ void charge_buckets(Meter& meter, const std::vector<BatchItem>& items,
                     const std::vector<BatchResult>& results) {
   Account* account = nullptr;
   for (std::size_t i = 0; i < items.size(); ++i) {
+    if (results[i].response.status == 403) continue;
     const std::string& bucket = items[i].name.bucket;
     if (account == nullptr || account->name != bucket) account = meter.bucket(bucket).get();
     ++account->usage.requests;

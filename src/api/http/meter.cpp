@@ -85,6 +85,7 @@ void Meter::close(const HttpHead& head, const HttpResponse& response) {
   RequestAccounts* const accounts = accounts_of(head);
   if (accounts == nullptr) return;
   accounts->open = accounts->had_turn = false;
+  if (response.status == 403) accounts->bucket.reset();  // it may be that of another tenant
   if (head.method != HttpMethod::head)
     accounts->charge_bytes(
         0, std::max<std::uint64_t>(response.body.size(), response.uncompressed_size), clock_);

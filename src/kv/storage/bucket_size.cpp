@@ -125,7 +125,7 @@ class BucketSizeEstimator {
       if (sibling.removed || expired(sibling, query_.now)) continue;
       live = true;
       expires = expires || sibling.expires != 0;
-      bytes += value_size_of(sibling);
+      bytes += value_size_of(sibling) + sibling.meta.size();
     }
     if (!live) return {};
     SizeClass& found = classes[static_cast<unsigned>(std::bit_width(bytes))];

@@ -227,7 +227,7 @@ std::unique_ptr<ShardMachine> make_machine(Leadership& leadership) {
 std::optional<std::uint64_t> client_bytes(std::string_view key, std::string_view value) {
   if (!key.starts_with(static_cast<char>(RowKind::key))) return std::nullopt;
   const std::optional<KeyRow> row = decode_key_row(SharedBytes(nullptr, value));
-  return key.size() - 1 + (row ? row->value_size() : 0);
+  return key.size() - 1 + (row ? row->value_size() + row->meta.size() : 0);
 }
 
 }  // namespace ouro::strong

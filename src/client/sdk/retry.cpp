@@ -51,6 +51,8 @@ bool needs_reconnect(const Failure& failure, bool long_poll) {
 
 bool suspends_node(const Failure& failure, bool long_poll) {
   if (failure.code == "overloaded") return long_poll;
+  // These are about the bucket.
+  if (failure.code == "index_building" || failure.code == "restoring") return false;
   return failure.status != 409 && failure.status != 429;
 }
 

@@ -39,6 +39,8 @@ class FailedAttempt:
 
     def suspends_node(self, long_poll: bool) -> bool:
         """Whether to route around the node. Not after contention or overload, which another would only forward."""
+        if self.code in ("index_building", "restoring"):  # these are about the bucket
+            return False
         return long_poll if self.code == "overloaded" else self.status not in (409, 429)
 
     def error(self, indeterminate: bool, idempotency_key: str | None = None) -> Error:

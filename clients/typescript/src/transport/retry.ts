@@ -32,6 +32,7 @@ export function needsReconnect(failure: Failure, longPoll = false): boolean {
 
 /** Whether to route around the node. Not after contention or overload, which another node would only forward. */
 export function suspendsNode({ code, status }: Failure, longPoll = false): boolean {
+  if (code === 'index_building' || code === 'restoring') return false; // these are about the bucket
   return code === 'overloaded' ? longPoll : status !== 409 && status !== 429;
 }
 

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -63,20 +64,26 @@ Task<Status> hand_over(Loop& loop, HomeStore& home, std::shared_ptr<const cluste
   const NodeId self = home.state().parts.self.node;
   check(!owners.contains(self));  // R15: a replica that receives writes has not finished
   std::ranges::stable_partition(heirs, [&](NodeId node) { return view->same_region(node, self); });
+  // Who loses the arc in the running change may be gone before it has handed it on.
+  if (view->phase(arc.arc) == cluster::ArcPhase::write_both && !owners.joint.empty())
+    std::erase_if(heirs, [&](NodeId node) { return std::ranges::count(owners.joint, node) == 0; });
+  // P5: a single heir may be the node that has the other copy of a write.
+  const std::size_t needed = view->parts().forbids_single_copy && heirs.size() > 1 ? 2 : 1;
+  std::set<NodeId> takers;
   // One owner may lag while the next has all: nothing is streamed before all were asked.
   for (const bool may_stream : {false, true}) {
     order.may_stream = may_stream;
     for (const NodeId owner : heirs) {
-      // Who loses the arc in the running change may be gone before it has handed it on.
-      const bool keeps = view->phase(arc.arc) != cluster::ArcPhase::write_both ||
-                         owners.joint.empty() || std::ranges::count(owners.joint, owner) > 0;
-      if (!keeps || !loop.peers().reachable(owner)) continue;
+      if (takers.contains(owner) || !loop.peers().reachable(owner)) continue;
       taken = co_await ask_to_take(loop, owner, order);
       if (!taken) continue;
+      takers.insert(owner);
+      if (takers.size() < needed) continue;
       home.streams().note_handed_over(arc, order.epoch);
       co_return taken;
     }
   }
+  if (taken) co_return Error{ErrorCode::unreachable, "only one owner has taken the arc over"};
   co_return taken;
 }
 

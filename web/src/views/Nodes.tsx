@@ -7,6 +7,7 @@ import { useAsked } from '../parts/asked';
 import { NoReport, Panel, Refusal, Sign, Table } from '../parts/basic';
 import { href, place } from '../router';
 import { live, overview } from '../state';
+import { Autopilot } from './Autopilot';
 import { Hearing } from './Hearing';
 import { Log } from './Log';
 import { NodeTable } from './Overview';
@@ -59,6 +60,7 @@ export function Nodes() {
         </>
       )}
       <Hearing />
+      {!chosen && <Autopilot />}
       {!chosen && <Workers />}
     </div>
   );

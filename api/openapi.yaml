@@ -1218,6 +1218,40 @@ paths:
       description: "`arcs` is the new number of arcs. With `dry_run`, the response shows the result and nothing changes."
       requestBody: { required: false, content: { application/json: { schema: { type: object, properties: { arcs: { type: integer }, dry_run: { type: boolean } } } } } }
       responses: *open
+  /v1/cluster/autopilot:
+    get:
+      operationId: get_autopilot
+      tags: [cluster]
+      summary: Get the autopilot's settings, countdowns, refusals and last actions
+      responses: { "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Autopilot" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } }
+    put:
+      operationId: put_autopilot
+      tags: [cluster]
+      summary: Turn the autopilot on or off, or change its timers
+      description: Absent fields keep their values. Needs feature level 5.
+      requestBody: { required: true, content: { application/json: { schema: { type: object, properties: { enabled: { type: boolean }, down_after_seconds: { type: [integer, "null"], minimum: 1, maximum: 31536000, description: Null means never. }, stable_for_seconds: { type: integer, minimum: 1, maximum: 31536000 } } } } } }
+      responses: &autopilot_applied { "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Applied" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } }
+  /v1/cluster/autopilot/unmark:
+    post:
+      operationId: unmark_autopilot
+      tags: [cluster]
+      summary: Start a sync of all members that clears the single-copy mark
+      requestBody: { required: false, content: { application/json: { schema: { type: object } } } }
+      responses: *autopilot_applied
+  /v1/cluster/autopilot/admit:
+    post:
+      operationId: admit_member
+      tags: [cluster]
+      summary: Let a removed or retired node join again
+      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [node], properties: { node: { type: string } } } } } }
+      responses: *autopilot_applied
+  /v1/cluster/autopilot/retire:
+    post:
+      operationId: retire_members
+      tags: [cluster]
+      summary: Move all data off nodes, and remove them once they have stopped
+      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [nodes], properties: { nodes: { type: array, minItems: 1, items: { type: string } } } } } } }
+      responses: *autopilot_applied
   /v1/transfers:
     get:
       operationId: get_transfers
@@ -2340,6 +2374,21 @@ components:
       required: [hash, epoch, actions, arcs, warnings]
       additionalProperties: true
       properties: { hash: { $ref: "#/components/schemas/Hex16" }, epoch: { $ref: "#/components/schemas/Count" }, warnings: { type: array }, shard_moves: { $ref: "#/components/schemas/ShardMoves" }, binding: { type: string, enum: [none, weights, zones, coarse], description: "Why loads do not follow the weights. weights: a node already has a replica of every arc. zones: replicas must be spread across zones. coarse: there are too few arcs for the number of nodes (see POST /v1/cluster/double)." } }
+    AutopilotAction: { type: string, enum: [join, out, restore, rename, replace, take_back, retire, remove, double, abort, mark, unmark] }
+    Autopilot:
+      type: object
+      required: [epoch, enabled, active, down_after_seconds, stable_for_seconds, marked, out, waiting, refusals, actions]
+      properties:
+        epoch: { $ref: "#/components/schemas/Count" }
+        enabled: { type: boolean }
+        active: { type: boolean, description: "It is on, and the metadata leader has supplied `waiting` and `refusals`." }
+        down_after_seconds: { type: [integer, "null"], description: Null means never. }
+        stable_for_seconds: { type: integer }
+        marked: { type: boolean, description: "Writes may have a single copy, so dead members are not removed." }
+        out: { type: array, items: { type: object, required: [node, reason, drained], properties: { node: { type: string }, reason: { type: string, enum: [down, replaced, retired] }, drained: { type: boolean, description: It has handed over all its data. } } } }
+        waiting: { type: array, maxItems: 256, items: { type: object, required: [node, action, seconds], properties: { node: { type: [string, "null"] }, action: { $ref: "#/components/schemas/AutopilotAction" }, seconds: { type: integer, description: 0 if it waits only for a change or a proof. } } } }
+        refusals: { type: array, maxItems: 256, items: { type: object, required: [node, action, reason, detail, command], properties: { node: { type: [string, "null"] }, action: { $ref: "#/components/schemas/AutopilotAction" }, reason: { type: string, enum: [zone_down, too_many_down, sole_copy, too_few_nodes, no_space, receiver_down, operator_staged, name_in_use, marked, unproven, change_stuck] }, detail: { type: string }, command: { type: string } } } }
+        actions: { type: array, maxItems: 64, description: The newest is last., items: { type: object, required: [node, action, detail, epoch, at], properties: { node: { type: [string, "null"] }, action: { $ref: "#/components/schemas/AutopilotAction" }, detail: { type: string }, epoch: { $ref: "#/components/schemas/Count" }, at: { $ref: "#/components/schemas/Time" } } } }
     Applied:
       type: object
       required: [epoch, changed, what]

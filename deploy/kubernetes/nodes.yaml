@@ -10,7 +10,7 @@ metadata:
   name: ouro
 spec:
   serviceName: ouro-peer
-  # At the first start, this must equal --bootstrap-expect.
+  # At the first start, this must equal --bootstrap-expect. Later, run scale.sh before changing it.
   replicas: 3
   # No initial member is ready until all of them run.
   podManagementPolicy: Parallel
@@ -60,6 +60,7 @@ spec:
             - --bind=0.0.0.0
             - --advertise=$(POD_NAME).ouro-peer.$(POD_NAMESPACE).svc
             - --bootstrap-expect=3
+            - --autopilot
             - --join=ouro-peer.$(POD_NAMESPACE).svc:7170
             - --http-name=ouro.$(POD_NAMESPACE).svc
             - --data-dir=/var/lib/ouro/node

@@ -234,10 +234,6 @@ class Pods(unittest.TestCase):
         status = json.loads(self.ouro("cluster status --json"))
         return sorted((member["name"], member["zone"], member["status"]) for member in status["members"])
 
-    def rebalance(self):
-        self.ouro(f"cluster commit --yes --plan {json.loads(self.ouro('cluster plan --json'))['hash']}")
-        self.ouro("cluster status -f")
-
     def back_up(self):
         spec = manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
         for command in self.commands("ouro-backup", spec, self.switch.connect(next(self.addresses))):
@@ -278,17 +274,13 @@ class Pods(unittest.TestCase):
 
     def replace_volume(self, ordinal):
         name = f"ouro-{ordinal}"
+        self.ouro("cluster autopilot on stable_for=2s")
         self.stop(ordinal)
         del self.claims[name]
         self.start(ordinal)
-        self.assertEqual(self.pods[name][1].process.wait(120), 1)
-        sandbox.wait_until(lambda: "marked" in self.ouro(f"cluster lost {name} && echo marked || true"),
-                           lambda: f"{name} is declared lost")
-        self.ouro(f"cluster leave {name}")
-        self.rebalance()
-        self.start(ordinal)
         self.wait_for_probes()
-        self.rebalance()
+        sandbox.wait_until(lambda: "is removed" in self.ouro("cluster autopilot"),
+                           lambda: self.ouro("cluster autopilot"))
 
 
 if __name__ == "__main__":

@@ -63,7 +63,7 @@ def in_order(*folders):
 
 KV_CORE = ("model", "flow", "wire", "storage", "replica")
 ENGINE_SHARED = ("", "common")
-ENGINE_FILES = ENGINE_SHARED + ("wal", "memtable", "table")
+ENGINE_FILES = ENGINE_SHARED + ("wal", "memtable", "table", "value")
 # Within a layer: folder -> the other folders that it may include. "" is the layer's top level.
 FOLDERS = {
     "src/kv": {
@@ -88,11 +88,13 @@ FOLDERS = {
         "common": ("",),
         "wal": ENGINE_SHARED,
         "memtable": ENGINE_SHARED,
-        "table": ENGINE_SHARED,
+        # Table files point into value files, and both are opened through the TableStore.
+        "table": ENGINE_SHARED + ("value",),
+        "value": ENGINE_SHARED + ("table",),
         "version": ENGINE_FILES,
-        "compaction": ENGINE_SHARED + ("memtable", "table", "version"),
+        "compaction": ENGINE_SHARED + ("memtable", "table", "value", "version"),
         "db": ENGINE_FILES + ("version", "compaction"),
-        "offline": ENGINE_FILES + ("version", "compaction"),
+        "offline": ENGINE_FILES + ("version", "compaction", "db"),
         "encryption": ENGINE_SHARED + ("wal", "table", "offline"),
     },
     "src/strong": {

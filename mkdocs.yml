@@ -41,6 +41,7 @@ nav:
       - operating/configuration.md
       - operating/resources.md
       - operating/cluster.md
+      - operating/autopilot.md
       - operating/regions.md
       - security.md
       - operating/access-control.md
@@ -74,6 +75,7 @@ nav:
       - internals/anti-entropy.md
       - internals/flow-control.md
       - internals/topology.md
+      - internals/autopilot.md
       - internals/transfers.md
       - internals/regions.md
       - internals/multi-key.md

@@ -336,3 +336,18 @@ tests:
             exp_annotations:
               summary: Bucket photos has used 90% of its quota
               fix: Delete keys, or raise the quota with ouro bucket set
+
+  - name: a refusal of the autopilot alerts although the leader changes
+    interval: 1m
+    input_series:
+      - {series: 'ouro_autopilot_refusals{job="ouro",instance="n1",reason="marked"}', values: "1x9 0x9"}
+      - {series: 'ouro_autopilot_refusals{job="ouro",instance="n2",reason="marked"}', values: "0x9 1x9"}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: OuroAutopilotRefuses}
+      - eval_time: 16m
+        alertname: OuroAutopilotRefuses
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, reason: marked}
+            exp_annotations:
+              summary: The autopilot refuses an action (marked)
+              fix: Run ouro cluster autopilot, which names the remedy

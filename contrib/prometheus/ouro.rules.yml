@@ -263,3 +263,13 @@ groups:
         annotations:
           summary: "The last successful backup is {{ $value | humanizeDuration }} old"
           fix: "Check the backup job. If backups ended on purpose, run ouro api DELETE /v1/backup/last"
+
+  - name: ouro-autopilot
+    rules:
+      - alert: OuroAutopilotRefuses
+        expr: max by (job, reason) (ouro_autopilot_refusals) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The autopilot refuses an action ({{ $labels.reason }})"
+          fix: "Run ouro cluster autopilot, which names the remedy"

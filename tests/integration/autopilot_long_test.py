@@ -54,7 +54,7 @@ class TwelveNodes(autopilot_fixture.AutopilotTest):
 
     def lose_two_replicas(self):
         located = (self.first.ask("GET", f"/v1/ring/locate/plain/{key}").json() for key in range(100))
-        names = next(place["primaries"] for place in located if "n1" not in place["primaries"])
+        names = next(place["preference_list"] for place in located if "n1" not in place["preference_list"])
         numbers = [int(name[1:]) for name in names[:2]]
         self.outage(numbers, "sole_copy")
         self.start(*numbers)

@@ -2223,8 +2223,8 @@ components:
               meta_base64: { type: string, description: Metadata as a get returned it under this name. }
               context: { type: string }
               ttl: { oneOf: [{ type: integer }, { const: keep }], description: As Ouro-TTL. }
-              by: { type: [integer, string], description: "The amount of an add: a 64-bit signed integer, or its decimal text." }
-              decimal: { type: boolean, description: "Strong buckets: by is the text of an exact decimal number." }
+              by: { type: [number, string], description: "The amount of an add: a 64-bit signed integer, or its decimal text." }
+              decimal: { type: boolean, description: "Strong buckets: by is an exact decimal number." }
               field: { type: string, description: As the parameter of an add. }
               renew: { type: boolean, description: As the parameter of a patch. }
               idempotency_key: { type: string }

@@ -110,8 +110,10 @@ class ItemReader {
   /// "by" may come before "op", so it is checked at the end of the operation.
   void finish_addend() {
     const std::string by = std::exchange(by_, std::nullopt).value_or("");
+    const bool is_decimal = std::exchange(is_decimal_, false);
     if (item_.method != HttpMethod::post) return add_parameter("by", by);
-    if (!parse_integer<std::int64_t>(by)) return fail("\"by\" must be a 64-bit signed integer");
+    if (!is_decimal && !parse_integer<std::int64_t>(by))
+      return fail("\"by\" must be a 64-bit signed integer");
     if (!item_.value.empty()) return fail("an add has no value: give the amount as \"by\"");
     const auto is_meta = [](const auto& field) {
       return field.first == meta_items_field || field.first == raw_meta_field;
@@ -122,6 +124,7 @@ class ItemReader {
   }
 
   void read_other(std::string_view name, std::string text) {
+    if (name == "decimal") is_decimal_ = text == "true";
     const auto field = std::ranges::find(header_fields, name, &Field::member);
     if (field != header_fields.end())
       add_field(field->field, std::move(text));
@@ -164,6 +167,7 @@ class ItemReader {
   BatchItem item_;
   bool named_ = false;  // has it an "op"?
   std::optional<std::string> by_;
+  bool is_decimal_ = false;
 };
 
 /// Reads {"ops":[{"name":"text"|number, ...}, ...]}, and nothing else.
@@ -291,7 +295,11 @@ class BatchReader final : public JsonEvents {
     reader_.read_text(name_, std::to_string(number));
     return true;
   }
-  bool number_float(number_float_t, const string_t&) override { return other(); }
+  bool number_float(number_float_t, const string_t& text) override {
+    if (at_ != At::item || name_ != "by") return other();
+    reader_.read_text(name_, text);
+    return true;
+  }
   bool binary(binary_t&) override { return other(); }
   bool number_unsigned(number_unsigned_t number) override {
     if (at_ == At::item) reader_.read_text(name_, std::to_string(number));

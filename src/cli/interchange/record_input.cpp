@@ -31,10 +31,11 @@ Result<std::unique_ptr<RecordReader>> open_records(ByteSource raw, const ImportO
                             ? options.delimiter != '\0' || !looks_like_json(input)
                             : options.format == ImportFormat::csv;
   if (is_table && !options.records_path.empty())
-    return Error{ErrorCode::invalid_argument, "--records applies to JSON, but the file is a table"};
+    return Error{ErrorCode::invalid_argument,
+                 "--records applies to JSON, but the file does not begin with { or ["};
   if (!is_table && !options.column_types.empty())
     return Error{ErrorCode::invalid_argument,
-                 "--column-type applies to tables, but the file is JSON"};
+                 "--column-type applies to tables, but the file is JSON or empty"};
   if (is_table) return csv_records(std::move(input), options);
   return json_records(std::move(input), options);
 }

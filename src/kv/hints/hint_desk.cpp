@@ -307,11 +307,17 @@ Task<Status> HintDesk::keep_for(KeepOrder order, Instant deadline) {
   const bool caught_up = co_await std::move(reached);
   if (!caught_up)
     co_return Error{ErrorCode::stale_epoch, "this node has not reached the request's epoch"};
-  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const Result<HintKey> key = parse_hint_key(hint_key(order.hint));
-  if (order.epoch < view->changed_at(view->arc_of(key->token)))
-    co_return Error{ErrorCode::stale_epoch, "the arc has changed: retry at the latest epoch"};
-  co_return co_await keep(std::move(order.hint));
+  const auto check_fence = [&]() -> Status {
+    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+    if (order.epoch >= view->changed_at(view->arc_of(key->token))) return {};
+    return Error{ErrorCode::stale_epoch, "the arc has changed: retry at the latest epoch"};
+  };
+  Status kept = check_fence();
+  if (kept) kept = co_await keep(std::move(order.hint));
+  // A proof (P6) that began while the row was on its way to the disk may have missed it.
+  if (kept && parts_.metadata.view()->parts().forbids_single_copy) kept = check_fence();
+  co_return kept;
 }
 
 }  // namespace ouro::kv

@@ -42,7 +42,7 @@ class HoldersTest(ClusterTest):
         self.assert_problem(response, 400, "bad_body")
 
     def test_sync_backup_and_strong_restore_do_without_one_node(self):
-        self.ouro("bucket", "create", "ledger", "conflict=strong")
+        self.ouro("bucket", "set", "ledger", "conflict=strong")
         self.ouro("put", "ledger/k", "kept")
         self.stop("n7")
         self.assertIn(b"n7", self.attempt("hints", "sync", "n2").stderr)
@@ -54,8 +54,8 @@ class HoldersTest(ClusterTest):
 
     def test_two_fallback_nodes_can_hide_no_key_of_a_strict_bucket(self):
         node = self.cluster.nodes[0]
-        self.ouro("bucket", "create", "strict", "placement=/", "sloppy=false")
-        self.ouro("bucket", "create", "sloppy", "placement=/")
+        self.ouro("bucket", "set", "strict", "placement=/", "sloppy=false")
+        self.ouro("bucket", "set", "sloppy", "placement=/")
         down = {"n6", "n7"}
 
         def partition_of(bucket):

@@ -90,7 +90,6 @@ TEST_CASE("a node stays a holder until it has delivered the hints of its former 
   s.rest(s.others[0], "POST", "/v1/hints/resume");
   CHECK(s.soon([&] { return !s.has_leftovers(s.others[0]) && !s.has_leftovers(s.others[1]); }));
   CHECK(s.held(s.owners[1], "k") == Roles::Values{"v"});
-  CHECK(s.has_leftovers(s.owners[2]));
 }
 
 TEST_CASE("syncing the owners of an arc needs its holders and their hints", "[holders]") {

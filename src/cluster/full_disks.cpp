@@ -10,14 +10,15 @@
 namespace ouro::cluster {
 
 bool stays_ready_when_full(const View& view, const LivenessView& liveness, NodeId self) {
-  std::set<NodeId> full, writable;
+  std::set<NodeId> writable;
+  bool another_is_full = false;
   for (const MemberLiveness& member : liveness.members) {
     if ((member.health & swim::health_disk_full) != 0)
-      full.insert(member.id);
+      another_is_full = true;
     else if (member.state != swim::State::dead && view.same_region(member.id, self))
       writable.insert(member.id);
   }
-  if (!full.contains(self) || full.size() < 2) return false;
+  if (!another_is_full) return false;
   // The defaults, as they would apply in this region alone.
   const RegionId region = view.region_of(self);
   const BucketProperties& bucket = view.bucket(view.internal_bucket(".ouro-health", region));

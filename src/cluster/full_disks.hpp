@@ -7,9 +7,9 @@
 
 namespace ouro::cluster {
 
-/// Whether `self` and another member are full, and the live nodes with space have no write quorum
-/// for one of its arcs. Clients then gain nothing by leaving it, and need it to read and to free
-/// space.
+/// For a full node `self`: whether another member is full too, and the live nodes with space have
+/// no write quorum for one of its arcs. Clients then gain nothing by leaving it, and need it to
+/// read and to free space.
 bool stays_ready_when_full(const View& view, const LivenessView& liveness, NodeId self);
 
 }  // namespace ouro::cluster

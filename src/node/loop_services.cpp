@@ -22,6 +22,7 @@
 #include <vector>
 #include "api/monitoring/documents/used_buckets_json.hpp"
 #include "cluster/full_disks.hpp"
+#include "engine/maintenance.hpp"
 
 namespace ouro::node {
 namespace {
@@ -257,6 +258,7 @@ api::HealthSigns LoopServices::health_signs(const api::Observatory& observatory)
   api::HealthSigns signs = observatory.signs(loop.clock().now());
   signs.ready_when_full =
       signs.knows_cluster && !signs.storage_problem.empty() &&
+      engine::maintenance(parts_.db).health().writes == engine::WriteState::disk_full &&
       cluster::stays_ready_when_full(*parts_.metadata.view(), *parts_.administration.liveness(),
                                      parts_.self.node);
   return signs;

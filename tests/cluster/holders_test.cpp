@@ -97,7 +97,7 @@ TEST_CASE("a full node stays ready only if the nodes with space have no write qu
           "[holders]") {
   const auto stays_ready = [](std::uint32_t nodes, std::uint32_t full) {
     LivenessView liveness;
-    for (std::uint32_t node = 1; node <= nodes; ++node) {
+    for (std::uint32_t node = 2; node <= nodes; ++node) {
       MemberLiveness& member = liveness.members.emplace_back();
       member.id = NodeId(node);
       member.state = swim::State::alive;

@@ -1,6 +1,7 @@
 // Only the holders of an arc store its writes, and only they are waited for (rules R20 to R22).
 #include "cluster/state/holder_sets.hpp"
 #include "kv/model/placed.hpp"
+#include "tests/node/disk_probe.hpp"
 #include "tests/node/region_stage.hpp"
 
 #include <algorithm>
@@ -130,6 +131,21 @@ TEST_CASE("scans and quorum syncs do without two nodes unless they hold the same
   s.kill({s.fallbacks[1]});
   CHECK(missed() == 2);
   CHECK(sync_status(s, s.owners[0], R"(,"quorum":true)") == 504);
+}
+
+TEST_CASE("one full node is not ready, but a full majority is", "[holders]") {
+  RegionStage s(with_nodes(3), "");
+  const auto fill = [&](NodeId node) {
+    DiskProbe{s.world, node}.leave_free(50'000);
+    for (int i = 0; i < 80; ++i) static_cast<void>(s.put(node, "k", std::string(1000, 'x')));
+    s.pass(5s);
+  };
+  const DiskProbe first{s.world, NodeId(1)};
+  fill(NodeId(1));
+  CHECK(first.ask("/readyz").status == 503);
+  fill(NodeId(2));
+  CHECK(first.ask("/readyz?quorum").status == 200);
+  CHECK(first.says("/readyz?verbose", "is full"));
 }
 
 TEST_CASE("a sync waits for a node that was drained while it was down", "[holders]") {

@@ -77,10 +77,14 @@ std::vector<std::string> DeadMember::finish() {
   wait_for_others();
   REQUIRE(create_typed_buckets(cluster_));
   const std::map<std::string, bool> keys = add_and_delete_counters();
-  // Clocks count as steady after two minutes, and the barrier follows their leap.
-  cluster_.scheduler().run_for(130s);
   for (const NodeId node : cluster_.nodes()) cluster_.machine(node).wall().jump(6h);
-  cluster_.scheduler().run_for(3min);
+  cluster_.scheduler().run_for(140s);  // until the new time counts as steady
+  // A bucket with a former generation starts the barrier at once, instead of within ten minutes.
+  cluster::SetBucket set{"late", cluster_.state(survivor())->defaults,
+                         cluster::BucketContent::unseen};
+  set.properties.placement = "/";
+  expect(cluster_.carry_out(survivor(), set, 10s).has_value(), "no bucket can be created");
+  cluster_.scheduler().run_for(20s);
   DiskProbe{cluster_, survivor()}.ask("/v1/compact", HttpMethod::post);
   cluster_.scheduler().run_for(10s);
   std::set<std::string> stored;

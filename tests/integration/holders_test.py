@@ -43,14 +43,14 @@ class HoldersTest(ClusterTest):
 
     def test_sync_backup_and_strong_restore_do_without_one_node(self):
         self.ouro("bucket", "set", "ledger", "conflict=strong")
-        self.ouro("put", "ledger/k", "kept")
+        self.ouro("put", "ledger", "k", "kept")
         self.stop("n7")
         self.assertIn(b"n7", self.attempt("hints", "sync", "n2").stderr)
         self.ouro("hints", "sync", "n2", "--quorum", "--timeout", "50s")
-        self.ouro("backup", "create", f"{self.temporary}/backup", "--bucket", "ledger")
+        self.ouro("backup", "create", f"{self.temporary}/backup")
         self.ouro("bucket", "drop", "ledger", "--yes")
         self.ouro("backup", "restore", f"{self.temporary}/backup")
-        self.assertEqual(self.ouro("get", "ledger/k").strip(), "kept")
+        self.assertEqual(self.ouro("get", "ledger", "k").strip(), "kept")
 
     def test_two_fallback_nodes_can_hide_no_key_of_a_strict_bucket(self):
         node = self.cluster.nodes[0]
@@ -60,7 +60,7 @@ class HoldersTest(ClusterTest):
 
         def partition_of(bucket):
             for number in range(200):
-                place = json.loads(self.ouro("ring", "locate", f"{bucket}/{number}/k", "--json"))
+                place = json.loads(self.ouro("ring", "locate", bucket, f"{number}/k", "--json"))
                 if all(f'"{name}"' in json.dumps(place["fallbacks"]) for name in down):
                     return f"/v1/kv/{bucket}?prefix={number}/"
             self.fail("no partition has both as fallback nodes")

@@ -1,7 +1,6 @@
 #include "engine/value/value_scanner.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <span>
 #include <utility>
 
@@ -17,29 +16,34 @@ Result<ValueScanner::Window*> ValueScanner::window_of(std::uint64_t file) {
 }
 
 bool ValueScanner::read_ahead(Window& window, const ValuePointer& pointer) {
-  constexpr std::size_t window_min = 4 << 10, window_max = 128 << 10;
+  constexpr std::size_t page = 4 << 10, window_max = 128 << 10;
   const std::size_t budget =
-      std::clamp<std::size_t>(store_.options.memory_bytes / 128, 4 * window_max, 32 * window_max);
+      std::clamp<std::size_t>(store_.options.memory_bytes / 128, 8 * window_max, 32 * window_max);
   if (buffered_ > budget) {
     // Files that the scan has left behind still hold their windows.
     std::erase_if(windows_, [&window](const auto& other) { return &other.second != &window; });
     buffered_ = window.bytes.size();
   }
+  const std::size_t share = std::min(window_max, budget / 2 / windows_.size());
+  if (pointer.stored_size > share || pointer.offset + pointer.stored_size > window.file->size())
+    return false;
   // In proportion to what was used, so that a short scan reads little in vain.
   const std::size_t wanted =
-      std::bit_floor(std::min(std::clamp<std::size_t>(window.consumed / 2, window_min, window_max),
-                              budget / 2 / windows_.size()));
-  const std::uint64_t left = window.file->size() - std::min(window.file->size(), pointer.offset);
-  const std::size_t size = std::min<std::uint64_t>(wanted, left);
-  if (size < 2 * pointer.stored_size) return false;
-  buffered_ -= window.bytes.size();
-  if (size != window.bytes.size()) std::string(size, '\0').swap(window.bytes);
-  window.offset = pointer.offset;
+      std::clamp<std::size_t>(window.consumed / 2, pointer.stored_size, share);
+  // Ending on a page and keeping the unread bytes means that no page is decrypted twice.
+  const std::uint64_t end =
+      std::min((pointer.offset + wanted + page - 1) / page * page, window.file->size());
+  std::string bytes(end - pointer.offset, '\0');
+  const std::uint64_t skipped = pointer.offset - window.offset;
+  const bool overlaps = pointer.offset >= window.offset && skipped < window.bytes.size();
+  const std::size_t kept = overlaps ? window.bytes.copy(bytes.data(), bytes.size(), skipped) : 0;
   // The error may concern another value. If not, the exact read reports it.
-  if (!window.file->read_stored(window.offset, window.bytes, mode_))
-    std::string().swap(window.bytes);
-  buffered_ += window.bytes.size();
-  return !window.bytes.empty();
+  if (!window.file->read_stored(pointer.offset + kept, std::span(bytes).subspan(kept), mode_))
+    return false;
+  buffered_ = buffered_ - window.bytes.size() + bytes.size();
+  window.offset = pointer.offset;
+  window.bytes.swap(bytes);
+  return true;
 }
 
 Result<ValueScanner::Stored> ValueScanner::read_stored(const ValuePointer& pointer) {

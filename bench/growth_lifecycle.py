@@ -54,8 +54,8 @@ def load(directory: pathlib.Path, keys: int, flags: Sequence[str]) -> None:
 
 
 def link_or_copy(source: str, target: str) -> None:
-    """Table files are immutable, so copies of a directory can share them."""
-    if source.endswith(".sst"):
+    """Table files and value files are immutable, so copies of a directory can share them."""
+    if source.endswith((".sst", ".val")):
         os.link(source, target)
     else:
         shutil.copy2(source, target)

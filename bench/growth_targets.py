@@ -88,7 +88,7 @@ def throughput(settings: Settings) -> list[Figure]:
         transfer = measure_staged(cluster, data, [cluster.stage_join()]).seconds
         for server in cluster.servers:
             server.kill()
-        files = sorted(source.directory.glob("data/*.sst"))
+        files = sorted(path for path in source.directory.glob("data/*") if path.suffix in (".sst", ".val"))
         megabytes = sum(path.stat().st_size for path in files) / 1e6
         copy = copy_seconds(files, cluster.root)
     return [Figure("MB/s of a join", megabytes / transfer), Figure("MB/s of a file copy", megabytes / copy),

@@ -9,6 +9,7 @@
 #include "engine/encryption/encryption_header.hpp"
 #include "engine/offline/inspect.hpp"
 #include "engine/table/table_format.hpp"
+#include "engine/value/value_format.hpp"
 #include "engine/wal/wal_format.hpp"
 #include "tests/engine/db_fixture.hpp"
 #include "tests/engine/golden_root.hpp"
@@ -42,7 +43,8 @@ Options golden_options() {
 
 fs::path directory_of_this_version() {
   return fs::path(golden_root) / ("engine-log" + std::to_string(log_format_version) + "-table" +
-                                  std::to_string(partitioned_format_version));
+                                  std::to_string(partitioned_format_version) + "-values" +
+                                  std::to_string(value_format_version));
 }
 
 fs::path directory_of_encrypted() {
@@ -201,7 +203,7 @@ TEST_CASE("what would become golden files has every kind of file and reads back"
 TEST_CASE("write the golden files of this version", "[.golden-write]") {
   // A filter that only excludes runs hidden tests too.
   if (std::getenv("OURO_WRITE_GOLDEN") == nullptr) return;
-  const PartitionedTestTables partitioned;
+  const PartitionedTestTables format(30, 20);
   const fs::path directory = directory_of_this_version();
   INFO(directory.string());
   // What was released is kept as it was: only a new version gets new files.

@@ -271,6 +271,24 @@ TEST_CASE("the scrub finds a corrupt value, and quarantine loses only its key", 
   CHECK(t.files.list("db/quarantine")->size() == 1);
 }
 
+TEST_CASE("a corrupt table file is replaced before a corrupt value file that it points into",
+          "[values]") {
+  Fixture t;
+  t.fill(100);
+  REQUIRE(t.db->compact_sync());
+  t.db.lane.run_all();
+  t.corrupt(42);
+  t.files.flip(t.paths(".sst").front(), 60);
+  CHECK(code_of(t.db->get(0, t.key(42))) == ErrorCode::corruption);
+  for (int attempt = 0; attempt < 3 && !t.upkeep().health().damaged.empty(); ++attempt) {
+    const auto damage = t.upkeep().assess(t.upkeep().health().damaged.front().number);
+    REQUIRE(damage);
+    CHECK(t.upkeep().quarantine(*damage, true).has_value() == (attempt > 0));
+  }
+  CHECK(t.db->verify()->damage.empty());
+  CHECK(t.db.content(0).size() > 85);
+}
+
 TEST_CASE("repair keeps every value that can still be read", "[values]") {
   Fixture t;
   t.fill(100);

@@ -48,7 +48,7 @@ class WorkersTest(unittest.TestCase):
         for number in range(5):
             self.assertEqual(self.node.put(number, os.urandom(100_000)).status, 201)
         self.ouro("node", "compact")
-        with max(self.server.directory.glob("data/*.sst"), key=lambda path: path.stat().st_size).open("r+b") as table:
+        with max(self.server.directory.glob("data/*.val"), key=lambda path: path.stat().st_size).open("r+b") as table:
             table.seek(50_000)
             table.write(b"corrupt")
         self.assertEqual(self.node.ask("POST", "/v1/scrub/start?kind=disk").status, 200)

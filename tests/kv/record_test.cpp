@@ -1,5 +1,7 @@
 #include "base/random.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/partial_record.hpp"
+#include "kv/model/retries.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/request.hpp"
 #include "tests/kv/samples.hpp"
@@ -37,6 +39,29 @@ Object sample() {
   object.live = {first, sibling(dot(n1, 300, 2), "")};
   object.rest = DotSet{dot(n2, 4), dot(n2, 9)};
   return object;
+}
+
+TEST_CASE("a partial record stands for its record, and is never taken for a whole one",
+          "[record][value-files]") {
+  Sibling value;
+  value.dot = {{NodeId{1}, 1}, 1};
+  value.value = SharedBytes(std::string(5000, 'v'));
+  value.expires = 77;
+  const std::string head(encode_record_head({value}, {}).view());
+  const std::string partial = record_summary({value}).value_or("") + head;
+  const Result<Object> object = decode_any_record(SharedBytes(partial + "slice"));
+  REQUIRE(object);
+  CHECK(object->live.at(0).value.view() == "slice");
+  CHECK(size_of(object->live[0]) == size_of(value));
+  CHECK(content_hash(object->live[0]) == content_hash(value));
+  CHECK(last_expiry(partial) == 77);
+  CHECK(whole_record_size(partial) == head.size() + 5000);
+  std::string again;
+  for (const SharedBytes& piece : encode_any_record(object->live)) again += piece.view();
+  CHECK(again == partial + "slice");
+  CHECK_FALSE(decode_record(SharedBytes(partial)));
+  for (std::size_t size = 0; size < partial.size(); ++size)
+    CHECK_FALSE(decode_any_record(SharedBytes(partial.substr(0, size))));
 }
 
 TEST_CASE("a record holds every field of an object") {

@@ -65,7 +65,7 @@ std::string shard_status(SimTransport& transport, const std::string& bucket) {
 
 /// The choices of a run that are made before it begins.
 struct Scenario {
-  SimClusterOptions cluster;
+  SimClusterOptions cluster{.random_value_files = true};
   CampaignOptions work;
   std::uint64_t variant = 0;  ///< Each test case has other outages and phases, in other seeds.
   bool changing = false;

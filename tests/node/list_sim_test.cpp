@@ -81,7 +81,7 @@ class CatchUp {
 
  private:
   static SimClusterOptions shape(std::uint64_t seed, unsigned nodes) {
-    SimClusterOptions options;
+    SimClusterOptions options{.random_value_files = true};
     options.nodes = nodes;
     options.loops = 1 + seed % 2;
     options.repair.interval = 24h;

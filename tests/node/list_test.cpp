@@ -2,6 +2,7 @@
 // replicas of each key agree.
 #include "kv/coordinator/together.hpp"
 #include "sim/run.hpp"
+#include "tests/node/disk_probe.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 
@@ -211,6 +212,37 @@ TEST_CASE("a list goes on with another replica when one does not answer", "[list
   const kv::Listing listing = lists.list(n1, request);
   CHECK(listing.items.size() == 5);
   CHECK_FALSE(listing.partial);
+}
+
+TEST_CASE("a scan that needs a slow replica waits for it until its deadline",
+          "[list][value-files]") {
+  Lists lists;
+  for (unsigned i = 0; i < 20; ++i) lists.put(n1, key_of(i), "v");
+  kv::List request;
+  request.bucket = "b";
+  request.r = 3;
+  REQUIRE(lists.run(lists.cluster.list(n1, request, 10s)).has_value());
+  lists.cluster.machine(n2).lane_timing().stalled_until = lists.cluster.scheduler().now() + 3s;
+  const kv::Outcome<kv::Listing> listing = lists.run(lists.cluster.list(n1, request, 10s));
+  INFO((listing ? "" : listing.error().detail));
+  CHECK(listing.has_value());
+}
+
+TEST_CASE("a read of a head repairs a stale replica with the whole value", "[value-files]") {
+  Lists lists;
+  const std::string value(20'000, 'v');
+  lists.cluster.kill(n2);
+  lists.put(n1, "k", value);
+  lists.start_behind(n2);
+  REQUIRE(DiskProbe{lists.cluster, n1}.compact_all());
+  kv::Get head{{"b", "k"}, 3, {}};
+  head.partial.slice = no_bytes;
+  CHECK(lists.run(lists.cluster.get(n1, head, 5s))->values.at(0).size() == value.size());
+  lists.cluster.scheduler().run_for(1s);
+  CHECK(lists.run(lists.cluster.get(n1, head, 5s))->values.at(0).value.empty());
+  CHECK((
+      lists.run(lists.cluster.get(n2, kv::Get{{"b", "k"}, 1, {}}, 5s))->values.at(0).value.view() ==
+      value));
 }
 
 TEST_CASE("who must know of every key is told that a replica which is there cannot tell",

@@ -341,7 +341,8 @@ TEST_CASE("the only replica keeps a corrupt file, serves the rest and names the 
   t.first.start_scrub();
   t.pass(5s);
   CHECK(t.get(n1, "7", 1).find("copy is corrupt") != std::string::npos);
-  CHECK(t.first.says("/v1/kv/b?order=token", "copy is corrupt"));
+  CHECK(t.first.says("/v1/kv/b?order=token&values=1", "copy is corrupt"));
+  CHECK(t.first.ask("/v1/kv/b?order=token").status == 200);
   REQUIRE(t.first.compact_all());
   CHECK(t.first.says("/v1/compaction", "is corrupt and was skipped"));
   CHECK(t.wrong(n1, 1) <= 2);
@@ -366,6 +367,31 @@ TEST_CASE("corruption that a read found is reported again after a restart", "[up
   t.pass(70s);
   CHECK(t.first.says("/v1/overview", "storage_corrupt"));
   CHECK(t.first.says("/v1/scrub", R"("last_finished":")"));
+}
+
+TEST_CASE("a node that has lost a value file rebuilds its values", "[upkeep][value-files]") {
+  Nodes t(3);
+  t.fill(40);
+  t.stop_flushed();
+  const std::vector<std::string> values = t.first.files(DiskProbe::data, ".val");
+  REQUIRE_FALSE(values.empty());
+  REQUIRE(t.first.disk().remove(values.front()));
+  t.start(n1);
+  CHECK(t.wrong(n1, 1) == 0);
+}
+
+TEST_CASE("overwrites and deletes do not read value files", "[upkeep][value-files]") {
+  Nodes t(1);
+  t.fill(3);
+  REQUIRE(t.first.compact_all());
+  t.first.disk().fail_when([](sim::Operation operation, const std::string& path) {
+    return operation == sim::Operation::read && path.ends_with(".val")
+               ? std::optional(ErrorCode::io)
+               : std::nullopt;
+  });
+  CHECK(t.put("0"));
+  t.remove("1");
+  CHECK(t.get(n1, "2", 1).starts_with("failed"));
 }
 
 TEST_CASE("a corrupt log is repaired at start, but only if there are other replicas", "[upkeep]") {

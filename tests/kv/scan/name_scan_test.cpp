@@ -1,7 +1,9 @@
 // The keys of a bucket in the order of their names, as one node has them.
 #include "kv/scan/name_scan.hpp"
 
+#include "engine/value_files.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/scan/page_scan.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
@@ -46,6 +48,42 @@ std::vector<std::string> names_of(const NamePage& page) {
   std::vector<std::string> names;
   for (const NamedKey& key : page.keys) names.push_back(key.name);
   return names;
+}
+
+TEST_CASE("a page is bounded by the bytes that it reads, in either table format",
+          "[names][value-files]") {
+  constexpr std::size_t size = 100'000;
+  Transfer t;
+  bool separated = false;
+  SECTION("values in table files") {}
+  SECTION("value files") { separated = true; }
+  if (separated) engine::enable_value_files(t.a().db());
+  build_key_index(t.a().db());
+  for (unsigned key = 0; key < 30; ++key) {
+    t.a().put(key, std::string(size, 'v'));
+    REQUIRE(t.a().db().compact_sync());
+  }
+  NameOrder order = order_of(100);
+  order.values = false;
+  const NamePage page = read(t.a(), order, {.visited_bytes = 5 * size});
+  CHECK(names_of(page) == numbered(0, separated ? 30 : 5));
+  CHECK(page.end == (separated ? "" : name_of(5)));
+  CHECK(page.keys.at(3).live.at(0).size == size);
+  CHECK(read_names(t.a().db(), order, {}, ReadMode::cached).has_value() == separated);
+
+  PageOrder last;
+  last.arc_count = order.arc_count;
+  last.n = order.n;
+  last.bucket = order.bucket;
+  last.generation = order.generation;
+  last.arcs = {arc1.arc};
+  last.keys = 100;
+  last.values = last.backwards = true;
+  const Result<Page> tail = read_last(t.a().db(), last, {.visited_bytes = 5 * size});
+  REQUIRE(tail);
+  CHECK(tail->visited < 7 * size);
+  CHECK(tail->arcs.at(0).end == tail->arcs[0].keys.at(0).data_key);
+  CHECK(tail->arcs[0].keys.back().data_key == key_of(29));
 }
 
 TEST_CASE("a page of names goes on where the one before ended", "[names]") {

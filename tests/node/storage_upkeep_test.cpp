@@ -431,10 +431,14 @@ TEST_CASE("a repaired replica keeps no value that its own last writes replaced",
   t.stop_flushed();
   for (const std::string& path : t.first.files(DiskProbe::data, ""))
     if (path.find("/manifest-") != std::string::npos) t.first.disk().flip(path, 20);
-  t.cluster.start(n2);
-  t.cluster.start(n3);
   t.start(n1);
   REQUIRE(t.first.disk().exists("/data0/data/lost"));
+  // Its hints must reach the others only after it has fetched the old values from them.
+  sim::run(t.cluster.scheduler(), sim::outside, t.cluster.pause_hints(n1, {}, true), 10s);
+  t.cluster.start(n2);
+  t.cluster.start(n3);
+  REQUIRE(t.cluster.wait(1min, [&] { return t.first.is_sound(); }));
+  sim::run(t.cluster.scheduler(), sim::outside, t.cluster.pause_hints(n1, {}, false), 10s);
   t.pass(10s);
   for (const NodeId node : {n1, n2, n3}) CHECK(t.wrong(node, 1) == 0);
   CHECK(t.cluster.wait(1min, [&] { return t.cluster.whole(); }));

@@ -168,18 +168,27 @@ Result<std::uint64_t> ValueFile::verify(std::uint64_t offset, std::uint64_t byte
 Status ValueFile::verify_chunks(std::uint64_t& offset, std::uint64_t bytes,
                                 VerifyReport& report) const {
   constexpr std::uint64_t largest = value_chunk_bytes + chunk_overhead;
-  std::string piece(std::min(std::clamp(bytes, largest, 16 * largest), size_ - offset), '\0');
+  const std::uint64_t wanted = std::min(bytes, 16 * largest);
+  std::string piece(std::min(wanted + chunk_overhead, size_ - offset), '\0');
   if (Status got = read_stored(offset, piece, ReadMode::blocking); !got) return got;
-  std::string_view rest = piece;
-  while (piece.size() - rest.size() < bytes && rest.size() >= chunk_overhead &&
-         stored_chunk_size(rest) <= rest.size()) {
-    const std::size_t length = stored_chunk_size(rest);
-    if (const auto chunk = open_chunk(rest.substr(0, length), offset); !chunk) return chunk.error();
+  for (std::size_t at = 0; at < wanted;) {
+    const std::size_t buffered = piece.size() - at;
+    const std::size_t length = buffered >= chunk_overhead
+                                   ? stored_chunk_size(std::string_view(piece).substr(at))
+                                   : SIZE_MAX;
+    if (length > std::min(largest, size_ - offset))
+      return corrupt(offset, "a value has an invalid size");
+    if (length > buffered) {  // the last chunk is completed, so that it is not read twice
+      piece.resize(at + length);
+      const auto rest = std::span(piece).subspan(at + buffered);
+      if (Status got = read_stored(offset + buffered, rest, ReadMode::blocking); !got) return got;
+    }
+    if (const auto chunk = open_chunk(std::string_view(piece).substr(at, length), offset); !chunk)
+      return chunk.error();
     ++report.blocks;
-    rest.remove_prefix(length);
+    at += length;
     offset += length;
   }
-  if (rest.size() == piece.size()) return corrupt(offset, "a value has an invalid size");
   return {};
 }
 

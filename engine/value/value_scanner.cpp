@@ -29,7 +29,7 @@ bool ValueScanner::read_ahead(Window& window, const ValuePointer& pointer) {
     return false;
   // In proportion to what was used, so that a short scan reads little in vain.
   const std::size_t wanted =
-      std::clamp<std::size_t>(window.consumed / 2, pointer.stored_size, share);
+      std::clamp<std::size_t>(window.consumed / 16, pointer.stored_size, share);
   // Ending on a page and keeping the unread bytes means that no page is decrypted twice.
   const std::uint64_t end =
       std::min((pointer.offset + wanted + page - 1) / page * page, window.file->size());

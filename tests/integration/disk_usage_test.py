@@ -84,7 +84,7 @@ class DiskUsageTest(unittest.TestCase):
             self.store("PUT", f"/v1/buckets/b{n}", json.dumps({"n": n}).encode())
             for first in range(0, 4000, 500):
                 ops = [{"op": "put", "bucket": f"b{n}", "key": str(key),
-                        "value_base64": base64.b64encode(os.urandom(1000)).decode()}
+                        "value_base64": base64.b64encode(os.urandom(500 if key % 4 else 3000)).decode()}
                        for key in range(first, first + 500)]
                 self.store("POST", "/v1/batch", json.dumps({"ops": ops}).encode(), len(ops))
         self.ouro("hints", "sync", "n2")

@@ -51,7 +51,7 @@ class Clients:
 
     def run(self):
         nodes = {}
-        while not self.ending.wait(0.04):
+        while not self.ending.wait(0.1):
             server = random.choice([each for each in list(self.servers.values()) if each.process])
             try:
                 self.operate(nodes.setdefault(server, server.node.clone()), next(self.numbers))

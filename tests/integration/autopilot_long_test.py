@@ -7,7 +7,7 @@ import autopilot_fixture
 
 class TwelveNodes(autopilot_fixture.AutopilotTest):
     def test_every_action_and_refusal(self):
-        self.found(9, arcs=64)
+        self.found(3, arcs=64)
         for step in (self.grow, self.claim_a_running_name, self.lose_a_zone, self.lose_two_replicas, self.lose_a_node,
                      self.lose_a_volume, self.lose_two_holders, self.unmount_a_volume, self.lose_a_joiner,
                      self.remove_and_admit, self.shrink, self.lose_a_needed_node):
@@ -32,8 +32,10 @@ class TwelveNodes(autopilot_fixture.AutopilotTest):
     def grow(self):
         self.admin("cluster", "weight", "n2", "2")
         (self.root / "full-12").touch()
-        self.start(12, 11, 10)
+        for number in range(4, 13):
+            self.start(number)
         self.refuses("operator_staged")
+        self.until(lambda: not self.document()["waiting"])
         self.admin("cluster", "unstage", "n2")
         self.refuses("no_space")
         (self.root / "full-12").unlink()
@@ -68,8 +70,8 @@ class TwelveNodes(autopilot_fixture.AutopilotTest):
         self.start(6)
 
     def lose_a_volume(self):
-        self.wipe(7)
-        self.start(7)
+        self.wipe(2)
+        self.start(2)
         self.acts("rename", "replace", "remove")
 
     def lose_two_holders(self):

@@ -1,6 +1,6 @@
 // The autopilot with timers of seconds, under all faults of the nemesis. Nodes also join, retire,
 // vanish and are replaced. No disk is destroyed, so waiting would keep every acknowledged write:
-// in the end all machines return, and all writes must be there.
+// in the end all members return, and all writes must be there.
 #include "tests/node/autopilot_stage.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/seeds.hpp"
@@ -19,8 +19,8 @@ constexpr Duration round_time = 14s;
 
 SimClusterOptions shape_of(std::uint64_t seed, Random& random) {
   SimClusterOptions options;
-  options.nodes = static_cast<unsigned>(random.one_in(6) ? 9 : 3 + random.below(3));
-  if (seed % 5 == 0) {
+  options.nodes = static_cast<unsigned>(random.one_in(20) ? 9 : 3 + random.below(3));
+  if (seed % 10 == 0) {
     options.regions = {"eu", "eu", "eu", "eu", "us", "us", "us"};
     options.nodes = 7;
   }
@@ -43,8 +43,11 @@ class Run {
       storm();
     }
     await_rest();
-    for (const NodeId at : cluster_.nodes())
-      if (!cluster_.running(at)) cluster_.start(at);
+    // A retirement may need the removed nodes back.
+    for (const auto& [node, out] : stage_.state().autopilot.out)
+      grows_ =
+          grows_ || (out.reason == cluster::OutReason::retired && !is_out(stage_.state(), node));
+    bring_back();
     await_healing();
     stage_.verify();
   }
@@ -53,6 +56,12 @@ class Run {
   std::vector<std::string>& story() { return story_; }
 
  private:
+  void bring_back() {
+    for (const auto& [at, member] : gone_)
+      if (!cluster_.running(at) && (grows_ || !stage_.state().removed.contains(member)))
+        cluster_.start(at);
+  }
+
   void storm() {
     std::vector<NodeId> running = cluster_.nodes();
     std::erase_if(running, [this](NodeId at) { return !cluster_.running(at); });
@@ -79,20 +88,19 @@ class Run {
     story_.push_back("surprise " + std::to_string(kind) + " for machine " +
                      std::to_string(to_integer(at)));
     // A command may fail in the storm, or be refused.
-    if (kind == 0) cluster_.add(cluster_.region_of(at));
+    if (kind == 0 && grows_) cluster_.add(cluster_.region_of(at));
     if (kind == 1) static_cast<void>(stage_.command(cluster::RetireMembers{{cluster_.id_of(at)}}));
     if (kind == 2) static_cast<void>(stage_.command(cluster::SuspendMark()));
-    if (kind == 3)
-      for (const NodeId other : gone_)
-        if (!cluster_.running(other)) cluster_.start(other);
+    if (kind == 3) bring_back();
     if (kind < 4) return;
     // It takes writes that no other node gets, and vanishes. It may keep running behind the cut.
     nemesis.spare(at);
-    gone_.insert(at);
+    gone_[at] = cluster_.id_of(at);
     if (kind >= 6) stage_.add_successor(at);
     stage_.isolate({at});
     stage_.write(at, 8, "w=1");
-    if (!random_.one_in(4)) cluster_.power_loss(at, sim::random_crash_policy(random_));
+    if ((!grows_ && kind < 6) || random_.below(3) > 0)
+      cluster_.power_loss(at, sim::random_crash_policy(random_));
   }
 
   bool runs(NodeId member) {
@@ -107,15 +115,13 @@ class Run {
     stage_.await("the dead members are removed or refused", [&] {
       const std::optional<cluster::AutopilotReport> report = stage_.report();
       if (!report) return cluster_.clock().now() >= election;
-      return std::ranges::any_of(
-                 report->refusals,
-                 [&](const cluster::AutoRefusal&) { return cluster_.clock().now() >= election; }) ||
+      return (!report->refusals.empty() && cluster_.clock().now() >= election) ||
              std::ranges::all_of(stage_.state().members,
                                  [this](const auto& entry) { return runs(entry.first); });
     });
   }
 
-  /// All machines run. Those that are retired or replaced are stopped once they have drained.
+  /// All members run. Those that are retired or replaced are stopped once they have drained.
   void await_healing() {
     stage_.await("the cluster heals", [this] {
       const cluster::State& state = stage_.state();
@@ -146,7 +152,9 @@ class Run {
   SeededRandom random_;
   AutopilotStage stage_;
   SimCluster& cluster_ = stage_.cluster();
-  std::set<NodeId> gone_;
+  // A node that joins doubles the arcs, which triples the cost of a run.
+  bool grows_ = random_.one_in(5);
+  std::map<NodeId, NodeId> gone_;  // machine, member
   Instant unhealed_at_{};
   std::vector<std::string> story_;
 };

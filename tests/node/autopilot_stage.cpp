@@ -106,7 +106,7 @@ Result<cluster::Applied> AutopilotStage::command(cluster::CommandBody body) {
 bool AutopilotStage::wait(Duration time, const std::function<bool()>& holds) {
   for (const Instant end = cluster_.clock().now() + time; !holds();) {
     if (cluster_.clock().now() >= end) return false;
-    cluster_.scheduler().run_for(100ms);
+    cluster_.scheduler().run_for(250ms);
     for (const NodeId at : cluster_.nodes()) {
       const std::optional<Error> failure = cluster_.failure(at);
       if (!failure || !cluster_.running(at) || !needs_restart(*failure)) continue;

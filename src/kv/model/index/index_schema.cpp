@@ -84,18 +84,20 @@ class IndexSchema::RowBuilder {
     return std::string_view(row.key).substr(begin, row.key.size() - begin - key_.size());
   }
 
-  /// The fast path for a value with one scalar in each field. Returns false for others.
+  /// The fast path for a value with no array on any path. Returns false for others.
   bool try_single_row(const JsonTree& document) {
-    if (schema_.layout_.per_element) return false;
     std::string row = row_start();
     for (const IndexedField& field : schema_.fields()) {
-      const PathValues values =
-          values_at(document, JsonTree::root, field.path, schema_.layout_.subscripts);
-      if (values.scalars.size() != 1) return false;
-      append_term(row, values.scalars.front(), field.descending, field.ignore_case);
+      std::optional<JsonTree::Node> node = JsonTree::root;
+      for (auto name = field.path.begin(); node && name != field.path.end(); ++name) {
+        node = document.is_object(*node) ? document.member(*node, *name) : std::nullopt;
+        if (node && document.is_array(*node)) return false;
+      }
+      append_term(row, node && document.is_scalar(*node) ? document.text(*node) : "null",
+                  field.descending, field.ignore_case);
     }
     row += key_;
-    rows_.push_back({std::move(row)});
+    rows_.emplace_back().key.swap(row);
     return true;
   }
 
@@ -104,6 +106,7 @@ class IndexSchema::RowBuilder {
     if (!try_single_row(document)) {
       const auto found = tuples_of(schema_.layout_, document, record_rows_max);
       if (!found) return false;
+      rows_.reserve(rows_.size() + found->tuples.size());
       correlated_ = correlated_ || found->correlated;
       for (const std::string& tuple : found->tuples) rows_.push_back(row_with(tuple));
     }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstring>
 
 namespace ouro::kv {
 namespace {
@@ -18,6 +19,18 @@ constexpr char negative_term = 4;
 constexpr char zero_term = 5;
 constexpr char positive_term = 6;
 constexpr char string_term = 7;
+
+/// Changes the bytes from `begin` on, eight at a time. `change` must not carry between bytes.
+void change_words(std::string& bytes, std::size_t begin, const auto& change) {
+  char* at = bytes.data() + begin;
+  std::size_t left = bytes.size() - begin;
+  for (std::uint64_t word = 0; left >= sizeof word; at += sizeof word, left -= sizeof word) {
+    std::memcpy(&word, at, sizeof word);
+    word = change(word);
+    std::memcpy(at, &word, sizeof word);
+  }
+  for (; left > 0; ++at, --left) *at = static_cast<char>(change(static_cast<unsigned char>(*at)));
+}
 
 /// The value is 0.`digits` times 10 to the power of `scale`.
 struct TermDigits {
@@ -93,8 +106,7 @@ bool append_string(std::string& out, std::string_view quoted, bool exact, bool i
   out += string_term;
   const std::size_t begin = out.size();
   out += exact ? characters : characters.substr(0, term_bytes_max);
-  for (auto c = out.begin() + static_cast<std::ptrdiff_t>(begin); c != out.end(); ++c)
-    *c = static_cast<char>(*c + 1);
+  change_words(out, begin, [](std::uint64_t word) { return word + 0x0101010101010101; });
   out += '\0';
   return characters.size() < term_bytes_max;
 }
@@ -137,8 +149,7 @@ std::size_t term_size(std::string_view bytes, bool descending) {
 }
 
 void invert_term(std::string& term, std::size_t begin) {
-  for (auto c = term.begin() + static_cast<std::ptrdiff_t>(begin); c != term.end(); ++c)
-    *c = static_cast<char>(~*c);
+  change_words(term, begin, [](std::uint64_t word) { return ~word; });
 }
 
 std::string exact_term(std::string_view scalar, bool ignore_case) {

@@ -50,7 +50,7 @@ class TupleWalk {
     return mask;
   }
 
-  void add(TermArrays& set, TermArray terms) {
+  void add(TermArrays& set, TermArray&& terms) {
     if (options_.keep == Keep::all || set.empty()) {
       set.push_back(std::move(terms));
       if (set.size() > 2 * options_.limit) make_distinct(set);
@@ -70,9 +70,11 @@ class TupleWalk {
   TermArrays of_field(JsonTree::Node node, std::size_t number, std::size_t depth) {
     const IndexedField& field = layout_.fields[number];
     const PathCondition* const condition = options_.conditions[number];
+    const JsonScalars scalars =
+        scalars_at(document_, std::span(field.path).subspan(depth), node, layout_.subscripts);
     TermArrays set;
-    for (const std::string_view scalar :
-         scalars_at(document_, std::span(field.path).subspan(depth), node, layout_.subscripts)) {
+    set.reserve(std::min(scalars.size(), options_.limit));
+    for (const std::string_view scalar : scalars) {
       if (overflowed_) break;
       if (condition != nullptr && !condition->accepts(scalar)) continue;
       TermArray terms;

@@ -119,7 +119,8 @@ def measure_memory(options: argparse.Namespace, folder: pathlib.Path) -> bool:
 
 
 def measure_instructions(options: argparse.Namespace, folder: pathlib.Path) -> bool:
-    builds = [(harness.OURO, ["plain", "indexed"]), *([(options.baseline, ["baseline"])] if options.baseline else [])]
+    builds = [(harness.OURO, ["plain", "indexed"]), (harness.OURO, ["eight"]),
+              *([(options.baseline, ["baseline"])] if options.baseline else [])]
     counts: dict[tuple[int, str], list[float]] = {}
     for (nodes, connections), (binary, buckets) in itertools.product([(1, 1), (3, 63)], builds):
         directory = folder / f"{buckets[0]}-{nodes}"
@@ -133,6 +134,7 @@ def measure_instructions(options: argparse.Namespace, folder: pathlib.Path) -> b
     def added(nodes: int, bucket: str, other: str) -> float:
         return 100 * (statistics.median(counts[nodes, bucket]) / statistics.median(counts[nodes, other]) - 1)
     met = [target(f"One index adds, nodes={nodes}", added(nodes, "indexed", "plain"), 35, "%") for nodes in (1, 3)]
+    met += [target(f"Eight indexes add, nodes={nodes}", added(nodes, "eight", "plain"), 100, "%") for nodes in (1, 3)]
     if options.baseline:  # on three nodes, the counts vary by more than the limit
         met.append(target("A bucket without an index pays, nodes=1", added(1, "plain", "baseline"), 1, "%"))
     return all(met)

@@ -15,6 +15,9 @@ from indexes_servers import call, harness, order, wait
 KEYS = 630
 CUSTOMERS = 50
 SLOWDOWN = 40
+# The fields of each index, by bucket. A counted PUT changes all of them except `status`.
+INDEXES = {"indexed": ["customer,-at"],
+           "eight": ["customer,-at", "at", "customer", "total", "note", "status,-at", "status,total", "items.sku"]}
 
 
 class CountedCluster:
@@ -94,16 +97,17 @@ class CountedCluster:
 @contextlib.contextmanager
 def counted_cluster(directory: pathlib.Path, size: int, binary: str, slow_clock: pathlib.Path,
                     buckets: Sequence[str]) -> Iterator[CountedCluster]:
-    """A cluster whose `buckets` are loaded, and whose counting has begun. The bucket `indexed` has one index."""
+    """A cluster whose `buckets` are loaded, and whose counting has begun. They have their INDEXES."""
     cluster = CountedCluster(directory, size)
     try:
         cluster.start(binary, slow_clock)
         node = cluster.nodes[0]
         for bucket in buckets:
             wait(lambda: node.ask("PUT", f"/v1/buckets/{bucket}", "{}").status < 300, "the bucket is configured")
-            if bucket == "indexed":
-                call(node, "PUT", "/v1/indexes/indexed/recent", {"fields": ["customer", "-at"]})
-                wait(lambda: call(node, "GET", "/v1/indexes/indexed/recent")["state"] == "ready", "the index is ready")
+            for number, fields in enumerate(INDEXES.get(bucket, [])):
+                path = f"/v1/indexes/{bucket}/i{number}"
+                call(node, "PUT", path, {"fields": fields.split(",")})
+                wait(lambda: call(node, "GET", path)["state"] == "ready", "the index is ready")
             wait(lambda: cluster.put(bucket, KEYS, 63), "the keys are loaded")
         time.sleep(10)  # until the replicas have compared their clocks
         cluster.begin_counting()

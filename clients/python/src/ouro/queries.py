@@ -49,7 +49,7 @@ class QueryRequests:
         self._consistency, self._timeout = consistency, timeout
 
     def page(self, cursor: str, **more: object) -> Request:
-        body = {name: value for name, value in {**self._body, "cursor": cursor}.items() if value}
+        body: Json = {name: value for name, value in {**self._body, "cursor": cursor}.items() if value}
         return Request("POST", self._path, {"consistency": self._consistency}, {"Content-Type": "application/json"},
                        _encode_exactly({**body, **more}), timeout=self._timeout)
 

@@ -25,7 +25,7 @@ export interface Operators extends Partial<Record<'eq' | 'ne' | 'gt' | 'gte' | '
 export type Condition = Scalar | Operators;
 /** A condition for each dotted path. `any` and `all` take a list of alternatives, or of further conditions. */
 export interface Where {
-  readonly [path: string]: Condition | readonly Where[];
+  readonly [path: string]: Condition | readonly Partial<Where>[];
 }
 
 export interface CountOptions extends ReadOptions {

@@ -84,6 +84,7 @@ struct Cluster {
     order.epoch = world.node(origin).metadata().view()->epoch();
     order.name = put.name;
     order.value = put.value;
+    order.content_type = put.content_type;
     order.terms = put.terms;
     order.update = put.update;
     sim::SimWorld& machine = world.machine(origin).world();

@@ -124,6 +124,7 @@ class TypedClients::Clients {
     std::string idempotency_key{};
     bool in_progress = false;
     std::optional<unsigned> w{};
+    bool local = false;  ///< With regions. `w` implies it.
   };
   struct Key {
     TypedHistory history;
@@ -219,6 +220,9 @@ class TypedClients::Clients {
     std::size_t index = key.sent.empty() ? 0 : random_.below(key.sent.size());
     if (key.sent.empty() || !can_retry(key, index) || random_.one_in(2))
       index = add_write(key, strict);
+    const bool may_fail_over = type == Type::document && !strict && can_retry(key, index) &&
+                               key.history.writes[index].attempts.empty();
+    if (may_fail_over && random_.one_in(2)) co_return co_await fail_over(key, index, *at);
     co_await write(key, index, *at);
     while (can_retry(key, index) && key.history.writes[index].attempts.back().ack < Ack::majority) {
       const std::optional<NodeId> other = some_node();
@@ -228,6 +232,29 @@ class TypedClients::Clients {
     if (type == Type::counter && key.history.writes[index].removes_all)
       co_await increment_everywhere(key);
     if (type == Type::document && random_.one_in(4)) co_await race_everywhere(key, index);
+  }
+
+  /// The response to a first attempt is lost. The client retries on another node, and then removes
+  /// what it wrote.
+  Task<void> fail_over(Key& key, std::size_t index, NodeId first) {
+    key.sent[index].w = 1;
+    co_await write(key, index, first);
+    key.sent[index].w.reset();
+    std::optional<NodeId> at = some_node();
+    if (at && cluster_.region_of(*at) == cluster_.region_of(first)) at = some_node();
+    const auto serves = [&] {
+      return std::ranges::count(cluster_.serving(), *at) > 0 &&
+             knows_typed_bucket(cluster_, *at, Type::document);
+    };
+    if (!at || !serves()) co_return;
+    key.sent[index].local = true;
+    co_await write(key, index, *at);
+    if (!serves()) co_return;
+    TypedHistory::Write removal{.removes_all = key.deletable && random_.one_in(2)};
+    if (!removal.removes_all) removal.removes.insert("w" + std::to_string(index));
+    key.history.writes.push_back(std::move(removal));
+    key.sent.emplace_back().local = true;
+    co_await write(key, key.sent.size() - 1, *at);
   }
 
   /// Repeats a write, or renews its document, with w=1. A node that is cut off then stores a second
@@ -380,7 +407,8 @@ class TypedClients::Clients {
 
   Task<void> write(Key& key, std::size_t index, NodeId at) {
     RequestScope scope = draw_scope(cluster_, at, random_);
-    if (scope.scope && key.sent[index].w) scope.scope = cluster::Scope::local;
+    if (scope.scope && (key.sent[index].w || key.sent[index].local))
+      scope.scope = cluster::Scope::local;
     const auto quorums =
         parse_quorums(cluster_, at, name_of(key).bucket, key.sent[index].strict, scope);
     const bool slot_reused = has_reused_slot(at);

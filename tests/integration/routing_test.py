@@ -56,6 +56,7 @@ class Driver:
 
 class EditingHandler(Handler):
     def forward(self, body):
+        del self.headers["Accept-Encoding"]
         status, answer, headers = super().forward(body)
         return status, *self.server.edit(answer, headers)
 

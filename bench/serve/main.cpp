@@ -94,6 +94,12 @@ void add_types_options(CLI::App& app, Settings& settings, bool& types) {
       ->check(CLI::Range(1, 50));
 }
 
+void warn_about_missing(const Settings& settings, const std::vector<Server>& all) {
+  for (const std::string& name : settings.servers)
+    if (std::ranges::count(all, name, &Server::name) == 0)
+      std::fprintf(stderr, "%s is unknown or not on the PATH, and is left out\n", name.c_str());
+}
+
 int run(int count, char** words) {
   Settings settings;
   bool guard = false, profile = false, security = false, types = false, production = false;
@@ -146,9 +152,7 @@ int run(int count, char** words) {
                                       ? strong_servers(settings.ouro, settings.shards)
                                       : servers(settings.ouro, settings.baseline,
                                                 settings.small_memory_mib, settings.memory_mib);
-  for (const std::string& name : settings.servers)
-    if (std::ranges::count(all, name, &Server::name) == 0)
-      std::fprintf(stderr, "%s is unknown or not on the PATH, and is left out\n", name.c_str());
+  warn_about_missing(settings, all);
   const Results results = run_all(settings, all, scratch.path());
   const std::string tables = to_tables(settings, all, results);
   std::fputs(tables.c_str(), settings.json ? stderr : stdout);

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <cstdint>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -30,6 +31,8 @@ constexpr std::size_t bucket_measurements_max = 2;
 constexpr Duration counted_size_lifetime = std::chrono::seconds(10);
 constexpr Duration sampled_size_lifetime = std::chrono::seconds(60);
 constexpr Duration quota_size_lifetime = std::chrono::seconds(3);
+constexpr Duration size_rest_max = std::chrono::hours(1);
+constexpr std::uint64_t lz4_ratio_max = 256;
 constexpr Duration size_report_wait = std::chrono::milliseconds(250);
 /// The worker measures for at most a twentieth of the time, in bursts of half a second.
 constexpr int size_survey_duty = 20;
@@ -89,6 +92,7 @@ class BucketSizeCache final : public Worker {
   struct Version {
     engine::Sequence sequence = 0;
     Epoch epoch = 0;
+    std::uint64_t log_bytes = 0;
 
     bool operator==(const Version&) const = default;
   };
@@ -100,6 +104,7 @@ class BucketSizeCache final : public Worker {
     bool had_hints = false;
     bool requested = false;  // by document()
     bool changed = false;    // since the measurement before
+    Duration rest{};         // doubles while the size stays the same
 
     bool is_old(Instant now) const {
       const bool counted = size.accuracy == kv::SizeAccuracy::counted;
@@ -115,7 +120,8 @@ class BucketSizeCache final : public Worker {
   };
 
   Version current_version() const {
-    return {from_.db.stats().last_sequence, from_.metadata.view()->epoch()};
+    const engine::Stats stats = from_.db.stats();
+    return {stats.last_sequence, from_.metadata.view()->epoch(), stats.log_bytes};
   }
 
   const Entry* find(const std::string& bucket, const cluster::View& view) const {
@@ -203,6 +209,21 @@ class BucketSizeCache final : public Worker {
     co_return Status();
   }
 
+  /// Whether a bucket that is costly to measure has had too few writes to matter. Even an idle node
+  /// writes a little.
+  bool is_quiet(const std::string& name, const Entry& entry, const Version& now,
+                const cluster::View& view) const {
+    const auto keys = static_cast<std::uint64_t>(entry.size.keys);
+    const std::uint64_t logged = now.log_bytes - entry.version.log_bytes;
+    if (keys <= kv::BucketSizeLimits().lookups || now.epoch != entry.version.epoch ||
+        now.sequence - entry.version.sequence > keys / 20 ||
+        static_cast<double>(logged) > entry.size.bytes / 100)
+      return false;
+    const std::uint64_t quota = view.bucket(name).quota;
+    const std::uint64_t growth_max = logged * lz4_ratio_max * view.nodes().size();
+    return quota == 0 || from_.metadata.stored_bytes(name, entry.generation) + growth_max < quota;
+  }
+
   std::vector<std::string> due_buckets(bool only_quotas) const {
     const std::shared_ptr<const cluster::View> view = from_.metadata.view();
     const Version version = current_version();
@@ -214,6 +235,8 @@ class BucketSizeCache final : public Worker {
       if (entry == nullptr) return true;
       const bool written = entry->version != version;
       if (!written && !entry->size.expires) return false;
+      if (now - entry->measured < entry->rest && is_quiet(name, *entry, version, *view))
+        return false;
       if (!only_quotas) return entry->is_old(now);
       const bool urgent = written || from_.metadata.is_over_quota(name, bucket);
       return now - entry->measured >= (urgent ? quota_size_lifetime : sampled_size_lifetime);
@@ -236,13 +259,17 @@ class BucketSizeCache final : public Worker {
     const Entry* const before = find(bucket, *view);
     const bool changed =
         before != nullptr && size && std::abs(size->bytes - before->size.bytes) > size->bytes / 100;
+    const Duration quiet_time = before == nullptr || changed
+                                    ? Duration()
+                                    : std::min(2 * (time_.now() - before->measured), size_rest_max);
     sizes_.erase(bucket);
     if (!size) co_return size.error();
     if (sizes_.size() >= names_.size() + unlisted_sizes_max)
       std::erase_if(sizes_, [this](const auto& entry) { return !names_.contains(entry.first); });
-    sizes_[bucket] = {
-        *size,  view->bucket(bucket).generation, version, time_.now(), had_hints, requested,
-        changed};
+    sizes_[bucket] = {*size,     view->bucket(bucket).generation,
+                      version,   time_.now(),
+                      had_hints, requested,
+                      changed,   quiet_time};
     co_return Status();
   }
 

@@ -19,8 +19,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration hint_old = 1h;
-/// Longer than a restart.
-constexpr Duration cleanup_delay = 1min;
 /// Allows for weekly backups. The alert OuroBackupOld has the same threshold.
 constexpr Duration backup_old = std::chrono::days(8);
 /// The alert OuroRegionLag has the same threshold.
@@ -73,7 +71,6 @@ class Rules {
       load(node);
     }
     hints();
-    cleanup();
     restores();
     backup();
     versions();
@@ -381,25 +378,6 @@ class Rules {
           return !node.lost && node.silent_for >= hint_old;
         }))
       found_.back().caused_by = "node_silent";
-  }
-
-  void cleanup() {
-    if (now_.too_many_fallback_nodes)
-      say(Severity::info, "fallback_nodes_all",
-          "any node may store hints for any arc, so one node that is down stops the cleanup of all "
-          "arcs, and any two make exports fail: limit the fallback nodes",
-          "ouro cluster fallback-nodes n");
-    std::vector<std::string> down;
-    for (const NodeSituation& node : now_.nodes)
-      if (!node.lost && !node.cut_off && node.silent_for >= cleanup_delay)
-        down.push_back(node.name);
-    if (down.empty() || now_.arcs_with_holder_down == 0) return;
-    say(Severity::info, "cleanup_waits",
-        fmt::format("{} of {} arcs keep the records of deleted keys, because {} may hold writes "
-                    "for them. Discarding the records of restarts and dropped buckets, and moving "
-                    "an empty configured bucket, need all members",
-                    now_.arcs_with_holder_down, now_.arcs.total, name_list(down)),
-        "ouro node workers");
   }
 
   void restores() {

@@ -2,7 +2,10 @@
 
 #include "api/monitoring/overview/advice_words.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <set>
 #include <string>
@@ -30,11 +33,33 @@ void add_zone_advice(const Situation& situation, std::vector<Advice>& found) {
                        "ouro cluster status"});
 }
 
+void add_cleanup_advice(const Situation& situation, std::vector<Advice>& found) {
+  constexpr Duration cleanup_delay = std::chrono::minutes(1);  // longer than a restart
+  if (situation.too_many_fallback_nodes)
+    found.push_back(
+        {Severity::info, "fallback_nodes_all",
+         "any node may store hints for any arc, so one node that is down stops the cleanup of all "
+         "arcs, and any two make exports fail: limit the fallback nodes",
+         "ouro cluster fallback-nodes n"});
+  std::vector<std::string> down;
+  for (const NodeSituation& node : situation.nodes)
+    if (!node.lost && !node.cut_off && node.silent_for >= cleanup_delay) down.push_back(node.name);
+  if (down.empty() || situation.arcs_with_holder_down == 0) return;
+  found.push_back(
+      {Severity::info, "cleanup_waits",
+       fmt::format("{} of {} arcs keep the records of deleted keys, because {} may hold writes "
+                   "for them. Discarding the records of restarts and dropped buckets, and moving "
+                   "an empty configured bucket, need all members",
+                   situation.arcs_with_holder_down, situation.arcs.total, name_list(down)),
+       "ouro node workers"});
+}
+
 }  // namespace
 
 std::vector<Advice> outage_advice(const Situation& situation) {
   std::vector<Advice> found;
   add_zone_advice(situation, found);
+  add_cleanup_advice(situation, found);
   for (std::vector<cluster::AutoRefusal> left = situation.refusals; !left.empty();) {
     const cluster::AutoRefusal first = left.front();
     const auto is_alike = [&first](const cluster::AutoRefusal& other) {

@@ -53,7 +53,9 @@ TEST_CASE("a founder of weight 0 owns nothing, and does not make its region the 
   const View view = view_of(state);
   CHECK(view.region_name(view.first_region()) == "eu");
   CHECK(view.ring(view.region_of(NodeId(1))) == nullptr);
-  CHECK_FALSE(view.may_hold(*view.node(NodeId(1))));
+  CHECK_FALSE(view.is_in_ring(*view.node(NodeId(1))));
+  // Below feature level 5 it cannot be told from a node that was drained while it was down.
+  CHECK(view.may_hold(*view.node(NodeId(1))));
 }
 
 TEST_CASE("founders need valid region names, feature level 3, and a node with data") {

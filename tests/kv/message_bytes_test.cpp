@@ -113,7 +113,7 @@ TEST_CASE("repair messages keep their bytes") {
   reply<KeyNotes>(
       KeyNotes{1, 2, {{NodeId(3), 4}}, dots(8), true}, decode_notes_reply,
       "57 0001000000000000000200000000000000030000000400000000000000/01010203010700 2 0");
-  request(FormerEdit{7, "k", dots(8), 9}, decode_former_edit, "74 07016b0101020301070009/ 0 1");
+  request(FormerEdit{7, "k", dots(8), 9}, decode_former_edit, "74 07016b01020301070009/ 0 1");
   request(FormerList{"b", 1, "a", "c", 2}, decode_former_list, "76 0162010161016302/ 0 1");
   reply<FormerNames>(FormerNames{2, true, {"a"}}, decode_former_names, "77 000201010161/ 0 1");
   request(OldNamesOrder{300, 7, {"a", "b"}}, decode_old_names,

@@ -24,6 +24,10 @@ namespace {
 constexpr Duration moved_within = std::chrono::seconds(30);
 constexpr std::size_t guarded_at_once = 64;
 
+bool has_former_value(const Object& object) {
+  return !std::ranges::all_of(object.live, &Sibling::removed);
+}
+
 /// An owner that hangs must leave time for the client's write.
 Instant lookup_deadline(const Clock& clock, Instant deadline) {
   return clock.now() + std::min<Duration>((deadline - clock.now()) / 4, std::chrono::seconds(1));
@@ -103,7 +107,7 @@ Task<Status> FormerKeys::prepare_one(GuardedWrite& write, Instant deadline) {
   if (!is_draining(*key.view, key.name.bucket) || key.is_tombstone()) co_return Status();
   const Instant soon = lookup_deadline(parts_.with.loop.clock(), deadline);
   const FormerReplicas::Merged found = co_await replicas_.read(key, write.local, soon);
-  if (!has_name(found.object)) co_return Status();
+  if (!has_former_value(found.object)) co_return Status();
   if (found.complete) {
     const Result<Remainder> left = co_await move_key(key, deadline);
     if (!left) co_return still_moving(left.error().message);
@@ -232,7 +236,7 @@ Task<Status> FormerKeys::move_own_key(const FormerKey& key) {
   const Result<LocalObject> local = co_await with.reader.read(key.arc, key.data_key, Deadline());
   if (!local) co_return local.error();
   co_await with.governor.admit(Governor::item_cost + bytes_of(local->object));
-  if (!has_name(local->object)) co_return Status();
+  if (!has_former_value(local->object)) co_return Status();
   const Instant deadline = with.loop.clock().now() + moved_within;
   if (key.is_tombstone())
     co_return co_await replicas_.edit(key, live_dots(local->object), deadline);

@@ -9,12 +9,13 @@ const client = new Client(nodes, { token, caFile, logger: { debug: console.log, 
 for await (const line of createInterface(process.stdin)) {
   const [action, name, key, consistency] = line.split(' ');
   const bucket = client.bucket(name);
-  const result = await {
+  const actions = {
     get: () => bucket.get(key),
     put: () => bucket.put(key, 'v'),
     txn: () => bucket.transact({ then: [Op.put(key, 'v')] }),
     delete: () => bucket.delete(key, { consistency }),
     batch: async () => (await bucket.batch([Op.delete(key, { consistency })]))[0],
-  }[action]();
+  };
+  const result = await actions[action]();
   console.log(result.mayReturn ? '= 1' : '= 0');
 }

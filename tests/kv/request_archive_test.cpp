@@ -25,7 +25,8 @@ struct SmallArchive {
       records.push_back({{key, 1}, {{NodeId(1), 1}, key}, time, opaque});
     engine::Batch batch;
     archive.add("k", records, retention, batch);
-    REQUIRE(hosts.a().db().commit_sync(std::move(batch), engine::Durability::disk));
+    const auto committed = hosts.a().db().commit_sync(std::move(batch), engine::Durability::disk);
+    REQUIRE(committed);
   }
 
   /// Also checks that a restart would not change the result.

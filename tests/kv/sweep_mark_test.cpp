@@ -23,7 +23,8 @@ TEST_CASE("the sweep mark is durable, and damage never raises it") {
   SECTION("a malformed row causes another sweep") {
     engine::Batch batch;
     batch.put(clocks_table, "g", std::string("\x07\x07"));
-    REQUIRE(host.db().commit_sync(std::move(batch), engine::Durability::disk));
+    const auto committed = host.db().commit_sync(std::move(batch), engine::Durability::disk);
+    REQUIRE(committed);
     CHECK(*swept_up_to(host.db()) == 1);
   }
   SECTION("an unreadable row is an error") {

@@ -28,8 +28,10 @@ TEST_CASE("every kind of bucket closes at its quota and opens again, also with a
     world.kill(NodeId{2});
     world.scheduler().run_for(5s);
     clients.verify();
-    CHECK(log.violations() == std::vector<std::string>());
-    CHECK(log.counts().missing(QuotaClients::checks()) == "");
+    const std::string missing = log.counts().missing(QuotaClients::checks());
+    CAPTURE(log.violations(), missing);
+    CHECK(log.violations().empty());
+    CHECK(missing.empty());
   }
 }
 

@@ -15,6 +15,7 @@ server = declare_dependency(
     'process_faults.cpp',
     'reload.cpp',
     'secret_command.cpp',
+    'node_config.cpp',
     'serve.cpp',
     'serve_config.cpp',
     'service_manager.cpp',

@@ -198,7 +198,7 @@ class Walk {
   Flaw flaw_;
   Random& random_;
   Story& story_;
-  Rules rules_;
+  DocumentRules rules_;
   std::array<Replica, 3> replicas_{};
   std::vector<Fact> facts_;  // by attempt
 };

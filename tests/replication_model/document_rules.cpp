@@ -8,14 +8,14 @@ namespace ouro::replication_model::documents {
 using regions::bit;
 using regions::has;
 
-void Rules::add(Replica& at, Entry entry) {
+void DocumentRules::add(Replica& at, Entry entry) {
   entry.dot = dots_++;
   at.seen.set(entry.dot);
   at.live.push_back(entry);
 }
 
 /// With Entry::root, under the removals of the whole document; otherwise under those of the field.
-Rules::Fate Rules::fate(const Replica& at, int source, int field) const {
+DocumentRules::Fate DocumentRules::fate(const Replica& at, int source, int field) const {
   Bits known = 0, removals = 0;
   for (const Entry& entry : at.live) {
     known |= entry.receipts;
@@ -52,7 +52,7 @@ Rules::Fate Rules::fate(const Replica& at, int source, int field) const {
   return result;
 }
 
-Dots Rules::replaced(const Replica& at) const {
+Dots DocumentRules::replaced(const Replica& at) const {
   const bool a_document_stays = std::ranges::any_of(at.live, [&](const Entry& entry) {
     return entry.base >= 0 && fate(at, entry.base, Entry::root) == Fate::stays;
   });
@@ -73,7 +73,7 @@ Dots Rules::replaced(const Replica& at) const {
   return dots;
 }
 
-const Entry* Rules::shown(const Replica& at, int field) const {
+const Entry* DocumentRules::shown(const Replica& at, int field) const {
   const Dots gone = replaced(at);
   const auto rank = [](const Entry& entry) {
     return std::tie(entry.source, entry.expires, entry.dot);
@@ -88,7 +88,7 @@ const Entry* Rules::shown(const Replica& at, int field) const {
 }
 
 /// The root that has the document's expiry.
-const Entry* Rules::latest_root(const Replica& at) const {
+const Entry* DocumentRules::latest_root(const Replica& at) const {
   const Entry* best = nullptr;
   for (const Entry& entry : at.live)
     if (entry.field == Entry::root && !entry.hidden && entry.expires > now &&
@@ -97,7 +97,7 @@ const Entry* Rules::latest_root(const Replica& at) const {
   return best;
 }
 
-bool Rules::write(Replica& at, int request) {
+bool DocumentRules::write(Replica& at, int request) {
   const Request& what = requests[request];
   const int self = static_cast<int>(attempts.size());
   Entry root{.source = self, .expires = now + what.ttl, .hidden = what.deletes()};
@@ -136,7 +136,7 @@ bool Rules::write(Replica& at, int request) {
   return true;
 }
 
-void Rules::merge(Replica& at, const Replica& from) {
+void DocumentRules::merge(Replica& at, const Replica& from) {
   std::erase_if(at.live, [&from](const Entry& entry) {
     return from.seen[entry.dot] && std::ranges::count(from.live, entry.dot, &Entry::dot) == 0;
   });
@@ -151,7 +151,7 @@ void Rules::merge(Replica& at, const Replica& from) {
   correct(at);
 }
 
-void Rules::correct(Replica& at) {
+void DocumentRules::correct(Replica& at) {
   Dots gone = replaced(at);
   std::vector<Entry> added;
   const Entry* const renewal = latest_root(at);
@@ -180,7 +180,7 @@ void Rules::correct(Replica& at) {
   for (const Entry& entry : added) add(at, entry);
 }
 
-void Rules::drop_expired(Replica& at) const {
+void DocumentRules::drop_expired(Replica& at) const {
   std::erase_if(at.live,
                 [this](const Entry& e) { return e.field != Entry::root && e.expires <= now; });
   for (Entry& root : at.live) {

@@ -40,7 +40,7 @@ struct Request {
   [[nodiscard]] Bits names() const { return whole ? all_fields : sets | erases; }
 };
 
-/// An applied attempt. Its index in Rules::attempts is its timestamp.
+/// An applied attempt. Its index in DocumentRules::attempts is its timestamp.
 struct Attempt {
   int request = 0;
   std::size_t dot = 0;
@@ -68,9 +68,9 @@ struct Replica {
   Dots seen{};
 };
 
-class Rules {
+class DocumentRules {
  public:
-  explicit Rules(Flaw flaw) : flaw_(flaw) {}
+  explicit DocumentRules(Flaw flaw) : flaw_(flaw) {}
 
   /// Returns false if the replica has a record of the request.
   bool write(Replica& at, int request);

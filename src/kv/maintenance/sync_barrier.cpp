@@ -78,31 +78,42 @@ Task<void> SyncBarrier::close() {
 }
 
 Task<WorkerStep> SyncBarrier::step() {
+  // A backoff is spent in slices, because it ends when the holders change.
+  const Duration interval = between_looks * parts_.round;
+  for (Duration waited = interval; waited < pause_ && !closing(); waited += interval) {
+    const std::shared_ptr<const cluster::View> latest = parts_.with.metadata.view();
+    if (latest->parts().holders.changed_at > pass_epoch_ || !latest->stays(parts_.with.self))
+      pause_ = interval;
+    else
+      co_await rest(interval);
+  }
+  if (closing()) co_return WorkerStep::idle(interval);
   const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
   co_await measure_backlog(view);
-  if (closing()) co_return WorkerStep::idle(pause_);
+  if (closing()) co_return WorkerStep::idle(interval);
   const bool stays = view->stays(parts_.with.self);
   if (stays) begin_pass_if_due(*view);
   if (!stays || !in_pass_) {
     Status surveyed;
     if (FormerKeys::may_exist(*view) && check_whole_node_can_sync(*view))
       surveyed = co_await parts_.former_keys.find_drained(view);
-    co_return WorkerStep::of(surveyed, pause_);
+    co_return WorkerStep::of(surveyed, interval);
   }
   if (!view->supports(Feature::arc_holders))
     if (const Status possible = check_whole_node_can_sync(*view); !possible)
-      co_return WorkerStep::of(possible, pause_);
+      co_return WorkerStep::of(possible, interval);
   co_return co_await continue_pass(view);
 }
 
 Task<WorkerStep> SyncBarrier::continue_pass(std::shared_ptr<const cluster::View> view) {
   const NodeId self = parts_.with.self;
+  const Duration interval = between_looks * parts_.round;
   const cluster::ArcBitmap own = cluster::replicated_arcs(*view, self);
   ArcSync sync(parts_.with.hints.parts(), view, {view->epoch(), own.without(synced_), self});
   const cluster::ArcBitmap tried = sync.passed();
   const WallTime then = parts_.horizon.time();
   const PendingArcs pending = co_await sync_arcs(*view, sync);
-  if (closing()) co_return WorkerStep::idle(pause_);
+  if (closing()) co_return WorkerStep::idle(interval);
   cluster::ArcBitmap done = tried.without(pending.arcs);
   parts_.horizon.heard_all(then, done, view->ring().arc_count(), own);
   const bool has_failed = done != tried;
@@ -112,14 +123,13 @@ Task<WorkerStep> SyncBarrier::continue_pass(std::shared_ptr<const cluster::View>
   if ((done != synced_ || pending.arcs.empty()) && !view->target())
     moved = co_await parts_.former_keys.move_all(view, done);
   // Each try is work for all holders.
-  pause_ = has_failed || !moved ? std::min(2 * pause_, between_calls * parts_.round)
-                                : between_looks * parts_.round;
-  if (!moved) co_return WorkerStep::of(moved, pause_);
+  pause_ = has_failed || !moved ? std::min(2 * pause_, between_calls * parts_.round) : interval;
+  if (!moved) co_return WorkerStep::of(moved, interval);
   synced_ = std::move(done);
   in_pass_ = !pending.arcs.empty();
-  if (!in_pass_) co_return WorkerStep::idle(pause_);
+  if (!in_pass_) co_return WorkerStep::idle(interval);
   co_return WorkerStep::waiting(pending.reason + (synced_.empty() ? "" : "; other arcs are synced"),
-                                pause_);
+                                interval);
 }
 
 Task<void> SyncBarrier::measure_backlog(std::shared_ptr<const cluster::View> view) {

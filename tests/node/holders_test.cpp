@@ -107,6 +107,16 @@ TEST_CASE("syncing the owners of an arc needs its holders and their hints", "[ho
   for (const NodeId node : s.owners) CHECK(s.held(node, "k") == Roles::Values{"v"});
 }
 
+TEST_CASE("pausing hints needs only the members that may hold some", "[holders]") {
+  Roles s;
+  s.kill({s.others[1]});
+  CHECK(s.rest(s.others[0], "POST", "/v1/hints/pause").status == 503);
+  s.carry_out(cluster::ForgetLost{{s.others[1]}});
+  s.pass(2s);
+  CHECK(s.rest(s.others[0], "POST", "/v1/hints/pause").status == 200);
+  CHECK(s.rest(s.others[0], "POST", "/v1/hints/resume").status == 200);
+}
+
 TEST_CASE("scans and quorum syncs do without two nodes unless they hold the same arc",
           "[holders]") {
   Roles s(16);

@@ -139,7 +139,10 @@ Task<Status> HintDesk::pause(std::optional<NodeId> target, bool paused, Instant 
   order.target = target.value_or(NodeId{});
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   std::set<NodeId> members;
-  for (const cluster::Node& node : view->nodes()) members.insert(node.id);
+  // A member that holds nothing is told if it is up, because it may become a holder.
+  for (const cluster::Node& node : view->nodes())
+    if (view->may_hold(node) || (!node.lost && parts_.loop.peers().reachable(node.id)))
+      members.insert(node.id);
   return everywhere(order, std::move(members), deadline);
 }
 

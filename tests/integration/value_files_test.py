@@ -28,6 +28,10 @@ class ValueFilesTest(cluster.ClusterTest):
                     total += int((thread / "io").read_text().split()[1])
         return total
 
+    def gets_counted(self) -> int:
+        lines = self.cluster.nodes[0].ask("GET", "/metrics").body.splitlines()
+        return sum(int(line.split()[-1]) for line in lines if line.startswith(b'ouro_operations_total{op="get"'))
+
     def cheaply(self, node: cluster.Node, method: str, path: str, status: int, **headers: str) -> cluster.Answer:
         before = self.bytes_read()
         answer = node.ask(method, path, b"x" if method == "PUT" else None,
@@ -99,6 +103,9 @@ class ValueFilesTest(cluster.ClusterTest):
     def test_a_strong_bucket(self) -> None:
         values = self.fill("ledger", "conflict=strong", "shards=2")
         self.check_reads("ledger", values["read"])
+        before = self.gets_counted()
+        changed = self.cluster.nodes[0].ask("GET", "/v1/kv/ledger/read", headers={"If-None-Match": '"1"'})
+        self.assertEqual((changed.status, self.gets_counted()), (200, before + 1))
         self.check_writes("ledger", values)
 
     def test_the_storage_tools_report_value_files(self) -> None:

@@ -253,20 +253,26 @@ std::optional<Problem> authorize_txn(const Call& call, const strong::Txn& txn) {
 }
 
 /// Reads only the slice that the request is likely to need, and the whole value if that was too
-/// little.
+/// little. Both reads are recorded as one operation.
 Task<strong::Outcome<strong::TxnResult>> read_needed_bytes(const Call& call, KeyRequest& request,
                                                            ByteSlice slice, WallTime now) {
+  const auto suffices = [&](const strong::Value& value) {
+    const bool is_head = call.asked.method == HttpMethod::head;
+    return value.partial_size == 0 ||
+           (value.bytes.size() == slice.size_in(value.partial_size) &&
+            slice_suffices(request.fields, is_head, found_value(value, now), now));
+  };
+  const OperationTimer timer(call.services, call.request.received);
+  const kv::KeyName name{call.name.bucket, request.txn.then.front().key};
   KeyRequest partial = request;
   partial.txn.slice = slice;
-  strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, partial);
-  if (!outcome) co_return outcome;
-  const strong::Value& value = outcome->results.front().value;
-  const bool is_head = call.asked.method == HttpMethod::head;
-  if (value.partial_size == 0) co_return outcome;
-  if (value.bytes.size() == slice.size_in(value.partial_size) &&
-      slice_suffices(request.fields, is_head, found_value(value, now), now))
-    co_return outcome;
-  co_return co_await execute_key_request(call, request);
+  strong::Outcome<strong::TxnResult> outcome =
+      co_await call.services.strong->execute(std::move(partial.target), std::move(partial.txn));
+  if (outcome && !suffices(outcome->results.front().value))
+    outcome =
+        co_await call.services.strong->execute(std::move(request.target), std::move(request.txn));
+  timer.record(kv::Operation::get, name, operation_status(outcome));
+  co_return outcome;
 }
 
 }  // namespace

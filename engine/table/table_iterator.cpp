@@ -9,6 +9,17 @@
 #include <utility>
 
 namespace ouro::engine {
+namespace {
+
+/// Like Index::block_at(), but `offset` does not count the bodies in value files.
+std::size_t block_at_file_offset(const Index& index, std::uint64_t offset) {
+  std::size_t block = 0;
+  for (std::size_t step = std::bit_floor(index.count()); step > 0; step /= 2)
+    if (block + step < index.count() && index.offset(block + step) <= offset) block += step;
+  return block;
+}
+
+}  // namespace
 
 Status TableIterator::status() const {
   if (failed_) return *failed_;
@@ -111,7 +122,7 @@ Status TableIterator::read_ahead(std::uint64_t offset, std::uint64_t size) {
   if (ahead >= 2 * size) {
     end = std::min(read_ahead_limit(), offset + ahead);
     // A block that is read in part would be read again.
-    const std::size_t last = partition_->index.block_at(end);
+    const std::size_t last = block_at_file_offset(partition_->index, end);
     const std::uint64_t begin = partition_->index.offset(last);
     if (end < begin + partition_->index.stored_size(last)) end = begin;
     end = std::max(end, offset + size);

@@ -172,6 +172,13 @@ TEST_CASE("a write moves its key out of the former generation, until that is dra
       s.soon([&] { return s.world.carry_out(eu1, cluster::TruncateBucket{"x"}, 5s).has_value(); }));
   must(s, eu1, "PUT", "/v1/buckets/plain", R"({"placement":"/"})");
   must(s, eu1, "PUT", "/v1/buckets/strong", R"({"conflict":"strong","shards":1,"regions":"eu:3"})");
+  must(s, eu1, "PUT", "/v1/buckets/latest", R"({"placement":"/","conflict":"lww"})");
+  const auto first = s.run(s.world.put(us1, {"latest", "k"}, "first", std::nullopt, 3s));
+  REQUIRE(first);
+  for (const char* const sibling : {"older", "newer"}) {
+    REQUIRE(s.run(s.world.put(us1, {"latest", "k"}, sibling, first->context, 3s)));
+    s.pass(2s);
+  }
   kv::Remove keyed{{"plain", "later"}, {}, {}, {}};
   keyed.terms.idempotency_key = "once";
   REQUIRE(s.run(s.world.remove(eu1, keyed, 3s)));
@@ -194,6 +201,7 @@ TEST_CASE("a write moves its key out of the former generation, until that is dra
   s.pass(90s);
   CHECK(must(s, eu1, "GET", "/v1/kv/plain/replaced") == "new");
   CHECK(must(s, eu1, "GET", "/v1/kv/plain/later") == "40");
+  CHECK(must(s, eu1, "GET", "/v1/kv/latest/k") == "newer");
   CHECK(s.rest(eu1, "GET", "/v1/kv/strong/brief").status == 404);
   CHECK(s.rest(eu1, "GET", "/v1/kv/strong/job1").status == 404);
   for (int i = 0; i < 20; ++i) must(s, eu1, "GET", "/v1/kv/strong/k" + std::to_string(i));

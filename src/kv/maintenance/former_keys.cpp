@@ -273,8 +273,10 @@ Task<Result<FormerKeys::Remainder>> FormerKeys::move_key(const FormerKey& key, I
   // The key is removed as a whole below, which must not take a value that is only hidden.
   if (shown(found.object.live, conflicts, time.steady).size() > values.size())
     co_return Remainder{.postponed = true};
+  // With last-writer-wins, each write replaces the one before, so only the latest sibling moves.
+  const bool lww = key.view->bucket(key.name.bucket).conflicts == cluster::Conflicts::lww;
   for (const Sibling* const value : values) {
-    if (date_of(*value) <= *superseded) {
+    if (date_of(*value) <= *superseded || (lww && value != values.front())) {
       with.statistics.lww_discarded.add();
       continue;
     }

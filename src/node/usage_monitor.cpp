@@ -50,7 +50,6 @@ Task<std::string> UsageMonitor::own_load() const {
 }
 
 Task<void> UsageMonitor::start() {
-  all_sizes_due_ = parts_.loop.clock().now() + all_sizes_interval;
   sizes_.start();
   load_.start();
   co_return;
@@ -64,7 +63,10 @@ Task<void> UsageMonitor::close() {
 
 Task<WorkerStep> UsageMonitor::poll_sizes() {
   const Instant now = parts_.loop.clock().now();
-  const bool all = now >= all_sizes_due_ && parts_.usage.sizes_wanted.exchange(false);
+  // Only a later scrape can show the result, so measuring begins once scrapes keep coming.
+  const bool scraped = parts_.usage.sizes_wanted.exchange(false);
+  if (scraped && all_sizes_due_ == Instant()) all_sizes_due_ = now + all_sizes_interval;
+  const bool all = scraped && now >= all_sizes_due_;
   api::NodeUsage::Sizes sizes = parts_.usage.sizes();
   if (!all && sizes.with_quota->empty() && !has_quotas(*parts_.metadata.view()))
     co_return WorkerStep::idle(quota_poll_interval);

@@ -19,7 +19,7 @@ constexpr double active_work_rate = 5, heavy_work_rate = 2000;
 /// the second.
 constexpr double heavy_ratio = 4, still_heavy_ratio = 1.5;
 /// Queues may have other causes, so a heavy tenant always keeps this much of its rate.
-constexpr double paced_share_min = 0.5;
+constexpr double paced_share_min = 0.25;
 constexpr Duration share_probe_interval = std::chrono::seconds(15);
 constexpr Duration share_probe_time = 3 * FairShare::window;
 

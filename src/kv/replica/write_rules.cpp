@@ -70,14 +70,16 @@ Error too_large_for_index() {
               " bytes of JSON): shorten the indexed arrays, or split the value"};
 }
 
-/// What must not grow in a bucket that is over its quota. A counter has a fixed size.
+/// What must not grow in a bucket that is over its quota. A counter has a fixed size, and keeps
+/// it while a delete's floors are stored: a client sets a counter by a delete and an add.
 std::size_t quota_size(const Object& object, cluster::BucketType type, std::uint64_t now) {
+  if (type == cluster::BucketType::counter) return object.live.empty() ? 0 : 1;
   if (type == cluster::BucketType::document)
     return document_text(object.live, now).size() + document_meta(object.live, now).size();
   std::size_t size = 0;
   for (const Sibling& entry : object.live)
     if (is_visible(entry, now)) size += 1 + value_size_of(entry) + entry.meta.size();
-  return type == cluster::BucketType::counter ? std::min<std::size_t>(size, 1) : size;
+  return size;
 }
 
 Error reused() {

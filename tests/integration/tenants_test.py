@@ -87,6 +87,34 @@ class Tenants(Users, ClusterTest):
         results = send(self.admin, "POST", "/v1/batch", {"ops": ops}).json()["results"]
         self.assertEqual([result["status"] for result in results], [409, 204])
 
+    def test_an_import_replaces_the_counters_of_a_full_bucket(self) -> None:
+        self.command("bucket", "set", "views", "type=counter", "quota=1")
+        self.expect(200, self.admin.ask("POST", "/v1/kv/views/home?add=5"))
+        for node in self.cluster.nodes:
+            wait_until(lambda: b'ouro_bucket_quota_bytes{bucket="views"}' in node.ask("GET", "/metrics").body,
+                       60, "the size")
+        done = run_ouro("import", "-", "--bucket", "views", *self.cluster.cli_flags(),
+                        stdin=b"key,value\nhome,7\nnew,1\n")
+        self.command("bucket", "set", "views", "quota=0")
+        self.assertIn(b"imported 1 key, 1 rejected", done.stdout + done.stderr)
+        self.assertEqual(self.expect(200, self.admin.get("home", bucket="views")).json(), 7)
+
+    def test_commands_of_many_requests_wait_for_a_limit_in_bytes(self) -> None:
+        grants = [{"bucket": "bulk", "verbs": ["read", "write", "list"]}]
+        token = self.add_user("bulk", grants, byte_rate_limit=100_000)["token"]
+
+        def run(*arguments: str, stdin: bytes = b"") -> bytes:
+            done = run_ouro(*arguments, "--node", f"https://127.0.0.1:{self.admin.port}",
+                            "--ca-file", self.cluster.ca_file, stdin=stdin, OURO_TOKEN=token)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            return bytes(done.stdout)
+
+        records = [{"key": f"{i:03}", "value": {"text": "x" * 5000}} for i in range(101)]
+        run("import", "-", "--bucket", "bulk", stdin=json.dumps(records).encode())
+        self.assertEqual(len(run("query", "bulk", "--scan").splitlines()), 101)
+        self.assertEqual(len(run("scan", "bulk", "--values", "--end", "040").splitlines()), 40)
+        self.assertEqual(len(run("export", "bulk", "--prefix", "100").splitlines()), 1)
+
     def test_a_limit_in_bytes_counts_both_directions(self):
         self.expect(201, self.admin.put("down/k", b"x" * 100_000, bucket="shared"))
         for name, method, body in (("down", "GET", None), ("up", "PUT", b"x" * 100_000)):

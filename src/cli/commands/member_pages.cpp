@@ -2,6 +2,7 @@
 
 #include "cli/commands/scans.hpp"
 #include "cli/commands/type_hints.hpp"
+#include "cli/interchange/batch_client.hpp"
 #include "cli/response_parser.hpp"
 #include "runtime/url.hpp"
 
@@ -29,8 +30,9 @@ std::string with_query_parameter(std::string target, const char* name, const std
 Result<client::Answer> for_each_member(client::Client& client, const Reach& reach,
                                        const std::string& first_target, sdk::Pager& pager,
                                        const std::function<bool(const std::string&)>& each) {
+  BatchClient pages(client, reach.timeout_ms);
   while (true) {
-    Result<client::Answer> answer = ask(client, reach, {"GET", pager.target(first_target)});
+    Result<client::Answer> answer = pages.send({.target = pager.target(first_target)});
     if (!answer) return answer;
     // Other buckets respond with the key's value, which can look like a page.
     const bool was_read = answer->status < 400 || answer->status == 404;

@@ -5,6 +5,7 @@
 #include "base/text.hpp"
 #include "cli/commands/scans.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/interchange/batch_client.hpp"
 #include "cli/report.hpp"
 #include "kv/model/index/query.hpp"
 #include "kv/model/types/json_value.hpp"
@@ -38,7 +39,6 @@ Request query_request(const QueryArguments& arguments, const kv::JsonValue& quer
   add("consistency=", arguments.consistency);
   kv::append_json(request.body, query);
   request.fields.emplace_back("Content-Type", "application/json");
-  request.takes_idempotency_key = true;  // so that it is repeated on another node
   return request;
 }
 
@@ -101,9 +101,12 @@ int print_matches(client::Client& client, const QueryArguments& arguments, kv::J
   std::uint64_t count = 0;
   QueryTotals totals;
   bool warned = false;
+  BatchClient pages(client, arguments.reach.timeout_ms);
   for (sdk::Pager pager;;) {
-    const Result<client::Answer> answer =
-        ask(client, arguments.reach, query_request(arguments, query));
+    const Request next = query_request(arguments, query);
+    sdk::Request request{next.method, next.target, next.fields, next.body};
+    request.only_reads = true;
+    const Result<client::Answer> answer = pages.send(std::move(request));
     if (!answer || !answer->ok()) return tell_failure(answer, false);
     kv::JsonTree page;
     if (!page.parse_object(answer->body) || !page.member(kv::JsonTree::root, "more")) {

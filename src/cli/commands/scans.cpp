@@ -3,6 +3,7 @@
 
 #include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/interchange/batch_client.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/response_parser.hpp"
@@ -92,8 +93,9 @@ int for_each_key(const ScanArguments& scan, bool values,
   const std::string first = first_target(scan, values);
   std::uint64_t seen = 0;
   bool warned = false;
+  BatchClient pages(*client, scan.reach.timeout_ms);
   for (sdk::Pager pager; pager.more();) {
-    const Result<client::Answer> answer = ask(*client, scan.reach, {"GET", pager.target(first)});
+    const Result<client::Answer> answer = pages.send({.target = pager.target(first)});
     if (!answer || !answer->ok()) {
       const int code = tell_failure(answer, false);
       if (answer && answer->code == "quorum_not_met" && scan.offers_partial)

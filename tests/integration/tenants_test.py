@@ -58,6 +58,12 @@ class Tenants(Users, ClusterTest):
         self.expect(403, shop.ask("GET", "/v1/usage"))
         self.assert_problem(self.admin.ask("GET", "/v1/usage?limit=0"), 400, "bad_parameter")
 
+    def test_an_invalid_bucket_name_gets_no_series(self) -> None:
+        self.expect(400, self.admin.ask("GET", "/v1/kv/misspelled%ff/k"))
+        self.expect(404, self.admin.get("k", bucket="later"))
+        wait_until(lambda: b'bucket="later"' in self.admin.ask("GET", "/metrics").body, 30, "the series")
+        self.assertEqual(re.findall(rb".*misspelled.*", self.admin.ask("GET", "/metrics").body), [])
+
     def test_a_full_bucket_rejects_a_write_once(self):
         self.assertRegex(self.command("bucket", "set", "full", "quota=1KiB"), r"quota +1024")
         self.assertIn("quota", self.command("bucket", "set", "full", "quota=1XB"))

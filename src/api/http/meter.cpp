@@ -1,7 +1,7 @@
 #include "api/http/meter.hpp"
 
 #include "api/http/router.hpp"
-#include "cluster/state/rules.hpp"
+#include "kv/model/placed.hpp"
 #include "runtime/url.hpp"
 #include "security/authenticator.hpp"
 
@@ -28,7 +28,8 @@ const std::shared_ptr<Account>& Meter::account(Accounts& accounts, std::string_v
 const std::shared_ptr<Account>& Meter::bucket(std::string_view name) {
   Accounts& buckets = accounts_.buckets;
   if (const auto known = buckets.find(name); known != buckets.end()) return known->second;
-  return account(buckets, cluster::check_bucket_name(name) ? name : other_accounts);
+  const bool valid = !kv::check_name({std::string(name), "key"});
+  return account(buckets, valid ? name : other_accounts);
 }
 
 void Meter::set_bucket(RequestAccounts& accounts, std::string_view encoded) {

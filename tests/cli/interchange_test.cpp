@@ -242,6 +242,8 @@ TEST_CASE("columns are strings unless they are given a type") {
   check_contains(parse(table + "3,\"1,5\",,,\n", options).error,
                  R"(line 4: column "Lat" is "1,5")");
   check_contains(parse("id,a\n", options).error, R"(no column "lat")");
+  check_contains(parse(table + "3,1,x\n", options).pairs, R"(3={"id":"3","Lat":1,"zip":"x"};)");
+  check_contains(parse(table + "3,1\n", options).error, R"(ends before column "zip")");
 }
 
 }  // namespace

@@ -188,9 +188,13 @@ class CsvRecordReader final : public RecordReader {
                                       i + 1, quoted_excerpt(row.cells[i])));
       }
     }
-    for (std::size_t i = row.cells.size(); i < names_.size(); ++i)
-      if (!names_[i].empty() && (is_required(names_[i]) || options_.stores_whole_records()))
-        return line_error(row.line, "the row ends before column " + quoted_excerpt(titles_[i]));
+    for (std::size_t i = row.cells.size(); i < names_.size(); ++i) {
+      if (names_[i].empty()) continue;
+      const std::string problem = "the row ends before column " + quoted_excerpt(titles_[i]);
+      if (is_required(names_[i])) return line_error(row.line, problem);
+      if (options_.stores_whole_records() && !columns_[i].type)
+        return line_error(row.line, problem + "; if rows may omit it, give it a --column-type");
+    }
     return {};
   }
 
@@ -221,6 +225,11 @@ class CsvRecordReader final : public RecordReader {
     std::string text;
     for (std::size_t i = 0; i < names_.size(); ++i) {
       if (names_[i].empty()) continue;
+      if (i >= row.cells.size()) {
+        builder_.warn_once(row.line,
+                           "a row is shorter than the header, so its record lacks fields");
+        break;
+      }
       text += text.empty() ? '{' : ',';
       api::put_json_text(text, api::trimmed(titles_[i]));
       text += ':';

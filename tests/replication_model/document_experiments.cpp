@@ -164,13 +164,8 @@ class Walk {
 
   void check_not_lost(int field) {
     // Such an attempt takes its victim with it when it is removed. Across one cut the rules prevent
-    // that, unless a PUT that was applied once is mixed with patches.
-    const auto is_single_put = [this](const Attempt& each) {
-      return rules_.requests[each.request].whole && !is_repeated(each.request);
-    };
-    const bool is_mixed = std::ranges::any_of(rules_.attempts, is_single_put) &&
-                          !std::ranges::all_of(rules_.requests, &Request::whole);
-    if ((!mix_.cut || is_mixed) && has_late_attempt(field)) return;
+    // that.
+    if (!mix_.cut && has_late_attempt(field)) return;
     int writers = 0, first_expiry = rules_.now + 1, last_expiry = 0;
     for (std::size_t i = 0; i < facts_.size(); ++i) {
       const Request& request = request_of(i);

@@ -47,7 +47,9 @@ DocumentRules::Fate DocumentRules::fate(const Replica& at, int source, int field
     if (has(repeated, remover) && flaw_ != Flaw::reaches_successors) continue;
     const bool erases = request.whole ? request.deletes() : has(request.erases, field);
     if (erases || flaw_ == Flaw::never_yields) return Fate::replaced;
-    result = Fate::yields;
+    if (!request.whole || requests[attempts[source].request].whole ||
+        flaw_ == Flaw::reaches_successors)
+      result = Fate::yields;
   }
   return result;
 }
@@ -121,6 +123,12 @@ bool DocumentRules::write(Replica& at, int request) {
   for (int field = 0; field < field_count; ++field)
     if (const Entry* entry = shown(at, field); entry != nullptr && !has(what.names(), field))
       kept.push_back(*entry);
+  const Dots gone = replaced(at);
+  for (const Entry& winner : std::vector(kept))
+    for (const Entry& loser : at.live)
+      if (!what.renews && loser.field == winner.field && loser.source != winner.source &&
+          !gone[loser.dot] && loser.expires > now && loser.expires <= winner.expires)
+        kept.push_back(loser);
   attempts.push_back({request, dots_, flaw_ == Flaw::held_entries_only ? held : at.seen});
   at.live.clear();
   add(at, root);

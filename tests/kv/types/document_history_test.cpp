@@ -83,6 +83,34 @@ TEST_CASE("two requests that overwrote each other leave a value", "[history]") {
   CHECK(t.heal().starts_with(R"({"f":)"));
 }
 
+TEST_CASE("a field that every write sets survives a retry", "[history]") {
+  Sides t;
+  const auto set = [&t](TypedReplica& side, const std::string& value, bool is_put = false) {
+    t.pass(1);
+    REQUIRE(side.write_document(R"({"f":")" + value + R"("})", is_put, {value}));
+  };
+  SECTION("that replaces the winner of a conflict") {
+    set(t.a, "x");
+    set(t.a, "y");
+    set(t.b, "w");
+    t.a.pull(t.b);
+    REQUIRE(t.a.patch(R"({"g":1})"));
+    set(t.b, "x");
+  }
+  SECTION("that crosses another, with PUTs between them") {
+    set(t.a, "x");
+    set(t.b, "y");
+    set(t.a, "p", true);
+    set(t.a, "q");
+    set(t.b, "r", true);
+    set(t.a, "y");
+    set(t.b, "x");
+  }
+  const std::string text = t.heal();
+  CAPTURE(text);
+  CHECK(text.starts_with(R"({"f":)"));
+}
+
 TEST_CASE("a renewal undoes no concurrent write", "[history]") {
   Sides t;
   t.start_session();

@@ -254,6 +254,24 @@ void append_renewed(const DocumentFields& fields, WallTime expires, std::vector<
   }
 }
 
+/// Marks the leaves that lost a conflict with a leaf that stays. The winner can turn out to be
+/// replaced by a retry, which the loser has replaced in turn, and the field would have no value
+/// left.
+void keep_conflict_losers(const std::vector<Sibling>& live, const DocumentFields& visible,
+                          const DocumentFields& winners, std::vector<bool>& stays) {
+  if (visible.size() > 2 * document_entries_max) return;
+  const auto index = [&live](const DocumentField& field) {
+    return static_cast<std::size_t>(field.entry - live.data());
+  };
+  for (const DocumentField& loser : visible)
+    for (const DocumentField& winner :
+         std::ranges::equal_range(winners, loser.path, {}, &DocumentField::path))
+      if (loser.is_leaf() && winner.is_leaf() && stays[index(winner)] &&
+          source_of(*loser.entry).dot != source_of(*winner.entry).dot &&
+          lifetime_rank(loser.entry->expires) <= lifetime_rank(winner.entry->expires))
+        stays[index(loser)] = true;
+}
+
 std::string_view path_of(const DocumentPatch::Step& step) { return field_of(step.entry).path; }
 
 /// Whether the parts of a document fit together: nothing else is at or below a leaf's path.
@@ -334,6 +352,8 @@ Result<Replacement> apply_patch(const std::vector<Sibling>& live, const Document
       stays[static_cast<std::size_t>(field.entry - live.data())] = true;
     after.push_back(field);
   }
+  if (before.size() < live.size() && has_history(live))
+    keep_conflict_losers(live, visible_fields(live, gone, now), before, stays);
   append_renewed(renewed, times.expiry.expires, replacement.entries);
   sort_by_path(after);
   if (const Status room = check_growth(before, after, patch.limits); !room) return room.error();

@@ -58,7 +58,8 @@ class RemovalIndex {
       // A late attempt must not remove what came after an earlier one.
       if (repeated_.contains(removal.write.request)) continue;
       if (change == PathChange::erased) return FieldFate::replaced;
-      result = FieldFate::yields;
+      // A PUT spares such a patch, because the PUT's own value of the field may be gone.
+      if (!path.empty() || is_put(source)) result = FieldFate::yields;
     }
     return result;
   }
@@ -70,6 +71,12 @@ class RemovalIndex {
   }
 
  private:
+  bool is_put(const WriteId& write) const {
+    const auto [first, end] = removals_.equal_range(change_hash("", PathChange::overwritten));
+    return std::any_of(first, end,
+                       [&](const auto& each) { return each.second.write.dot == write.dot; });
+  }
+
   bool saw_attempt(const Removal& removal, const RequestId& request) const {
     const auto found = attempts_.find(request);
     if (found == attempts_.end()) return false;

@@ -24,7 +24,8 @@ class BatchClient {
   BatchClient(client::Client client, unsigned timeout_ms)
       : client_(std::move(client)), timeout_(timeout_ms) {}
 
-  /// Sends any request, with failover and without retries. Its own timeout applies if it is longer.
+  /// Sends any request, with failover and rate limit waits. Its own timeout applies if it is
+  /// longer.
   Result<client::Answer> send(sdk::Request request);
 
   /// The properties of a bucket, or nothing if they cannot be read.

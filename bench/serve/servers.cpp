@@ -44,7 +44,8 @@ std::optional<Running> start_demo(std::vector<std::string> command, const std::s
   running.processes.emplace_back(command, directory + "/log");
   for (unsigned i = 0; i < nodes; ++i) {
     const auto port = static_cast<std::uint16_t>(http + i);
-    if (!wait_for_port(port, running.processes.front())) return std::nullopt;
+    if (!wait_for_port(port, running.processes.front(), std::chrono::seconds(60)))
+      return std::nullopt;
     running.nodes.push_back(at(port));
   }
   return running;
@@ -58,7 +59,7 @@ std::optional<Running> start_encrypted(const std::string& program, const std::st
 
 /// The admin token of a secure demo once it is ready; empty if that takes too long.
 std::string await_admin_token(const std::string& directory) {
-  constexpr int attempts = 400;
+  constexpr int attempts = 2400;
   for (int attempt = 0; attempt < attempts; ++attempt) {
     std::ifstream log(directory + "/log");
     for (std::string line; std::getline(log, line);) {

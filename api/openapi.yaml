@@ -2130,7 +2130,7 @@ components:
               meta: { type: object, additionalProperties: { type: string } }
               ttl: { oneOf: [{ $ref: "#/components/schemas/Count" }, { const: keep }], description: "As Ouro-TTL. For add, append and patch, it applies only if they create the key, or with renew." }
               lease: { type: string }
-              by: { type: [number, string], description: "A 64-bit signed integer. With decimal, any number or its text." }
+              by: { type: [integer, number, string], description: "A 64-bit signed integer. With decimal, any number or its text." }
               decimal: { type: boolean, description: "An add of exact decimal numbers of up to 38 significant digits." }
               field: { type: string, description: "For add, the path of a field in the key's JSON object." }
               renew: { type: boolean, description: "For patch: the TTL also applies to a key that exists." }
@@ -2223,7 +2223,7 @@ components:
               meta_base64: { type: string, description: Metadata as a get returned it under this name. }
               context: { type: string }
               ttl: { oneOf: [{ type: integer }, { const: keep }], description: As Ouro-TTL. }
-              by: { type: [number, string], description: "The amount of an add: a 64-bit signed integer, or its decimal text." }
+              by: { type: [integer, number, string], description: "The amount of an add: a 64-bit signed integer, or its decimal text." }
               decimal: { type: boolean, description: "Strong buckets: by is an exact decimal number." }
               field: { type: string, description: As the parameter of an add. }
               renew: { type: boolean, description: As the parameter of a patch. }

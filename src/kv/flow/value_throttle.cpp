@@ -23,6 +23,11 @@ bool is_large(const WriteDemand& demand) {
   return demand.largest > ValueThrottle::small_value || demand.bytes > small_group;
 }
 
+bool is_few_small_writes(const WriteDemand& demand) {
+  constexpr std::size_t few = 16;
+  return demand.bytes <= ValueThrottle::small_value && demand.writes <= few;
+}
+
 bool is_paced(unsigned backlog) {
   return backlog > pressure_pacing && backlog < pressure_rejecting;
 }
@@ -56,7 +61,7 @@ unsigned ValueThrottle::backlog() const {
 bool ValueThrottle::applies_to(const WriteDemand& demand) const {
   if (is_large(demand)) return true;
   const unsigned permille = backlog();
-  return is_paced(permille) || (permille >= pressure_rejecting && demand.bytes > small_value);
+  return is_paced(permille) || (permille >= pressure_rejecting && !is_few_small_writes(demand));
 }
 
 Task<Semaphore::Permit> ValueThrottle::admit_write(Clock& clock, WriteDemand demand) const {
@@ -71,7 +76,7 @@ Task<Semaphore::Permit> ValueThrottle::admit_write(Clock& clock, WriteDemand dem
         take_turn(is_large(demand) ? large_turn_ : small_turn_, start, delay, halfway);
     co_await sleep_until(clock, turn);
   }
-  if (demand.bytes <= small_value) co_return Semaphore::Permit();
+  if (is_few_small_writes(demand)) co_return Semaphore::Permit();
 
   Semaphore::Permit permit = co_await committing_.acquire(clock, demand.bytes, until);
   if (!permit.granted()) permit = committing_.consume(demand.bytes);  // attempted anyway

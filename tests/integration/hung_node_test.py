@@ -99,6 +99,7 @@ class EveryCommand(unittest.TestCase):
         "bucket set": ["b", "n=3"],
         "certificate reinstate": ["ab" * 32],
         "certificate revoke": ["ab" * 32],
+        "cluster fallback-nodes": ["n"],
         "cluster lost": ["n1"],
         "del": ["b", "k"],
         "hints sync": ["n1"],
@@ -133,8 +134,8 @@ class EveryCommand(unittest.TestCase):
         def problem_of(words, rest):
             with Stub(hangs=True) as hung, Stub(hangs=False) as live:
                 code, errors = finish(start(*words, "--node", f"{hung.address},{live.address}", *rest, cwd=self.folder))
-            # edit and resolve begin with a batch of reads, and an unused lease expires.
-            may_post = words[0] in ("edit", "resolve", "lock")
+            # edit and resolve begin with a batch of reads, a query only reads, and an unused lease expires.
+            may_post = words[0] in ("edit", "resolve", "query", "lock")
             wrote = not may_post and any(method != "GET" for method, _ in hung.requests)
             served = any(path != "/livez" for _, path in live.requests)
             if code in (None, 5, 6) or wrote or not served:

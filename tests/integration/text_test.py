@@ -35,7 +35,7 @@ OPERANDS = {"BUCKET": BUCKET, "NODE": NODE, "ZONE": ZONE, "USER": "-u@x", "ROLE"
             "NUMBER": "1", "METHOD": "GET", "SHELL": "bash", "PROGRAM": "true", "PROPERTY": f"placement={FORGED}",
             "PATH": f"/v1/kv/{BUCKET}?values=1", "VALUE": "\x1b[2J\x9b", "DIR": FORGED, "FILE": FORGED + "file",
             "DEST": FORGED + "backup", "ACTION": "read", "GRANT": f"read:{BUCKET}/x\x9b", "SHARD": "0", "TTL": "5",
-            "CERTIFICATE": "a" * 64}
+            "CERTIFICATE": "a" * 64, "COUNT": "n"}
 OPTIONS = {("top",): ["--count", "1"], ("bucket", "recover"): ["--accept-data-loss"],
            ("cluster", "double"): ["--dry-run"],
            ("security", "init"): ["--dir", FORGED + "ca"],

@@ -60,8 +60,9 @@ class StrongBackupTest(BackupTest):
         cluster.wait_until(lambda count=len(transfers): len(transfers) > count + 20, 60, "transfers without n3")
         acknowledged = len(transfers)
         self.backup("create", destination, *demo.cli_flags())
-        self.assertIn("unreachable (n3)", self.failure(5, "restore", destination, *demo.cli_flags(), "--yes"))
-        self.assertEqual(source.get("key0", "bank").status, 200)
+        self.assertEqual(source.put("key0", "changed", bucket="bank").status, 204)
+        self.backup("restore", destination, *demo.cli_flags(), "--yes")
+        self.assertIn(b"x" * 15_000, source.get("key0", "bank").body)
 
         target, to_target = self.single_node("target")
         self.assertEqual(self.backup("restore", destination, *to_target)["keys"], 500 + len(ACCOUNTS) + 1)

@@ -66,7 +66,7 @@ TEST_CASE("handed-over arcs wait until their removal is worth its rewrites", "[t
   CHECK(queue.take_due(signals).empty());
   CHECK(queue.contains(arc1, 7));
   CHECK_FALSE(queue.contains(arc1, 8));
-  SECTION("it frees as much") { signals.cost.freed = 9; }
+  SECTION("it frees twice as much") { signals.cost.freed = 18; }
   SECTION("no more arcs leave") { signals.more_will_leave = false; }
   SECTION("the disk is full") { signals.disk_full = true; }
   SECTION("the change stalls") { signals.now += DropQueue::stall_max; }

@@ -25,7 +25,7 @@ std::vector<engine::Range> DropQueue::ranges() const {
 
 std::map<ArcId, Epoch> DropQueue::take_due(const Signals& signals) {
   const bool due = !signals.more_will_leave || signals.disk_full ||
-                   signals.cost.freed >= signals.cost.rewritten ||
+                   signals.cost.freed >= 2 * signals.cost.rewritten ||
                    signals.now - last_added_ >= stall_max;
   if (!due) return {};
   return std::exchange(arcs_, {});

@@ -1,7 +1,7 @@
 // Decides when the arcs that a node has handed over are removed from its disk.
 //
 // Removing one small arc rewrites files that mostly hold other arcs. Arcs therefore wait until
-// their removal frees as much as it rewrites, or until the last one has left. All removals of a
+// their removal frees twice what it rewrites, or until the last one has left. All removals of a
 // topology change together then write about as much as the node stored, at most.
 #pragma once
 

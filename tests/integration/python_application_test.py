@@ -165,7 +165,7 @@ class Application(ClientCluster):
     def test_the_log_has_each_attempt_and_each_failure_without_keys_values_and_tokens(self):
         self.proxy.script("lose")
         with self.assertLogs("ouro", "DEBUG") as logs:
-            self.client(self.proxy.url).bucket("eventual").put("secret", "secret")
+            self.client(self.proxy.url, routing=False).bucket("eventual").put("secret", "secret")
         self.assertEqual([each.levelname for each in logs.records], ["DEBUG", "WARNING", "DEBUG", "DEBUG", "INFO"])
         self.assertEqual(logs.records[1].message, f"PUT /v1/kv/eventual/ failed on {self.proxy.url}: connection_lost")
         for secret in ("secret", self.token):

@@ -124,7 +124,7 @@ class PythonClient(ClientCluster):
 
     def proxied(self, bucket, **options):
         self.proxy.script("pass*")
-        return self.client(self.proxy.url, **{"discover": False, **options}).bucket(bucket)
+        return self.client(self.proxy.url, **{"discover": False, "routing": False, **options}).bucket(bucket)
 
     def scripted(self, actions, call, *arguments):
         self.proxy.script(actions)

@@ -256,7 +256,7 @@ class TypedBuckets(ClientCluster):
         self.assertEqual(self.proxy.seen().split()[0], "6")
 
     def test_an_increment_survives_the_loss_of_its_node_and_counts_once(self):
-        counters = self.client(self.proxy.url).bucket("counter")
+        counters = self.client(self.proxy.url, routing=False).bucket("counter")
         counters.add("survivor", 1)
         self.proxy.script("drop", "POST /v1/kv")
         handler = OnFailure(self.kill_proxied)

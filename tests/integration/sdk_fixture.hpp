@@ -55,6 +55,7 @@ inline Bucket proxied(const std::string& bucket,
   options.nodes = "http://127.0.0.1:" + setting("PROXY_PORT");
   options.timeout = timeout;
   options.discover = discover;
+  options.routing = false;  // which would bypass the proxy
   script("pass*");
   return Client::open(options).value().bucket(bucket);
 }

@@ -179,6 +179,7 @@ TEST_CASE("an increment survives the loss of its node, and counts once") {
   ClientOptions options = direct_options();
   options.nodes = "http://127.0.0.1:" + setting("PROXY_PORT");
   options.timeout = 90s;
+  options.routing = false;
   // The warning comes between the attempt that the node applied and its retry.
   options.log = [&killed](LogLevel level, std::string_view) {
     if (level == LogLevel::warning && !std::exchange(killed, true))

@@ -29,8 +29,10 @@ class TlsSource:
         """While a file is missing or half written, or the key does not match the certificate, the previous context."""
         loaded = self._loaded
         try:
-            # A pipe can be read only once, which is left to _load().
-            contents = [pathlib.Path(path).read_bytes() for path in self._paths if path and os.path.isfile(path)]
+            # A pipe can be read only once, which is left to _load(). os.path.isfile() would swallow a signal
+            # handler's TimeoutError.
+            files = [pathlib.Path(path) for path in self._paths if path]
+            contents = [file.read_bytes() for file in files if file.is_file()]
             if loaded is None or contents != loaded[0]:
                 loaded = self._loaded = contents, self._load()
             self._unusable = False

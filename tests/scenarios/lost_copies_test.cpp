@@ -77,6 +77,10 @@ TEST_CASE("a write that is handed over to a replica which cannot read its copy c
           "[S-08]") {
   play([](std::uint64_t seed) {
     Stage s(seed, {.nodes = 5, .n = 2});
+    // Three other nodes keep hints of the key.
+    REQUIRE(s.world.carry_out(s.nodes().front(),
+                              cluster::SetFallbackNodes{cluster::FallbackNodes::all}, 10s));
+    s.pass(1s);
     Names names;
     const std::vector<NodeId> p = s.owners("k"), f = s.strangers("k");
     s.together({p[0], f[0]});

@@ -13,7 +13,7 @@ for line in sys.stdin:
         "get": lambda: bucket.get(key),
         "put": lambda: bucket.put(key, "v"),
         "txn": lambda: bucket.transact(then=[ouro.Op.put(key, "v")]),
-        "delete": lambda: bucket.delete(key, options),
+        "delete": lambda: bucket.remove(key, options),
         "batch": lambda: bucket.batch([ouro.Op.delete(key, options)])[0],
     }[action]()
     print("=", int(getattr(result, "may_return", False)), flush=True)

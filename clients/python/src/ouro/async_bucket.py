@@ -82,7 +82,10 @@ class AsyncBucket:
                        timeout: float | None = None) -> Written:
         return await self.put(key, encode_json(value), as_json(options), timeout=timeout)
 
-    async def delete(self, key: Data, options: WriteOptions = WriteOptions(), *,
+    async def delete(self, key: Data, options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> None:
+        await self.remove(key, options, timeout=timeout)
+
+    async def remove(self, key: Data, options: WriteOptions = WriteOptions(), *,
                      timeout: float | None = None) -> Deleted:
         request = self._write_request("DELETE", key, options, timeout)
         request.accepted_code = "not_found"

@@ -49,9 +49,13 @@ class Bucket:
         """Stores `value` encoded as JSON, by default with the content type application/json."""
         return run(self._core.put_json(key, value, options, timeout=timeout))
 
-    def delete(self, key: Data, options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> Deleted:
+    def delete(self, key: Data, options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> None:
         """Also succeeds if the key does not exist. For a set, a retry also removes the members added meanwhile."""
-        return run(self._core.delete(key, options, timeout=timeout))
+        run(self._core.delete(key, options, timeout=timeout))
+
+    def remove(self, key: Data, options: WriteOptions = WriteOptions(), *, timeout: float | None = None) -> Deleted:
+        """Like delete(), with a result that says whether the value can return."""
+        return run(self._core.remove(key, options, timeout=timeout))
 
     def add(self, key: Data, amount: int, options: WriteOptions = WriteOptions(), *, field: str | None = None,
             timeout: float | None = None) -> int:

@@ -176,7 +176,7 @@ class Walk {
       first_expiry = std::min(first_expiry, facts_[i].expires[field]);
     }
     story_.require(writers == 0 || first_expiry <= rules_.now,
-                   "a field that nobody removed is lost");
+                   "a field that no client removed is lost");
     story_.require(writers != 1 || last_expiry <= rules_.now, "a renewed field is lost");
   }
 
@@ -219,8 +219,8 @@ const regions::Experiments& all_experiments() {
         {"document-renewals", "", walks(renewals, none)},
         {"document-retries-and-renewals", "", walks({true, true}, none)},
         {"removal-of-one-attempt", "returned", walks(retries, attempts_unlinked)},
-        {"removal-in-a-circle", "nobody removed", walks(cut, never_yields)},
-        {"removal-of-successors", "nobody removed", walks(cut, reaches_successors)},
+        {"removal-in-a-circle", "no client removed", walks(cut, never_yields)},
+        {"removal-of-successors", "no client removed", walks(cut, reaches_successors)},
         {"removal-spares-copies", "returned", walks(renewals, copies_unlinked)},
         {"removal-of-held-entries", "returned", walks(renewals, held_entries_only)},
         {"removal-expires", "returned", walks(renewals, lost_with_expiry)},

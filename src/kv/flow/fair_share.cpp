@@ -13,7 +13,7 @@ namespace {
 constexpr Duration queue_delay = std::chrono::microseconds(200);
 /// Pacing tightens above the first value of LoadReport::queued, and relaxes below the second.
 constexpr double queued_high = 0.35, queued_low = 0.2;
-/// In operations per second. Nobody is slowed down for a tenant that sends only a health check.
+/// In operations per second. A tenant that sends only a health check causes no pacing.
 constexpr double active_work_rate = 5, heavy_work_rate = 2000;
 /// A tenant becomes heavy at the first multiple of the lightest one's work, and stays so down to
 /// the second.

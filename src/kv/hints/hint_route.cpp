@@ -34,7 +34,7 @@ HintRoute route_hint(const cluster::View& view, const HintKey& key, WallTime sin
   // No bucket has such keys any more: nobody will ever ask for it.
   if (replicas.writes.empty()) return {{}, false, old};
   // It may have been a vote of its write, so as many must take it as a write needs; one that is too
-  // old makes do with anybody, unless that could put both votes of its write on one disk (P5).
+  // old needs only one owner, unless that could put both votes of its write on one disk (P5).
   const bool one_suffices = old && !view.parts().forbids_single_copy;
   const auto wanted = [&](std::span<const NodeId> list) {
     const auto remain = static_cast<std::size_t>(std::ranges::count_if(list, std::not_fn(lost)));

@@ -20,6 +20,8 @@ struct Mix {
   bool retries = false;
   bool renewals = false;  ///< Time passes too.
   bool cut = false;       ///< Only two replicas write, and they merge only at the end.
+  /// Three requests set one field. Merges then deliver earlier states, and records are evicted.
+  bool contended = false;
 };
 
 class Walk {
@@ -28,7 +30,8 @@ class Walk {
       : mix_(mix), flaw_(flaw), random_(random), story_(story), rules_(flaw) {}
 
   void run() {
-    for (int left = 4 + below(random_, 20); left > 0; --left)
+    if (mix_.contended) contend();
+    for (int left = mix_.contended ? 0 : 4 + below(random_, 20); left > 0; --left)
       step(below(random_, mix_.cut ? 2 : 3));
     for (int round = 0; round < 4; ++round)
       for (int at = 0; at < 3; ++at) merge(at, (at + 2) % 3);
@@ -40,7 +43,7 @@ class Walk {
             entry == nullptr ? other == nullptr : other != nullptr && other->dot == entry->dot,
             "the replicas differ");
       }
-      if (entry != nullptr) check_not_revived(*entry);
+      if (entry != nullptr && !evicted_) check_not_revived(*entry);
       if (entry == nullptr) check_not_lost(field);
       if (entry != nullptr && !mix_.retries) check_renewed(*entry);
     }
@@ -56,7 +59,7 @@ class Walk {
   void step(int at) {
     const int choice = below(random_, mix_.cut ? 6 : 12);
     const int count = static_cast<int>(rules_.requests.size());
-    if (choice < 3 && count < 6) {
+    if (choice < 3 && count < request_count) {
       rules_.requests.push_back(random_request());
       write(at, count);
     } else if (choice < 6 && count > 0 && mix_.retries) {
@@ -72,6 +75,29 @@ class Walk {
     } else if (choice > 8) {
       merge(at, (at + 1 + below(random_, 2)) % 3);
     }
+  }
+
+  void contend() {
+    for (int i = 0; i < 3; ++i)
+      rules_.requests.push_back({.sets = 1, .whole = below(random_, 3) == 0, .ttl = 1});
+    rules_.requests.push_back({.sets = 2, .ttl = 1});
+    for (int left = 6 + below(random_, 3); left > 0; --left) write(left % 3, below(random_, 3));
+    std::vector<Replica> states(replicas_.begin(), replicas_.end());
+    for (int left = below(random_, 8); left > 0; --left) {
+      const int at = below(random_, 3);
+      const std::size_t state = random_.below(states.size());
+      story_.step(
+          [=] { return "n" + std::to_string(at) + " merges state " + std::to_string(state); });
+      rules_.merge(replicas_[at], states[state]);
+      if (below(random_, 4) == 0) write(at, below(random_, 4));
+      states.push_back(replicas_[at]);
+    }
+    evicted_ = below(random_, 2) == 0;
+    if (!evicted_) return;
+    const int attempt = below(random_, static_cast<int>(facts_.size()));
+    story_.step([=] { return "the record of attempt " + std::to_string(attempt) + " is evicted"; });
+    for (Replica& replica : replicas_)
+      for (Entry& entry : replica.live) entry.receipts &= ~bit(attempt);
   }
 
   Request random_request() {
@@ -125,47 +151,21 @@ class Walk {
     });
   }
 
-  [[nodiscard]] bool is_repeated(int request) const {
-    return std::ranges::count(rules_.attempts, request, &Attempt::request) > 1;
-  }
-
-  /// Whether repeated requests leave open that `attempt` came after the request of `other`.
-  [[nodiscard]] bool may_follow(std::size_t attempt, std::size_t other) const {
-    return std::ranges::any_of(rules_.attempts, [&](const Attempt& third) {
-      return is_repeated(third.request) && saw(attempt, third.request) &&
-             !saw(other, third.request);
-    });
-  }
-
+  /// A replaced request may show only if it is also a successor of each request that replaced it.
   void check_not_revived(const Entry& entry) {
-    const int request = rules_.attempts[entry.source].request;
-    bool replaced = false;
-    for (std::size_t i = 0; i < facts_.size(); ++i) {
-      if (!has(request_of(i).names(), entry.field) || !saw(i, request)) continue;
-      if (may_follow(entry.source, i)) return;
-      replaced = true;
-    }
-    story_.require(!replaced, "a replaced field has returned");
-  }
-
-  /// Whether only one of two attempts to set the field came after another write of it, or after
-  /// another repeated request.
-  [[nodiscard]] bool has_late_attempt(int field) const {
-    for (std::size_t late = 0; late < facts_.size(); ++late)
-      for (std::size_t other = 0; other < facts_.size(); ++other)
-        for (int victim = 0; victim < std::ssize(rules_.requests); ++victim)
-          if (rules_.attempts[late].request == rules_.attempts[other].request &&
-              has(request_of(late).sets, field) &&
-              (has(rules_.requests[victim].sets, field) || is_repeated(victim)) &&
-              saw(late, victim) && !saw(other, victim))
-            return true;
-    return false;
+    Relation after{};
+    for (std::size_t i = 0; i < facts_.size(); ++i)
+      for (int request = 0; request < request_count; ++request)
+        if (has(request_of(i).names(), entry.field) && saw(i, request))
+          after[request] |= bit(rules_.attempts[i].request);
+    const Relation successors = transitive_closure(after);
+    const int shown = rules_.attempts[entry.source].request;
+    for (int other = 0; other < request_count; ++other)
+      story_.require(!has(after[shown], other) || has(successors[other], shown),
+                     "a replaced field has returned");
   }
 
   void check_not_lost(int field) {
-    // Such an attempt takes its victim with it when it is removed. Across one cut the rules prevent
-    // that.
-    if (!mix_.cut && has_late_attempt(field)) return;
     int writers = 0, first_expiry = rules_.now + 1, last_expiry = 0;
     for (std::size_t i = 0; i < facts_.size(); ++i) {
       const Request& request = request_of(i);
@@ -196,6 +196,7 @@ class Walk {
   DocumentRules rules_;
   std::array<Replica, 3> replicas_{};
   std::vector<Fact> facts_;  // by attempt
+  bool evicted_ = false;     // then two attempts may count as two writes
 };
 
 auto walks(Mix mix, Flaw flaw) {
@@ -212,15 +213,19 @@ const regions::Experiments& all_experiments() {
   static const regions::Experiments all = [] {
     using enum Flaw;
     constexpr Mix retries{.retries = true}, renewals{.renewals = true},
-        cut{.retries = true, .cut = true};
+        cut{.retries = true, .cut = true}, contended{.retries = true, .contended = true};
     regions::Experiments list{
         {"document-retries", "", walks(retries, none)},
         {"document-crossed-retries", "", walks(cut, none)},
+        {"document-contended-retries", "", walks(contended, none)},
         {"document-renewals", "", walks(renewals, none)},
         {"document-retries-and-renewals", "", walks({true, true}, none)},
         {"removal-of-one-attempt", "returned", walks(retries, attempts_unlinked)},
-        {"removal-in-a-circle", "no client removed", walks(cut, never_yields)},
-        {"removal-of-successors", "no client removed", walks(cut, reaches_successors)},
+        {"removal-in-a-circle", "no client removed", walks(cut, ignores_cycles)},
+        {"removal-of-successors", "no client removed", walks(contended, direct_cycles_only)},
+        {"heir-in-place", "no client removed", walks(contended, heirs_not_copied)},
+        {"heir-without-removal", "no client removed", walks(contended, heirs_not_recorded)},
+        {"patch-drops-losers", "no client removed", walks(retries, drops_losers)},
         {"removal-spares-copies", "returned", walks(renewals, copies_unlinked)},
         {"removal-of-held-entries", "returned", walks(renewals, held_entries_only)},
         {"removal-expires", "returned", walks(renewals, lost_with_expiry)},

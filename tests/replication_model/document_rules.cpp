@@ -8,71 +8,96 @@ namespace ouro::replication_model::documents {
 using regions::bit;
 using regions::has;
 
+namespace {
+
+Entry copy_of(Entry entry, int expires) {
+  entry.expires = expires;
+  entry.copy = true;
+  entry.receipts = 0;
+  entry.removals.reset();
+  return entry;
+}
+
+}  // namespace
+
 void DocumentRules::add(Replica& at, Entry entry) {
   entry.dot = dots_++;
   at.seen.set(entry.dot);
   at.live.push_back(entry);
 }
 
-/// With Entry::root, under the removals of the whole document; otherwise under those of the field.
-DocumentRules::Fate DocumentRules::fate(const Replica& at, int source, int field) const {
-  Bits known = 0, removals = 0;
+Relation transitive_closure(Relation relation) {
+  for (int via = 0; via < request_count; ++via)
+    for (Bits& reached : relation)
+      if (has(reached, via)) reached |= relation[via];
+  return relation;
+}
+
+DocumentRules::Order DocumentRules::order_of(const Replica& at, int field) const {
+  Bits known = 0;
+  Removals held;
   for (const Entry& entry : at.live) {
-    known |= entry.receipts;
-    removals |= entry.removals;
+    known |= entry.receipts | (entry.hidden ? 0 : bit(entry.source));
+    held |= entry.removals;
   }
-  // These are sets of requests, as far as the replica has records of their attempts.
-  Bits applied = 0, repeated = 0;
-  for (int i = 0; i < std::ssize(attempts); ++i) {
-    if (!has(known, i)) continue;
-    repeated |= applied & bit(attempts[i].request);
-    applied |= bit(attempts[i].request);
+  for (std::size_t i = 0; i < removals_.size(); ++i)
+    if (held[i]) known |= bit(removals_[i].attempt);
+  Order order;
+  for (std::size_t i = 0; i < removals_.size(); ++i) {
+    const Removal& removal = removals_[i];
+    const bool is_above = removal.field == Entry::root && !removal.inherited;
+    if (!held[i] || (removal.field != field && !is_above)) continue;
+    order.seen |= removal.seen;
+    order.inherited |= removal.inherited;
+    for (int seen = 0; seen < std::ssize(attempts); ++seen)
+      if (has(removal.seen & known, seen))
+        order.successors[attempts[seen].request] |= bit(attempts[removal.attempt].request);
   }
-  const auto seen_by = [&](int attempt) {
-    Bits seen = 0;
-    for (int i = 0; i < attempt && has(removals, attempt); ++i)
-      if (has(known, i) && attempts[attempt].seen[attempts[i].dot])
-        seen |= bit(attempts[i].request);
-    return seen;
-  };
-  Fate result = Fate::stays;
-  for (int by = 0; by < std::ssize(attempts); ++by) {
-    const int remover = attempts[by].request;
-    const Request& request = requests[remover];
-    if (!has(removals, by) || request.whole != (field == Entry::root)) continue;
-    if (!request.whole && !has(request.names(), field)) continue;
-    if (attempts[by].seen[attempts[source].dot]) return Fate::replaced;
-    if (!has(seen_by(by), attempts[source].request) || flaw_ == Flaw::attempts_unlinked) continue;
-    if (regions::covers(seen_by(by), seen_by(source) & repeated)) return Fate::replaced;
-    if (has(repeated, remover) && flaw_ != Flaw::reaches_successors) continue;
-    const bool erases = request.whole ? request.deletes() : has(request.erases, field);
-    if (erases || flaw_ == Flaw::never_yields) return Fate::replaced;
-    if (!request.whole || requests[attempts[source].request].whole ||
-        flaw_ == Flaw::reaches_successors)
-      result = Fate::yields;
-  }
-  return result;
+  if (flaw_ != Flaw::direct_cycles_only) order.successors = transitive_closure(order.successors);
+  return order;
+}
+
+bool DocumentRules::is_dead(const Order& order, int source) const {
+  if (flaw_ == Flaw::attempts_unlinked && !has(order.seen, source)) return false;
+  const int request = attempts[source].request;
+  for (int other = 0; other < request_count; ++other)
+    if (has(order.successors[request], other) &&
+        (!has(order.successors[other], request) || flaw_ == Flaw::ignores_cycles))
+      return true;
+  return false;
 }
 
 Dots DocumentRules::replaced(const Replica& at) const {
-  const bool a_document_stays = std::ranges::any_of(at.live, [&](const Entry& entry) {
-    return entry.base >= 0 && fate(at, entry.base, Entry::root) == Fate::stays;
-  });
-  Dots dots, yielding;
-  Bits staying = 0;
-  for (const Entry& entry : at.live) {
-    if (entry.hidden || (entry.copy && flaw_ == Flaw::copies_unlinked)) continue;
-    const Fate whole = fate(at, entry.source, Entry::root);
-    dots[entry.dot] = whole == Fate::replaced || (whole == Fate::yields && a_document_stays);
-    if (dots[entry.dot] || entry.field == Entry::root) continue;
-    const Fate own = fate(at, entry.source, entry.field);
-    dots[entry.dot] = own == Fate::replaced;
-    yielding[entry.dot] = own == Fate::yields;
-    if (own == Fate::stays) staying |= bit(entry.field);
+  Dots dots;
+  for (int field = Entry::root; field < field_count; ++field) {
+    const Order order = order_of(at, field);
+    for (const Entry& entry : at.live)
+      if (entry.field == field && !entry.hidden && !(entry.copy && flaw_ == Flaw::copies_unlinked))
+        dots[entry.dot] = is_dead(order, entry.source);
   }
-  for (const Entry& entry : at.live)
-    if (yielding[entry.dot] && has(staying, entry.field)) dots.set(entry.dot);
   return dots;
+}
+
+Bits DocumentRules::inherited_by(const Replica& at, const Entry& entry, const Dots& gone) const {
+  if (gone.none() || gone[entry.dot] || entry.hidden) return 0;
+  const Order order = order_of(at, entry.field);
+  Bits sources = 0;
+  for (const Entry& dead : at.live)
+    if (gone[dead.dot] && dead.field == entry.field &&
+        (order.inherited || !has(order.seen, dead.source)) &&
+        has(order.successors[attempts[dead.source].request], attempts[entry.source].request))
+      sources |= bit(dead.source);
+  return sources;
+}
+
+Removals DocumentRules::record(Removal removal) {
+  removals_.push_back(removal);
+  return Removals().set(removals_.size() - 1);
+}
+
+Removals DocumentRules::record_heir(const Entry& heir, Bits inherited) {
+  if (inherited == 0 || flaw_ == Flaw::heirs_not_recorded) return {};
+  return record({heir.source, heir.field, inherited, true});
 }
 
 const Entry* DocumentRules::shown(const Replica& at, int field) const {
@@ -83,7 +108,7 @@ const Entry* DocumentRules::shown(const Replica& at, int field) const {
   const Entry* best = nullptr;
   for (const Entry& entry : at.live) {
     if (entry.field != field || entry.hidden || entry.expires <= now || gone[entry.dot]) continue;
-    if (field == Entry::root && fate(at, entry.base, field) == Fate::replaced) continue;
+    if (field == Entry::root && is_dead(order_of(at, field), entry.base)) continue;
     if (best == nullptr || rank(entry) > rank(*best)) best = &entry;
   }
   return best;
@@ -99,48 +124,68 @@ const Entry* DocumentRules::latest_root(const Replica& at) const {
   return best;
 }
 
+/// Carries over a field that a patch does not name. `renewed_until` is 0 unless it is a renewal.
+void DocumentRules::keep_field(const Replica& before, Replica& at, int field, int renewed_until) {
+  const Entry* const winner = shown(before, field);
+  if (winner == nullptr) return;
+  const Dots gone = replaced(before);
+  for (const Entry& entry : before.live) {
+    if (entry.field != field || gone[entry.dot] || entry.expires <= now) continue;
+    if (flaw_ == Flaw::drops_losers && &entry != winner) continue;
+    bool has_duplicate = false, is_outlasted = false;
+    for (const Entry& other : before.live) {
+      if (&other == &entry || other.field != field || other.source != entry.source) continue;
+      has_duplicate = true;
+      is_outlasted |= std::tie(other.expires, other.dot) > std::tie(entry.expires, entry.dot);
+    }
+    if (is_outlasted) continue;
+    const int expires =
+        renewed_until != 0 ? renewed_until : std::min(entry.expires, winner->expires);
+    const Bits inherited = inherited_by(before, entry, gone);
+    at.live.front().removals |= record_heir(entry, inherited);
+    const bool is_heir = inherited != 0 || (has_duplicate && order_of(before, field).inherited);
+    if (renewed_until != 0 ? flaw_ != Flaw::extends_in_place : is_heir || expires != entry.expires)
+      add(at, copy_of(entry, expires));
+    else
+      at.live.emplace_back(entry).expires = expires;
+  }
+}
+
 bool DocumentRules::write(Replica& at, int request) {
   const Request& what = requests[request];
   const int self = static_cast<int>(attempts.size());
   Entry root{.source = self, .expires = now + what.ttl, .hidden = what.deletes()};
-  Dots held;
+  Bits held = 0, seen = 0;
   for (const Entry& entry : at.live) {
     root.receipts |= entry.receipts;
     if (!what.whole) root.removals |= entry.removals;
-    if (!entry.hidden) held.set(attempts[entry.source].dot);
+    if (!entry.hidden) held |= bit(entry.source);
   }
   for (int other = 0; other < self; ++other)
     if (has(root.receipts, other) && attempts[other].request == request) return false;
   root.receipts |= bit(self);
-  root.removals |= bit(self);
+  for (int other = 0; other < self; ++other)
+    if (at.seen[attempts[other].dot]) seen |= bit(other);
+  for (int field = Entry::root; field < field_count; ++field) {
+    if (field == Entry::root ? !what.whole : what.whole || !has(what.names(), field)) continue;
+    for (std::size_t i = 0; i < removals_.size(); ++i)
+      if (removals_[i].field == field) root.removals.reset(i);
+    root.removals |= record({self, field, flaw_ == Flaw::held_entries_only ? held : seen});
+  }
   const Entry* const parent = what.whole ? nullptr : shown(at, Entry::root);
   if (!what.deletes()) root.base = parent != nullptr ? parent->base : self;
   if (what.whole || what.renews)
     root.origin = self;
   else if (const Entry* const latest = latest_root(at))
     std::tie(root.origin, root.expires) = std::tie(latest->origin, latest->expires);
-  std::vector<Entry> kept;
-  for (int field = 0; field < field_count; ++field)
-    if (const Entry* entry = shown(at, field); entry != nullptr && !has(what.names(), field))
-      kept.push_back(*entry);
-  const Dots gone = replaced(at);
-  for (const Entry& winner : std::vector(kept))
-    for (const Entry& loser : at.live)
-      if (!what.renews && loser.field == winner.field && loser.source != winner.source &&
-          !gone[loser.dot] && loser.expires > now && loser.expires <= winner.expires)
-        kept.push_back(loser);
-  attempts.push_back({request, dots_, flaw_ == Flaw::held_entries_only ? held : at.seen});
+  attempts.push_back({request, dots_});
+  const Replica before = at;
   at.live.clear();
   add(at, root);
-  for (Entry& entry : kept) {
-    if (what.renews) entry.expires = root.expires;
-    if (what.renews && flaw_ != Flaw::extends_in_place)
-      add(at, {0, entry.field, entry.source, entry.expires, true});
-    else
-      at.live.push_back(entry);
-  }
-  for (int field = 0; field < field_count; ++field)
+  for (int field = 0; field < field_count; ++field) {
     if (has(what.sets, field)) add(at, {0, field, self, root.expires});
+    if (!has(what.names(), field)) keep_field(before, at, field, what.renews ? root.expires : 0);
+  }
   return true;
 }
 
@@ -160,8 +205,17 @@ void DocumentRules::merge(Replica& at, const Replica& from) {
 }
 
 void DocumentRules::correct(Replica& at) {
-  Dots gone = replaced(at);
+  const Dots dead = replaced(at);
+  Dots gone = dead;
   std::vector<Entry> added;
+  Entry hidden{.hidden = true};
+  for (const Entry& entry : at.live) {
+    const Bits inherited = inherited_by(at, entry, dead);
+    hidden.removals |= record_heir(entry, inherited);
+    if (inherited == 0 || flaw_ == Flaw::heirs_not_copied) continue;
+    gone.set(entry.dot);
+    added.push_back(copy_of(entry, entry.expires));
+  }
   const Entry* const renewal = latest_root(at);
   const bool renews = renewal != nullptr && renewal->origin >= 0 &&
                       requests[attempts[renewal->origin].request].renews;
@@ -175,10 +229,9 @@ void DocumentRules::correct(Replica& at) {
     };
     if (flaw_ == Flaw::patches_not_renewed || std::ranges::none_of(at.live, lent_expiry)) continue;
     gone.set(entry->dot);
-    added.push_back({0, field, entry->source, renewal->expires, true});
+    added.push_back(copy_of(*entry, renewal->expires));
   }
   if (gone.none()) return;
-  Entry& hidden = added.emplace_back(Entry{.hidden = true});
   for (const Entry& entry : at.live) {
     if (!gone[entry.dot]) continue;
     hidden.receipts |= entry.receipts;
@@ -186,6 +239,7 @@ void DocumentRules::correct(Replica& at) {
   }
   std::erase_if(at.live, [&gone](const Entry& entry) { return gone[entry.dot]; });
   for (const Entry& entry : added) add(at, entry);
+  add(at, hidden);
 }
 
 void DocumentRules::drop_expired(Replica& at) const {

@@ -3,6 +3,7 @@
 
 #include "region_search.hpp"
 
+#include <array>
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
@@ -13,6 +14,7 @@ namespace ouro::replication_model::documents {
 using regions::Bits;
 using Dots = std::bitset<512>;
 
+constexpr int request_count = 6;
 constexpr int field_count = 2;
 constexpr Bits all_fields = (1U << field_count) - 1;
 
@@ -20,8 +22,11 @@ enum class Flaw : std::uint8_t {
   none,
   attempts_unlinked,   ///< A removal covers only the attempt that it has seen.
   copies_unlinked,     ///< A renewal's copy counts as a new write.
-  never_yields,        ///< Crossed retries are both removed.
-  reaches_successors,  ///< A late attempt removes what came after an earlier one.
+  ignores_cycles,      ///< Requests that replaced each other are all dead.
+  direct_cycles_only,  ///< Only a cycle of two requests is recognized.
+  heirs_not_copied,    ///< An heir keeps its dot.
+  heirs_not_recorded,  ///< No removal is recorded for an heir.
+  drops_losers,        ///< A patch drops the values that lost a conflict.
   held_entries_only,   ///< A removal names the entries that it found instead of the clock.
   lost_with_expiry,    ///< An expired root leaves no hidden entry.
   one_way_barrier,     ///< A removal is dropped before every replica has it.
@@ -44,8 +49,20 @@ struct Request {
 struct Attempt {
   int request = 0;
   std::size_t dot = 0;
-  Dots seen{};
 };
+
+/// The record that `attempt` replaced the writes in `seen`, at one field or at Entry::root.
+struct Removal {
+  int attempt = 0;
+  int field = 0;
+  Bits seen = 0;           ///< Attempts.
+  bool inherited = false;  ///< Recorded for an heir.
+};
+using Removals = std::bitset<256>;
+
+/// For each request, a set of requests.
+using Relation = std::array<Bits, request_count>;
+Relation transitive_closure(Relation relation);
 
 struct Entry {
   static constexpr int root = -1;
@@ -55,10 +72,10 @@ struct Entry {
   int source = -1;  ///< The attempt that set it.
   int expires = 0;
   bool copy = false;
-  // Of a root or a hidden entry. Sets and indexes are of attempts.
+  // Of a root or a hidden entry. Bits and indexes are of attempts.
   bool hidden = false;
   Bits receipts = 0;
-  Bits removals = 0;
+  Removals removals{};
   int base = -1;
   int origin = -1;
 };
@@ -85,15 +102,27 @@ class DocumentRules {
   int now = 0;
 
  private:
-  enum class Fate : std::uint8_t { stays, yields, replaced };
+  /// What the removals that a replica has say about one field.
+  struct Order {
+    Relation successors{};
+    Bits seen = 0;  ///< The attempts that a removal had itself seen.
+    bool inherited = false;
+  };
 
-  [[nodiscard]] Fate fate(const Replica& at, int source, int field) const;
+  [[nodiscard]] Order order_of(const Replica& at, int field) const;
+  [[nodiscard]] bool is_dead(const Order& order, int source) const;
   [[nodiscard]] Dots replaced(const Replica& at) const;
+  /// The sources of the entries in `gone` whose heir `entry` is.
+  [[nodiscard]] Bits inherited_by(const Replica& at, const Entry& entry, const Dots& gone) const;
+  Removals record(Removal removal);
+  Removals record_heir(const Entry& heir, Bits inherited);
+  void keep_field(const Replica& before, Replica& at, int field, int renewed_until);
   [[nodiscard]] const Entry* latest_root(const Replica& at) const;
   void correct(Replica& at);
   void add(Replica& at, Entry entry);
 
   Flaw flaw_;
+  std::vector<Removal> removals_;
   std::size_t dots_ = 0;
 };
 

@@ -47,6 +47,7 @@ kv_units = {
     'model/corrections.cpp',
     'model/types/counter.cpp',
     'model/types/document.cpp',
+    'model/types/document_fields.cpp',
     'model/types/document_history.cpp',
     'model/types/json_value.cpp',
     'model/types/member_key.cpp',

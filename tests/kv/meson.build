@@ -6,7 +6,7 @@ suites += {'wire_schema': [
   [kv, protobuf]]}
 
 suites += {'types': [files('types/counter_test.cpp', 'types/document_expiry_test.cpp',
-  'types/document_history_test.cpp', 'types/document_test.cpp'), [kv, json]]}
+  'types/document_history_test.cpp', 'types/document_retries_test.cpp', 'types/document_test.cpp'), [kv, json]]}
 
 suites += {'kv': [
   files(

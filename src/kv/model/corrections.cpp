@@ -2,7 +2,9 @@
 
 #include "base/hash.hpp"
 #include "kv/model/retries.hpp"
+#include "kv/model/types/counter.hpp"
 #include "kv/model/types/document.hpp"
+#include "kv/model/types/document_fields.hpp"
 #include "kv/model/types/document_history.hpp"
 #include "kv/model/types/replaced_fields.hpp"
 #include "kv/model/types/share.hpp"
@@ -39,9 +41,14 @@ Replacement document_correction(const std::vector<Sibling>& live, const ArchiveL
     if (const auto other = other_attempt(archive(last.request.key), last, entry))
       archived.push_back({other->dot, other->request});
   }
-  const DotSet replaced = replaced_fields(live, archived).entries;
-  Replacement correction = renew_concurrent_fields(live, replaced, retention.now);
-  correction.replaced.add(replaced);
+  ReplacedFields dead = replaced_fields(live, archived);
+  Replacement correction = renew_concurrent_fields(live, dead.entries, retention.now);
+  for (const Heir& heir : dead.heirs) {
+    if (correction.replaced.contains(heir.entry->dot)) continue;  // renewed, and thus copied
+    correction.replaced.add(heir.entry->dot);
+    correction.entries.push_back(copy_of_field(*heir.entry, heir.entry->expires));
+  }
+  correction.replaced.add(dead.entries);
   if (correction.replaced.empty()) return correction;
   // Earlier corrections are absorbed, so that they do not pile up.
   for (const Sibling& entry : live)
@@ -52,7 +59,9 @@ Replacement document_correction(const std::vector<Sibling>& live, const ArchiveL
   Inherited records = inherit(live, correction.replaced, {0, retention.synced});
   hidden.receipts = std::move(records.receipts);
   hidden.horizon = records.horizon;
-  hidden.history = next_history(live, correction.replaced, {.synced = retention.synced});
+  hidden.history = next_history(
+      live, correction.replaced,
+      {.now = retention.now, .synced = retention.synced, .heirs = std::move(dead.heirs)});
   return correction;
 }
 
@@ -94,6 +103,20 @@ Replacement counter_correction(const std::vector<Sibling>& before, const std::ve
   return correction;
 }
 
+/// Repeats the delete of a counter that only second attempts keep alive, so that scans omit it too.
+/// Empty for any other counter.
+Replacement repeated_delete(const std::vector<Sibling>& live, const Retention& retention) {
+  if (std::ranges::none_of(live, &Sibling::removed)) return {};
+  const CounterState counter(live, 0);  // the time is not steady, so nothing may expire by it
+  if (!counter.is_deleted()) return {};
+  Replacement correction = counter.apply({true, {}}, {}, {{}, DotSet(), nullptr, retention.synced});
+  for (Sibling& hidden : correction.entries) {
+    hidden.stamp = std::ranges::max_element(live, {}, &Sibling::stamp)->stamp;
+    hidden.expires = end_of_delete(live, retention.now);
+  }
+  return correction;
+}
+
 }  // namespace
 
 DotSet archived_attempts(const std::vector<Sibling>& live, const ArchiveLookup& archive,
@@ -117,9 +140,15 @@ DotSet archived_attempts(const std::vector<Sibling>& live, const ArchiveLookup& 
 Replacement typed_correction(const std::vector<Sibling>& before, const std::vector<Sibling>& live,
                              const ArchiveLookup& archive, const Retention& retention) {
   if (has_concurrent_histories(live)) return document_correction(live, archive, retention);
-  if (archive && live.size() > 1 && live.front().kind == EntryKind::share)
-    return counter_correction(before, live, archive, retention.now);
-  return {};
+  if (live.size() < 2 || live.front().kind != EntryKind::share) return {};
+  Replacement pairs =
+      archive ? counter_correction(before, live, archive, retention.now) : Replacement();
+  if (pairs.entries.empty()) return repeated_delete(live, retention);
+  std::vector<Sibling> paired = live;
+  paired.push_back(pairs.entries.front());
+  paired.back().dot = live.back().dot;  // it has none yet, and the delete must name only live dots
+  Replacement deleted = repeated_delete(paired, retention);
+  return deleted.entries.empty() ? std::move(pairs) : std::move(deleted);
 }
 
 }  // namespace ouro::kv

@@ -145,6 +145,34 @@ TEST_CASE("an increment that would leave 64 bits fails, and concurrent ones are 
   CHECK(b.text() == "0");
 }
 
+TEST_CASE("a counter that is deleted between two attempts of an add stays deleted") {
+  TypedReplica a(1), b(2);
+  if (GENERATE(false, true)) {
+    REQUIRE(b.add(7));
+    synchronize(a, b);
+  }
+  REQUIRE(a.add(5, {"x"}));
+  REQUIRE(a.reset());
+  REQUIRE(b.add(5, {"x"}));
+  SECTION("and a concurrent add then counts alone") {
+    a.pull(b);
+    CHECK(a.text() == "absent");
+    CHECK(a.correct());
+    CHECK(std::ranges::all_of(a.object.live, &Sibling::removed));
+    REQUIRE(a.add(5, {"x"}));
+    CHECK(a.text() == "absent");
+    REQUIRE(b.add(2));
+    synchronize(a, b);
+    CHECK(a.text() == "2");
+  }
+  SECTION("unless another add leaves it at zero") {
+    REQUIRE(b.add(0));
+    synchronize(a, b);
+    CHECK(a.text() == "0");
+  }
+  CHECK_FALSE(a.correct());
+}
+
 TEST_CASE("the next holder of a slot continues its share") {
   TypedReplica a(1);
   for (int boot = 0; boot < 100; ++boot) {

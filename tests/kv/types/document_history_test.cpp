@@ -94,7 +94,8 @@ TEST_CASE("a field that every write sets survives a retry", "[history]") {
     set(t.a, "y");
     set(t.b, "w");
     t.a.pull(t.b);
-    REQUIRE(t.a.patch(R"({"g":1})"));
+    const bool renews = GENERATE(false, true);
+    REQUIRE((renews ? t.a.renew("{}", 100) : t.a.patch(R"({"g":1})")));
     set(t.b, "x");
   }
   SECTION("that crosses another, with PUTs between them") {
@@ -109,6 +110,35 @@ TEST_CASE("a field that every write sets survives a retry", "[history]") {
   const std::string text = t.heal();
   CAPTURE(text);
   CHECK(text.starts_with(R"({"f":)"));
+}
+
+TEST_CASE("the loser of a conflict that a patch keeps ends with the winner", "[history]") {
+  Sides t;
+  REQUIRE(t.a.put(R"({"f":{"loser":1}})"));
+  t.pass(1);
+  REQUIRE(t.b.write_document(R"({"f":"winner"})", true, {"", 10}));
+  synchronize(t.a, t.b);
+  REQUIRE(t.a.patch("{}"));
+  SECTION("which expires") {
+    t.pass(20);
+    CHECK(t.heal() == "absent");
+  }
+  SECTION("which is replaced") {
+    REQUIRE(t.a.patch(R"({"f":{"new":1}})"));
+    CHECK(t.heal() == R"({"f":{"new":1}})");
+  }
+}
+
+TEST_CASE("the copy of an heir keeps the metadata and undoes no delete", "[history]") {
+  Sides t;
+  for (TypedReplica* const side : {&t.a, &t.b})
+    REQUIRE(side->write_document(R"({"f":"x"})", true, {"x", 0, "old"}));
+  REQUIRE(t.a.write_document(R"({"f":"y"})", true, {"y", 0, "new"}));
+  t.b.pull(t.a);
+  REQUIRE(t.b.correct());
+  CHECK(document_meta(t.b.object.live, t.b.now) == "new");
+  t.a.remove();
+  CHECK(t.heal() == "absent");
 }
 
 TEST_CASE("a renewal undoes no concurrent write", "[history]") {

@@ -161,6 +161,34 @@ CounterValue CounterState::value() const {
   return sum;
 }
 
+/// Whether a delete had seen this increment, or another attempt of it.
+bool CounterState::was_deleted(std::uint64_t slot, const ShareSequence& sequence) const {
+  const auto is_below_floor = [this](const CounterAttempt& attempt) {
+    const ShareFloor* const floor = floor_of(attempt.slot);
+    return floor != nullptr && attempt.sequence <= floor->sequence;
+  };
+  const auto is_it = [&](const CounterAttempt& attempt) {
+    return attempt.slot == slot && attempt.sequence == sequence;
+  };
+  return is_below_floor({.slot = slot, .sequence = sequence}) ||
+         std::ranges::any_of(repeated_, [&](const std::vector<CounterAttempt>& attempts) {
+           return std::ranges::any_of(attempts, is_it) &&
+                  std::ranges::any_of(attempts, is_below_floor);
+         });
+}
+
+bool CounterState::is_deleted() const {
+  if (repeated_.empty() || value() != 0) return false;
+  for (const Part& part : parts_) {
+    if (!part.counts || !part.entry.share) continue;
+    const Share& share = *part.entry.share;
+    if (!was_deleted(share.slot, share.first) || !was_deleted(share.slot, share.last)) return false;
+    for (const CounterAttempt& attempt : part.entry.recent)
+      if (is_counted(attempt) && !was_deleted(attempt.slot, attempt.sequence)) return false;
+  }
+  return true;
+}
+
 std::optional<EarlierWrite> CounterState::find_earlier(std::string_view idempotency_key,
                                                        const CounterUpdate& update) const {
   if (idempotency_key.empty()) return std::nullopt;

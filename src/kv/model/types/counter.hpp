@@ -41,6 +41,8 @@ class CounterState {
   CounterState(const std::vector<Sibling>& live, std::uint64_t now, std::uint64_t steady = 0);
 
   CounterValue value() const;
+  /// Whether the shares hold only further attempts of increments that were deleted.
+  bool is_deleted() const;
 
   /// The entry that has a record of an earlier request with this idempotency key.
   std::optional<EarlierWrite> find_earlier(std::string_view idempotency_key,
@@ -65,6 +67,7 @@ class CounterState {
   const ShareFloor* floor_of(std::uint64_t slot) const;
   const Part* share_of(std::uint64_t slot) const;
   bool is_counted(const CounterAttempt& attempt) const;
+  bool was_deleted(std::uint64_t slot, const ShareSequence& sequence) const;
   void find_repeated();
   Share next_share(const CounterWriter& writer) const;
   bool may_use(const cluster::CounterSlot& slot, const CounterWriter& writer) const;

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/types/document_fields.hpp"
 #include "kv/model/types/document_history.hpp"
 #include "kv/model/types/json_value.hpp"
 #include "kv/model/types/member_key.hpp"
@@ -17,24 +18,6 @@
 
 namespace ouro::kv {
 namespace {
-
-/// A decoded entry. Its path is its names, each escaped and terminated like the name of a set, so
-/// an ancestor's path is a prefix, and the order of paths is that of the document's text.
-struct DocumentField {
-  std::string_view path;
-  std::string_view text;  ///< Empty for a marker.
-  const Sibling* entry = nullptr;
-
-  bool is_leaf() const { return !text.empty(); }
-};
-using DocumentFields = std::vector<DocumentField>;
-
-DocumentField field_of(std::string_view bytes, const Sibling* entry = nullptr) {
-  Reader reader(bytes);
-  const std::string_view path = reader.sized();
-  check(reader.ok());
-  return {path, path.empty() ? std::string_view() : reader.rest(), entry};
-}
 
 /// The bytes of the root's marker: an empty path, and then DocumentExpiry::origin unless it is
 /// zero.
@@ -52,70 +35,12 @@ Stamp origin_of(const Sibling& entry) {
   return {reader.fixed<std::uint64_t>()};
 }
 
-/// Orders expiries by how long they last. 0 is never, and wraps around to the greatest number.
-WallTime lifetime_rank(WallTime expires) { return expires - 1; }
-
-void sort_by_path(DocumentFields& fields) {
-  std::ranges::sort(fields, [](const DocumentField& a, const DocumentField& b) {
-    return a.path != b.path ? a.path < b.path : a.is_leaf() && !b.is_leaf();
-  });
-}
-
-/// Concurrent renewals leave copies of a leaf that differ in their dots and expiries. Makes the
-/// copy that lasts longest stand for `fields[at]`. All replicas break a tie alike, by the dot.
-void prefer_lasting_copy(DocumentFields& fields, std::size_t at) {
-  DocumentField& leaf = fields[at];
-  for (const DocumentField& other :
-       std::ranges::equal_range(fields, leaf.path, {}, &DocumentField::path))
-    if (other.entry->stamp == leaf.entry->stamp && other.text == leaf.text &&
-        std::pair(lifetime_rank(other.entry->expires), other.entry->dot) >
-            std::pair(lifetime_rank(leaf.entry->expires), leaf.entry->dot))
-      leaf.entry = other.entry;
-}
-
-/// The entries that have neither expired nor a dot in `replaced`.
-DocumentFields visible_fields(const std::vector<Sibling>& live, const DotSet& replaced,
-                              std::uint64_t now) {
-  DocumentFields fields;
-  fields.reserve(live.size());
-  for (const Sibling& entry : live)
-    if (entry.kind == EntryKind::field && is_visible(entry, now) &&
-        (replaced.empty() || !replaced.contains(entry.dot)))
-      fields.push_back(field_of(entry.value, &entry));
-  return fields;
-}
-
 /// The entry that has the document's expiry, or null.
 const Sibling* expiry_entry(const DocumentFields& fields) {
   const auto latest = std::ranges::max_element(fields, {}, [](const DocumentField& field) {
     return std::pair(origin_of(*field.entry), lifetime_rank(field.entry->expires));
   });
   return latest != fields.end() ? latest->entry : nullptr;
-}
-
-/// The visible entries that no other overrides, by path. A leaf conflicts with all entries at and
-/// below its path, and of each such pair the earlier one is overridden.
-DocumentFields effective_fields(const std::vector<Sibling>& live, const DotSet& replaced,
-                                std::uint64_t now) {
-  DocumentFields fields = visible_fields(live, replaced, now);
-  sort_by_path(fields);
-  std::vector<bool> overridden(fields.size());
-  std::vector<std::size_t> leaves_above;
-  for (std::size_t i = 0; i < fields.size(); ++i) {
-    while (!leaves_above.empty() && !fields[i].path.starts_with(fields[leaves_above.back()].path))
-      leaves_above.pop_back();
-    for (const std::size_t leaf : leaves_above)
-      overridden[later(*fields[leaf].entry, *fields[i].entry) ? i : leaf] = true;
-    if (fields[i].is_leaf()) leaves_above.push_back(i);
-  }
-  if (std::ranges::find(overridden, true) == overridden.end()) return fields;
-  for (std::size_t i = 0; i < fields.size(); ++i)
-    if (!overridden[i] && fields[i].is_leaf()) prefer_lasting_copy(fields, i);
-  std::size_t kept = 0;
-  for (std::size_t i = 0; i < fields.size(); ++i)
-    if (!overridden[i]) fields[kept++] = fields[i];
-  fields.resize(kept);
-  return fields;
 }
 
 /// `fields` are sorted, and none is at or below another's leaf. Parents need no marker.
@@ -230,46 +155,16 @@ Status check_growth(const DocumentFields& before, const DocumentFields& after,
   return {};
 }
 
-Sibling field_entry(SharedBytes bytes, Stamp stamp, std::uint64_t stamp_lead, WallTime expires) {
-  Sibling entry;
-  entry.kind = EntryKind::field;
-  entry.value = std::move(bytes);
-  entry.stamp = stamp;
-  entry.stamp_lead = stamp_lead;
-  entry.expires = expires;
-  return entry;
-}
-
-/// Appends a copy of each field with a new expiry. A copy keeps its timestamp, so that it loses to
-/// a concurrent write of the field. Of several markers at one path only the latest is copied; they
-/// would otherwise multiply with concurrent renewals.
+/// Appends a copy of each field of a document without a history. Of several markers at one path
+/// only the latest is copied; they would otherwise multiply with concurrent renewals.
 void append_renewed(const DocumentFields& fields, WallTime expires, std::vector<Sibling>& entries) {
   for (std::size_t at = 0; at < fields.size();) {
     const DocumentField& first = fields[at];
     const Sibling* latest = first.entry;
     for (++at; at < fields.size() && fields[at].path == first.path; ++at)
       if (later(*fields[at].entry, *latest)) latest = fields[at].entry;
-    entries.push_back(field_entry(latest->value, latest->stamp, latest->stamp_lead, expires));
-    entries.back().source = source_of(*latest);
+    entries.push_back(copy_of_field(*latest, expires));
   }
-}
-
-/// Marks the leaves that lost a conflict with a leaf that stays. The winner can turn out to be
-/// replaced by a retry, which the loser has replaced in turn, and the field would have no value
-/// left.
-void keep_conflict_losers(const std::vector<Sibling>& live, const DocumentFields& visible,
-                          const DocumentFields& winners, std::vector<bool>& stays) {
-  if (visible.size() > 2 * document_entries_max) return;
-  const auto index = [&live](const DocumentField& field) {
-    return static_cast<std::size_t>(field.entry - live.data());
-  };
-  for (const DocumentField& loser : visible)
-    for (const DocumentField& winner :
-         std::ranges::equal_range(winners, loser.path, {}, &DocumentField::path))
-      if (loser.is_leaf() && winner.is_leaf() && stays[index(winner)] &&
-          source_of(*loser.entry).dot != source_of(*winner.entry).dot &&
-          lifetime_rank(loser.entry->expires) <= lifetime_rank(winner.entry->expires))
-        stays[index(loser)] = true;
 }
 
 std::string_view path_of(const DocumentPatch::Step& step) { return field_of(step.entry).path; }
@@ -340,21 +235,35 @@ Result<Replacement> apply_patch(const std::vector<Sibling>& live, const Document
   }
   check(!after.empty() && after.front().path.empty());
   replacement.entries.front().value = root_marker(times.expiry.origin);
-  const DotSet gone = replaced_fields(live).entries;
+  const ReplacedFields dead = replaced_fields(live);
+  const DotSet& gone = dead.entries;
   const DocumentFields before = effective_fields(live, gone, now);
+  const auto unnamed = [&](DocumentFields fields) {
+    std::erase_if(fields, [&](const DocumentField& field) {
+      return patch.replaces_all || is_replaced_by(steps, field.path);
+    });
+    return fields;
+  };
+  const DocumentFields winners = unnamed(before);
+  after.insert(after.end(), winners.begin(), winners.end());
   std::vector<bool> stays(live.size());
-  DocumentFields renewed;
-  for (const DocumentField& field : before) {
-    if (patch.replaces_all || is_replaced_by(steps, field.path)) continue;
-    if (patch.renews)
-      renewed.push_back(field);
-    else
-      stays[static_cast<std::size_t>(field.entry - live.data())] = true;
-    after.push_back(field);
+  const auto keep = [&](const Sibling* entry) {
+    stays[static_cast<std::size_t>(entry - live.data())] = true;
+  };
+  if ((patch.renews || before.size() < live.size()) && has_history(live)) {
+    for (const KeptField& field :
+         kept_fields(unnamed(visible_fields(live, gone, now)), winners, dead)) {
+      const WallTime expires = patch.renews ? times.expiry.expires : field.expires;
+      if (patch.renews || field.needs_copy)
+        replacement.entries.push_back(copy_of_field(*field.entry, expires));
+      else
+        keep(field.entry);
+    }
+  } else if (patch.renews) {
+    append_renewed(winners, times.expiry.expires, replacement.entries);
+  } else {
+    for (const DocumentField& field : winners) keep(field.entry);
   }
-  if (before.size() < live.size() && has_history(live))
-    keep_conflict_losers(live, visible_fields(live, gone, now), before, stays);
-  append_renewed(renewed, times.expiry.expires, replacement.entries);
   sort_by_path(after);
   if (const Status room = check_growth(before, after, patch.limits); !room) return room.error();
   for (std::size_t i = 0; i < live.size(); ++i) {
@@ -368,13 +277,13 @@ Result<Replacement> apply_patch(const std::vector<Sibling>& live, const Document
 }
 
 std::vector<std::uint64_t> changes_of(const DocumentPatch& patch) {
-  if (patch.replaces_all) return {change_hash("", PathChange::overwritten)};
+  if (patch.replaces_all) return {change_hash("", PathChange::replaced)};
   std::vector<std::uint64_t> changes;
   for (const DocumentPatch::Step& step : patch.steps) {
     const DocumentField field = field_of(step.entry);
     if (field.path.empty()) continue;
-    const PathChange stored = field.is_leaf() ? PathChange::overwritten : PathChange::made_object;
-    changes.push_back(change_hash(field.path, step.removes ? PathChange::erased : stored));
+    changes.push_back(
+        change_hash(field.path, field.is_leaf() ? PathChange::replaced : PathChange::made_object));
   }
   return changes;
 }
@@ -400,7 +309,8 @@ Replacement renew_concurrent_fields(const std::vector<Sibling>& live, const DotS
   });
   Replacement renewed;
   for (const DocumentField& field : fields) renewed.replaced.add(field.entry->dot);
-  append_renewed(fields, renewal->expires, renewed.entries);
+  for (const KeptField& field : kept_fields(fields, fields, {}))
+    renewed.entries.push_back(copy_of_field(*field.entry, renewal->expires));
   return renewed;
 }
 
@@ -438,7 +348,7 @@ const Sibling* document_root(const std::vector<Sibling>& live, std::uint64_t now
     if (!is_root_marker(entry) || expired(entry, now) || replaced.entries.contains(entry.dot) ||
         replaced.stale_roots.contains(entry.dot))
       continue;
-    if (latest == nullptr || later(entry, *latest)) latest = &entry;
+    if (latest == nullptr || written_later(entry, *latest)) latest = &entry;
   }
   return latest;
 }

@@ -17,6 +17,7 @@ namespace ouro::kv {
 namespace {
 
 constexpr std::uint64_t actor_part_max = std::numeric_limits<std::uint32_t>::max();
+constexpr std::uint64_t path_change_mask = 3;
 
 /// A clock that is catching up can have thousands of intervals. Then those with the writes of
 /// `live` are kept, and the longest others. Filling the gaps would remove concurrent writes.
@@ -64,19 +65,28 @@ bool append_removal(std::string& history, const Removal& removal) {
   return true;
 }
 
-/// Newest first, and each write once.
-std::vector<Removal> inherited_removals(const std::vector<Sibling>& live, const DotSet& replaced) {
+/// Equal for the parts of one removal, and greater for newer ones.
+auto removal_key(const Removal& removal) {
+  return std::tie(removal.time, removal.write.dot, removal.seen);
+}
+
+std::vector<Removal> removals_of(const std::vector<Sibling>& live, const DotSet& replaced) {
   std::vector<Removal> removals;
   for (const Sibling& entry : live) {
     if (entry.history.empty() || !replaced.contains(entry.dot)) continue;
     const DocumentHistory history = history_of(entry);
     removals.insert(removals.end(), history.removals.begin(), history.removals.end());
   }
-  std::ranges::stable_sort(removals, [](const Removal& a, const Removal& b) {
-    return std::tie(a.time, a.write.dot) > std::tie(b.time, b.write.dot);
-  });
-  removals.erase(std::ranges::unique(removals, {}, &Removal::write).begin(), removals.end());
   return removals;
+}
+
+/// Also sorts `changes` and removes duplicates.
+std::string encode_changes(std::vector<std::uint64_t>& changes) {
+  std::ranges::sort(changes);
+  changes.erase(std::ranges::unique(changes).begin(), changes.end());
+  std::string bytes;
+  for (const std::uint64_t change : changes) put_fixed(bytes, change);
+  return bytes;
 }
 
 }  // namespace
@@ -110,8 +120,7 @@ RequestId request_of(const Sibling& entry) {
 }
 
 std::uint64_t change_hash(std::string_view path, PathChange change) {
-  const std::uint64_t hash = hash64(path, change == PathChange::made_object ? 1 : 0) << 1;
-  return change == PathChange::erased ? hash : hash | 1;
+  return hash64(path) << 2 | static_cast<std::uint64_t>(change);
 }
 
 bool Removal::had_seen(const Dot& dot) const {
@@ -168,9 +177,7 @@ SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replace
   }
   // A rebuilt replica may hold entries that its clock lacks.
   for (const Sibling& entry : live) update.seen.add(source_of(entry).dot);
-  std::ranges::sort(update.changes);
-  std::string changes;
-  for (const std::uint64_t change : update.changes) put_fixed(changes, change);
+  std::string changes = encode_changes(update.changes);
   const auto time = static_cast<std::uint32_t>(std::max(update.now, update.synced) / per_second);
   const bool fits =
       append_removal(history, {update.write, time, encode_seen(update.seen, live), changes});
@@ -178,16 +185,29 @@ SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replace
 
   // This write has seen all that the earlier ones had, so it takes over the paths that it names.
   const auto is_taken_over = [&update](std::uint64_t change) {
-    return std::ranges::binary_search(update.changes, change | 1, {},
-                                      [](std::uint64_t own) { return own | 1; });
+    const auto own = std::ranges::lower_bound(update.changes, change & ~path_change_mask);
+    return own != update.changes.end() && *own <= change;
   };
-  if (is_taken_over(change_hash("", PathChange::erased))) return SharedBytes(std::move(history));
-  for (Removal removal : inherited_removals(live, replaced)) {
+  if (is_taken_over(change_hash("", PathChange::replaced))) return SharedBytes(std::move(history));
+  std::vector<Removal> removals = removals_of(live, replaced);
+  std::vector<std::pair<std::string, std::string>> heir_bytes(update.heirs.size());
+  for (std::size_t i = 0; i < update.heirs.size(); ++i) {
+    const Heir& heir = update.heirs[i];
+    auto& [seen, change] = heir_bytes[i];
+    seen = encode_seen(heir.sources, live);
+    put_fixed(change, change_hash(heir.path, PathChange::inherited));
+    removals.push_back({source_of(*heir.entry), time, seen, change});
+  }
+  std::ranges::stable_sort(removals, std::greater<>(), removal_key);
+  std::vector<std::uint64_t> kept;
+  for (auto part = removals.begin(); part != removals.end(); kept.clear()) {
+    Removal removal = *part;
     if (removal.time < update.synced / per_second) break;
-    changes.clear();
-    for (Reader reader(removal.changes); !reader.finished();)
-      if (const auto change = reader.fixed<std::uint64_t>(); !is_taken_over(change))
-        put_fixed(changes, change);
+    for (; part != removals.end() && removal_key(*part) == removal_key(removal); ++part)
+      for (Reader reader(part->changes); !reader.finished();)
+        if (const auto change = reader.fixed<std::uint64_t>(); !is_taken_over(change))
+          kept.push_back(change);
+    changes = encode_changes(kept);
     removal.changes = changes;
     if (!append_removal(history, removal)) break;
   }
@@ -198,7 +218,7 @@ SharedBytes history_of_delete(const std::vector<Sibling>& live, const Sibling& h
                               std::uint64_t now) {
   const WriteId write{hidden.dot, request_of(hidden)};
   return next_history(live, {},
-                      {write, std::move(seen), {change_hash("", PathChange::erased)}, now});
+                      {write, std::move(seen), {change_hash("", PathChange::replaced)}, now});
 }
 
 }  // namespace ouro::kv

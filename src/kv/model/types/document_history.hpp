@@ -29,15 +29,14 @@ inline WriteId source_of(const Sibling& entry) {
 /// Of a value or a delete, by its own idempotency key.
 RequestId request_of(const Sibling& entry);
 
-/// What a write did at a path.
+/// What a write did at a path. Each change includes those after it.
 enum class PathChange : std::uint8_t {
-  erased,       ///< Removed all at and below it.
-  overwritten,  ///< The same, and stored a leaf or, at the root, a document.
-  made_object,  ///< Replaced only a leaf at this path.
+  replaced,     ///< Replaced or removed all at and below it.
+  made_object,  ///< Replaced only the entries at this path.
+  inherited,    ///< Its entry at this path became an Heir.
 };
 
-/// A hash that stands for the change. The first two changes of a path differ only in bit 0, which
-/// is set if the write stored something.
+/// A hash of the path, with the change in its two lowest bits.
 std::uint64_t change_hash(std::string_view path, PathChange change);
 
 /// One write in a history. Its views point into the encoded history.
@@ -63,6 +62,15 @@ std::optional<DocumentHistory> decode_history(std::string_view bytes);
 DocumentHistory history_of(const Sibling& entry);
 bool has_history(const std::vector<Sibling>& live);
 
+/// An entry that takes the place of dead ones at its path. The write that drops them copies the
+/// heir under a new dot and records a removal for it, so concurrent writes cannot drop all of a
+/// field.
+struct Heir {
+  const Sibling* entry = nullptr;
+  std::string_view path{};
+  DotSet sources{};  ///< Of the dead entries.
+};
+
 /// What a write adds to the history.
 struct HistoryUpdate {
   WriteId write{};
@@ -72,6 +80,7 @@ struct HistoryUpdate {
   std::uint64_t synced = 0;  ///< As Retention::synced. Earlier removals are dropped.
   WriteId base{};
   bool renewed = false;
+  std::vector<Heir> heirs{};
 };
 
 /// The history of an entry that replaces the entries of `live` with a dot in `replaced`. Beyond

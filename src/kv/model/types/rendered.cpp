@@ -39,7 +39,9 @@ std::optional<FoundValue> rendered(const std::vector<Sibling>& live, WallTime no
     value.etag = composite_etag(live, now);
     value.expires = document_expiry(live, now).value_or(DocumentExpiry()).expires;
   } else {
-    value.value = SharedBytes(decimal(CounterState(live, now).value()));
+    const CounterState counter(live, now);
+    if (counter.is_deleted()) return std::nullopt;
+    value.value = SharedBytes(decimal(counter.value()));
     value.content_type = "text/plain";
     value.etag = composite_etag(live, now, value.value);
     value.expires = earliest_expiry(live, now).value_or(0);

@@ -83,7 +83,8 @@ Result<Replacement> TypedWriter::write_document(const DocumentPatch& patch,
                                  .now = time_.latest,
                                  .synced = writer.synced,
                                  .base = parent != nullptr ? base_of(*parent) : id,
-                                 .renewed = patch.renews || times.expiry.renewed});
+                                 .renewed = patch.renews || times.expiry.renewed,
+                                 .heirs = replaced_fields(live_).heirs});
   } else {
     for (Sibling& entry : replacement->entries) entry.source = {};
   }

@@ -1,0 +1,142 @@
+#include "kv/model/types/document_fields.hpp"
+
+#include "base/check.hpp"
+#include "base/coding.hpp"
+#include "kv/model/types/document.hpp"
+#include "kv/model/types/document_history.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+namespace ouro::kv {
+namespace {
+
+/// Concurrent renewals leave copies of a leaf that differ in their dots and expiries. Makes the
+/// copy that lasts longest stand for `fields[at]`. All replicas break a tie alike, by the dot.
+void prefer_lasting_copy(DocumentFields& fields, std::size_t at) {
+  DocumentField& leaf = fields[at];
+  for (const DocumentField& other :
+       std::ranges::equal_range(fields, leaf.path, {}, &DocumentField::path))
+    if (other.entry->stamp == leaf.entry->stamp && other.text == leaf.text &&
+        std::pair(lifetime_rank(other.entry->expires), other.entry->dot) >
+            std::pair(lifetime_rank(leaf.entry->expires), leaf.entry->dot))
+      leaf.entry = other.entry;
+}
+
+/// The entry of `field` if it is among `winners`, or else one that overrides it, or null.
+const Sibling* winner_over(const DocumentField& field, const DocumentFields& winners) {
+  auto at = std::ranges::lower_bound(winners, field.path, {}, &DocumentField::path);
+  if (at != winners.begin()) {
+    const DocumentField& above = *std::prev(at);
+    if (above.is_leaf() && field.path.starts_with(above.path)) return above.entry;
+  }
+  for (; at != winners.end() && at->path.starts_with(field.path); ++at)
+    if (at->entry == field.entry || field.is_leaf() || (at->is_leaf() && at->path == field.path))
+      return at->entry;
+  return nullptr;
+}
+
+}  // namespace
+
+DocumentField field_of(std::string_view bytes, const Sibling* entry) {
+  Reader reader(bytes);
+  const std::string_view path = reader.sized();
+  check(reader.ok());
+  return {path, path.empty() ? std::string_view() : reader.rest(), entry};
+}
+
+void sort_by_path(DocumentFields& fields) {
+  std::ranges::sort(fields, [](const DocumentField& a, const DocumentField& b) {
+    return a.path != b.path ? a.path < b.path : a.is_leaf() && !b.is_leaf();
+  });
+}
+
+bool written_later(const Sibling& a, const Sibling& b) {
+  return std::tuple(a.stamp, source_of(a).dot, a.dot) >
+         std::tuple(b.stamp, source_of(b).dot, b.dot);
+}
+
+DocumentFields visible_fields(const std::vector<Sibling>& live, const DotSet& replaced,
+                              std::uint64_t now) {
+  DocumentFields fields;
+  fields.reserve(live.size());
+  for (const Sibling& entry : live)
+    if (entry.kind == EntryKind::field && is_visible(entry, now) &&
+        (replaced.empty() || !replaced.contains(entry.dot)))
+      fields.push_back(field_of(entry.value, &entry));
+  return fields;
+}
+
+DocumentFields effective_fields(const std::vector<Sibling>& live, const DotSet& replaced,
+                                std::uint64_t now) {
+  DocumentFields fields = visible_fields(live, replaced, now);
+  sort_by_path(fields);
+  std::vector<bool> overridden(fields.size());
+  std::vector<std::size_t> leaves_above;
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    while (!leaves_above.empty() && !fields[i].path.starts_with(fields[leaves_above.back()].path))
+      leaves_above.pop_back();
+    for (const std::size_t leaf : leaves_above)
+      overridden[written_later(*fields[leaf].entry, *fields[i].entry) ? i : leaf] = true;
+    if (fields[i].is_leaf()) leaves_above.push_back(i);
+  }
+  if (std::ranges::find(overridden, true) == overridden.end()) return fields;
+  for (std::size_t i = 0; i < fields.size(); ++i)
+    if (!overridden[i] && fields[i].is_leaf()) prefer_lasting_copy(fields, i);
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < fields.size(); ++i)
+    if (!overridden[i]) fields[kept++] = fields[i];
+  fields.resize(kept);
+  return fields;
+}
+
+Sibling field_entry(SharedBytes bytes, Stamp stamp, std::uint64_t stamp_lead, WallTime expires) {
+  Sibling entry;
+  entry.kind = EntryKind::field;
+  entry.value = std::move(bytes);
+  entry.stamp = stamp;
+  entry.stamp_lead = stamp_lead;
+  entry.expires = expires;
+  return entry;
+}
+
+Sibling copy_of_field(const Sibling& entry, WallTime expires) {
+  Sibling copy = field_entry(entry.value, entry.stamp, entry.stamp_lead, expires);
+  copy.source = source_of(entry);
+  if (!is_root_marker(entry)) return copy;
+  copy.meta = entry.meta;
+  copy.history =
+      next_history({}, {}, {.base = base_of(entry), .renewed = history_of(entry).renewed});
+  return copy;
+}
+
+std::vector<KeptField> kept_fields(DocumentFields visible, const DocumentFields& winners,
+                                   const ReplacedFields& dead) {
+  const auto write_of = [](const DocumentField& field) {
+    return std::pair(field.path, source_of(*field.entry).dot);
+  };
+  std::ranges::sort(visible, {}, [&write_of](const DocumentField& field) {
+    return std::tuple(write_of(field), lifetime_rank(field.entry->expires), field.entry->dot);
+  });
+  DotSet heirs;
+  for (const Heir& heir : dead.heirs) heirs.add(heir.entry->dot);
+  std::vector<KeptField> kept;
+  std::size_t losers = 0;
+  for (std::size_t i = 0; i < visible.size(); ++i) {
+    const std::size_t first = i;
+    while (i + 1 < visible.size() && write_of(visible[i + 1]) == write_of(visible[first])) ++i;
+    const Sibling* const entry = visible[i].entry;
+    const Sibling* const winner = winner_over(visible[i], winners);
+    if (winner == nullptr || (winner != entry && ++losers > document_entries_max)) continue;
+    const WallTime expires = std::ranges::min(entry->expires, winner->expires, {}, lifetime_rank);
+    // A duplicate that is dropped may be the copy of an heir.
+    const bool is_heir =
+        heirs.contains(entry->dot) || (i > first && dead.contested.contains(entry->dot));
+    kept.push_back({entry, expires, is_heir || expires != entry->expires});
+  }
+  return kept;
+}
+
+}  // namespace ouro::kv

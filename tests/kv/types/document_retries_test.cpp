@@ -1,11 +1,11 @@
 // Retries and partial merges among three replicas neither lose nor revive a field (R23).
+#include "base/random.hpp"
 #include "tests/kv/types/typed_replica.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <array>
 #include <bitset>
-#include <random>
 #include <string>
 #include <vector>
 
@@ -131,19 +131,20 @@ TEST_CASE("random retries and partial merges neither lose nor revive a field", "
   Seeds seeds(3000, 300);
   for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
-    std::mt19937_64 random(seed);
+    SeededRandom random(seed);
     History t;
-    t.nested = random() % 2 == 0;
+    t.nested = random.below(2) == 0;
     for (std::size_t i = 0; i < request_count; ++i)
-      t.actions[i] = static_cast<Action>(random() % (i < 3 ? 2 : 7));
-    for (std::size_t left = 1 + random() % 7; left > 0; --left) t.write(left % 3, random() % 3);
+      t.actions[i] = static_cast<Action>(random.below(i < 3 ? 2 : 7));
+    for (std::size_t left = 1 + random.below(7); left > 0; --left)
+      t.write(left % 3, random.below(3));
     std::vector<Node> states(t.nodes.begin(), t.nodes.end());
-    for (std::size_t left = random() % 12; left > 0; --left) {
-      const std::size_t at = random() % 3, from = random() % states.size();
-      if (random() % 2 == 0)
-        t.write(at, random() % request_count);
+    for (std::size_t left = random.below(12); left > 0; --left) {
+      const std::size_t at = random.below(3), from = random.below(states.size());
+      if (random.below(2) == 0)
+        t.write(at, random.below(request_count));
       else
-        t.merge(at, states[from], random() % 4 != 0);
+        t.merge(at, states[from], random.below(4) != 0);
       states.push_back(t.nodes[at]);
     }
     CHECK(t.writers.any());

@@ -1,6 +1,7 @@
 // One request with an opaque key, on a key that is busy enough to evict its record (R25).
 #include "document_experiments.hpp"
 
+#include <bit>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -18,7 +19,10 @@ enum class ArchiveFlaw : std::uint8_t {
   coordinator_only,
   local_lookup,
   records_not_reported,
-  in_memory
+  in_memory,
+  stays_behind,
+  copied_first,
+  lagging_source,
 };
 
 /// Sets of the three replicas. The request was acknowledged by the first two.
@@ -69,6 +73,55 @@ struct ArchiveModel {
   }
 };
 
+/// Node 3 replaces one of the replicas, and pulls from at least two of them.
+struct ArchiveMoveState {
+  ArchiveState replicas;
+  Bits keys_pulled = 0, archives_pulled = 0;
+
+  auto operator<=>(const ArchiveMoveState&) const = default;
+};
+
+struct ArchiveMoveModel {
+  static constexpr int receiver = 3;
+  ArchiveModel rules;
+
+  void add_pull(const ArchiveMoveState& state, int from,
+                regions::Steps<ArchiveMoveState>& steps) const {
+    const std::string source = " of n" + std::to_string(from);
+    ArchiveMoveState& pulled = steps.add("n3 pulls the keys" + source);
+    rules.merge(pulled.replicas, receiver, from);
+    pulled.keys_pulled |= bit(from);
+    if (has(state.keys_pulled, from) == (rules.flaw == ArchiveFlaw::copied_first)) return;
+    // An assumption, not a rule: by now the source has the evictions that the receiver has.
+    const bool lags = has(state.replicas.evicted, receiver) && has(state.replicas.recorded, from);
+    if (lags && rules.flaw != ArchiveFlaw::lagging_source) return;
+    ArchiveMoveState& copied = steps.add("n3 pulls the archive" + source);
+    if (has(state.replicas.archived, from) && rules.flaw != ArchiveFlaw::stays_behind)
+      copied.replicas.archived |= bit(receiver);
+    copied.archives_pulled |= bit(from);
+  }
+
+  void expand(const ArchiveMoveState& state, regions::Steps<ArchiveMoveState>& steps) const {
+    for (int at = 0; at <= receiver; ++at) {
+      const std::string node = "n" + std::to_string(at);
+      if (has(state.replicas.recorded, at))
+        rules.evict(steps.add(node + " evicts the record").replicas, at, true);
+      for (int other = 0; other <= receiver; ++other)
+        if (other != at)
+          rules.merge(steps.add(node + " merges n" + std::to_string(other)).replicas, at, other);
+      if (at != receiver) add_pull(state, at, steps);
+    }
+  }
+
+  /// Whichever replica leaves, a majority of the others must have the record.
+  static std::string_view violation(const ArchiveMoveState& state) {
+    const auto count = [](unsigned nodes) { return std::popcount(nodes); };
+    const bool is_lost = count(state.keys_pulled & state.archives_pulled) >= 2 &&
+                         count(state.replicas.recorded | state.replicas.archived) < 3;
+    return is_lost ? "after the move, a retry can be applied again" : "";
+  }
+};
+
 }  // namespace
 
 regions::Experiments archive_experiments() {
@@ -77,12 +130,21 @@ regions::Experiments archive_experiments() {
     return
         [flaw](regions::Effort) { return regions::visit_all(ArchiveModel{flaw}, ArchiveState()); };
   };
+  const auto search_move = [](ArchiveFlaw flaw) {
+    return [flaw](regions::Effort) {
+      return regions::visit_all(ArchiveMoveModel{{flaw}}, ArchiveMoveState());
+    };
+  };
   return {{"archive-rules", "", search(none)},
           {"archive-absent", "again", search(absent)},
           {"archive-on-coordinator", "again", search(coordinator_only)},
           {"archive-asked-locally", "again", search(local_lookup)},
           {"archive-asked-alone", "again", search(records_not_reported)},
-          {"archive-in-memory", "again", search(in_memory)}};
+          {"archive-in-memory", "again", search(in_memory)},
+          {"archive-moves", "", search_move(none)},
+          {"archive-stays-behind", "again", search_move(stays_behind)},
+          {"archive-before-keys", "again", search_move(copied_first)},
+          {"archive-lagging-source", "again", search_move(lagging_source)}};
 }
 
 }  // namespace ouro::replication_model::documents

@@ -43,6 +43,7 @@ kv_units = {
     'hints/hint_desk.cpp',
   ),
   'kv_types': files(
+    'model/archive_row.cpp',
     'model/archived_request.cpp',
     'model/corrections.cpp',
     'model/types/counter.cpp',
@@ -251,6 +252,7 @@ kv_units = {
     'feed/value_reader.cpp',
     'feed/watch_path.cpp',
     'transfer/arc_pull.cpp',
+    'transfer/archive_chunk.cpp',
     'transfer/drop_batch.cpp',
     'transfer/drop_queue.cpp',
     'transfer/hand_over.cpp',

@@ -59,10 +59,24 @@ std::vector<kv::HintDesk::Shelf> shelves_of(
   return shelves;
 }
 
+/// No barrier covers an arc that this node has given away, and no attempt can arrive in it.
+kv::ArchiveRetention archive_retention(const LoopServices::Parts& parts, WallTime now) {
+  const std::shared_ptr<const cluster::View> view = parts.metadata.view();
+  auto synced = [&parts, view, families = view->eventual_families()](ring::Token token) {
+    const ring::Arc arc = view->arc_of(token);
+    const bool is_replica = std::ranges::any_of(families, [&](unsigned family) {
+      return view->replicas(arc, family).contains(parts.self.node);
+    });
+    return is_replica ? parts.horizon.synced(kv::ArcId(arc, 0, view->ring().arc_count()))
+                      : parts.horizon.time();
+  };
+  return {now, std::move(synced)};
+}
+
 /// While all members are reachable, concurrent writes meet long before their records are dropped.
 kv::ArchivePressure archive_pressure(const LoopServices::Parts& parts, Loop& loop) {
-  kv::ArchivePressure pressure =
-      parts.reader.archive().pressure({loop.clock().wall(), parts.horizon.synced()});
+  kv::ArchivePressure pressure = parts.reader.archive().pressure(
+      archive_retention(parts, loop.clock().wall()), parts.horizon.synced());
   if (!pressure.unsynced) return pressure;
   const std::shared_ptr<const cluster::View> view = parts.metadata.view();
   pressure.unsynced = std::ranges::any_of(view->nodes(), [&](const cluster::Node& node) {
@@ -379,7 +393,7 @@ Task<WorkerStep> LoopServices::beat() {
   const Instant now = loop.clock().now();
   statistics.loop_lag.record(now - (pulse.load() + second));
   source.expire();
-  parts_.reader.archive().trim(parts_.db, {parts_.horizon.time(), parts_.horizon.synced()});
+  parts_.reader.archive().trim(parts_.db, archive_retention(parts_, parts_.horizon.time()));
   data_faults.look(scrub.scrubbed(), former_keys->retaining(), archive_pressure(parts_, loop));
   store->load().turn(now);
   if (now >= next_minute_) {

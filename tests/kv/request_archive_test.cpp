@@ -1,9 +1,11 @@
 // The bound, the retention and the rows of the archive of idempotency records.
 #include "kv/storage/request_archive.hpp"
 
+#include "kv/transfer/archive_chunk.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -14,17 +16,24 @@ constexpr std::uint32_t written = 1'700'000'000;
 
 std::uint64_t after(std::uint32_t seconds) { return std::uint64_t{written + seconds} * 1'000'000; }
 
+std::string busy_key(ring::Token token = 0) { return data_key({token, "b", 0, "k"}); }
+
+ArchiveRetention in_all_arcs(const Retention& retention) {
+  return {retention.now, [retention](ring::Token) { return retention.synced; }};
+}
+
 /// Has room for 8 records.
 struct SmallArchive {
   SmallArchive() { REQUIRE(archive.load(hosts.a().db(), 8 * RequestArchive::record_bytes)); }
 
-  void add(std::uint64_t first, std::uint64_t last, bool opaque, const Retention& retention) {
+  void add(std::uint64_t first, std::uint64_t last, bool opaque, const Retention& retention,
+           ring::Token token = 0) {
     std::vector<ArchivedRequest> records;
     const auto time = static_cast<std::uint32_t>(retention.now / 1'000'000);
     for (std::uint64_t key = first; key <= last; ++key)
       records.push_back({{key, 1}, {{NodeId(1), 1}, key}, time, opaque});
     engine::Batch batch;
-    archive.add("k", records, retention, batch);
+    archive.add(busy_key(token), records, retention.now, batch);
     const auto committed = hosts.a().db().commit_sync(std::move(batch), engine::Durability::disk);
     REQUIRE(committed);
   }
@@ -33,9 +42,13 @@ struct SmallArchive {
   bool has(std::uint64_t key) {
     RequestArchive restarted;
     REQUIRE(restarted.load(hosts.a().db(), 0));
-    CHECK((restarted.find("k", key) == archive.find("k", key)));
+    CHECK((restarted.find(busy_key(), key) == archive.find(busy_key(), key)));
     CHECK_FALSE(archive.find("another key", key).has_value());
-    return archive.find("k", key).has_value();
+    return archive.find(busy_key(), key).has_value();
+  }
+
+  ArchivePressure pressure(const Retention& retention) const {
+    return archive.pressure(in_all_arcs(retention), retention.synced);
   }
 
   Transfer hosts;
@@ -49,7 +62,7 @@ TEST_CASE("an archived record stays for the retry window and until the barrier",
   t.add(3, 3, true, {after(5000)});
   CHECK((t.has(1) && t.has(2)));
   const Retention synced{after(5000 + retry_window_seconds), after(5100)};
-  t.archive.trim(t.hosts.a().db(), synced);
+  t.archive.trim(t.hosts.a().db(), in_all_arcs(synced));
   t.add(4, 4, true, synced);
   CHECK((!t.has(1) && !t.has(2) && t.has(3)));
 }
@@ -58,17 +71,48 @@ TEST_CASE("a full archive has warned, and drops the keys of the window last", "[
   SmallArchive t;
   const Retention now{after(0)};
   t.add(1, 5, true, now);
-  CHECK_FALSE(t.archive.pressure(now).unsynced);
+  CHECK_FALSE(t.pressure(now).unsynced);
   t.add(6, 7, false, now);
-  CHECK((t.archive.pressure(now).unsynced && !t.archive.pressure(now).retries));
+  CHECK((t.pressure(now).unsynced && !t.pressure(now).retries));
   t.add(8, 10, true, now);
-  CHECK((t.has(1) && !t.has(6) && !t.has(7) && t.archive.pressure(now).retries));
+  CHECK((t.has(1) && !t.has(6) && !t.has(7) && t.pressure(now).retries));
   t.add(11, 11, true, now);
   CHECK((!t.has(1) && t.has(2) && t.has(11)));
   const Retention later{after(700), after(1)};
-  CHECK((!t.archive.pressure(later).unsynced && !t.archive.pressure(later).retries));
+  CHECK((!t.pressure(later).unsynced && !t.pressure(later).retries));
   t.archive.note_long_history(after(2));
-  CHECK(t.archive.pressure(later).unsynced);
+  CHECK(t.pressure(later).unsynced);
+}
+
+TEST_CASE("an arc that is not synced keeps only its own archived records", "[archive]") {
+  constexpr ring::Token waiting = ~ring::Token{0};
+  SmallArchive t;
+  t.add(1, 1, true, {after(0)}, waiting);
+  t.add(2, 3, true, {after(1)});
+  t.archive.trim(t.hosts.a().db(),
+                 {after(5000), [](ring::Token token) { return token == 0 ? after(4000) : 0; }});
+  t.add(4, 4, true, {after(5000)});
+  CHECK(t.archive.find(busy_key(waiting), 1).has_value());
+  CHECK((!t.has(2) && !t.has(3) && t.has(4)));
+}
+
+TEST_CASE("old records of another replica do not displace those of the window", "[archive]") {
+  SmallArchive t;
+  t.add(1, 8, true, {after(5000)});
+  const std::vector<ArchiveRow> old{
+      {{0, written, 1}, "b", 0, {{9, 1}, {{NodeId(1), 1}, 9}, written, true}}};
+  engine::Batch batch;
+  t.archive.adopt(old, after(5000), batch);
+  CHECK(t.has(1));
+}
+
+TEST_CASE("a chunk of the archive must advance and stay in its arc", "[archive]") {
+  const ArchiveRow row{{0, written, 1}, "b", 0, {{9, 1}, {{NodeId(1), 1}, 9}, written, true}};
+  const std::string value = encode_archive_value(row);
+  const Chunk chunk{{{encode_archive_key(row.key), {}, value.size()}}, "qz", SharedBytes(value)};
+  CHECK(archive_rows_of(chunk, {0, 3, 4}, "").has_value());
+  CHECK_FALSE(archive_rows_of(chunk, {3, 3, 4}, "").has_value());
+  CHECK_FALSE(archive_rows_of(chunk, {0, 3, 4}, "qz").has_value());
 }
 
 }  // namespace

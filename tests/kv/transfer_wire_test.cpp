@@ -1,5 +1,6 @@
 // Transfer messages read as they were written, and damage is refused.
 #include "kv/wire/transfer_wire.hpp"
+#include "kv/model/archive_row.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
@@ -126,6 +127,22 @@ TEST_CASE("the messages of filtered streams survive encoding", "[transfer]") {
   CHECK(decode_log(encode(LogOrder{some_arc, 1, dot(n0, 4)}))->after == dot(n0, 4));
   const LogPage page{{{dot(n0, 4), "key"}}, true};
   CHECK(decode_log_reply(encode_reply(Result<LogPage>(page)))->entries.at(0).data_key == "key");
+}
+
+TEST_CASE("a row of the archive decodes only as a whole", "[transfer]") {
+  CHECK(decode_chunk(encode(ChunkOrder{{1, 3, 4}, 1, "", 4096, false, true}))->archive);
+  CHECK_FALSE(decode_chunk(encode(ChunkOrder{{1, 3, 4}, 1, "", 4096, true, true})));
+  const ArchiveRow row{{65535, 7, 1}, "b", 2, {{9, 1}, dot(n0, 4), 7, true}};
+  const std::string key = encode_archive_key(row.key), value = encode_archive_value(row);
+  const Result<ArchiveRow> decoded = decode_archive_row(key, value);
+  REQUIRE(decoded.has_value());
+  CHECK(encode_archive_key(decoded->key) == key);
+  CHECK(encode_archive_value(*decoded) == value);
+  for (std::size_t size = 0; size < key.size(); ++size)
+    CHECK_FALSE(decode_archive_row(key.substr(0, size), value).has_value());
+  for (std::size_t size = 0; size < value.size(); ++size)
+    CHECK_FALSE(decode_archive_row(key, value.substr(0, size)).has_value());
+  CHECK_FALSE(decode_archive_row(encode_archive_key({0, 8, 1}), value).has_value());
 }
 
 TEST_CASE("impossible sketches, ranges and log pages are rejected", "[transfer]") {

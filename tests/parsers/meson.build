@@ -30,7 +30,7 @@ if get_option('b_sanitize').contains('address')
       'kv/model/context', 'kv/model/dot', 'kv/model/dot_set', 'kv/model/dot_set_coding', 'kv/model/failure',
       'kv/model/object', 'kv/model/passed', 'kv/model/record', 'kv/model/retries', 'kv/model/shown',
       'kv/model/storage_key', 'kv/scan/cursor_seal', 'kv/scan/list_cursor', 'kv/scan/page_wire', 'kv/wire/bundle',
-      'kv/wire/transfer_wire', 'kv/wire/wire', 'kv/wire/wire_parts', 'kv/model/partial_record',
+      'kv/model/archive_row', 'kv/wire/transfer_wire', 'kv/wire/wire', 'kv/wire/wire_parts', 'kv/model/partial_record',
       'kv/model/index/filter', 'kv/model/index/index_schema', 'kv/model/index/json_tree', 'kv/model/index/path',
       'kv/model/index/query', 'kv/model/index/term', 'kv/model/index/aggregation', 'kv/model/index/case_folding',
       'kv/model/index/query_plan', 'kv/model/index/tuples',

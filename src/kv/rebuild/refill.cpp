@@ -81,6 +81,7 @@ Task<Status> pull_from(RepairedNode& node, const cluster::View& view, ArcId arc,
   order.source = source;
   order.epoch = view.changed_at(arc.arc);
   order.with_rests = order.rebuilds = true;
+  order.with_archive = true;
   order.may_stream = !differences;
   Result<Pulled> pulled = co_await node.homes.pull(order);
   if (pulled && pulled->stream_needed) {

@@ -225,7 +225,7 @@ void HomeState::archive_evicted(HeldKey key, const Object& object, engine::Batch
     return !record.is_needed(retention(key->first, parts.expiry->time()));
   });
   if (evicted.empty() || !supports(Feature::request_archive)) return;
-  archive.add(key->first, evicted, {parts.expiry->time(), parts.expiry->synced()}, batch);
+  archive.add(key->first, evicted, parts.expiry->time(), batch);
 }
 
 void HomeState::count(const std::string& data_key, const Object& before, const Object& after,

@@ -1,101 +1,134 @@
 #include "kv/storage/request_archive.hpp"
 
-#include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/tables.hpp"
+#include "ring/token.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 namespace ouro::kv {
-namespace {
-
-constexpr const char* archive_prefix = "q";
-
-std::string archive_row_key(std::uint32_t time, std::uint64_t id) {
-  std::string key = archive_prefix;
-  put_big32(key, time);
-  put_big64(key, id);
-  return key;
-}
-
-}  // namespace
 
 Status RequestArchive::load(engine::Db& db, std::size_t capacity_bytes) {
   const std::lock_guard lock(mutex_);
   capacity_ = capacity_bytes / record_bytes;
-  const auto rows = db.scan(clocks_table, {archive_prefix, prefix_end(archive_prefix)});
+  const std::string prefix(archive_prefix);
+  const auto rows = db.scan(clocks_table, {prefix, prefix_end(prefix)});
   for (rows->seek_to_first(); rows->valid(); rows->next()) {
-    const Result<ArchivedRequest> record = decode_archived(rows->value());
-    if (!record) return record.error();
-    Reader key(rows->key().substr(1));
-    const std::uint32_t time = key.big32();
-    const std::uint64_t id = key.big64();
-    if (!key.finished() || time != record->time)
-      return Error{ErrorCode::corruption, "table clocks: an archived record has a malformed key"};
-    insert({id, *record});
+    const Result<ArchiveRow> row = decode_archive_row(rows->key(), rows->value());
+    if (!row) return row.error();
+    insert(*row, row->record.opaque ? answering_ : others_);
   }
+  for (Queue* const queue : {&answering_, &others_})
+    std::ranges::stable_sort(queue->rows, {}, &ArchiveRowKey::time);
   return rows->status();
 }
 
-void RequestArchive::insert(const Row& row) {
-  latest_[row.id] = &(row.record.opaque ? opaque_ : sessions_).emplace_back(row);
+void RequestArchive::insert(const ArchiveRow& row, Queue& queue) {
+  latest_[row.key.id] = row.record;
+  queue.rows.push_back(row.key);
   ++size_;
 }
 
-void RequestArchive::drop_oldest(Queue& queue, engine::Batch& batch) {
-  const Row& row = queue.front();
-  batch.remove(clocks_table, archive_row_key(row.record.time, row.id));
-  if (const auto found = latest_.find(row.id); found != latest_.end() && found->second == &row)
-    latest_.erase(found);
-  queue.pop_front();
+// If the engine rejects the batch, the record is offered again, so a known one is written again.
+// The rows that the batch would have removed stay until after the next load().
+void RequestArchive::store(const ArchiveRow& row, std::uint64_t now, engine::Batch& batch) {
+  const auto known = latest_.find(row.key.id);
+  if (known == latest_.end() || known->second.time < row.key.time)
+    insert(row, row.record.answers_retries(now) ? answering_ : others_);
+  ArchiveRow kept = row;
+  kept.record = latest_.at(row.key.id);
+  kept.key.time = kept.record.time;
+  batch.put(clocks_table, encode_archive_key(kept.key), encode_archive_value(kept));
+  if (size_ > capacity_) drop_oldest(now, batch);
+}
+
+const ArchivedRequest* RequestArchive::record_of(const ArchiveRowKey& key) const {
+  const auto found = latest_.find(key.id);
+  return found != latest_.end() && found->second.time == key.time ? &found->second : nullptr;
+}
+
+bool RequestArchive::answers_retries(const ArchiveRowKey& key, std::uint64_t now) const {
+  const ArchivedRequest* const record = record_of(key);
+  return record != nullptr && record->answers_retries(now);
+}
+
+bool RequestArchive::is_needed(const ArchiveRowKey& key, const ArchiveRetention& retention) const {
+  const ArchivedRequest* const record = record_of(key);
+  const ring::Token token = ring::first_token(key.position, ring::arc_count_max);
+  return record != nullptr && record->is_needed({retention.now, retention.synced(token)});
+}
+
+void RequestArchive::drop(const ArchiveRowKey& key, engine::Batch& batch) {
+  batch.remove(clocks_table, encode_archive_key(key));
+  if (record_of(key) != nullptr) latest_.erase(key.id);
   --size_;
 }
 
-// If the engine rejects the batch, the key still has the records and evicts them again. The rows
-// that the batch would have removed stay until after the next load().
+void RequestArchive::drop_oldest(std::uint64_t now, engine::Batch& batch) {
+  const bool spares_answering =
+      !others_.rows.empty() &&
+      (answering_.rows.empty() || answers_retries(answering_.rows.front(), now) ||
+       others_.rows.front().time < answering_.rows.front().time);
+  Queue& queue = spares_answering ? others_ : answering_;
+  drop(queue.rows.front(), batch);
+  queue.rows.pop_front();
+  if (queue.swept > 0) --queue.swept;
+}
+
 void RequestArchive::add(std::string_view data_key, std::span<const ArchivedRequest> evicted,
-                         const Retention& retention, engine::Batch& batch) {
+                         std::uint64_t now, engine::Batch& batch) {
+  const Result<DataKey> key = parse_data_key(data_key);
+  if (!key) return;  // no request can name it
+  const auto position = static_cast<std::uint16_t>(ring::arc_of(key->token, ring::arc_count_max));
   const std::lock_guard lock(mutex_);
   for (const ArchivedRequest& record : evicted) {
-    const std::uint64_t id = hash64(data_key, record.request.key);
-    const auto known = latest_.find(id);
-    if (known == latest_.end() || known->second->record.time < record.time) insert({id, record});
-    const ArchivedRequest& kept = latest_.at(id)->record;
-    batch.put(clocks_table, archive_row_key(kept.time, id), encode_archived(kept));
+    const ArchiveRowKey row{position, record.time, hash64(data_key, record.request.key)};
+    store({row, key->bucket, key->generation, record}, now, batch);
   }
-  drop_surplus(evicted.size(), retention, batch);
 }
 
-void RequestArchive::trim(engine::Db& db, const Retention& retention) {
-  constexpr std::size_t rows_at_once = 2048;
+void RequestArchive::adopt(std::span<const ArchiveRow> rows, std::uint64_t now,
+                           engine::Batch& batch) {
+  for (const ArchiveRow& row : rows) {
+    const std::lock_guard lock(mutex_);  // for one row, because writes wait for it
+    store(row, now, batch);
+  }
+}
+
+// The records of an arc that waits for a holder must not hold up those behind them.
+void RequestArchive::sweep(Queue& queue, const ArchiveRetention& retention, engine::Batch& batch) {
+  if (queue.swept >= queue.rows.size()) queue.swept = 0;
+  const std::size_t count = std::min(trimmed_at_once, queue.rows.size() - queue.swept);
+  const auto first = queue.rows.begin() + static_cast<std::ptrdiff_t>(queue.swept);
+  const auto last = first + static_cast<std::ptrdiff_t>(count);
+  auto kept = first;
+  for (auto row = first; row != last; ++row) {
+    if (is_needed(*row, retention))
+      *kept++ = *row;
+    else
+      drop(*row, batch);
+  }
+  queue.swept += static_cast<std::size_t>(kept - first);
+  queue.rows.erase(kept, last);
+}
+
+void RequestArchive::trim(engine::Db& db, const ArchiveRetention& retention) {
   engine::Batch batch;
-  if (const std::lock_guard lock(mutex_); drop_surplus(rows_at_once, retention, batch) == 0) return;
-  // As in add(), a failure only leaves rows behind. The engine reports its own faults.
+  {
+    const std::lock_guard lock(mutex_);
+    const std::size_t before = size_;
+    sweep(answering_, retention, batch);
+    sweep(others_, retention, batch);
+    // The bound may be lower than before the restart.
+    while (size_ > capacity_ && before - size_ < trimmed_at_once) drop_oldest(retention.now, batch);
+    if (size_ == before) return;
+  }
+  // As in store(), a failure only leaves rows behind. The engine reports its own faults.
   static_cast<void>(
       db.commit(std::move(batch), engine::Durability::os, [](const Result<engine::Sequence>&) {}));
-}
-
-/// Drops up to `most` records that are unneeded or beyond the bound, and returns their number.
-std::size_t RequestArchive::drop_surplus(std::size_t most, const Retention& retention,
-                                         engine::Batch& batch) {
-  const auto starts_unneeded = [&retention](const Queue& queue) {
-    return !queue.empty() && !queue.front().record.is_needed(retention);
-  };
-  std::size_t dropped = 0;
-  for (; dropped < most; ++dropped) {
-    if (starts_unneeded(opaque_) || starts_unneeded(sessions_)) {
-      drop_oldest(starts_unneeded(opaque_) ? opaque_ : sessions_, batch);
-      continue;
-    }
-    if (size_ <= capacity_) break;
-    const bool spares_opaque =
-        !sessions_.empty() &&
-        (opaque_.empty() || opaque_.front().record.answers_retries(retention.now));
-    drop_oldest(spares_opaque ? sessions_ : opaque_, batch);
-  }
-  return dropped;
 }
 
 std::optional<ArchivedRequest> RequestArchive::find(std::string_view data_key,
@@ -104,25 +137,24 @@ std::optional<ArchivedRequest> RequestArchive::find(std::string_view data_key,
   const std::uint64_t id = hash64(data_key, request_key);
   const std::lock_guard lock(mutex_);
   const auto found = latest_.find(id);
-  if (found == latest_.end() || found->second->record.request.key != request_key)
-    return std::nullopt;
-  return found->second->record;
+  if (found == latest_.end() || found->second.request.key != request_key) return std::nullopt;
+  return found->second;
 }
 
-ArchivePressure RequestArchive::pressure(const Retention& retention) const {
+ArchivePressure RequestArchive::pressure(const ArchiveRetention& retention,
+                                         std::uint64_t all_synced) const {
   const std::lock_guard lock(mutex_);
-  // Unneeded records can wait behind needed ones, so a sample is counted.
+  // Unneeded records stay until trim() reaches them, so a sample is counted.
   const std::size_t stride = capacity_ / 256 + 1;
   std::size_t answering = 0, needed = 0;
-  for (const Queue* const queue : {&opaque_, &sessions_}) {
-    for (std::size_t i = 0; i < queue->size(); i += stride) {
-      const ArchivedRequest& record = (*queue)[i].record;
-      if (record.answers_retries(retention.now)) answering += stride;
-      if (record.is_needed(retention)) needed += stride;
+  for (const Queue* const queue : {&answering_, &others_}) {
+    for (std::size_t i = 0; i < queue->rows.size(); i += stride) {
+      if (answers_retries(queue->rows[i], retention.now)) answering += stride;
+      if (is_needed(queue->rows[i], retention)) needed += stride;
     }
   }
   const std::size_t high = capacity_ / 4 * 3;
-  return {answering > high, needed > high || long_history_at_.load() > retention.synced};
+  return {answering > high, needed > high || long_history_at_.load() > all_synced};
 }
 
 }  // namespace ouro::kv

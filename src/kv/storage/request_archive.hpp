@@ -2,17 +2,21 @@
 //
 // A key's record is rewritten by every write, so it holds few idempotency records. Each replica
 // moves the evicted ones here: one row each in the table `clocks`, written in the batch that evicts
-// it, and a copy in memory for lookups.
+// it, and a copy in memory for lookups. The rows move with their arc
+// (kv/transfer/archive_chunk.hpp).
 #pragma once
 
 #include "base/result.hpp"
 #include "engine/db.hpp"
+#include "kv/model/archive_row.hpp"
 #include "kv/model/archived_request.hpp"
+#include "ring/token.hpp"
 
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -27,44 +31,61 @@ struct ArchivePressure {
   bool unsynced = false;  ///< All archived records, or the history of some document.
 };
 
+/// The Retention of each arc.
+struct ArchiveRetention {
+  std::uint64_t now = 0;
+  std::function<std::uint64_t(ring::Token)> synced;
+};
+
 /// One for a node. Thread-safe.
 class RequestArchive {
  public:
   /// The memory that one record is charged for.
   static constexpr std::size_t record_bytes = 128;
+  /// The records of each kind that one trim() examines.
+  static constexpr std::size_t trimmed_at_once = 2048;
 
   /// Sets the bound and reads the stored records. Call it before any other method.
   Status load(engine::Db& db, std::size_t capacity_bytes);
 
-  /// Archives a key's evicted records. Adds their rows to `batch`, and removes
-  /// those that are no longer needed. A full archive drops records that answer retries last.
-  void add(std::string_view data_key, std::span<const ArchivedRequest> evicted,
-           const Retention& retention, engine::Batch& batch);
+  /// Archives a key's evicted records, and adds their rows to `batch`. A full archive drops as many
+  /// old ones, those that answer retries last.
+  void add(std::string_view data_key, std::span<const ArchivedRequest> evicted, std::uint64_t now,
+           engine::Batch& batch);
+  /// The same for the rows of another replica.
+  void adopt(std::span<const ArchiveRow> rows, std::uint64_t now, engine::Batch& batch);
   /// Drops some of the records that are no longer needed. To be called every second.
-  void trim(engine::Db& db, const Retention& retention);
+  void trim(engine::Db& db, const ArchiveRetention& retention);
   /// `request_key` is RequestId::key. Nothing for 0.
   std::optional<ArchivedRequest> find(std::string_view data_key, std::uint64_t request_key) const;
   bool empty() const { return size_.load(std::memory_order_relaxed) == 0; }
 
   /// Notes that the history of a document was nearly full at `now`.
   void note_long_history(std::uint64_t now) { long_history_at_.store(now); }
-  ArchivePressure pressure(const Retention& retention) const;
+  /// `all_synced` is ExpiryHorizon::synced() of the whole node.
+  ArchivePressure pressure(const ArchiveRetention& retention, std::uint64_t all_synced) const;
 
  private:
-  struct Row {
-    std::uint64_t id = 0;  ///< A hash of the data key and the idempotency key.
-    ArchivedRequest record;
+  struct Queue {
+    std::deque<ArchiveRowKey> rows;  ///< In the order of arrival.
+    std::size_t swept = 0;           ///< Where sweep() continues.
   };
-  using Queue = std::deque<Row>;
 
-  void insert(const Row& row);
-  std::size_t drop_surplus(std::size_t most, const Retention& retention, engine::Batch& batch);
-  void drop_oldest(Queue& queue, engine::Batch& batch);
+  void insert(const ArchiveRow& row, Queue& queue);
+  void store(const ArchiveRow& row, std::uint64_t now, engine::Batch& batch);
+  /// Null if a later record has the same ID.
+  const ArchivedRequest* record_of(const ArchiveRowKey& key) const;
+  bool answers_retries(const ArchiveRowKey& key, std::uint64_t now) const;
+  bool is_needed(const ArchiveRowKey& key, const ArchiveRetention& retention) const;
+  /// The caller removes the key from its queue.
+  void drop(const ArchiveRowKey& key, engine::Batch& batch);
+  void drop_oldest(std::uint64_t now, engine::Batch& batch);
+  void sweep(Queue& queue, const ArchiveRetention& retention, engine::Batch& batch);
 
   mutable std::mutex mutex_;
   std::size_t capacity_ = 0;  // in records
-  Queue opaque_, sessions_;   // in the order of eviction
-  std::unordered_map<std::uint64_t, const Row*> latest_;
+  Queue answering_, others_;  // by whether a record answered retries when it arrived
+  std::unordered_map<std::uint64_t, ArchivedRequest> latest_;
   std::atomic<std::size_t> size_ = 0;
   std::atomic<std::uint64_t> long_history_at_ = 0;
 };

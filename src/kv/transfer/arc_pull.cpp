@@ -2,8 +2,10 @@
 
 #include "base/check.hpp"
 #include "base/coding.hpp"
+#include "kv/flow/committed.hpp"
 #include "kv/flow/value_throttle.hpp"
 #include "kv/storage/range_reconciler.hpp"
+#include "kv/transfer/archive_chunk.hpp"
 #include "kv/transfer/transfer_cost.hpp"
 #include "runtime/bulk_call.hpp"
 #include "runtime/on_lane.hpp"
@@ -129,7 +131,8 @@ ArcPull::ArcPull(const TransferReceiver::Parts& parts, TransferReceiver::State& 
 
 Task<Result<Pulled>> ArcPull::run() {
   while (true) {
-    const Status ended = co_await run_session();
+    Status ended = co_await run_session();
+    if (ended && order_.with_archive && !pulled_.stream_needed) ended = co_await copy_archive();
     if (ended) break;
     if (!is_transient(ended.error().code)) co_return ended.error();
     const Instant again = parts_.clock.now() + retry_pause;
@@ -423,6 +426,35 @@ Task<Status> ArcPull::copy_log() {
   co_return Status();
 }
 
+// R25. This follows the keys, so a record that the source evicts meanwhile is in one or the other.
+Task<Status> ArcPull::copy_archive() {
+  if (!parts_.metadata.view()->supports(Feature::request_archive)) co_return Status();
+  RequestArchive& archive = parts_.home.state().parts.reader.archive();
+  do {
+    ChunkOrder order{order_.arc, session_, archive_position_, chunk_bytes_};
+    order.archive = true;
+    const Result<Chunk> chunk = co_await fetch(std::move(order), true);
+    // An unreadable archive must not keep the data from moving. The other sources have copies.
+    if (!chunk &&
+        (chunk.error().code == ErrorCode::corruption || chunk.error().code == ErrorCode::io))
+      break;
+    if (!chunk) co_return chunk.error();
+    const auto rows = archive_rows_of(*chunk, order_.arc, archive_position_);
+    if (!rows) co_return rows.error();
+    source_failed_ = false;
+    if (!rows->empty()) {
+      engine::Batch batch;
+      archive.adopt(*rows, parts_.clock.wall(), batch);
+      const Status stored =
+          co_await committed(parts_.db, std::move(batch), engine::Durability::disk);
+      if (!stored) co_return stored;
+    }
+    archive_position_ = chunk->end;
+    progressed_ = shared_.progressed = parts_.clock.now();
+  } while (!archive_position_.empty());
+  co_return Status();
+}
+
 // R12. The dot log names the key of every missing dot, so each key's context leaves out the missing
 // dots of the others. An unreadable key does not keep this node from the rest.
 Task<Result<bool>> ArcPull::take_differences(DotSet clock) {
@@ -487,16 +519,20 @@ Task<Status> ArcPull::merge(StreamPart part, const Chunk* chunk, const StreamMer
 // The chunk from position_ on. The source counts as failed until the caller has checked it.
 Task<Result<Chunk>> ArcPull::fetch(bool streams, bool filtered) {
   check(!filtered || (streams && range_streams_));
-  const ChunkOrder order{order_.arc, session_, position_, range_streams_ ? chunk_bytes_ : 0,
-                         filtered};
+  const std::size_t bytes = range_streams_ ? chunk_bytes_ : 0;
+  return fetch(ChunkOrder{order_.arc, session_, position_, bytes, filtered}, streams);
+}
+
+Task<Result<Chunk>> ArcPull::fetch(ChunkOrder order, bool streams) {
   Error last{ErrorCode::timeout, "no chunk was received"};
   for (unsigned attempt = 0; attempt < chunk_attempts; ++attempt) {
     const Instant asked = parts_.clock.now();
     const Result<Message> reply = co_await ask(encode(order));
     Result<Chunk> chunk = reply ? decode_chunk_reply(*reply) : Result<Chunk>(reply.error());
-    if (chunk && !filtered && chunk->omitted.count != 0) chunk = bad_chunk("it omits keys");
+    if (chunk && !order.filtered && chunk->omitted.count != 0) chunk = bad_chunk("it omits keys");
+    if (chunk && order.archive && chunk->entries.empty()) co_return chunk;
     if (chunk) {
-      count_received(chunk->entries.size(), payload_bytes(*chunk));
+      count_received(order.archive ? 0 : chunk->entries.size(), payload_bytes(*chunk));
       ++pulled_.chunks;
       co_await parts_.governor.admit(throttle_cost(*chunk, streams) + std::exchange(owed_, 0));
       if (parts_.throttle != nullptr) {

@@ -45,10 +45,12 @@ class ArcPull {
   Task<Result<bool>> take_filtered(const Chunk& chunk, const DotSet& clock);
   Task<Result<bool>> reconcile(std::shared_ptr<RangeReconciler> local, SetDigest omitted);
   Task<Status> copy_log();
+  Task<Status> copy_archive();
 
   /// Merges `part` with those keys of `chunk` that are in its range, and advances past that range.
   Task<Status> merge(StreamPart part, const Chunk* chunk, const StreamMerger::Watch* watch);
   Task<Result<Chunk>> fetch(bool streams, bool filtered);
+  Task<Result<Chunk>> fetch(ChunkOrder order, bool streams);
   Task<Result<Message>> ask(Message request);
   template <class T>
   Result<T> decoded(const Result<Message>& reply, Result<T> (*decode)(const Message&)) {
@@ -75,6 +77,7 @@ class ArcPull {
   Instant heard_;                    // the source's last response
   Instant progressed_;               // the last merge
   std::optional<Dot> log_position_;  // the last entry that was copied for this stream
+  std::string archive_position_;     // the next row to copy
   bool streamed_from_start_ = false;
   bool source_failed_ = false;
   Status unread_;  // an error once a range was skipped

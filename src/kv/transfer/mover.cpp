@@ -269,6 +269,7 @@ Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
 
 Task<Status> Mover::pull(ArcId arc, NodeId source, Epoch session, bool& source_failed) {
   PullOrder order{arc, source, session};
+  order.with_archive = true;
   order.progress = under_way_[arc.arc].families.at(arc.n);
   const auto lags = [&] { return epoch_of(parts_.liveness, source) < session; };
   while (true) {

@@ -44,6 +44,7 @@ struct PullOrder {
   /// How long transient errors are retried after the start or the last merged chunk.
   Duration retry_time = std::chrono::minutes(1);
   std::shared_ptr<PullProgress> progress = {};  ///< May be null.
+  bool with_archive = false;  ///< Also the source's archived idempotency records (R25).
 };
 
 /// What a pull reached. All of it is durable.

@@ -1,6 +1,7 @@
 #include "kv/transfer/transfer_source.hpp"
 
 #include "base/check.hpp"
+#include "kv/transfer/archive_chunk.hpp"
 #include "kv/transfer/transfer_cost.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/on_lane.hpp"
@@ -23,6 +24,7 @@ struct TransferSource::Session {
   DotSet theirs;              // the receiver's clock when the round began
   DotSet missing;             // what the snapshot has beyond it
   bool log_is_whole = false;  // in the snapshot
+  ArcSnapshot archive;  // taken at its first chunk, so that a busy key cannot prolong the copy
   // Of the last chunk:
   SetDigest digest;
   std::vector<std::uint64_t> omitted;
@@ -191,21 +193,27 @@ Task<Result<Round>> TransferSource::begin_round(NodeId from, RoundOrder order) {
 }
 
 Task<Result<Chunk>> TransferSource::read_chunk(NodeId from, ChunkOrder order) {
-  const Result<SessionPointer> found = find_in_round(from, order.arc, order.session);
+  const Result<SessionPointer> found = order.archive
+                                           ? find(from, order.arc, order.session)
+                                           : find_in_round(from, order.arc, order.session);
   if (!found) co_return found.error();
   const SessionPointer session = *found;
+  if (order.archive && session->archive.db == nullptr)
+    session->archive = {&parts_.db, parts_.db.snapshot(), parts_.metadata.view(), order.arc};
   ScanLimits limits = parts_.limits.scan;
   limits.bytes = std::min(limits.bytes, order.bytes != 0 ? order.bytes : chunk_bytes_default);
-  auto work = [difference = session->difference, at = session->at, start = std::move(order.start),
+  auto work = [difference = session->difference, archive = order.archive,
+               at = order.archive ? session->archive : session->at, start = std::move(order.start),
                theirs = order.filtered ? session->theirs : DotSet(),
                limits]() -> Result<StreamRead> {
-    if (!difference) return read_stream(at, start, theirs, limits);
-    Result<Chunk> chunk = read_difference(at, *difference, start, limits);
+    if (!difference && !archive) return read_stream(at, start, theirs, limits);
+    Result<Chunk> chunk = archive ? read_archive_chunk(at, start, limits)
+                                  : read_difference(at, *difference, start, limits);
     if (!chunk) return chunk.error();
     return StreamRead{std::move(*chunk), {}};
   };
   auto reading = on_lane<StreamRead>(parts_.lane, std::move(work));
-  const bool streams = session->difference == nullptr;
+  const bool streams = order.archive || session->difference == nullptr;
   Result<StreamRead> read = co_await std::move(reading);
   // The receiver pays in full. Here the wait must end while it still waits for the answer.
   if (read) {

@@ -59,6 +59,9 @@ void fields(auto& io, ChunkOrder& v) {
   if (!io.trailing(v.bytes != 0)) return;
   io(v.bytes, v.filtered);
   io.require(v.bytes != 0);
+  if (!io.trailing(v.archive)) return;
+  io(v.archive);
+  io.require(v.archive && !v.filtered);
 }
 void fields(auto& io, ChunkEntry& v) {
   io(at_most(v.data_key, key_bytes_max), v.names, at_most(v.size, attachment_size_max));

@@ -56,6 +56,8 @@ struct ChunkOrder {
   // From Feature::range_streams:
   std::uint64_t bytes = 0;  ///< The size wanted; 0 in the older form of the message.
   bool filtered = false;    ///< In a full round: omit the keys whose dots the receiver has seen.
+  /// From Feature::request_archive: rows of the archive instead of objects. Needs no round.
+  bool archive = false;
 };
 struct ChunkEntry {
   std::string data_key;

@@ -52,7 +52,7 @@ x-shared:
     Ouro-Type: &type { schema: { enum: [document, counter, set] }, description: "The bucket's type, unless that is value." }
     Ouro-Replicas: { required: true, schema: { type: string, pattern: "^[0-9]+/[0-9]+$" }, description: "Replicas that responded, out of all replicas." }
     Ouro-Primaries: { required: true, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of the responding replicas are primaries. }
-    Ouro-May-Return: { schema: { enum: ["true"] }, description: "Of a delete without a context that reached no majority of the primaries: an earlier value can come back. In a batch, the field may_return." }
+    Ouro-May-Return: { schema: { enum: ["true"] }, description: "Of a delete without a context that reached no majority of the primaries, or may have missed a value from before its bucket was configured: an earlier value can come back. In a batch, the field may_return." }
     Ouro-Time: &time { schema: { type: string, pattern: "^[0-9]+$" }, description: "The cluster's time in microseconds since 1970, for a batch and for a write with an Idempotency-Key." }
     Ouro-Missed: &missed { schema: { type: string }, example: "n3, n6", description: "Of a scan or a set: nodes that could not be consulted and are enough to hold all copies of a write, so keys may be missing." }
     Ouro-Epoch: { required: true, schema: { type: string, pattern: "^[0-9]+$" } }
@@ -517,6 +517,8 @@ paths:
       responses:
         "200":
           description: One branch ran.
+          headers:
+            Ouro-May-Return: { schema: { enum: ["true"] }, description: A value from before the bucket was configured can still appear under a key that the branch deleted. }
           content:
             application/json:
               schema: { $ref: "#/components/schemas/TxnResult" }

@@ -43,6 +43,7 @@ GuardedWrite guarded_write(const cluster::View& view, const WriteOrder& order) {
   const bool lww = bucket.conflicts == cluster::Conflicts::lww;
   const bool replaces = lww || (!order.context && !bucket.require_context);
   return {.name = order.name,
+          .removes = order.removes,
           .replaces = replaces,
           .local = order.terms.scope.value_or(bucket.scope) == cluster::Scope::local,
           .needs_tombstone = order.removes ? replaces : lww && ttl_of(order, bucket) != 0,
@@ -193,9 +194,10 @@ Task<std::vector<WriteResult>> Store::write_guarded(std::vector<writing::WritePt
     if (!results[positions[i]].outcome) guarded[i].needs_tombstone = false;
   const Status completed = co_await former_->complete(guarded, deadline);
   for (std::size_t i = 0; i < guarded.size(); ++i) {
-    if (!guarded[i].needs_tombstone) continue;
     Outcome<Written>& outcome = results[positions[i]].outcome;
-    if (completed) {  // a majority of primaries would promise that no value returns
+    if (!outcome || !guarded[i].may_return()) continue;
+    if (completed || !guarded[i].needs_tombstone) {
+      // A majority of primaries would promise that no value returns.
       outcome->primaries = std::min(outcome->primaries, outcome->replicas / 2);
       continue;
     }

@@ -222,6 +222,8 @@ struct TxnResult {
   bool succeeded = true;  ///< `then` ran.
   std::vector<bool> compared{};
   std::vector<OperationResult> results{};  ///< One for each operation of the branch that ran.
+  /// A deleted value can return from the bucket's former generation. Not sent between nodes.
+  bool may_return = false;
 };
 
 struct Lease {

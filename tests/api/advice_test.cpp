@@ -43,6 +43,21 @@ TEST_CASE("a zone is reported once all of its nodes are down") {
   CHECK(said(situation, "zone_down").text.starts_with("all of zone a is down (n1"));
 }
 
+TEST_CASE("cleanup that waits for a holder is reported after a minute") {
+  Situation situation = healthy();
+  situation.arcs_with_holder_down = 100;
+  situation.nodes[1].silent_for = 59s;
+  CHECK(said(situation, "cleanup_waits").text.empty());
+  situation.nodes[1].silent_for = 60s;
+  const Advice advice = said(situation, "cleanup_waits");
+  CHECK(advice.text.starts_with("100 of 256 arcs keep"));
+  CHECK(advice.text.find("because n2 may hold") != std::string::npos);
+  CHECK(advice.fix == "ouro node workers");
+  SECTION("not if the node was declared lost") { situation.nodes[1].lost = true; }
+  SECTION("not if it holds no arc") { situation.arcs_with_holder_down = 0; }
+  CHECK(said(situation, "cleanup_waits").text.empty());
+}
+
 TEST_CASE("a node that is short of descriptors or connections is named, with a remedy") {
   Situation situation = healthy();
   NodeSituation::Limits& limits = situation.nodes[1].limits;

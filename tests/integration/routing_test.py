@@ -198,6 +198,27 @@ class FailedNodes(RoutingTest):
                          [(204, None), (204, "true"), (404, "true")])
 
 
+class FormerGeneration(ClusterTest):
+    size = 3
+
+    def may_return(self, method, path, body=None):
+        response = self.cluster.nodes[0].ask(method, path, body)
+        self.assertIn(response.status, (200, 204, 404), response.body)
+        return response.headers.get("ouro-may-return") == "true"
+
+    def test_a_range_delete_warns_while_a_member_may_have_keys_from_before_the_bucket(self):
+        first = self.cluster.nodes[0]
+        self.cluster.kill("n3")
+        strong = json.dumps({"conflict": "strong", "shards": 1})
+        wait_until(lambda: first.ask("PUT", "/v1/buckets/late", strong).status < 300, 60, "the bucket is created")
+        wait_until(lambda: first.ask("PUT", "/v1/kv/late/k", "v").status < 300, 60, "the shard has a leader")
+        self.assertFalse(self.may_return("DELETE", "/v1/kv/late/k"))
+        delete_range = "POST", "/v1/txn/late", json.dumps({"then": [{"op": "delete", "prefix": "k"}]})
+        self.assertTrue(self.may_return(*delete_range))
+        self.cluster.start_node("n3")
+        wait_until(lambda: not self.may_return(*delete_range), 90, "the former generation is drained")
+
+
 class TwoRegions(RoutingTest):
     size, regions = 2, ("eu", "us")
 

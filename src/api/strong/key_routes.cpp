@@ -3,6 +3,7 @@
 #include "api/data/kv_terms.hpp"
 #include "api/data/preconditions.hpp"
 #include "api/data/typed_operation.hpp"
+#include "api/data/value_response.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/digest.hpp"
 #include "api/http/request_recorder.hpp"
@@ -339,7 +340,9 @@ Task<HttpResponse> delete_strong_value(Call call) {
   if (!request) co_return problem_response(request.error(), call.asked);
   const strong::Outcome<strong::TxnResult> outcome = co_await execute_key_request(call, *request);
   if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
-  co_return timed(written_response(written_of(call, outcome->results.front()), call.asked), call);
+  HttpResponse response = written_response(written_of(call, outcome->results.front()), call.asked);
+  if (outcome->may_return) set_may_return(response);
+  co_return timed(std::move(response), call);
 }
 
 Task<HttpResponse> add_to_number(Call call) {
@@ -371,6 +374,7 @@ Task<HttpResponse> run_txn(Call call) {
       co_await execute_recorded(call, *std::move(target), *std::move(txn));
   if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   HttpResponse response = json_response(call.asked, txn_result_json(*outcome));
+  if (outcome->may_return) set_may_return(response);
   response.body =
       call.unsent.count(std::move(response.body));  // never refused: it may have written
   co_return timed(std::move(response), call);

@@ -38,13 +38,38 @@ Task<void> collect_status(Task<Status> task, Status& all) {
   if (!done) all = done;
 }
 
-/// A member that does not respond is treated like one behind a cut.
-Task<void> collect_names(Task<Result<FormerNames>> listing, std::set<std::string>& keys,
-                         bool& more) {
+/// Before its barrier, a member may still receive keys.
+Task<void> collect_names(Task<Result<FormerNames>> listing, std::uint64_t generation,
+                         FormerKeys::Listed& all) {
   const Result<FormerNames> names = co_await std::move(listing);
+  if (!names || names->synced < generation) all.complete = false;
   if (!names) co_return;
-  keys.insert(names->keys.begin(), names->keys.end());
-  more = more || names->more;
+  all.keys.insert(names->keys.begin(), names->keys.end());
+  all.overflows = all.overflows || names->more;
+}
+
+/// The arcs that each node holds of former generations.
+std::map<NodeId, cluster::ArcBitmap> default_holders(const cluster::View& view) {
+  std::map<NodeId, cluster::ArcBitmap> held;
+  for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc)
+    for (const NodeId node : view.holders(arc, view.defaults().family())) held[node].insert(arc);
+  return held;
+}
+
+/// Whether a value that a majority of some region's owners acknowledged may be only on `silent`.
+bool may_hide_value(const FormerKey& key, const std::vector<NodeId>& silent) {
+  return std::ranges::any_of(silent, [&](NodeId node) {
+    const auto is_near = [&](NodeId other) { return key.view->same_region(node, other); };
+    return 2 * std::ranges::count_if(silent, is_near) >
+           std::ranges::count_if(key.owners(), is_near);
+  });
+}
+
+bool has_synced(const FormerNames& names, std::uint64_t generation, ArcId arc) {
+  const SyncedArcs& pass = names.pass;
+  return names.synced >= generation ||
+         (pass.generation >= generation && pass.arc_count == arc.arc_count() &&
+          pass.arcs.contains(arc.arc));
 }
 
 Error still_moving(const std::string& cause) {
@@ -72,8 +97,19 @@ Failure plain_value_in(cluster::BucketType type) {
 }  // namespace
 
 bool FormerKeys::is_drained(const cluster::BucketProperties& bucket) const {
-  const auto drained = parts_.progress.drained.read();
-  return drained.get() != nullptr && drained->contains(bucket.generation);
+  const auto known = parts_.progress.undrained.read();
+  if (known.get() == nullptr) return false;
+  const auto left = known->find(bucket.generation);
+  return left != known->end() && left->second.arcs.empty();
+}
+
+bool FormerKeys::is_drained(const FormerKey& key) const {
+  if (!is_draining(*key.view, key.name.bucket)) return true;
+  const auto known = parts_.progress.undrained.read();
+  if (known.get() == nullptr) return false;
+  const auto left = known->find(key.view->bucket(key.name.bucket).generation);
+  return left != known->end() && left->second.arc_count == key.arc.arc_count() &&
+         !left->second.arcs.contains(key.arc.arc);
 }
 
 bool FormerKeys::is_draining(const cluster::View& view, const std::string& bucket) const {
@@ -104,29 +140,33 @@ Task<Status> FormerKeys::for_each(std::span<GuardedWrite> writes, WriteStep acti
 
 Task<Status> FormerKeys::prepare_one(GuardedWrite& write, Instant deadline) {
   const FormerKey key(parts_.with.metadata.view(), write.name);
-  if (!is_draining(*key.view, key.name.bucket) || key.is_tombstone()) co_return Status();
+  if (is_drained(key) || key.is_tombstone()) co_return Status();
   const Instant soon = lookup_deadline(parts_.with.loop.clock(), deadline);
   const FormerReplicas::Merged found = co_await replicas_.read(key, write.local, soon);
+  write.may_race_move = write.replaces && may_hide_value(key, found.silent);
   if (!has_former_value(found.object)) co_return Status();
-  if (found.complete) {
+  bool is_rejected = false;
+  if (found.silent.empty()) {
     const Result<Remainder> left = co_await move_key(key, deadline);
     if (!left) co_return still_moving(left.error().message);
-    if (!left->postponed && !left->rejection) co_return Status();
+    if (left->postponed.empty() && !left->rejection) co_return Status();
+    is_rejected = left->rejection.has_value();
   }
   write.needs_tombstone = write.replaces;
+  write.may_race_move = write.replaces && !is_rejected;
   co_return Status();
 }
 
 Task<Status> FormerKeys::complete_one(GuardedWrite& write, Instant deadline) {
-  const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
-  if (!is_draining(*view, write.name.bucket)) write.needs_tombstone = false;
+  const FormerKey key(parts_.with.metadata.view(), write.name);
+  if (is_drained(key)) write.needs_tombstone = false;
   if (!write.needs_tombstone) co_return Status();
-  const FormerKey tombstone = FormerKey(view, write.name).tombstone();
+  const FormerKey tombstone = key.tombstone();
   const std::uint64_t request = write.idempotency_key.empty() ? 0 : hash64(write.idempotency_key);
   const Status written = co_await replicas_.edit(tombstone, DotSet(), deadline, request);
   write.needs_tombstone = !written;
-  // Deletes must work on full disks, and while all default regions are cut off. A value that turns
-  // up later then counts as a concurrent write.
+  // Deletes must work on full disks, and while all default regions are cut off. The caller then
+  // reports that the value can return.
   if (written || written.error().code == ErrorCode::unreachable ||
       written.error().code == ErrorCode::no_space)
     co_return Status();
@@ -136,49 +176,80 @@ Task<Status> FormerKeys::complete_one(GuardedWrite& write, Instant deadline) {
                       written.error().message + "): retry it"};
 }
 
-Task<Result<std::set<std::string>>> FormerKeys::keys_in(std::string bucket, engine::Range range,
-                                                        Instant deadline) {
+Task<Result<FormerKeys::Listed>> FormerKeys::keys_in(std::string bucket, engine::Range range,
+                                                     Instant deadline) {
   Clock& clock = parts_.with.loop.clock();
   const std::shared_ptr<const cluster::View> view = parts_.with.metadata.view();
   const FormerList order{bucket, view->bucket(bucket).former, range.start, range.end};
   const Instant soon = lookup_deadline(clock, deadline);
-  std::set<std::string> keys;
-  bool more = false;
+  const std::uint64_t generation = view->bucket(bucket).generation;
+  Listed all;
   std::vector<Task<void>> lists;
   for (const cluster::Node& node : view->nodes())
     if (view->may_hold(node))
-      lists.push_back(collect_names(replicas_.list(node.id, order, soon), keys, more));
+      lists.push_back(collect_names(replicas_.list(node.id, order, soon), generation, all));
   co_await when_all(clock, std::move(lists));
-  if (more || keys.size() > FormerList::keys_max)
+  if (all.overflows || all.keys.size() > FormerList::keys_max)
     co_return still_moving("the range has too many of them");
-  co_return keys;
+  co_return all;
 }
 
-// A member that has passed a barrier takes no more writes for the former generation, and has
-// received its hints. From then on, values only leave.
 Task<Status> FormerKeys::find_drained(std::shared_ptr<const cluster::View> view) {
-  std::set<std::uint64_t> drained;
+  const std::uint32_t arc_count = view->ring().arc_count();
+  const auto known = parts_.progress.undrained.share();
+  auto undrained = std::make_shared<std::map<std::uint64_t, UndrainedArcs>>();
+  std::map<NodeId, cluster::ArcBitmap> holders;
   Status all;
   for (const auto& bucket : view->parts().buckets) {
-    const cluster::BucketProperties& properties = bucket.second;
-    if (properties.former == 0) continue;
-    if (is_drained(properties)) drained.insert(properties.generation);
+    if (bucket.second.former == 0) continue;
+    const std::uint64_t generation = bucket.second.generation;
+    if (known && known->contains(generation)) (*undrained)[generation] = known->at(generation);
+    // A holder that hangs would delay each further bucket as well.
+    if (!all && all.error().code != ErrorCode::unreachable) continue;
     if (!is_draining(*view, bucket.first)) continue;
-    const FormerList order{.bucket = bucket.first, .generation = properties.former, .limit = 0};
-    bool empty = all && !closing_;
-    for (const cluster::Node& node : view->nodes()) {
-      if (!empty || !view->may_hold(node)) continue;
-      const Instant deadline = parts_.with.loop.clock().now() + moved_within;
-      const Result<FormerNames> names = co_await replicas_.list(node.id, order, deadline);
-      if (!names) all = names.error();
-      empty = names && !names->more && names->synced >= properties.generation;
-    }
-    if (empty && parts_.with.metadata.view()->epoch() == view->epoch())
-      drained.insert(properties.generation);
+    UndrainedArcs& left = (*undrained)[generation];
+    if (left.arc_count != arc_count) left = {arc_count, cluster::ArcBitmap::full(arc_count)};
+    if (holders.empty()) holders = default_holders(*view);
+    const Status surveyed = co_await survey(*view, bucket.first, holders, left.arcs);
+    if (!surveyed) all = surveyed;
   }
-  parts_.progress.drained.publish(
-      std::make_shared<const std::set<std::uint64_t>>(std::move(drained)));
+  parts_.progress.undrained.publish(std::move(undrained));
   co_return all;
+}
+
+// Once the owners of an arc have passed a barrier, it takes no more writes for the former
+// generation, and its hints have arrived. From then on, values only leave.
+Task<Status> FormerKeys::survey(const cluster::View& view, const std::string& bucket,
+                                const std::map<NodeId, cluster::ArcBitmap>& holders,
+                                cluster::ArcBitmap& left) {
+  Status waits;
+  cluster::ArcBitmap drained = left;
+  for (const auto& [node, held] : holders) {
+    if (replicas_.responds(node) || left.without(held) == left) continue;
+    drained = drained.without(held);
+    waits = Error{ErrorCode::unreachable,
+                  view.node(node)->name + " is unreachable, and may have keys from before bucket " +
+                      bucket + " was configured"};
+  }
+  const cluster::BucketProperties& properties = view.bucket(bucket);
+  const FormerList order{.bucket = bucket, .generation = properties.former, .limit = 0};
+  const unsigned family = view.defaults().family();
+  for (const auto& holder : holders) {
+    if (closing_) co_return waits;
+    if (drained.without(holder.second) == drained) continue;
+    const Instant deadline = parts_.with.loop.clock().now() + moved_within;
+    const Result<FormerNames> names = co_await replicas_.list(holder.first, order, deadline);
+    if (!names) co_return names.error();
+    cluster::ArcBitmap open;
+    for (const ring::Arc arc : holder.second.arcs())
+      if (names->more ||
+          (view.replicas(arc, family).contains(holder.first) &&
+           !has_synced(*names, properties.generation, {arc, family, view.ring().arc_count()})))
+        open.insert(arc);
+    drained = drained.without(open);
+  }
+  if (parts_.with.metadata.view()->epoch() == view.epoch()) left = left.without(drained);
+  co_return waits;
 }
 
 bool FormerKeys::may_exist(const cluster::View& view) {
@@ -190,11 +261,15 @@ Task<Status> FormerKeys::move_all(std::shared_ptr<const cluster::View> view,
                                   cluster::ArcBitmap arcs) {
   Status all;
   rejecting_.clear();
-  const bool has_all_arcs = cluster::replicated_arcs(*view, parts_.with.self).without(arcs).empty();
+  SyncedArcs pass{0, view->ring().arc_count(), arcs};
+  for (const auto& bucket : view->parts().buckets)
+    if (bucket.second.former != 0)
+      pass.generation = std::max(pass.generation, bucket.second.generation);
+  if (cluster::replicated_arcs(*view, parts_.with.self).without(arcs).empty())
+    parts_.progress.synced = std::max(parts_.progress.synced.load(), pass.generation);
+  parts_.progress.pass.publish(std::make_shared<const SyncedArcs>(std::move(pass)));
   for (const auto& bucket : view->parts().buckets) {
     if (bucket.second.former == 0) continue;
-    if (has_all_arcs)
-      parts_.progress.synced = std::max(parts_.progress.synced.load(), bucket.second.generation);
     const Status moved = co_await move_bucket(view, arcs, bucket.first);
     if (!moved) all = moved;
   }
@@ -242,9 +317,9 @@ Task<Status> FormerKeys::move_own_key(const FormerKey& key) {
     co_return co_await replicas_.edit(key, live_dots(local->object), deadline);
   const Result<Remainder> left = co_await move_key(key, deadline);
   if (!left) co_return left.error();
-  if (left->postponed)
-    co_return Error{ErrorCode::busy,
-                    "a replica did not respond, or the clock used for expiry is not stable yet"};
+  if (!left->postponed.empty())
+    co_return Error{ErrorCode::busy, "a key from before bucket " + key.name.bucket +
+                                         " was configured waits for " + left->postponed};
   if (const std::optional<Failure>& rejection = left->rejection) {
     parts_.refused(key.name, *rejection);
     rejecting_ = key.name.bucket;
@@ -263,7 +338,8 @@ Task<Result<FormerKeys::Remainder>> FormerKeys::move_key(const FormerKey& key, I
   const FormerReplicas::Merged found = co_await replicas_.read(key, false, halfway);
   const FormerKey tombstone = key.tombstone();
   const FormerReplicas::Merged deletes = co_await replicas_.read(tombstone, false, halfway);
-  if (!found.complete || !deletes.complete) co_return Remainder{.postponed = true};
+  const std::vector<NodeId>& silent = found.silent.empty() ? deletes.silent : found.silent;
+  if (!silent.empty()) co_return Remainder{.postponed = key.view->node(silent.front())->name};
   for (const Sibling& entry : deletes.object.live)
     *superseded = std::max(*superseded, date_of(entry));
   const cluster::Conflicts conflicts = key.view->defaults().conflicts;
@@ -272,7 +348,7 @@ Task<Result<FormerKeys::Remainder>> FormerKeys::move_key(const FormerKey& key, I
   if (values.empty()) co_return Remainder();
   // The key is removed as a whole below, which must not take a value that is only hidden.
   if (shown(found.object.live, conflicts, time.steady).size() > values.size())
-    co_return Remainder{.postponed = true};
+    co_return Remainder{.postponed = "the clock used for expiry to become stable"};
   // With last-writer-wins, each write replaces the one before, so only the latest sibling moves.
   const bool lww = key.view->bucket(key.name.bucket).conflicts == cluster::Conflicts::lww;
   for (const Sibling* const value : values) {

@@ -3,9 +3,9 @@
 // A bucket that appears empty is configured at once, in a new generation, although an unreachable
 // node may have keys. Its former generation stays replicated with the defaults. Each key in it is
 // written to the new generation and then removed: after a sync barrier, or before a client writes
-// that key. Until no member has a key left, a delete also leaves a tombstone, and values that are
-// older than their tombstone are discarded. A typed bucket takes no such key, so there the key is
-// retained and reported. See docs/decisions/0018-former-bucket-generations.md.
+// that key. Until no member has a key left in the arc, a delete also leaves a tombstone, and values
+// that are older than their tombstone are discarded. A typed bucket takes no such key, so there the
+// key is retained and reported. See docs/decisions/0018-former-bucket-generations.md.
 #pragma once
 
 #include "kv/coordinator.hpp"
@@ -13,6 +13,7 @@
 #include "kv/model/write_guard.hpp"
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -46,10 +47,14 @@ class FormerKeys final : public WriteGuard {
                                  const std::string& bucket) const override;
   Task<Status> prepare(std::span<GuardedWrite> writes, Instant deadline) override;
   Task<Status> complete(std::span<GuardedWrite> writes, Instant deadline) override;
+  struct Listed {
+    std::set<std::string> keys;
+    bool complete = true;  ///< No further key can appear in the range.
+    bool overflows = false;
+  };
   /// The keys in [start, end) that reachable members have yet to move. Error busy if there are
   /// more than FormerList::keys_max.
-  Task<Result<std::set<std::string>>> keys_in(std::string bucket, engine::Range range,
-                                              Instant deadline);
+  Task<Result<Listed>> keys_in(std::string bucket, engine::Range range, Instant deadline);
 
   // The rest is for the first loop.
 
@@ -60,7 +65,8 @@ class FormerKeys final : public WriteGuard {
   /// Since that view it must have got all that their holders had. Error: not all could be moved
   /// now; to call it again is safe.
   Task<Status> move_all(std::shared_ptr<const cluster::View> view, cluster::ArcBitmap arcs);
-  /// Asks all members which buckets are drained. No arc may be moving.
+  /// Asks the holders which arcs are drained. No arc may be moving. Error unreachable names a
+  /// holder that a bucket waits for.
   Task<Status> find_drained(std::shared_ptr<const cluster::View> view);
   /// A bucket that rejected a key in the last move_all(); empty if none did.
   const std::string& retaining() const { return retaining_; }
@@ -71,11 +77,16 @@ class FormerKeys final : public WriteGuard {
   using WriteStep = Task<Status> (FormerKeys::*)(GuardedWrite&, Instant);
   /// Why values remain in the former generation.
   struct Remainder {
-    bool postponed = false;  ///< An owner did not respond, or the clock is not steady.
+    std::string postponed{};  ///< What the move waits for; empty if nothing.
     std::optional<Failure> rejection{};
   };
 
   [[nodiscard]] bool is_drained(const cluster::BucketProperties& bucket) const;
+  [[nodiscard]] bool is_drained(const FormerKey& key) const;
+  /// Removes the arcs that are drained from `left`.
+  Task<Status> survey(const cluster::View& view, const std::string& bucket,
+                      const std::map<NodeId, cluster::ArcBitmap>& holders,
+                      cluster::ArcBitmap& left);
   Task<Status> for_each(std::span<GuardedWrite> writes, WriteStep action, Instant deadline);
   Task<Status> prepare_one(GuardedWrite& write, Instant deadline);
   Task<Status> complete_one(GuardedWrite& write, Instant deadline);

@@ -98,7 +98,7 @@ Task<FormerReplicas::Merged> FormerReplicas::read(const FormerKey& key, bool loc
     if (responds(owner))
       copies.push_back(merge_copy(key, owner, deadline, merged));
     else
-      merged.complete = false;
+      merged.silent.push_back(owner);
   }
   co_await when_all(parts_.with.loop.clock(), std::move(copies));
   co_return merged;
@@ -127,7 +127,7 @@ Task<void> FormerReplicas::merge_copy(const FormerKey& key, NodeId owner, Instan
   if (copy.object)
     merge(merged.object, merged.seen, {std::move(copy.object->live), std::move(copy.context), {}});
   else
-    merged.complete = false;
+    merged.silent.push_back(owner);
 }
 
 // One owner suffices, because a key moves only after all owners were read.
@@ -188,12 +188,14 @@ Task<Message> FormerReplicas::answer(Message request, Instant deadline) {
   if (!order) co_return encode_reply(Result<FormerNames>(order.error()));
   const bool is_whole = !parts_.with.reader.rebuilding().active();
   const std::uint64_t synced = is_whole ? parts_.progress.synced.load() : 0;
+  const auto pass = parts_.progress.pass.share();
   auto work = [&db = parts_.db, wanted = *order, now = parts_.with.clocks.span().steady] {
     return read_former_names(db, wanted, now);
   };
   auto reading = on_lane<FormerNames>(parts_.lane, std::move(work));
   Result<FormerNames> names = co_await std::move(reading);
   if (names) names->synced = synced;
+  if (names && is_whole && pass) names->pass = *pass;
   co_return encode_reply(names);
 }
 

@@ -10,20 +10,27 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
 namespace ouro::kv {
+
+/// The arcs in which some member may still have keys of a former generation.
+struct UndrainedArcs {
+  std::uint32_t arc_count = 0;
+  cluster::ArcBitmap arcs{};
+};
 
 /// What a node has learned since its start. Buckets are identified by their current generation.
 /// The first loop writes it, and any thread reads it.
 struct FormerProgress {
   /// This node has passed a sync barrier since all buckets up to this one were configured.
   std::atomic<std::uint64_t> synced = 0;
-  /// The buckets whose former generation has no key left on any member.
-  Published<std::set<std::uint64_t>> drained;
+  Published<SyncedArcs> pass;
+  /// A bucket without an entry may have keys in all arcs.
+  Published<std::map<std::uint64_t, UndrainedArcs>> undrained;
 };
 
 /// The location of a key in the former generation of its bucket.
@@ -57,7 +64,7 @@ class FormerReplicas {
   struct Merged {
     Object object{};
     DotSet seen{};
-    bool complete = true;  ///< Every owner that was wanted has responded.
+    std::vector<NodeId> silent{};  ///< The owners that were wanted and have not responded.
   };
   /// Merges the copies of the reachable owners; with `local`, only those in this node's region.
   Task<Merged> read(const FormerKey& key, bool local, Instant deadline);
@@ -66,11 +73,12 @@ class FormerReplicas {
                     std::uint64_t request = 0);
   Task<Result<FormerNames>> list(NodeId node, FormerList order, Instant deadline);
 
+  [[nodiscard]] bool responds(NodeId node) const;
+
   static bool is_request(std::uint16_t kind);
   Task<Message> answer(Message request, Instant deadline);
 
  private:
-  [[nodiscard]] bool responds(NodeId node) const;
   Task<void> merge_copy(const FormerKey& key, NodeId owner, Instant deadline, Merged& merged);
   Task<Result<Message>> call(NodeId node, Message request, Instant deadline);
   Task<Status> edit_here(FormerEdit order, Instant deadline);

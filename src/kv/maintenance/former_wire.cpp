@@ -19,6 +19,10 @@ void fields(auto& io, FormerList& v) {
 }
 void fields(auto& io, FormerNames& v) {
   io(v.synced, v.more, sequence_of(v.keys, FormerList::keys_max, at_most(former_key_max)));
+  if (!io.trailing(v.pass.generation != 0)) return;
+  io(v.pass.generation, v.pass.arc_count,
+     at_most(v.pass.arcs.bytes, cluster::ArcBitmap::bytes_max));
+  io.require(v.pass.generation != 0);
 }
 
 Message encode(const FormerEdit& edit) { return wire_parts::to_wire(FormerKind::edit, edit); }

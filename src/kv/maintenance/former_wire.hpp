@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/state/arc_bitmap.hpp"
 #include "kv/model/dot_set.hpp"
 #include "runtime/message.hpp"
 
@@ -33,10 +34,18 @@ struct FormerList {
   std::uint64_t limit = keys_max;
 };
 
+/// The arcs that a node has synced in its latest pass of the barrier.
+struct SyncedArcs {
+  std::uint64_t generation = 0;  ///< All buckets up to this one were configured before the pass.
+  std::uint32_t arc_count = 0;
+  cluster::ArcBitmap arcs{};
+};
+
 struct FormerNames {
   std::uint64_t synced = 0;         ///< FormerProgress::synced.
   bool more = false;                ///< Further keys did not fit.
   std::vector<std::string> keys{};  ///< Without tombstones and expired keys.
+  SyncedArcs pass{};
 };
 
 Message encode(const FormerEdit& edit);

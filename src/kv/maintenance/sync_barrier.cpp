@@ -93,12 +93,10 @@ Task<WorkerStep> SyncBarrier::step() {
   if (closing()) co_return WorkerStep::idle(interval);
   const bool stays = view->stays(parts_.with.self);
   if (stays) begin_pass_if_due(*view);
-  if (!stays || !in_pass_) {
-    Status surveyed;
-    if (FormerKeys::may_exist(*view) && check_whole_node_can_sync(*view))
-      surveyed = co_await parts_.former_keys.find_drained(view);
-    co_return WorkerStep::of(surveyed, interval);
-  }
+  Status surveyed;
+  if (FormerKeys::may_exist(*view) && !view->target())
+    surveyed = co_await parts_.former_keys.find_drained(view);
+  if (!stays || !in_pass_ || closing()) co_return WorkerStep::of(surveyed, interval);
   if (!view->supports(Feature::arc_holders))
     if (const Status possible = check_whole_node_can_sync(*view); !possible)
       co_return WorkerStep::of(possible, interval);

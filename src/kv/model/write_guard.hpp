@@ -14,12 +14,19 @@ namespace ouro::kv {
 /// A client's write to a bucket for which WriteGuard::is_draining() holds.
 struct GuardedWrite {
   KeyName name;
+  bool removes = false;
   bool replaces = false;  ///< It supersedes values that its client has not read.
   bool local = false;     ///< It should not wait for other regions.
   /// Set by the caller if the write leaves no lasting value, and by prepare() if values could not
   /// be moved. complete() clears it once the tombstone is stored.
   bool needs_tombstone = false;
   std::string idempotency_key{};
+  /// Set by prepare() if another node may be moving a value that it replaces. A tombstone does
+  /// not stop that move.
+  bool may_race_move = false;
+
+  /// After complete(): whether a value that the write replaces can still appear.
+  [[nodiscard]] bool may_return() const { return needs_tombstone || (removes && may_race_move); }
 };
 
 /// For use on one data loop.

@@ -3,6 +3,7 @@
 #include "runtime/coroutine.hpp"
 #include "strong/model/rows.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -10,17 +11,22 @@
 namespace ouro::node {
 namespace {
 
-using GuardedWrites = std::vector<kv::GuardedWrite>;
+struct GuardedBranch {
+  std::vector<kv::GuardedWrite> writes;
+  bool complete = true;  ///< `writes` has all former keys of the deleted ranges.
+};
 
-Task<Result<GuardedWrites>> prepare_branch(kv::FormerKeys& former, const strong::Target& target,
+Task<Result<GuardedBranch>> prepare_branch(kv::FormerKeys& former, const strong::Target& target,
                                            const std::vector<strong::Operation>& branch,
                                            std::uint64_t default_ttl) {
   using Kind = strong::Operation::Kind;
-  GuardedWrites writes;
+  GuardedBranch guarded;
+  std::vector<kv::GuardedWrite>& writes = guarded.writes;
   for (const strong::Operation& operation : branch) {
     if (operation.kind == Kind::get) continue;
     if (!operation.range) {
       writes.push_back({.name = {target.bucket, operation.key},
+                        .removes = operation.kind == Kind::remove,
                         .replaces = true,
                         .needs_tombstone = operation.kind == Kind::remove || operation.lease ||
                                            operation.ttl_seconds.value_or(default_ttl) != 0});
@@ -28,14 +34,15 @@ Task<Result<GuardedWrites>> prepare_branch(kv::FormerKeys& former, const strong:
     }
     const strong::KeyRange bounds = strong::keys_of(*operation.range);
     engine::Range range{bounds.start, bounds.end};
-    const auto keys = co_await former.keys_in(target.bucket, std::move(range), target.deadline);
-    if (!keys) co_return keys.error();
-    for (const std::string& key : *keys)
-      writes.push_back({.name = {target.bucket, key}, .replaces = true});
+    const auto listed = co_await former.keys_in(target.bucket, std::move(range), target.deadline);
+    if (!listed) co_return listed.error();
+    guarded.complete = guarded.complete && listed->complete;
+    for (const std::string& key : listed->keys)
+      writes.push_back({.name = {target.bucket, key}, .removes = true, .replaces = true});
   }
   const Status prepared = co_await former.prepare(writes, target.deadline);
   if (!prepared) co_return prepared.error();
-  co_return writes;
+  co_return guarded;
 }
 
 }  // namespace
@@ -49,17 +56,19 @@ Task<strong::Outcome<strong::TxnResult>> FormerKeyGuard::execute(strong::Target 
   using strong::FailureCode;
   const std::uint64_t ttl = metadata_.view()->bucket(target.bucket).ttl_seconds;
   const std::string idempotency_key = txn.idempotency_key;
-  Result<GuardedWrites> then = co_await prepare_branch(former_, target, txn.then, ttl);
+  Result<GuardedBranch> then = co_await prepare_branch(former_, target, txn.then, ttl);
   if (!then) co_return strong::Failure{FailureCode::key_busy, then.error().message};
-  Result<GuardedWrites> otherwise = co_await prepare_branch(former_, target, txn.otherwise, ttl);
+  Result<GuardedBranch> otherwise = co_await prepare_branch(former_, target, txn.otherwise, ttl);
   if (!otherwise) co_return strong::Failure{FailureCode::key_busy, otherwise.error().message};
   target.direct = true;
   strong::Outcome<strong::TxnResult> result = co_await service_.execute(target, std::move(txn));
   if (!result) co_return result;
-  GuardedWrites& executed = result->succeeded ? *then : *otherwise;
-  for (kv::GuardedWrite& write : executed) write.idempotency_key = idempotency_key;
-  const Status completed = co_await former_.complete(executed, target.deadline);
+  GuardedBranch& executed = result->succeeded ? *then : *otherwise;
+  for (kv::GuardedWrite& write : executed.writes) write.idempotency_key = idempotency_key;
+  const Status completed = co_await former_.complete(executed.writes, target.deadline);
   if (!completed) co_return strong::Failure{FailureCode::timeout, completed.error().message, true};
+  result->may_return =
+      !executed.complete || std::ranges::any_of(executed.writes, &kv::GuardedWrite::may_return);
   co_return result;
 }
 

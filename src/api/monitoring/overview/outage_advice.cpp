@@ -47,10 +47,12 @@ void add_cleanup_advice(const Situation& situation, std::vector<Advice>& found) 
   if (down.empty() || situation.arcs_with_holder_down == 0) return;
   found.push_back(
       {Severity::info, "cleanup_waits",
-       fmt::format("{} of {} arcs keep the records of deleted keys, because {} may hold writes "
-                   "for them. Discarding the records of restarts and dropped buckets, and moving "
-                   "an empty configured bucket, need all members",
-                   situation.arcs_with_holder_down, situation.arcs.total, name_list(down)),
+       fmt::format(
+           "{} of {} arcs keep the records of deleted keys and of retries, because {} "
+           "may hold writes for them. Keys from before their bucket was configured may stay "
+           "hidden. Discarding the records of restarts and dropped buckets, and moving an "
+           "empty configured bucket, need all members",
+           situation.arcs_with_holder_down, situation.arcs.total, name_list(down)),
        "ouro node workers"});
 }
 

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ouro::node::holders_test {
@@ -184,6 +185,109 @@ TEST_CASE("a sync waits for a node that was drained while it was down", "[holder
   s.world.start(drained);
   REQUIRE(s.soon([&] { return sync_status(s, owner) == 200; }));
   CHECK(s.held(owner, "k") == Roles::Values{"v"});
+}
+
+TEST_CASE("a sync waits for an arbiter only while the cluster cannot tell it from a drained node",
+          "[holders]") {
+  SimClusterOptions options = with_nodes(3);
+  SECTION("at the highest feature level") {}
+  SECTION("at feature level 4") { options.founded_at_level_1 = true; }
+  RegionStage s(options, "");
+  if (options.founded_at_level_1) s.carry_out(cluster::SetFeatureLevel{4});
+  const NodeId arbiter = s.join("ap", 1, 0).front();
+  s.commit();
+  REQUIRE(s.change_ends());
+  s.world.kill(arbiter);
+  s.pass(8s);
+  CHECK(sync_status(s, NodeId{1}) == (options.founded_at_level_1 ? 504 : 200));
+  CHECK(sync_status(s, NodeId{1}, R"(,"quorum":true)") == 200);
+}
+
+TEST_CASE("a retry counts once after all replicas of a busy counter were replaced", "[archive]") {
+  SimClusterOptions options = with_nodes(3);
+  options.arcs = 4;
+  options.repair.chunk_keys = 7;
+  RegionStage s(options, "");
+  REQUIRE(s.rest(NodeId{1}, "PUT", "/v1/buckets/b", R"({"type":"counter"})").status / 100 == 2);
+  s.pass(130s);  // until the clocks are steady
+  const auto add = [&s](NodeId at, unsigned count) {
+    for (unsigned number = 0; number < count; ++number) {
+      kv::Put put{{"b", "k"}, SharedBytes(std::string("1")), "text/plain", {}, {}, {}};
+      put.update = kv::Update::add;
+      put.terms.idempotency_key = "request-" + std::to_string(number);
+      REQUIRE(s.run(s.world.put(at, put, 3s)));
+    }
+  };
+  constexpr unsigned evicted = 20, total = kv::receipts_max + evicted;
+  add(NodeId{1}, total);
+  const std::vector<NodeId> old = s.world.nodes(), successors = s.join("", 3);
+  for (std::size_t i = 0; i < old.size(); ++i)
+    s.carry_out(cluster::StageReplace{old[i], s.world.id_of(successors[i])});
+  s.commit();
+  REQUIRE(s.change_ends());
+  s.pass(20s);
+  for (const NodeId node : s.world.nodes())
+    if (s.world.running(node)) s.world.kill(node);
+  for (const NodeId node : successors) s.world.start(node);
+  s.pass(20s);
+  add(successors[0], evicted);
+  CHECK(s.read(successors[0], "k") == Roles::Values{std::to_string(total)});
+}
+
+/// Gives bucket "b" a former generation.
+void configure_unseen(RegionStage& s, unsigned n) {
+  cluster::SetBucket set{"b", s.state()->defaults, cluster::BucketContent::unseen};
+  set.properties.n = n;
+  s.carry_out(set);
+  REQUIRE(cluster::bucket(*s.state(), "b").former != 0);
+}
+
+TEST_CASE("a former generation drains in the arcs that a dead member does not hold", "[former]") {
+  Roles s(12);
+  const auto view = s.world.node(s.owners[0]).metadata().view();
+  const NodeId dead = s.others.front();
+  s.kill({dead});
+  configure_unseen(s, 1);
+  s.pass(40s);
+  // With one replica, only the lookup in the former generation sends the key to another node.
+  const auto looks_up = [&](bool held) {
+    for (int i = 0;; ++i) {
+      const std::string key = "looked-up-" + std::to_string(i);
+      const NodeId replica = s.replicas(key).front();
+      const ring::Arc arc = kv::place(view, {"b", key}).arc.arc;
+      if (view->is_holder(dead, arc, 3) != held || replica == dead) continue;
+      bool sent = false;
+      s.world.network().set_tap([&](NodeId, NodeId, PeerLane, std::string_view frame) {
+        sent = sent || frame.find(key) != std::string_view::npos;
+      });
+      CHECK(s.put(replica, key, "v"));
+      s.world.network().set_tap({});
+      return sent;
+    }
+  };
+  CHECK_FALSE(looks_up(false));
+  CHECK(looks_up(true));
+  const std::string reason = view->node(dead)->name + " is unreachable";
+  for (const NodeId at : s.world.serving()) {
+    const std::string workers = s.rest(at, "GET", "/v1/workers").body;
+    CAPTURE(workers);
+    CHECK(workers.find(reason) != std::string::npos);
+  }
+}
+
+TEST_CASE("a delete that finds a former value and cannot move it promises no majority",
+          "[former]") {
+  Roles s(3);
+  REQUIRE(s.put(s.owners[0], "k", "v"));
+  s.kill({s.owners[2]});
+  configure_unseen(s, 2);
+  const auto deleted = s.remove(s.owners[0], "k", {});
+  REQUIRE(deleted);
+  CHECK(2 * deleted->primaries <= deleted->replicas);
+  s.start({s.owners[2]});
+  s.pass(40s);
+  CHECK(s.read(s.owners[0], "k").empty());
+  CHECK(s.remove(s.owners[0], "k", {})->primaries == 2);
 }
 
 }  // namespace

@@ -114,7 +114,9 @@ class Certificates(DoctorTest):
 
         renew("n1")
         finding = self.await_only(processes[1], "n1 has a certificate whose CA is not trusted by n2 and n3")
-        self.assertEqual(finding["grade"], "problem")
+        self.assertEqual((finding["grade"], finding["code"]), ("problem", "peer_ca_untrusted"))
+        self.assertIn(f"problem  {finding['what']} [peer_ca_untrusted]\n         {finding['fix']}\n",
+                      run_ouro("doctor", *self.flags(processes[1])).stdout.decode())
         for name in ("n2", "n3"):
             self.paste(processes[1], finding["fix"].replace("CA_CERTIFICATE", "new/ca.crt")
                        .replace("PEER_CA_FILE", f"security/nodes/{name}/ca.crt"))

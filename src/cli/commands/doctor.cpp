@@ -30,6 +30,7 @@ struct Finding {
   Grade grade = Grade::fine;
   std::string what;
   std::string fix{};
+  std::string code{};  ///< Of the cluster's advice; empty for the checks of this command.
 };
 using Findings = std::vector<Finding>;
 
@@ -63,7 +64,7 @@ void merge_nodes(const Json& overview, Findings& findings) {
     finding.what.erase(0, node.size());
     auto same = std::ranges::find_if(all, [&finding](const Shared& shared) {
       return shared.finding.grade == finding.grade && shared.finding.what == finding.what &&
-             shared.finding.fix == finding.fix;
+             shared.finding.fix == finding.fix && shared.finding.code == finding.code;
     });
     if (same == all.end()) same = all.insert(same, {std::move(finding), {}});
     if (!node.empty()) same->nodes.push_back(std::move(node));
@@ -153,7 +154,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
     if (!advice.contains("caused_by"))
       findings.push_back(
           {advice.value("severity", "") == "critical" ? Grade::problem : Grade::warning,
-           advice.value("text", ""), advice.value("fix", "")});
+           advice.value("text", ""), advice.value("fix", ""), advice.value("code", "")});
   if (std::string lag = lag_summary(overview); !lag.empty() && !has_advice(overview, "region_lag"))
     findings.push_back({Grade::fine, std::move(lag)});
   look_at_backup(overview, findings);
@@ -220,10 +221,11 @@ int doctor(const DoctorArguments& arguments) {
   Json document = Json::array();
   for (const Finding& finding : findings) {
     const std::string grade = names.at(static_cast<std::size_t>(finding.grade));
-    document.push_back({{"grade", grade}, {"what", finding.what}, {"fix", finding.fix}});
+    document.push_back(
+        {{"grade", grade}, {"what", finding.what}, {"fix", finding.fix}, {"code", finding.code}});
     if (arguments.reach.json) continue;
     print_text(state_word(grade) + std::string(9 - grade.size(), ' ') + escaped(finding.what) +
-               "\n");
+               (finding.code.empty() ? "" : " [" + escaped(finding.code) + "]") + "\n");
     if (!finding.fix.empty()) print_text("         " + escaped(finding.fix) + "\n");
   }
   if (arguments.reach.json) print_text(document.dump(2) + "\n");

@@ -233,6 +233,27 @@ TEST_CASE("stable nodes join together, after the arcs are doubled", "[autopilot]
   }
 }
 
+TEST_CASE("a new node relieves nodes whose disks are above the limit", "[autopilot]") {
+  for (std::uint32_t nodes = 3; nodes <= 8; ++nodes) {
+    CAPTURE(nodes);
+    Fixture f(nodes, 128);
+    for (const auto& [node, known] : f.state.members)
+      f.space.disks[node] = {1'000'000, 150'000, 850'000};
+    f.space.disks[done(f.state, request(99, "new")).node] = {2'000'000, 2'000'000};
+    CHECK(f.step() == "join new");
+  }
+}
+
+TEST_CASE("a new node without space does not keep another from joining", "[autopilot]") {
+  Fixture f(3);
+  done(f.state, request(4, "n4"));
+  done(f.state, request(5, "n5"));
+  f.space.disks[n4].free = 0;
+  CHECK(f.step() == "join n5");
+  carry_through(f.state);
+  CHECK(f.refusals() == Reasons{"no_space"});
+}
+
 TEST_CASE("a receiver that dies during an automatic change is reported", "[autopilot]") {
   Fixture f(6);
   f.down(n1);

@@ -325,6 +325,8 @@ class Decider {
     if (!begun) return {too_few_nodes(begun.error())};
     Objections found = receiver_objections(*begun, facts_);
     if (found.empty() && facts_.space) offer(step);
+    if (!found.empty() && facts_.space && moves == moves_)
+      lacking_space_ = space_objections(*begun, *facts_.space);
     decision_.space_needed = found.empty() && !facts_.space;
     return found;
   }
@@ -345,6 +347,17 @@ class Decider {
     return some;
   }
 
+  /// Without the new owners that lack space, and the members that they would replace.
+  [[nodiscard]] AutoActions moves_with_space() const {
+    AutoActions some = moves_;
+    std::erase_if(some, [this](const auto& move) {
+      if (move.second == AutoAction::replace)
+        return lacking_space_.contains(successor_of(state_, move.first).value_or(NodeId{}));
+      return adds_owner(move.second) && lacking_space_.contains(move.first);
+    });
+    return some;
+  }
+
   // One change for everything moves the least data. If that is refused, a part may be possible.
   void consider_moves() {
     std::erase_if(moves_, [this](const auto& move) { return !is_free(move.first, move.second); });
@@ -353,8 +366,9 @@ class Decider {
     if (objections.empty()) return;
     using enum AutoAction;
     std::set<AutoActions> tried{moves_, {}};
-    for (const AutoActions& part : {moves_of({out, replace}), moves_of({replace}),
-                                    moves_of({join, restore}), moves_of({retire})})
+    for (const AutoActions& part :
+         {moves_with_space(), moves_of({out, replace}), moves_of({replace}),
+          moves_of({join, restore}), moves_of({retire})})
       if (tried.insert(part).second && try_moves(part).empty()) return;
     for (const auto& [node, action] : moves_)
       for (const Objection& objection : objections) refuse(node, action, objection);
@@ -366,8 +380,9 @@ class Decider {
   const Duration down_after_;
   const std::optional<Objection> staging_ = staging_objection(state_);
   bool checked_copies_ = false;
-  std::optional<Objection> sole_copy_;  // valid once checked_copies_
-  AutoActions moves_;                   // the due actions that need a topology change
+  std::optional<Objection> sole_copy_;         // valid once checked_copies_
+  AutoActions moves_;                          // the due actions that need a topology change
+  std::map<NodeId, Objection> lacking_space_;  // if all of moves_ were made
   AutopilotDecision decision_;
 };
 

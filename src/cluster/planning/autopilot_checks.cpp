@@ -15,7 +15,10 @@
 namespace ouro::cluster {
 namespace {
 
-constexpr double disk_fill_max = 0.8;
+constexpr int disk_percent_max = 80;
+/// For a node that gives away at least as much as it receives. A join also moves a few arcs between
+/// the old nodes, and must be possible when those are short of space.
+constexpr int relieved_disk_percent_max = 95;
 constexpr std::size_t objection_names_max = 8;
 
 std::vector<std::string> first_names(const State& state, const std::set<NodeId>& nodes) {
@@ -43,54 +46,68 @@ std::size_t most_replicas_in(const State& state, RegionId region) {
   return most;
 }
 
-/// The bytes that each node receives in the running change. Samples miss large partitions and all
+struct MovingBytes {
+  double incoming = 0;
+  double outgoing = 0;
+};
+
+/// The bytes that move in the running change, by node. Samples miss large partitions and all
 /// shards, so they are scaled up to the tables of the sources.
-std::map<NodeId, double> incoming_bytes(const State& state, const SpaceFacts& space) {
+std::map<NodeId, MovingBytes> moving_bytes(const State& state, const SpaceFacts& space) {
   const ArcLists lists(state);
   const auto sample = [&space](unsigned family, ring::Arc arc) {
     const auto sizes = space.sizes.find(family);
     const bool known = sizes != space.sizes.end() && arc < sizes->second.size();
     return 1 + (known ? static_cast<double>(sizes->second[arc]) : 0);
   };
-  std::map<NodeId, double> sampled, incoming;
+  std::map<NodeId, double> sampled;
+  std::map<NodeId, MovingBytes> moving;
   for (const unsigned family : lists.families())
     for (ring::Arc arc = 0; arc < state.arc_count(); ++arc)
       for (const NodeId owner : lists.lists(arc, family).old_list)
         sampled[owner] += sample(family, arc);
   for (const unsigned family : lists.families())
     for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
+      const ListPair pair = lists.lists(arc, family);
       double scale = 1;
-      for (const NodeId source : lists.lists(arc, family).old_list)
+      for (const NodeId source : pair.old_list)
         if (const auto disk = space.disks.find(source); disk != space.disks.end())
           scale = std::max(scale, static_cast<double>(disk->second.tables) / sampled[source]);
       for (const NodeId node : lists.arrivals(arc, family))
-        incoming[node] += scale * sample(family, arc);
+        moving[node].incoming += scale * sample(family, arc);
+      for (const NodeId node : pair.old_list)
+        if (std::ranges::count(pair.new_list, node) == 0)
+          moving[node].outgoing += scale * sample(family, arc);
     }
-  return incoming;
-}
-
-std::optional<Objection> space_objection(const State& state, const SpaceFacts& space,
-                                         const std::set<NodeId>& skipped) {
-  for (const auto& [node, bytes] : incoming_bytes(state, space)) {
-    if (skipped.contains(node)) continue;
-    const std::string& name = state.members.at(node).name;
-    const auto disk = space.disks.find(node);
-    if (disk == space.disks.end() || disk->second.total == 0)
-      return Objection{RefusalReason::no_space, name + " does not report the size of its disk",
-                       "ouro node list"};
-    const double fill = 1 - (static_cast<double>(disk->second.free) - bytes) /
-                                static_cast<double>(disk->second.total);
-    if (fill > disk_fill_max)
-      return Objection{RefusalReason::no_space,
-                       "the disk of " + name + " would be " +
-                           std::to_string(std::llround(std::ceil(100 * fill))) +
-                           "% full, and the limit is 80%: add disk space or a node",
-                       "ouro serve --join HOST:PORT"};
-  }
-  return std::nullopt;
+  return moving;
 }
 
 }  // namespace
+
+std::map<NodeId, Objection> space_objections(const State& state, const SpaceFacts& space) {
+  std::map<NodeId, Objection> found;
+  for (const auto& [node, bytes] : moving_bytes(state, space)) {
+    if (bytes.incoming == 0) continue;
+    const std::string& name = state.members.at(node).name;
+    const auto disk = space.disks.find(node);
+    if (disk == space.disks.end() || disk->second.total == 0) {
+      found[node] = {RefusalReason::no_space, name + " does not report the size of its disk",
+                     "ouro node list"};
+      continue;
+    }
+    const double percent = 100 - 100 * (static_cast<double>(disk->second.free) - bytes.incoming) /
+                                     static_cast<double>(disk->second.total);
+    const int limit =
+        bytes.outgoing >= bytes.incoming ? relieved_disk_percent_max : disk_percent_max;
+    if (percent > limit)
+      found[node] = {
+          RefusalReason::no_space,
+          "the disk of " + name + " would be " + std::to_string(std::llround(std::ceil(percent))) +
+              "% full, and the limit is " + std::to_string(limit) + "%: add disk space or a node",
+          "ouro serve --join HOST:PORT"};
+  }
+  return found;
+}
 
 std::string lost_command(const State& state, const std::set<NodeId>& nodes) {
   return shell_command(with_operands({"ouro", "cluster", "lost"}, first_names(state, nodes)));
@@ -195,9 +212,10 @@ Objections receiver_objections(const State& state, const AutopilotFacts& facts) 
                      members_text(state, unstable) + " would receive arcs, and must be up for " +
                          std::to_string(stable_for.count()) + " s first",
                      "ouro cluster status"});
-  if (facts.space)
-    if (std::optional<Objection> full = space_objection(state, *facts.space, unstable))
-      found.push_back(*std::move(full));
+  if (!facts.space) return found;
+  std::map<NodeId, Objection> full = space_objections(state, *facts.space);
+  for (const NodeId node : unstable) full.erase(node);
+  if (!full.empty()) found.push_back(full.begin()->second);
   return found;
 }
 

@@ -3,6 +3,7 @@
 
 #include "cluster/planning/autopilot.hpp"
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -30,6 +31,8 @@ std::optional<Objection> sole_copy_objection(const State& state, const Autopilot
 
 /// The members that must still receive an arc or a shard in the running change.
 std::set<NodeId> awaited_receivers(const State& state);
+/// no_space, for each receiver of the running change to which it applies.
+std::map<NodeId, Objection> space_objections(const State& state, const SpaceFacts& space);
 /// receiver_down and no_space, against the change that has just begun in `state`. The second needs
 /// `facts.space`.
 Objections receiver_objections(const State& state, const AutopilotFacts& facts);

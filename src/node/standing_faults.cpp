@@ -117,6 +117,28 @@ void check_lone_founder(const SetupSigns& signs, Conditions& found) {
                      Condition::Report::if_lasting});
 }
 
+// Whatever replaces machines in turn destroys the next disk as soon as this node is ready.
+void check_replacement(const SetupSigns& signs, Conditions& found) {
+  const cluster::State& state = signs.state;
+  const auto owns_arcs = [&state](NodeId node) {
+    const auto seated = state.table.seats.find(node);
+    return seated != state.table.seats.end() && seated->second.weight > 0;
+  };
+  for (const auto& [node, out] : state.autopilot.out) {
+    if (successor_of(state, node) != signs.self) continue;
+    if (owns_arcs(node) ? owns_arcs(signs.self) : std::ranges::count(signs.voters, node) == 0)
+      continue;
+    found.push_back(
+        {{.code = "replacing",
+          .text = fmt::format("has not finished replacing {}: stop no other node until it is ready",
+                              state.members.at(node).name),
+          .fix = "ouro cluster autopilot",
+          .blocks_serving = true,
+          .advisory = true}});
+    return;
+  }
+}
+
 }  // namespace
 
 std::vector<Condition> setup_conditions(const SetupSigns& signs) {
@@ -125,6 +147,7 @@ std::vector<Condition> setup_conditions(const SetupSigns& signs) {
   check_admin_tokens(signs, found);
   check_overruled_settings(signs, found);
   check_lone_founder(signs, found);
+  check_replacement(signs, found);
   return found;
 }
 
@@ -150,8 +173,11 @@ std::vector<Condition> standing_conditions(
     const std::vector<std::unique_ptr<LoopServices>>& loops) {
   const std::shared_ptr<const cluster::State> state = control.metadata().state();
   const security::AccessSettings settings = *access.settings();
-  Conditions found = setup_conditions(
-      {*state, control.self(), config, settings, control.peer_key(), control.turns_away_members()});
+  const raft::Configuration group = control.metadata().group().status().configuration;
+  std::vector<NodeId> voters(group.voters.begin(), group.voters.end());
+  voters.insert(voters.end(), group.outgoing.begin(), group.outgoing.end());
+  Conditions found = setup_conditions({*state, control.self(), config, settings, control.peer_key(),
+                                       control.turns_away_members(), std::move(voters)});
   if (std::optional<Condition> low =
           memory_condition(engine::index_memory(data), config.memory_bytes,
                            supports(state->feature_level, Feature::partitioned_tables)))

@@ -30,6 +30,7 @@ struct SetupSigns {
   const security::AccessSettings& access;  ///< As reloaded last.
   std::string peer_key{};                  ///< Its fingerprint; empty without TLS.
   bool turns_away_members = false;         ///< A member of some cluster was rejected lately.
+  std::vector<NodeId> voters{};            ///< Of the metadata group, including outgoing ones.
 };
 
 /// Pure.

@@ -45,6 +45,8 @@ class SmallCluster(autopilot_fixture.AutopilotTest):
 
         self.wipe(3)
         self.start(3)
+        members = self.servers[3].node.ask("GET", "/v1/cluster").json()["members"]
+        self.assertEqual([each["status"] for each in members if each["name"] == "n3"], ["active"], "ready too early")
         self.acts("rename", "replace", "remove")
         self.settles()
 

@@ -51,6 +51,25 @@ TEST_CASE("a weight that differs from the cluster's is a fault only if it did at
   CHECK(node.look(3s).empty());
 }
 
+TEST_CASE("a replacement is not ready while its predecessor owns arcs or votes") {
+  LoneNode node;
+  const NodeId old{2};
+  const auto is_ready = [&node](const std::vector<NodeId>& voters) {
+    const std::vector<Condition> found =
+        setup_conditions({node.state, node.self, node.config, node.access, "key", false, voters});
+    return found.empty() || !found.front().fault.blocks_serving;
+  };
+  node.state.members[old].name = "old-2";
+  node.state.table.seats = {{old, {}}};
+  CHECK(is_ready({old}));  // an ordinary staged node
+  node.state.autopilot.out[old] = {cluster::OutReason::replaced, 1, "n1"};
+  CHECK_FALSE(is_ready({}));
+  node.state.table.seats[node.self] = {};
+  node.state.table.seats[old].weight = 0;
+  CHECK_FALSE(is_ready({old}));
+  CHECK(is_ready({node.self}));
+}
+
 TEST_CASE("a member that restarts with the default name ignores no setting") {
   for (const std::string name : {lone_node_name, "other"}) {
     LoneNode node;

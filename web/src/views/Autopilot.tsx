@@ -51,7 +51,7 @@ function Settings({ report }: { report: Report }): JSX.Element {
     <>
       <p>A node that is down {outage}. A new node joins after {duration(report.stable_for_seconds)}.</p>
       {!report.active && <p><Sign mood="warning">The metadata leader has not reported, so countdowns and refusals are unknown.</Sign></p>}
-      {report.marked && <p>Writes may have a single copy, so dead members are not removed until <code>ouro cluster autopilot unmark</code> completes.</p>}
+      {report.marked && <p>Writes may have a single copy, so dead members are not removed until <code>ouro cluster autopilot unmark</code> completes. That needs every member to be up.</p>}
     </>
   );
 }

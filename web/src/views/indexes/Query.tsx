@@ -114,9 +114,10 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
       <form class="fields" aria-label="Query form" onSubmit={submit}>
         <Select label="Index" value={form.index} choices={choices} onChange={(name) => setEdits({ ...edits, index: name })} />
         {field('where', 'Conditions', '{"customer": "ann", "total": {"gte": 10}}')}
+        <p class="quiet">Operators: <code>eq, ne, gt, gte, lt, lte, prefix, in, exists, element</code>. Combine conditions with <code>any</code> and <code>all</code>.</p>
         {takesPrefix && field('prefix', 'Keys under', index ? `t1${index.delimiter}` : 'all keys')}
         {field('fields', 'Return', 'all fields')}
-        <p class="quiet">Operators: eq, ne, gt, gte, lt, lte, prefix, in, exists and element; any lists alternatives. Count also computes the following.</p>
+        <p class="quiet">The Count button also computes these totals:</p>
         {aggregates.map((name) => field(name, aggregateLabels[name], 'none'))}
         <div class="tools">
           <div class="buttons">

@@ -23,15 +23,15 @@ Join request(std::uint64_t instance, const std::string& name) {
   return wish;
 }
 
-/// Node i is in zone i % 3. All nodes are up and have empty disks.
+/// Node i is in zone i % zones. All nodes are up and have empty disks.
 struct Fixture {
-  explicit Fixture(std::uint32_t nodes, std::uint32_t arcs = 64) {
+  explicit Fixture(std::uint32_t nodes, std::uint32_t arcs = 64, std::uint32_t zones = 3) {
     Founding given = founding(nodes, arcs);
     given.feature_level = 5;
     given.autopilot = true;
     for (Founder& founder : given.founders) {
       founder.member.features.max = 5;
-      founder.seat.zone = std::to_string(to_integer(founder.id) % 3);
+      founder.seat.zone = std::to_string(to_integer(founder.id) % zones);
     }
     state = *found(given);
     for (std::uint32_t node = 1; node <= nodes + 2; ++node) {
@@ -234,14 +234,15 @@ TEST_CASE("stable nodes join together, after the arcs are doubled", "[autopilot]
 }
 
 TEST_CASE("a new node relieves nodes whose disks are above the limit", "[autopilot]") {
-  for (std::uint32_t nodes = 3; nodes <= 8; ++nodes) {
-    CAPTURE(nodes);
-    Fixture f(nodes, 128);
-    for (const auto& [node, known] : f.state.members)
-      f.space.disks[node] = {1'000'000, 150'000, 850'000};
-    f.space.disks[done(f.state, request(99, "new")).node] = {2'000'000, 2'000'000};
-    CHECK(f.step() == "join new");
-  }
+  Fixture f(7, 128, 1);
+  for (const auto& [node, known] : f.state.members)
+    f.space.disks[node] = {1'000'000, 40'000, 850'000};
+  Join wish = join(8, "n8", {"0"});
+  wish.registration.features.max = 5;
+  f.space.disks[done(f.state, wish).node] = {2'000'000, 2'000'000};
+  CHECK(f.refusals() == Reasons{"no_space"});  // this plan also moves arcs to an old node
+  for (std::uint32_t node = 1; node <= 7; ++node) f.space.disks[NodeId(node)].free = 150'000;
+  CHECK(f.step() == "join n8");
 }
 
 TEST_CASE("a new node without space does not keep another from joining", "[autopilot]") {

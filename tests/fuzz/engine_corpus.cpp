@@ -6,12 +6,15 @@
 #include "engine/table/block_format.hpp"
 #include "engine/table/filter.hpp"
 #include "engine/table/table_builder.hpp"
+#include "engine/value/value_writer.hpp"
+#include "engine/value_files.hpp"
 #include "engine/wal/wal_reader.hpp"
 #include "sim/file_system.hpp"
 #include "sim/lane.hpp"
 #include "tests/engine/test_keys.hpp"
 #include "tests/fuzz/engine_log.hpp"
 
+#include <optional>
 #include <string_view>
 
 namespace ouro::engine::fuzz {
@@ -27,8 +30,12 @@ void live(sim::FileSystem& files) {
   options.identity = 7;
   options.tables = {{.name = "data"}, {.name = "extra"}};
   options.block_bytes = 200;
+  options.tables[0].split = [](std::string_view, std::string_view) {
+    return std::optional(ValueSplit());
+  };
   auto db = Db::open(options, files, {lane, lane, lane});
   ouro::check(db.has_value());
+  enable_value_files(**db, 30);  // reached by the second flush
   for (int i = 0; i < 60; ++i) {
     Batch batch;
     batch.put(0, key_of(i), std::string(static_cast<std::size_t>(i), 'v'));
@@ -96,6 +103,27 @@ void add_tables(Corpus& corpus, std::size_t partition_bytes) {
   }
 }
 
+// Bodies of one raw chunk, one compressed chunk, and several chunks.
+void add_values(Corpus& corpus) {
+  for (const std::size_t size : {std::size_t{12}, std::size_t{300}, 2 * value_chunk_bytes + 12}) {
+    sim::FileSystem files;
+    ouro::check(files.create_directory("db").has_value());
+    const Options options;
+    TableStore store(options, files, 0);
+    store.directory = "db";
+    store.next_number = [] { return 1; };
+    ValueWriter writer(store);
+    ouro::check(writer.add("another value", {}).has_value());
+    const auto pointer = writer.add("prefix" + std::string(size, 'v'), {"summary", 4});
+    ouro::check(pointer && writer.finish_file());
+    corpus["engine_value"].push_back(static_cast<char>(pointer->size()) + std::string(*pointer) +
+                                     files.bytes(value_path("db", 1)));
+    BlockBuilder block;
+    block.add({"key", 1, EntryKind::separated, *pointer});
+    corpus["engine_block"].emplace_back(block.finish());
+  }
+}
+
 void add_encrypted(Corpus& corpus) {
   sim::FileSystem disk;
   SeededRandom random(1);
@@ -129,6 +157,7 @@ Corpus engine_corpus() {
     }
   add_tables(corpus, 0);
   add_tables(corpus, 60);
+  add_values(corpus);
   add_encrypted(corpus);
   return corpus;
 }

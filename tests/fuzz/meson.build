@@ -6,6 +6,7 @@ fuzz_targets = {
   'engine_log': [engine, sim],
   'engine_manifest': [engine, sim],
   'engine_table': [engine, sim],
+  'engine_value': [engine, sim],
   'frame': [net],
   'http_codec': [net],
   'import': [import_formats, json],

@@ -30,6 +30,7 @@ int fuzz_engine_encryption(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_log(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_manifest(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_table(const std::uint8_t* data, std::size_t size);
+int fuzz_engine_value(const std::uint8_t* data, std::size_t size);
 int fuzz_frame(const std::uint8_t* data, std::size_t size);
 int fuzz_http_codec(const std::uint8_t* data, std::size_t size);
 int fuzz_import(const std::uint8_t* data, std::size_t size);
@@ -99,6 +100,7 @@ TEST_CASE("damaged files of the engine are refused or read, and harm nothing") {
   play(fuzz_engine_log, corpus.at("engine_log"), 1'000);
   play(fuzz_engine_manifest, corpus.at("engine_manifest"), 1'000);
   play(fuzz_engine_table, corpus.at("engine_table"), 1'000);
+  play(fuzz_engine_value, corpus.at("engine_value"), 1'000);
 }
 
 TEST_CASE("damaged objects of backups and responses of S3 are rejected or read") {

@@ -75,6 +75,8 @@ void flip_each(const sim::FileSystem& files, const std::string& directory, const
     }
   }
   REQUIRE(kinds > 1);
+  if (PartitionedTestTables::value_threshold > 0)
+    REQUIRE_FALSE(files_in(*files.after_crash(keep, 1), directory, ".val").empty());
 }
 
 void flip_killed_database() {

@@ -100,6 +100,7 @@ void sweep(const Setting& setting, std::uint64_t seed, std::uint64_t first, std:
     live(db, history, seed);
     REQUIRE(history.submitted == batches);
     REQUIRE(history.checkpoint);
+    REQUIRE((db->stats().value_files > 0) == (PartitionedTestTables::value_threshold > 0));
     end = files.changes();
   }
   for (std::uint64_t k = first; k <= end; k += step) {

@@ -194,6 +194,7 @@ TEST_CASE("a rewrite moves all files from plain to a key, to the next, and back"
 }
 
 TEST_CASE("a crash or a full disk at any step of a rotation loses nothing", "[encryption][crash]") {
+  const auto format = each_db_format();
   for (std::uint64_t step = 0;; step += torture::step()) {
     CAPTURE(step);
     Vault t;

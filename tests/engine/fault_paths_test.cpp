@@ -62,6 +62,7 @@ bool check_open_fault(const Killed& killed, std::uint64_t k, ErrorCode code) {
 
 TEST_CASE("an open that fails at any operation says so, and the next one mends it",
           "[engine][fault]") {
+  const auto format = each_db_format();
   for (std::uint64_t number = 1; number <= torture::pick(1, 2); ++number) {
     const std::uint64_t seed = torture::seed(number);
     const std::uint64_t end = changes_of_life(seed);
@@ -137,7 +138,7 @@ class ReaderOfAll {
 
 TEST_CASE("a read that fails at any operation says so and is right the next time",
           "[engine][fault]") {
-  const auto format = each_table_format();
+  const auto format = each_db_format();
   sim::FileSystem prepared;
   Content expected;
   {
@@ -168,6 +169,7 @@ TEST_CASE("a read that fails at any operation says so and is right the next time
 
 TEST_CASE("a disk that stays full from any operation on loses nothing acknowledged",
           "[engine][fault]") {
+  const auto format = each_db_format();
   for (std::uint64_t number = 1; number <= torture::pick(1, 3); ++number) {
     const std::uint64_t seed = torture::seed(number);
     const std::uint64_t end = changes_of_life(seed);

@@ -167,10 +167,12 @@ TEST_CASE("a crash during a drop leaves the range whole or gone", "[ranges][cras
 }
 
 TEST_CASE("a crash during an ingest leaves all of it or nothing", "[ranges][crash]") {
+  const auto format = each_db_format();
   sweep_crashes(ingest_story());
 }
 
 TEST_CASE("a failure during a drop leaves the range whole or gone", "[ranges][fault]") {
+  const auto format = each_db_format();
   sweep_faults(drop_story(), ErrorCode::io);
   sweep_faults(drop_story(), ErrorCode::no_space);
 }

@@ -337,6 +337,16 @@ TEST_CASE("a repair that was stopped anywhere can be run again with the same res
     repaired(*copy, named());
     crash_everywhere(f, summary(*copy));
   }
+  SECTION("with a corrupt value file") {
+    const PartitionedTestTables format(30, 12);
+    Offline f;
+    REQUIRE_FALSE(f.paths(".val").empty());
+    for (const std::string& path : f.paths(".val"))
+      f.files.flip(path, f.files.bytes(path).size() / 2);
+    const auto copy = f.copy();
+    REQUIRE(repaired(*copy, named()).done);
+    crash_everywhere(f, summary(*copy));
+  }
   SECTION("with a damaged table file and log") {
     Offline f;
     f.files.flip(f.largest_table(), 300);
@@ -348,6 +358,7 @@ TEST_CASE("a repair that was stopped anywhere can be run again with the same res
 }
 
 TEST_CASE("a failing operation leaves what was there or what was repaired", "[engine][repair]") {
+  const auto format = each_db_format();
   Offline f;
   REQUIRE(f.files.remove(f.manifest()));
   std::uint64_t end = 0;

@@ -7,6 +7,7 @@
 #include "engine/range_purge.hpp"
 #include "engine/sampling.hpp"
 #include "tests/engine/db_fixture.hpp"
+#include "tests/engine/range_fixture.hpp"
 
 #include <algorithm>
 #include <cmath>
@@ -287,6 +288,44 @@ TEST_CASE("a corrupt table file is replaced before a corrupt value file that it 
   }
   CHECK(t.db->verify()->damage.empty());
   CHECK(t.db.content(0).size() > 85);
+}
+
+TEST_CASE("a crash at any step of a collection or a quarantine loses no readable value",
+          "[values][crash]") {
+  bool quarantines = false;
+  SECTION("collection") {}
+  SECTION("quarantine") { quarantines = true; }
+  for (std::uint64_t step = 0;; ++step) {
+    CAPTURE(step);
+    Fixture t;
+    t.fill(30);
+    t.fill(10);
+    if (quarantines) {
+      t.corrupt(20);
+      t.model.erase(t.key(20));
+      REQUIRE(code_of(t.db->get(0, t.key(20))) == ErrorCode::corruption);
+    }
+    const std::uint64_t stop = t.files.changes() + step;
+    t.files.stop_after_change(stop);
+    if (!quarantines) {
+      for (const std::uint64_t file : t.upkeep().table_files())
+        static_cast<void>(t.upkeep().reclaim(file, {}));
+    } else if (const auto damage = t.upkeep().assess(t.upkeep().health().damaged.at(0).number)) {
+      static_cast<void>(t.upkeep().quarantine(*damage, true));
+    }
+    t.db.lane.run_all();
+    for (const sim::CrashPolicy& policy : sim::crash_policies()) {
+      const auto crashed = t.files.after_crash(policy, step);
+      TestDb db(*crashed, value_options());
+      REQUIRE(db.open());
+      for (const auto& [key, value] : t.model) REQUIRE((db.get(0, key) == value));
+      db.lane.run_all();
+      REQUIRE(files_in(*crashed, "db", ".val").size() == db->stats().value_files);
+    }
+    if (t.files.changes() > stop) continue;
+    CHECK(step > 5);
+    break;
+  }
 }
 
 TEST_CASE("repair keeps every value that can still be read", "[values]") {

@@ -228,6 +228,35 @@ TEST_CASE("a scan that needs a slow replica waits for it until its deadline",
   CHECK(listing.has_value());
 }
 
+TEST_CASE("a partition scan that takes long ends its page early", "[list]") {
+  Lists lists;
+  cluster::SetBucket set{"b", {}};
+  set.properties.placement = "/";
+  REQUIRE(lists.cluster.carry_out(n1, set, 10s).has_value());
+  lists.cluster.scheduler().run_for(3s);
+  for (unsigned i = 0; i < 21; ++i) {
+    kv::Put put{{"b", "p/" + key_of(i)}, SharedBytes(std::string("v")), "text/plain", {}, {}, {}};
+    put.ttl_seconds = i == 10 ? 0 : 1;
+    REQUIRE(lists.run(lists.cluster.put(n1, put, 5s)).has_value());
+  }
+  lists.cluster.scheduler().run_for(3s);
+  for (const bool reverse : {false, true}) {
+    CAPTURE(reverse);
+    kv::List request;
+    request.prefix = "p/";
+    request.limit = 1;
+    request.r = 3;
+    request.values = true;
+    request.reverse = reverse;
+    REQUIRE(lists.list(n1, request).items.size() == 1);
+    lists.cluster.machine(n2).lane_timing().stalled_until = lists.cluster.scheduler().now() + 6s;
+    const kv::Listing first = lists.list(n1, request);
+    CHECK((first.partition && first.more && first.items.empty()));
+    request.cursor = first.cursor;
+    CHECK(lists.all(request) == "p/" + key_of(10) + "=v ");
+  }
+}
+
 TEST_CASE("a read of a head repairs a stale replica with the whole value", "[value-files]") {
   Lists lists;
   const std::string value(20'000, 'v');

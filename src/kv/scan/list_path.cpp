@@ -283,8 +283,7 @@ Task<Outcome<Listing>> ListPath::in_partition(Run& run) {
     }
     more = !arc.end.empty();
     (order.backwards ? order.end : order.start) = arc.end;
-    if (!run.is_typed()) continue;
-    // Removed members and deleted counters leave rows for a while, and may be many in succession.
+    // What was deleted or has expired leaves rows for a while, which may be many in succession.
     least = larger_read(least);
     late = parts_.with.loop.clock().now() >= run.enough;
   }
@@ -293,7 +292,6 @@ Task<Outcome<Listing>> ListPath::in_partition(Run& run) {
   std::string rest;
   const std::string& stop = order.backwards ? order.end : order.start;
   if (more) rest = stop.substr(std::min(all.size(), stop.size()));
-  if (more && order.backwards && !run.is_typed()) rest = items.back().listed.key;
   co_return co_await finish(run, std::move(items), std::move(listing), std::move(rest));
 }
 

@@ -52,6 +52,7 @@ class RecordExaminer {
     const ring::Arc arc = ring::arc_of(nominee.token, order_.arc_count);
     engine::ReadOptions options = options_;
     if (!order_.full.contains(arc)) options.body = no_bytes;
+    if (options.mode == ReadMode::cached) options.bytes_max = read_bytes_on_loop_max;
     const auto record =
         db_.get(data_table,
                 data_key({nominee.token, order_.bucket, order_.generation, nominee.key}), options);

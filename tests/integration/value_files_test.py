@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Requests that need no value, or only a part of one, do not read value files or send values between nodes."""
+import base64
 import json
 import os
 import pathlib
@@ -107,6 +108,15 @@ class ValueFilesTest(cluster.ClusterTest):
         changed = self.cluster.nodes[0].ask("GET", "/v1/kv/ledger/read", headers={"If-None-Match": '"1"'})
         self.assertEqual((changed.status, self.gets_counted()), (200, before + 1))
         self.check_writes("ledger", values)
+
+    def test_a_reverse_scan_of_a_strong_bucket_reads_each_value_once(self) -> None:
+        values = self.fill("reversed", "conflict=strong", "shards=1")
+        before = self.bytes_read()
+        items = self.cluster.nodes[0].ask("GET", "/v1/kv/reversed?reverse=1&values=1").json()["items"]
+        self.assertLess(self.bytes_read() - before, (len(items) + 2) * SIZE)
+        self.assertGreater(len(items), 2)
+        for item, key in zip(items, sorted(KEYS, reverse=True)):
+            self.assertTrue(base64.b64decode(item["value_base64"]) == values[key], key)
 
     def test_the_storage_tools_report_value_files(self) -> None:
         self.fill("tools", "w=3")

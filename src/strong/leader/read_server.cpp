@@ -5,8 +5,11 @@
 #include "strong/leader/reverse_scan.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/key_head.hpp"
+#include "strong/row_heads.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -30,6 +33,26 @@ struct PageSource {
   ShardTime time = 0;                        // for the remaining TTLs
   ShardTime arrived = 0;                     // see CallHandle
 };
+
+/// As scan_rows_in_reverse(), but the bisection reads heads, so each value is read at most once.
+Status scan_values_in_reverse(
+    const Rows& rows, engine::Range range, const engine::Snapshot* snapshot,
+    const std::function<ScanStep(std::string_view, const SharedBytes&)>& visit) {
+  Status fetched;
+  const auto visit_whole = [&](std::string_view key, const SharedBytes& stored) {
+    if (whole_row_size(key, stored.view()) == stored.size()) return visit(key, stored);
+    const Result<std::optional<SharedBytes>> row =
+        rows.get(key, {.snapshot = snapshot, .fill_cache = false});
+    if (row && *row) return visit(key, **row);
+    // A snapshot does not protect a dropped range.
+    fetched =
+        row ? Error{ErrorCode::closed, "the replica was removed during the scan"} : row.error();
+    return ScanStep::stop;
+  };
+  const Status scanned =
+      scan_rows_in_reverse(HeadRows(rows), std::move(range), snapshot, visit_whole);
+  return scanned ? fetched : scanned;
+}
 
 Outcome<Page> scan_page(const Rows& rows, const PageCall& request, const PageSource& source) {
   const std::size_t bytes_max = std::min<std::size_t>(request.bytes_max, shard_page_bytes_max);
@@ -55,7 +78,8 @@ Outcome<Page> scan_page(const Rows& rows, const PageCall& request, const PageSou
         {std::string(key.substr(1)), value_of(std::move(*row), source.time), size});
     return ScanStep::next;
   };
-  const auto scan = request.reverse ? scan_rows_in_reverse : scan_rows;
+  const auto in_reverse = request.values ? scan_values_in_reverse : scan_rows_in_reverse;
+  const auto scan = request.reverse ? in_reverse : scan_rows;
   const HeadRows heads(rows);
   const Status scanned =
       scan(request.values ? rows : heads, rows_of(request.range), source.snapshot.get(), visit);

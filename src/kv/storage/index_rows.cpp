@@ -22,15 +22,16 @@ std::size_t value_bytes(const std::vector<Sibling>& live) {
   return bytes;
 }
 
-/// Both lists are sorted.
-void add_difference(std::vector<IndexRow> before, std::vector<IndexRow> after, bool rewrites_all,
-                    RowChanges& changes) {
+/// Moves rows out of both lists, which are sorted.
+[[gnu::flatten]] void add_difference(std::vector<IndexRow>& before, std::vector<IndexRow>& after,
+                                     bool rewrites_all, RowChanges& changes) {
   auto old_row = before.begin();
   for (IndexRow& row : after) {
-    for (; old_row != before.end() && old_row->key < row.key; ++old_row)
+    int order = 1;
+    for (; old_row != before.end() && (order = old_row->key.compare(row.key)) < 0; ++old_row)
       changes.removed.push_back(std::move(old_row->key));
-    const bool exists = old_row != before.end() && *old_row == row;
-    if (old_row != before.end() && old_row->key == row.key) ++old_row;
+    const bool exists = order == 0 && old_row->links == row.links;
+    if (order == 0) ++old_row;
     if (!exists || rewrites_all) changes.added.push_back(std::move(row));
   }
   for (; old_row != before.end(); ++old_row) changes.removed.push_back(std::move(old_row->key));
@@ -69,8 +70,9 @@ RowChanges IndexSet::changes(std::string_view data_key, const std::vector<Siblin
   const std::uint64_t expires = rows_expiry(after);
   const bool expiry_changes = expires != rows_expiry(before);
   changes.entry = encode_name({key->token, expires});
-  changes.added.reserve(indexes->second.size());
-  changes.removed.reserve(indexes->second.size());
+  const std::size_t usual_rows = indexes->second.size() * 3 / 2;  // some fields are arrays
+  changes.added.reserve(usual_rows);
+  changes.removed.reserve(usual_rows);
   const ParsedRecord old_record(before), new_record(after);
   for (const IndexSchema& index : indexes->second) {
     if (index.generation() != key->generation) continue;
@@ -79,7 +81,7 @@ RowChanges IndexSet::changes(std::string_view data_key, const std::vector<Siblin
     RecordRows new_rows = index.rows_of(key->key, new_record);
     if (new_rows.oversized && (!old_rows.oversized || value_bytes(after) > value_bytes(before)))
       changes.outgrows_index = true;
-    add_difference(std::move(old_rows.rows), std::move(new_rows.rows), expiry_changes, changes);
+    add_difference(old_rows.rows, new_rows.rows, expiry_changes, changes);
   }
   return changes;
 }

@@ -22,6 +22,7 @@ bool is_document_record(const std::vector<Sibling>& live) {
 }  // namespace
 
 /// Collects the rows of one record. Each add function returns false once the record is oversized.
+/// rows_of() inlines the path of a record with one row; the others are kept out of line.
 class IndexSchema::RowBuilder {
  public:
   RowBuilder(const IndexSchema& schema, std::string_view partition, std::string_view key)
@@ -30,6 +31,24 @@ class IndexSchema::RowBuilder {
   bool add_record(const ParsedRecord& record) {
     if (schema_.version_ > 1 && record.only_value() != nullptr)
       return add_value(*record.only_value());
+    return add_values(record);
+  }
+
+  std::vector<IndexRow> finish() {
+    if (correlated_ || rows_.size() > 1) link_rows();
+    return std::move(rows_);
+  }
+
+  [[gnu::noinline]] std::vector<IndexRow> oversized_rows() const {
+    std::vector<IndexRow> rows{row_with({&oversized_marker, 1})};
+    if (schema_.version_ > 1 && !schema_.delimiter_.empty())
+      rows.push_back({schema_.oversized_prefix().append(key_)});
+    std::ranges::sort(rows, {}, &IndexRow::key);
+    return rows;
+  }
+
+ private:
+  [[gnu::noinline]] bool add_values(const ParsedRecord& record) {
     const bool is_limited = schema_.version_ == 1 || is_document_record(record.live());
     const std::size_t limit = schema_.version_ == 1 ? indexed_json_max : rendered_json_max;
     std::size_t bytes = 0;
@@ -43,7 +62,7 @@ class IndexSchema::RowBuilder {
     });
   }
 
-  std::vector<IndexRow> finish() {
+  [[gnu::noinline]] void link_rows() {
     // With several values, a row may be the first match of one although another has an earlier row.
     const bool linked = schema_.version_ > 1 && values_ == 1 && rows_.size() > 1;
     for (std::size_t i = 0; (linked || correlated_) && i < rows_.size(); ++i) {
@@ -53,18 +72,8 @@ class IndexSchema::RowBuilder {
       rows_[i].links = links.encode();
     }
     if (correlated_) rows_.push_back(row_with(correlated_marker));
-    return std::move(rows_);
   }
 
-  std::vector<IndexRow> oversized_rows() const {
-    std::vector<IndexRow> rows{row_with({&oversized_marker, 1})};
-    if (schema_.version_ > 1 && !schema_.delimiter_.empty())
-      rows.push_back({schema_.oversized_prefix().append(key_)});
-    std::ranges::sort(rows, {}, &IndexRow::key);
-    return rows;
-  }
-
- private:
   std::string row_start() const {
     constexpr std::size_t usual_terms_size = 48;
     std::string row;
@@ -97,23 +106,45 @@ class IndexSchema::RowBuilder {
                   field.descending, field.ignore_case);
     }
     row += key_;
-    rows_.emplace_back().key.swap(row);
+    rows_.push_back({std::move(row)});
     return true;
+  }
+
+  /// The fast path for an index on one field, whose values need not be combined.
+  bool try_single_field(const JsonTree& document) {
+    if (schema_.fields().size() != 1) return false;
+    const IndexedField& field = schema_.fields().front();
+    const JsonScalars scalars =
+        scalars_at(document, field.path, JsonTree::root, schema_.layout_.subscripts);
+    if (scalars.size() > record_rows_max) return false;  // some may be equal
+    rows_.reserve(rows_.size() + scalars.size());
+    for (const std::string_view scalar : scalars) {
+      rows_.push_back({row_start()});
+      append_term(rows_.back().key, scalar, field.descending, field.ignore_case);
+      rows_.back().key += key_;
+    }
+    return true;
+  }
+
+  [[gnu::noinline]] bool add_arrays(const JsonTree& document) {
+    if (try_single_field(document)) return true;
+    const auto found = tuples_of(schema_.layout_, document, record_rows_max);
+    if (!found) return false;
+    rows_.reserve(rows_.size() + found->tuples.size());
+    correlated_ = correlated_ || found->correlated;
+    for (const std::string& tuple : found->tuples) rows_.push_back(row_with(tuple));
+    return true;
+  }
+
+  [[gnu::noinline]] void make_distinct() {
+    std::ranges::sort(rows_, {}, &IndexRow::key);
+    rows_.erase(std::unique(rows_.begin(), rows_.end()), rows_.end());
   }
 
   bool add_value(const JsonTree& document) {
     ++values_;
-    if (!try_single_row(document)) {
-      const auto found = tuples_of(schema_.layout_, document, record_rows_max);
-      if (!found) return false;
-      rows_.reserve(rows_.size() + found->tuples.size());
-      correlated_ = correlated_ || found->correlated;
-      for (const std::string& tuple : found->tuples) rows_.push_back(row_with(tuple));
-    }
-    if (rows_.size() > 1) {
-      std::ranges::sort(rows_, {}, &IndexRow::key);
-      rows_.erase(std::unique(rows_.begin(), rows_.end()), rows_.end());
-    }
+    if (!try_single_row(document) && !add_arrays(document)) return false;
+    if (rows_.size() > 1) make_distinct();
     std::size_t bytes = 0;
     for (const IndexRow& row : rows_) bytes += row.key.size();
     return rows_.size() <= record_rows_max && bytes <= record_row_bytes_max;
@@ -229,7 +260,8 @@ bool IndexSchema::for_each_value(const std::vector<Sibling>& live,
   });
 }
 
-RecordRows IndexSchema::rows_of(std::string_view key, const ParsedRecord& record) const {
+[[gnu::flatten]] RecordRows IndexSchema::rows_of(std::string_view key,
+                                                 const ParsedRecord& record) const {
   const std::optional<std::string_view> partition = partition_of(key);
   if (!partition || record.live().empty()) return {};
   RowBuilder rows(*this, *partition, key);
@@ -237,7 +269,8 @@ RecordRows IndexSchema::rows_of(std::string_view key, const ParsedRecord& record
   return {rows.oversized_rows(), true};
 }
 
-bool IndexSchema::has_same_fields(const ParsedRecord& a, const ParsedRecord& b) const {
+[[gnu::flatten]] bool IndexSchema::has_same_fields(const ParsedRecord& a,
+                                                   const ParsedRecord& b) const {
   // In version 1, the size of the other fields matters too.
   if (version_ == 1 || a.only_value() == nullptr || b.only_value() == nullptr) return false;
   return std::ranges::all_of(top_names_, [&](const std::string& name) {

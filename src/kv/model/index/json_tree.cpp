@@ -41,6 +41,11 @@ constexpr bool is_json_space(char c) {
   return c <= ' ' && (c == ' ' || c == '\n' || c == '\t' || c == '\r');
 }
 
+[[gnu::noinline]] bool has_decoded_name(const JsonTree& tree, JsonTree::Node member,
+                                        std::string_view name) {
+  return tree.name(member) == name;
+}
+
 }  // namespace
 
 /// A recursive descent parser. Each function returns false, through fail(), if the text is
@@ -83,7 +88,7 @@ class JsonTree::Parser {
     return true;
   }
 
-  bool accept_token(char c) {
+  [[gnu::always_inline]] bool accept_token(char c) {
     if (accept(c)) return true;
     skip_space();
     return accept(c);
@@ -237,11 +242,14 @@ bool JsonTree::begins_object(std::string_view text) {
   return first != text.end() && *first == '{';
 }
 
-std::optional<JsonTree::Node> JsonTree::member(Node object, std::string_view name) const {
+[[gnu::flatten]] std::optional<JsonTree::Node> JsonTree::member(Node object,
+                                                                std::string_view name) const {
   for (Node child = object + 1; child < nodes_[object].next; child = nodes_[child].next) {
     const Entry& entry = nodes_[child];
-    if (entry.name_has_escapes ? this->name(child) == name
-                               : text_.substr(entry.name_begin + 1, entry.name_size - 2) == name)
+    const char* const written = text_.data() + entry.name_begin + 1;
+    if (entry.name_has_escapes
+            ? has_decoded_name(*this, child, name)
+            : entry.name_size - 2 == name.size() && std::string_view(written, name.size()) == name)
       return child;
   }
   return std::nullopt;

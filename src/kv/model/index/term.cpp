@@ -95,20 +95,36 @@ bool append_number(std::string& out, std::string_view number, bool exact) {
   return whole;
 }
 
-// UTF-8 has no byte 0xff, so adding one to each byte frees 0x00 for the terminator.
-bool append_string(std::string& out, std::string_view quoted, bool exact, bool ignore_case) {
+/// Turns the bytes from `begin` on, which are characters between quotes, into a term. UTF-8 has no
+/// byte 0xff, so adding one to each byte frees 0x00 for the terminator.
+void make_string_term(std::string& out, std::size_t begin) {
+  change_words(out, begin, [](std::uint64_t word) { return word + 0x0101010101010101; });
+  out[begin] = string_term;
+  out.back() = '\0';
+}
+
+[[gnu::noinline]] bool append_decoded(std::string& out, std::string_view quoted, bool exact,
+                                      bool ignore_case) {
   std::string buffer;
   std::string_view characters = json_characters(quoted, buffer);
   if (ignore_case) {
     buffer = fold_case(characters);
     characters = buffer;
   }
-  out += string_term;
   const std::size_t begin = out.size();
+  out += '"';
   out += exact ? characters : characters.substr(0, term_bytes_max);
-  change_words(out, begin, [](std::uint64_t word) { return word + 0x0101010101010101; });
-  out += '\0';
+  out += '"';
+  make_string_term(out, begin);
   return characters.size() < term_bytes_max;
+}
+
+bool append_string(std::string& out, std::string_view quoted, bool exact, bool ignore_case) {
+  if (ignore_case || quoted.size() > term_bytes_max || quoted.find('\\') != std::string_view::npos)
+    return append_decoded(out, quoted, exact, ignore_case);
+  out += quoted;
+  make_string_term(out, out.size() - quoted.size());
+  return true;
 }
 
 bool append_scalar(std::string& out, std::string_view scalar, bool exact, bool ignore_case) {

@@ -6,9 +6,21 @@
 #include "engine/table/table_format.hpp"
 
 #include <lz4.h>
+#include <memory>
 #include <utility>
 
 namespace ouro::engine {
+namespace {
+
+/// Reused, because a new stream clears a table of 16 KiB for each value.
+LZ4_stream_t* value_stream() {
+  thread_local const std::unique_ptr<LZ4_stream_t, decltype(&LZ4_freeStream)> stream(
+      LZ4_createStream(), LZ4_freeStream);
+  check(stream != nullptr);
+  return stream.get();
+}
+
+}  // namespace
 
 ValueWriter::~ValueWriter() {
   file_.reset();
@@ -57,6 +69,8 @@ Status ValueWriter::place(ValuePointer& pointer) {
   if (file_ && offset() >= store_.options.table_file_bytes)
     if (Status finished = finish_file(); !finished) return finished;
   if (!file_) {
+    // Earlier work of this thread must not change the output of a simulated run.
+    LZ4_initStream(value_stream(), sizeof(LZ4_stream_t));
     number_ = store_.next_number();
     seed_ = table_seed(store_.database_id, number_);
     paths_.push_back(value_path(store_.directory, number_));
@@ -74,9 +88,11 @@ ValueChunk ValueWriter::compress(std::string_view raw) {
   if (!store_.options.compress) return {raw};
   // LZ4 gives up if it cannot save an eighth.
   compressed_.resize(raw.size() - raw.size() / 8);
-  const int size =
-      LZ4_compress_default(raw.data(), compressed_.data(), static_cast<int>(raw.size()),
-                           static_cast<int>(compressed_.size()));
+  LZ4_stream_t* const stream = value_stream();
+  LZ4_resetStream_fast(stream);
+  const int size = LZ4_compress_fast_continue(stream, raw.data(), compressed_.data(),
+                                              static_cast<int>(raw.size()),
+                                              static_cast<int>(compressed_.size()), 1);
   if (size <= 0) return {raw};
   return {{compressed_.data(), static_cast<std::size_t>(size)}, true};
 }

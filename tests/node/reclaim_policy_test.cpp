@@ -28,8 +28,8 @@ TEST_CASE("an idle node looks for garbage less and less often", "[upkeep]") {
   CHECK(passes(24h) < 30);
   CHECK(passes(240h) < 20);
   CHECK(passes(48h) == 2);
-  CHECK(passes(1h, 1) > 0);
-  CHECK(passes(24h, 1) == 24);
+  CHECK(passes(8h, 1) > 0);
+  CHECK(passes(24h, 1) == 3);
   SECTION("until a large value is written") { signals.log_bytes += 100'000; }
   SECTION("until many keys change") { signals.last_sequence += 100; }
   SECTION("until the disk is full") { signals.disk_full = true; }

@@ -22,7 +22,7 @@ constexpr std::uint64_t rate_when_idle = std::uint64_t{2} << 20;
 // An idle node rests for a share of its idle time, so an expired value outstays its TTL by at most
 // that share. A few changes may be the node's own, or deletes of large values.
 constexpr int idle_time_divisor = 4;
-constexpr Duration rest_max_after_changes = std::chrono::hours(1);
+constexpr Duration rest_max_after_changes = std::chrono::hours(8);
 constexpr Duration rest_max_unchanged = std::chrono::hours(24);
 constexpr Duration write_window = std::chrono::minutes(1);
 /// A node that logs less than this in a window counts as idle.

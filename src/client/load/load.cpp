@@ -13,6 +13,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <deque>
 #include <memory>
 #include <span>
 #include <string>
@@ -174,11 +175,11 @@ class Load {
        const TlsClientContext& tls)
       : options_(options),
         next_(next),
-        make_session_(make_session),
-        tls_(tls),
         poll_(::epoll_create1(EPOLL_CLOEXEC)),
-        by_node_(options.nodes.size()) {
-    for (std::size_t i = 0; i < options.connections; ++i) add_connection(i % options.nodes.size());
+        waiting_(std::min(options.nodes.size(), options.connections)) {
+    for (std::size_t i = 0; i < options.connections; ++i)
+      connections_.push_back(
+          std::make_unique<Connection>(options.nodes[i % options.nodes.size()], make_session, tls));
   }
   ~Load() { ::close(poll_); }
   Load(const Load&) = delete;
@@ -203,23 +204,33 @@ class Load {
   }
 
  private:
-  Connection& add_connection(std::size_t node) {
-    connections_.push_back(std::make_unique<Connection>(options_.nodes[node], make_session_, tls_));
-    return *by_node_[node].emplace_back(connections_.back().get());
-  }
+  struct Started {
+    Operation operation;
+    Moment since;
+  };
 
-  /// An idle connection to the operation's node, or `otherwise` if none can be opened.
-  Connection& connection_for(const Operation& operation, Connection& otherwise) {
-    if (!options_.route) return otherwise;
-    const std::size_t node = options_.route(operation);
-    const auto idle = std::ranges::find_if_not(by_node_.at(node), &Connection::busy);
-    Connection& routed = idle != by_node_[node].end() ? **idle : add_connection(node);
-    return routed.is_open() || routed.open(poll_) ? routed : otherwise;
-  }
-
+  /// Operations in flight, with those that wait for a connection.
   std::size_t busy() const {
-    return static_cast<std::size_t>(
+    auto count = static_cast<std::size_t>(
         std::ranges::count_if(connections_, [](const auto& each) { return each->busy(); }));
+    for (const std::deque<Started>& queue : waiting_) count += queue.size();
+    return count;
+  }
+
+  void send(Connection& connection, const Started& started) {
+    connection.ask(started.operation, started.since);
+    if (!connection.flush()) lose(connection);
+  }
+
+  /// Opening more connections instead would measure their handshakes.
+  void send_waiting(std::size_t node) {
+    std::deque<Started>& queue = waiting_[node];
+    for (std::size_t i = node; i < connections_.size() && !queue.empty(); i += waiting_.size()) {
+      Connection& connection = *connections_[i];
+      if (connection.busy() || (!connection.is_open() && !connection.open(poll_))) continue;
+      send(connection, queue.front());
+      queue.pop_front();
+    }
   }
 
   /// Operations that should have been started by now.
@@ -234,6 +245,7 @@ class Load {
   }
 
   void start() {
+    for (std::size_t node = 0; node < waiting_.size(); ++node) send_waiting(node);
     if (options_.rate > 0 && due() <= started_) return;
     // Another node each time: else at a low rate the first would be asked nearly all.
     const std::size_t first = started_ % options_.nodes.size();
@@ -253,10 +265,15 @@ class Load {
     const std::optional<Operation> operation = next_();
     ended_ = !operation;
     if (ended_) return false;
-    Connection& connection = connection_for(*operation, idle);
-    connection.ask(*operation, options_.rate > 0 ? due_at(started_) : now_);
+    const Started started{*operation, options_.rate > 0 ? due_at(started_) : now_};
     ++started_;
-    if (!connection.flush()) lose(connection);
+    if (options_.route) {
+      const std::size_t node = options_.route(*operation) % waiting_.size();
+      waiting_[node].push_back(started);
+      send_waiting(node);
+    } else {
+      send(idle, started);
+    }
     return true;
   }
 
@@ -317,10 +334,8 @@ class Load {
 
   const LoadOptions& options_;
   const OperationSource& next_;
-  const SessionMaker& make_session_;
-  const TlsClientContext& tls_;
   const int poll_;
-  std::vector<std::vector<Connection*>> by_node_;
+  std::vector<std::deque<Started>> waiting_;  // by node; at most `connections` in all
   std::vector<std::unique_ptr<Connection>> connections_;
   Moment began_, now_, counted_from_, report_at_;
   std::uint64_t started_ = 0;

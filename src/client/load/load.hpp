@@ -32,9 +32,8 @@ struct LoadOptions {
   /// For nodes with TLS. A token is sent by the sessions, not taken from here.
   Credentials credentials{};
   std::string alpn{};  ///< The application protocol that TLS offers; may be empty.
-  /// If set, the index in `nodes` that gets an operation. As in the client libraries, `connections`
-  /// then bounds the operations in flight, and a node gets another connection when all its own are
-  /// busy.
+  /// If set, the index in `nodes` that gets an operation. It waits there for one of the node's
+  /// connections, and counts as in flight meanwhile.
   std::function<std::size_t(const Operation&)> route{};
 };
 

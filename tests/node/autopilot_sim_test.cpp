@@ -1,11 +1,15 @@
-// The autopilot with timers of seconds, under all faults of the nemesis. Nodes also join, retire,
-// vanish and are replaced. No disk is destroyed, so waiting would keep every acknowledged write:
-// in the end all members return, and all writes must be there.
+// The autopilot with timers of seconds, under the faults of the nemesis, of disks and of clocks.
+// Nodes also join, retire, vanish and are replaced. At most one disk loses data, and then no write
+// has w=1, so waiting would keep every acknowledged write: in the end all machines return, and all
+// writes must be there.
+#include "sim/clock_faults.hpp"
 #include "tests/node/autopilot_stage.hpp"
+#include "tests/node/check_log.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <stdexcept>
 
 namespace ouro::node::autopilot_sim_test {
@@ -17,6 +21,13 @@ using cluster::AutoAction;
 constexpr int rounds = 2;
 constexpr Duration round_time = 14s;
 
+enum class DataLoss : std::uint8_t { none, corruption, wipe };
+
+DataLoss data_loss_of(std::uint64_t seed) {
+  if (seed % 7 == 3) return DataLoss::corruption;
+  return seed % 7 == 6 ? DataLoss::wipe : DataLoss::none;
+}
+
 SimClusterOptions shape_of(std::uint64_t seed, Random& random) {
   SimClusterOptions options;
   options.nodes = static_cast<unsigned>(random.one_in(20) ? 9 : 3 + random.below(3));
@@ -27,6 +38,7 @@ SimClusterOptions shape_of(std::uint64_t seed, Random& random) {
   options.loops = random.one_in(4) ? 2 : 1;
   options.random_encryption = random.one_in(4);
   vary_chunks(options, seed);
+  if (data_loss_of(seed) == DataLoss::corruption) options.scrub = frequent_scrubs;
   if (seed % 3 == 1) close_boots_early(options);
   return options;
 }
@@ -34,12 +46,14 @@ SimClusterOptions shape_of(std::uint64_t seed, Random& random) {
 class Run {
  public:
   explicit Run(std::uint64_t seed)
-      : random_(seed),
+      : loss_(data_loss_of(seed)),
+        random_(seed),
+        fault_random_(~seed),
         stage_(seed, shape_of(seed, random_), static_cast<std::uint32_t>(1 + seed / 5 % 3)) {}
 
   void play() {
     for (int round = 0; round < rounds; ++round) {
-      stage_.start_clients(round_time, random_.one_in(3) ? "w=1" : "");
+      stage_.start_clients(round_time, random_.one_in(3) ? weakest_terms() : "");
       storm();
     }
     await_rest();
@@ -48,18 +62,28 @@ class Run {
       grows_ =
           grows_ || (out.reason == cluster::OutReason::retired && !is_out(stage_.state(), node));
     bring_back();
+    remove_wiped_member();
     await_healing();
     stage_.verify();
   }
 
   AutopilotStage& stage() { return stage_; }
   std::vector<std::string>& story() { return story_; }
+  [[nodiscard]] const CheckCounts& faults() const { return faults_.counts(); }
 
  private:
+  [[nodiscard]] std::string weakest_terms() const { return loss_ == DataLoss::none ? "w=1" : ""; }
+
+  void note(const std::string& what, NodeId at) {
+    story_.push_back(simulated_time(cluster_.clock().now()) + " " + what + " for machine " +
+                     std::to_string(to_integer(at)));
+    faults_.count(what);
+  }
+
   void bring_back() {
     for (const auto& [at, member] : gone_)
       if (!cluster_.running(at) && (grows_ || !stage_.state().removed.contains(member)))
-        cluster_.start(at);
+        stage_.start(at);
   }
 
   void storm() {
@@ -68,16 +92,87 @@ class Run {
     sim::NemesisOptions trouble;
     trouble.max_down = 2;
     trouble.trouble_most = 12s;
-    sim::Nemesis nemesis(cluster_.scheduler(), cluster_.network(), cluster_, running,
-                         random_.next(), trouble);
+    sim::Nemesis nemesis(cluster_.scheduler(), cluster_.network(), stage_, running, random_.next(),
+                         trouble);
     const Instant end = cluster_.clock().now() + round_time;
+    std::vector<sim::WallClock*> clocks;
+    for (const NodeId at : cluster_.nodes()) clocks.push_back(&cluster_.machine(at).wall());
+    sim::ClockFaults steps(cluster_.scheduler(), std::move(clocks), fault_random_.next());
+    if (!fault_random_.one_in(4)) steps.heal();
+    const sim::Life disk_faults = schedule_disk_faults();
     for (int i = 0; i < 2; ++i) {
       stage_.pass(1s * static_cast<int>(random_.below(4)));
       surprise(nemesis);
     }
     stage_.pass(end - cluster_.clock().now());
+    cluster_.scheduler().kill(disk_faults);
     nemesis.heal();
+    steps.heal();
+    story_.insert(story_.end(), steps.log().begin(), steps.log().end());
     story_.insert(story_.end(), nemesis.log().begin(), nemesis.log().end());
+    stage_.repair_disks();
+  }
+
+  /// For one round, or until the returned life is killed.
+  sim::Life schedule_disk_faults() {
+    sim::Scheduler& scheduler = cluster_.scheduler();
+    const sim::Life life = scheduler.new_life();
+    const auto schedule = [&](int times, void (Run::*fault)(NodeId)) {
+      for (; times > 0; --times) {
+        const Instant due = scheduler.now() + 1ms * fault_random_.below(round_time / 1ms);
+        scheduler.add(
+            life, due, sim::Scheduler::Handler([this, fault] {
+              (this->*fault)(cluster_.nodes()[fault_random_.below(cluster_.nodes().size())]);
+            }));
+      }
+    };
+    if (fault_random_.one_in(2)) schedule(8, &Run::change_disk_fault);
+    if (fault_random_.one_in(4)) schedule(1, &Run::stall_disk);
+    if (loss_ == DataLoss::corruption) schedule(4, &Run::corrupt);
+    if (loss_ == DataLoss::wipe) schedule(1, &Run::wipe);
+    return life;
+  }
+
+  void change_disk_fault(NodeId at) {
+    clear_disk_faults({cluster_, at});
+    if (fault_random_.one_in(2)) return note("no disk fault", at);
+    const auto fault = static_cast<DiskFault>(fault_random_.below(disk_fault_count));
+    stage_.break_disk(at, fault);
+    note(std::string(name(fault)), at);
+  }
+
+  void stall_disk(NodeId at) {
+    cluster_.machine(at).lane_timing().stalled_until =
+        cluster_.scheduler().now() + 1ms * (1000 + fault_random_.below(7000));
+    note("stall", at);
+  }
+
+  void corrupt(NodeId candidate) {
+    const NodeId at = corrupted_machine_.value_or(candidate);
+    if (!corrupt_data_file({cluster_, at}, fault_random_)) return;
+    corrupted_machine_ = at;
+    note("corruption", at);
+  }
+
+  void wipe(NodeId at) {
+    if (wiped_member_ != NodeId{} || !cluster_.ready(at)) return;
+    wiped_member_ = cluster_.id_of(at);
+    cluster_.kill(at);
+    stage_.mount(at, "/empty");
+    stage_.start(at);
+    note("wipe", at);
+  }
+
+  /// As an operator does if the autopilot refuses to remove the wiped member although all others
+  /// run.
+  void remove_wiped_member() {
+    const auto is_removed = [this] { return !stage_.state().members.contains(wiped_member_); };
+    if (stage_.wait(15s, is_removed)) return;
+    stage_.await("the wiped member is removed or declared lost", [&] {
+      const std::optional<cluster::AutopilotReport> report = stage_.report();
+      return is_removed() || (report && !report->refusals.empty() &&
+                              stage_.command(cluster::ForgetLost{{wiped_member_}}));
+    });
   }
 
   void surprise(sim::Nemesis& nemesis) {
@@ -85,8 +180,7 @@ class Run {
     if (serving.size() < 3) return;
     const NodeId at = serving[random_.below(serving.size())];
     const std::uint64_t kind = random_.below(8);
-    story_.push_back("surprise " + std::to_string(kind) + " for machine " +
-                     std::to_string(to_integer(at)));
+    note("surprise " + std::to_string(kind), at);
     // A command may fail in the storm, or be refused.
     if (kind == 0 && grows_) cluster_.add(cluster_.region_of(at));
     if (kind == 1) static_cast<void>(stage_.command(cluster::RetireMembers{{cluster_.id_of(at)}}));
@@ -98,7 +192,7 @@ class Run {
     gone_[at] = cluster_.id_of(at);
     if (kind >= 6) stage_.add_successor(at);
     stage_.isolate({at});
-    stage_.write(at, 8, "w=1");
+    stage_.write(at, 8, weakest_terms());
     if ((!grows_ && kind < 6) || random_.below(3) > 0)
       cluster_.power_loss(at, sim::random_crash_policy(random_));
   }
@@ -149,12 +243,16 @@ class Run {
       if (cluster_.running(at) && !cluster_.ready(at)) cluster_.kill(at);
   }
 
-  SeededRandom random_;
+  const DataLoss loss_;
+  SeededRandom random_, fault_random_;
   AutopilotStage stage_;
   SimCluster& cluster_ = stage_.cluster();
   // A node that joins doubles the arcs, which triples the cost of a run.
   bool grows_ = random_.one_in(5);
   std::map<NodeId, NodeId> gone_;  // machine, member
+  std::optional<NodeId> corrupted_machine_;
+  NodeId wiped_member_{};
+  CheckLog faults_{cluster_.clock()};
   Instant unhealed_at_{};
   std::vector<std::string> story_;
 };
@@ -164,6 +262,7 @@ TEST_CASE("the autopilot loses no acknowledged write, and the cluster heals", "[
   using enum AutoAction;
   std::map<AutoAction, std::uint64_t> actions;
   std::size_t acknowledged = 0;
+  CheckCounts faults;
   for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
     Run run(seed);
@@ -173,6 +272,7 @@ TEST_CASE("the autopilot loses no acknowledged write, and the cluster heals", "[
     } catch (const std::runtime_error& error) {
       wrong.emplace_back(error.what());
     }
+    faults += run.faults();
     acknowledged += run.stage().acknowledged();
     for (const AutoAction action : {join, out, restore, AutoAction::rename, replace, retire,
                                     AutoAction::remove, double_arcs, mark, unmark})
@@ -183,6 +283,10 @@ TEST_CASE("the autopilot loses no acknowledged write, and the cluster heals", "[
   CHECK(acknowledged > 0);
   if (!seeds.suffice_for("autopilot: every common action occurs", 100)) return;
   CHECK(acknowledged > 20 * seeds.count());
+  CHECK(faults
+            .missing({"full", "no_descriptors", "sporadic_no_space", "io_errors", "stall",
+                      "corruption", "wipe"})
+            .empty());
   for (const auto& entry : actions) {
     INFO(name(entry.first));
     CHECK(entry.second > seeds.count() / 50);

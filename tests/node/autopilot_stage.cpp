@@ -39,9 +39,11 @@ SimClusterOptions AutopilotStage::complete(SimClusterOptions options) {
     config.name = name_of(machine);
     config.zone = zones_.try_emplace(machine, config.zone).first->second;
     if (directories_.contains(machine)) config.directory = directories_.at(machine);
-    config.resources = [] {
+    config.resources = [this, machine] {
       Resources resources;
-      resources.disk_total = resources.disk_free = std::uint64_t{1} << 30U;
+      constexpr std::uint64_t total = std::uint64_t{1} << 30U;
+      resources.disk_total = total;
+      resources.disk_free = std::min(total, *cluster_.machine(machine).disk().free_space("/"));
       return resources;
     };
     if (given) given(machine, config);
@@ -103,15 +105,48 @@ Result<cluster::Applied> AutopilotStage::command(cluster::CommandBody body) {
   return cluster_.carry_out(cluster_.serving().front(), std::move(body), 5s);
 }
 
+void AutopilotStage::start(NodeId at) {
+  try {
+    cluster_.start(at);
+  } catch (const std::runtime_error&) {
+    if (!disk_faults_.contains(at)) throw;
+    cluster_.kill(at);
+    clear_disk_faults({cluster_, at});
+    cluster_.start(at);
+  }
+}
+
+void AutopilotStage::restart(NodeId at) {
+  cluster_.power_loss(at, sim::random_crash_policy(random_));
+  start(at);
+}
+
+void AutopilotStage::break_disk(NodeId at, DiskFault fault) {
+  disk_faults_[at].insert(fault);
+  inject_disk_fault({cluster_, at}, fault, random_);
+}
+
+void AutopilotStage::repair_disks() {
+  if (disk_faults_.empty()) return;
+  for (const auto& [at, faults] : disk_faults_) clear_disk_faults({cluster_, at});
+  pass(1s);
+  for (const auto& [at, faults] : std::exchange(disk_faults_, {})) {
+    if (!cluster_.running(at)) continue;
+    const DiskProbe probe{cluster_, at};
+    const bool has_failed = faults.contains(DiskFault::io_errors) &&
+                            (!cluster_.ready(at) || probe.says("/readyz", "storage failed"));
+    if (has_failed || cluster_.failure(at)) restart(at);
+  }
+}
+
 bool AutopilotStage::wait(Duration time, const std::function<bool()>& holds) {
   for (const Instant end = cluster_.clock().now() + time; !holds();) {
     if (cluster_.clock().now() >= end) return false;
     cluster_.scheduler().run_for(250ms);
     for (const NodeId at : cluster_.nodes()) {
       const std::optional<Error> failure = cluster_.failure(at);
-      if (!failure || !cluster_.running(at) || !needs_restart(*failure)) continue;
-      cluster_.power_loss(at, sim::random_crash_policy(random_));
-      cluster_.start(at);
+      if (failure && cluster_.running(at) && (needs_restart(*failure) || disk_faults_.contains(at)))
+        restart(at);
     }
   }
   return true;
@@ -224,6 +259,11 @@ void AutopilotStage::verify() {
   await("all leftovers are handed over and the replicas agree", [this] {
     const auto has_leftovers = [](const auto& entry) { return !entry.second.leftover.empty(); };
     return std::ranges::none_of(state().members, has_leftovers) && cluster_.whole();
+  });
+  await("all nodes are ready", [this] {
+    return std::ranges::all_of(cluster_.serving(), [this](NodeId at) {
+      return DiskProbe{cluster_, at}.ask("/readyz").status == 200;
+    });
   });
   std::string wrong;
   for (const std::string& problem : problems(state())) wrong.append(problem).append("\n");

@@ -2,12 +2,14 @@
 #pragma once
 
 #include "cluster/planning/autopilot_report.hpp"
+#include "tests/node/disk_faults.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/node/sim_transport.hpp"
 
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,7 +17,7 @@ namespace ouro::node {
 
 /// Machine i runs the node "ni" with a TLS key of that name, unless it replaces another. A failed
 /// expectation throws std::runtime_error.
-class AutopilotStage {
+class AutopilotStage final : public sim::Victims {
  public:
   /// Returns once the buckets "counters" and "strong" exist. `stable_for` is one second.
   AutopilotStage(std::uint64_t seed, SimClusterOptions options, std::uint32_t down_after_seconds);
@@ -29,7 +31,18 @@ class AutopilotStage {
   std::uint64_t count(cluster::AutoAction action);
   Result<cluster::Applied> command(cluster::CommandBody body);
 
-  /// Lets time pass until `holds`, and meanwhile restarts the nodes that ask for it.
+  sim::Machine& machine(NodeId at) override { return cluster_.machine(at); }
+  void kill(NodeId at) override { cluster_.kill(at); }
+  void power_loss(NodeId at, sim::CrashPolicy policy) override { cluster_.power_loss(at, policy); }
+  /// If a disk fault prevents the start, clears the fault and tries again.
+  void start(NodeId at) override;
+
+  void break_disk(NodeId at, DiskFault fault);
+  /// Clears all disk faults, and restarts the nodes whose storage has failed after an I/O error.
+  void repair_disks();
+
+  /// Lets time pass until `holds`. Meanwhile restarts the nodes that ask for it, or that exit after
+  /// a disk fault.
   bool wait(Duration time, const std::function<bool()>& holds);
   void pass(Duration time);
   void await(const std::string& what, const std::function<bool()>& holds);
@@ -61,6 +74,7 @@ class AutopilotStage {
   };
 
   SimClusterOptions complete(SimClusterOptions options);
+  void restart(NodeId at);
   consistency::RestResponse insist(const consistency::RestRequest& request);
   Task<void> client(Instant end, std::string terms);
   Task<void> write_key(std::uint64_t node, std::string bucket, std::string terms, bool removes);
@@ -74,6 +88,7 @@ class AutopilotStage {
   std::shared_ptr<const cluster::State> newest_;
   std::map<std::string, bool> keys_;  // by path: whether it must exist or must not
   std::map<std::string, CounterRange> counters_;
+  std::map<NodeId, std::set<DiskFault>> disk_faults_;  // since the last repair_disks()
   std::size_t next_key_ = 0;
   unsigned busy_ = 0;  // clients and writes
 };

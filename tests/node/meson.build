@@ -63,6 +63,7 @@ suites += {'node': [
     'storage_upkeep_test.cpp',
     'reclaim_policy_test.cpp',
     'disk_failure_test.cpp',
+    'disk_faults.cpp',
     'directory_sim_test.cpp',
     'founding_test.cpp',
     'rebuild_sim_test.cpp',

@@ -1,11 +1,10 @@
 // Disks fill up, file descriptors run out and blocks rot while clients write. Once the faults are
 // gone, every node must accept writes and the replicas must converge, without any restart.
 // Disks also return I/O errors, after which only the affected nodes are restarted.
-#include "tests/node/disk_probe.hpp"
+#include "tests/node/disk_faults.hpp"
 #include "tests/node/workload.hpp"
 #include "tests/support/seeds.hpp"
 
-#include <memory>
 #include <set>
 
 namespace ouro::node::resource_faults_test {
@@ -56,11 +55,6 @@ class ResourceFaults {
     effects.exits += static_cast<unsigned>(exited_.size());
   }
 
-  void remove(NodeId node) {
-    cluster_.machine(node).disk().fail_when(nullptr);
-    cluster_.machine(node).disk().set_capacity(UINT64_MAX);
-  }
-
  private:
   NodeId any_node() { return cluster_.nodes()[random_.below(cluster_.nodes().size())]; }
 
@@ -84,55 +78,22 @@ class ResourceFaults {
       cluster_.kill(node);
     else
       cluster_.power_loss(node, sim::random_crash_policy(random_));
-    remove(node);
+    clear_disk_faults({cluster_, node});
     cluster_.start(node);
   }
 
   void inject_io_errors() {
     const NodeId node = any_node();
     had_io_error_.insert(node);
-    cluster_.machine(node).disk().fail_when(sporadic(ErrorCode::io, random_.next()));
+    inject_disk_fault({cluster_, node}, DiskFault::io_errors, random_);
   }
 
   void inject() {
     const DiskProbe probe{cluster_, any_node()};
-    remove(probe.node);
-    if (probe.node == rotting_) rot(probe);
-    switch (random_.below(8)) {
-      case 0:
-        return probe.leave_free(random_.one_in(2) ? 0 : random_.below(100'000));
-      case 1:
-        return probe.disk().fail_when(no_descriptors);
-      case 2:
-        return probe.disk().fail_when(sporadic(ErrorCode::no_space, random_.next()));
-      default:
-        return;
-    }
-  }
-
-  void rot(const DiskProbe& probe) {
-    std::vector<std::string> tables = probe.files(DiskProbe::data, ".sst");
-    for (const std::string& values : probe.files(DiskProbe::data, ".val")) tables.push_back(values);
-    if (tables.empty()) return;
-    const std::string& path = tables[random_.below(tables.size())];
-    const std::uint64_t size = *probe.disk().file_size(path);
-    if (size > 0) probe.disk().flip(path, random_.below(size));
-  }
-
-  static std::optional<ErrorCode> no_descriptors(sim::Operation operation, const std::string&) {
-    const bool opens = operation == sim::Operation::create || operation == sim::Operation::open ||
-                       operation == sim::Operation::sync_directory;
-    return opens ? std::optional(ErrorCode::busy) : std::nullopt;
-  }
-
-  /// Also hits syncs, as on a thinly provisioned volume.
-  static sim::FileSystem::FailWhen sporadic(ErrorCode code, std::uint64_t seed) {
-    return [code, random = std::make_shared<SeededRandom>(seed)](sim::Operation operation,
-                                                                 const std::string&) {
-      const bool is_spared = operation == sim::Operation::remove && code == ErrorCode::no_space;
-      const bool fails = sim::changes_disk(operation) && !is_spared && random->one_in(10);
-      return fails ? std::optional(code) : std::nullopt;
-    };
+    clear_disk_faults(probe);
+    if (probe.node == rotting_) corrupt_data_file(probe, random_);
+    if (const auto fault = static_cast<DiskFault>(random_.below(8)); fault < DiskFault::io_errors)
+      inject_disk_fault(probe, fault, random_);
   }
 
   SimCluster& cluster_;
@@ -166,7 +127,7 @@ void run_with_faults(std::uint64_t seed, bool io_errors, Effects& effects) {
   Workload workload(cluster, shape.next());
   ResourceFaults faults(cluster, shape.next(), io_errors);
   workload.run(3, faults.duration());
-  for (const NodeId node : cluster.nodes()) faults.remove(node);
+  for (const NodeId node : cluster.nodes()) clear_disk_faults({cluster, node});
   cluster.scheduler().run_for(3s);
   if (io_errors) faults.finish(effects);
   REQUIRE(DiskProbe{cluster, cluster.nodes().front()}.compact_all());

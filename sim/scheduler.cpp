@@ -25,7 +25,9 @@ Life Scheduler::new_life() {
 
 Scheduler::Ticket Scheduler::add(Life life, Instant due, Handler handler) {
   const Ticket ticket = new_ticket(std::max(due, now_));
-  if (!is_dead(life)) agenda_.emplace(ticket, Entry{life, std::move(handler)});
+  // Most entries precede all timers, and then the hint saves the search.
+  if (!is_dead(life))
+    agenda_.emplace_hint(agenda_.begin(), ticket, Entry{life, std::move(handler)});
   return ticket;
 }
 
@@ -33,7 +35,7 @@ void Scheduler::hasten(Ticket ticket) {
   auto entry = agenda_.extract(ticket);
   if (!entry) return;
   entry.key() = new_ticket(now_);
-  agenda_.insert(std::move(entry));
+  agenda_.insert(agenda_.begin(), std::move(entry));
 }
 
 bool Scheduler::step() {

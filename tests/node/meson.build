@@ -8,7 +8,7 @@ sim_cluster = declare_dependency(
     'typed_clients.cpp', 'bucket_mirror.cpp', 'typed_history.cpp',
     dependencies: [node, sim, catch2, spdlog],
     override_options: light_optimization + no_unity.get('sim_cluster', [])),
-  dependencies: [node, sim, client])
+  dependencies: [allocator, node, sim, client])
 
 # Clients of the random runs that check the order of writes, and availability during a fault.
 sim_clients = declare_dependency(
@@ -17,7 +17,7 @@ sim_clients = declare_dependency(
     'region_audit.cpp', 'region_disasters.cpp', 'region_operator.cpp', 'region_stage.cpp',
     'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
     dependencies: [sim_cluster, catch2, json],
-    override_options: ['optimization=0'] + no_unity.get('sim_clients', [])),
+    override_options: light_optimization + no_unity.get('sim_clients', [])),
   dependencies: sim_cluster)
 
 suites += {'node': [

@@ -145,8 +145,10 @@ bool AutopilotStage::wait(Duration time, const std::function<bool()>& holds) {
     cluster_.scheduler().run_for(250ms);
     for (const NodeId at : cluster_.nodes()) {
       const std::optional<Error> failure = cluster_.failure(at);
-      if (failure && cluster_.running(at) && (needs_restart(*failure) || disk_faults_.contains(at)))
-        restart(at);
+      if (!failure || !cluster_.running(at)) continue;
+      // A block can become corrupt after the check at startup. The next start repairs it.
+      const bool is_corrupt = failure->code == ErrorCode::corruption && !cluster_.ready(at);
+      if (needs_restart(*failure) || is_corrupt || disk_faults_.contains(at)) restart(at);
     }
   }
   return true;

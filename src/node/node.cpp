@@ -227,8 +227,8 @@ class Node::Impl {
       record.detail = what;
       api::write_audit(access_->control(), world_.control().clock().wall(), nullptr, record);
     };
-    autopilot_.emplace(
-        Autopilot::Parts{world_, *control_, storage_, config_, *loops_.front()->hints, audit});
+    autopilot_.emplace(Autopilot::Parts{world_, *control_, storage_, config_, reader_.rebuilding(),
+                                        *loops_.front()->hints, audit});
     administration_->set_autopilot(autopilot_->peer());
   }
 

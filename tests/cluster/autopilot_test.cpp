@@ -267,6 +267,16 @@ TEST_CASE("a receiver that dies during an automatic change is reported", "[autop
   CHECK(f.refusals().contains("change_stuck"));
 }
 
+TEST_CASE("a change that needs a dead node because of corrupt data is reported", "[autopilot]") {
+  Fixture f(6);
+  f.down(n1);
+  f.step();
+  f.facts.damaged = {n4};  // in the zone of n1, so they share no arc
+  CHECK(f.refusals().empty());
+  f.facts.damaged = {n2};
+  CHECK(f.refusals() == Reasons{"change_stuck"});
+}
+
 TEST_CASE("an empty node takes the name, key and arcs of a dead member", "[autopilot]") {
   Fixture f(3);
   Join claim = request(9, "n1");

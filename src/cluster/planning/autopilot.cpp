@@ -2,6 +2,7 @@
 
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/autopilot_checks.hpp"
+#include "cluster/state/arc_lists.hpp"
 #include "cluster/state/auto_actions.hpp"
 #include "cluster/state/layouts.hpp"
 
@@ -172,15 +173,44 @@ class Decider {
                                          [this](NodeId other) { return facts_.is_alive(other); });
   }
 
+  /// A damaged node may be unable to send or receive until it is rebuilt from the other replicas of
+  /// its arcs. Returns those replicas, for the damaged nodes that have an arc left to move.
+  [[nodiscard]] std::set<NodeId> rebuild_sources(const Change& change) const {
+    if (facts_.damaged.empty()) return {};
+    std::set<NodeId> involved = awaited_receivers(state_), sources;
+    std::map<NodeId, std::set<NodeId>> replicas;
+    const ArcLists lists(state_);
+    for (const unsigned family : lists.families())
+      for (ring::Arc arc = 0; arc < state_.arc_count(); ++arc) {
+        const std::vector<NodeId> owners = lists.lists(arc, family).reads();
+        if (change.arcs[arc].phase <= ArcPhase::write_both && !lists.receivers(arc, family).empty())
+          involved.insert(owners.begin(), owners.end());
+        for (const NodeId owner : owners)
+          if (facts_.damaged.contains(owner)) replicas[owner].insert(owners.begin(), owners.end());
+      }
+    for (const NodeId node : involved) sources.merge(replicas[node]);
+    return sources;
+  }
+
   void consider_change(const Change& change) {
     const auto is_dead = [this](const auto& entry) { return facts_.is_dead(entry.first); };
     if (std::ranges::none_of(state_.members, is_dead)) return;
     const std::set<NodeId> receivers = awaited_receivers(state_);
     const bool lacks_sources = sole_copy_objection(state_, facts_).has_value();
+    const std::set<NodeId> needed_to_rebuild = rebuild_sources(change);
     for (const auto& [node, known] : state_.members) {
       const bool is_source = lacks_sources && state_.table.seats.contains(node) &&
                              state_.table.seats.at(node).weight > 0;
-      if (known.lost || !facts_.is_dead(node) || !(is_source || receivers.contains(node))) continue;
+      if (known.lost || !facts_.is_dead(node)) continue;
+      if (!is_source && !receivers.contains(node)) {
+        if (needed_to_rebuild.contains(node) && facts_.is_dead(node, stable_for_))
+          refuse(
+              node, AutoAction::out,
+              {RefusalReason::change_stuck,
+               "a node in the running topology change needs it to rebuild corrupt data: start it",
+               "ouro doctor"});
+        continue;
+      }
       const Duration patience = is_listed(node, OutReason::replaced) ? stable_for_ : down_after_;
       if (!is_source && patience != Duration::max() && can_abort_for(change, node)) {
         if (is_due(node, AutoAction::abort, patience)) offer(node, AutoAction::abort);

@@ -28,6 +28,7 @@ struct DiskUsage {
   std::uint64_t total = 0;  ///< 0: unknown.
   std::uint64_t free = 0;
   std::uint64_t tables = 0;  ///< Of the node's databases.
+  bool damaged = false;      ///< It has a corrupt file, or is rebuilding arcs.
 };
 
 struct SpaceFacts {
@@ -48,6 +49,8 @@ struct AutopilotFacts {
   std::vector<Join> claims{};                ///< Recent requests to join under a member's name.
   std::map<NodeId, Proof> proofs{};          ///< By the member to remove; node 0 for `unmark`.
   std::optional<SpaceFacts> space{};
+  /// See DiskUsage::damaged. Gathered only while a change runs and a member is dead.
+  std::set<NodeId> damaged{};
   /// Plans the staged actions of a state. It may be slow, so the caller can add a cache.
   std::function<Result<NextOwners>(const State&)> plan = [](const State& state) {
     return next_owners(state, {});

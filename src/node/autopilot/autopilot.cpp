@@ -60,8 +60,8 @@ Autopilot::Autopilot(Parts parts)
       started_(loop_.clock().now()),
       marks_({loop_, parts_.control.metadata(), *parts_.storage.meta, parts_.control.self(),
               [this](const std::string& what) { log_action(what); }}),
-      peer_({loop_, parts_.control.metadata(), parts_.storage, parts_.config, marks_,
-             parts_.control.self(),
+      peer_({loop_, parts_.control.metadata(), parts_.storage, parts_.config, parts_.rebuilding,
+             marks_, parts_.control.self(),
              [this] { return leading_since_ ? std::optional(own_report()) : std::nullopt; }}),
       proof_timeout_(proof_timeout_min) {
   report_.publish(std::make_shared<const cluster::AutopilotReport>());
@@ -81,12 +81,15 @@ Task<void> Autopilot::close() {
 
 Task<WorkerStep> Autopilot::step() {
   const cluster::ReplicatedMetadata& metadata = parts_.control.metadata();
+  std::set<NodeId> damaged = co_await find_damaged();
   const StatePtr state = metadata.state();
   if (!state->autopilot.enabled || metadata.group().status().role != raft::Role::leader) {
     stand_by();
     co_return WorkerStep::idle(decision_interval);
   }
-  auto work = [state, facts = gather_facts(*state)]() -> Result<cluster::AutopilotDecision> {
+  cluster::AutopilotFacts gathered = gather_facts(*state);
+  gathered.damaged = std::move(damaged);
+  auto work = [state, facts = std::move(gathered)]() -> Result<cluster::AutopilotDecision> {
     return cluster::decide(*state, facts);
   };
   auto deciding = on_lane<cluster::AutopilotDecision>(*parts_.storage.plan_lane, std::move(work));
@@ -148,14 +151,33 @@ Task<void> Autopilot::measure_space() {
   cluster::PlanKnowledge known =
       co_await parts_.control.sizes().of_cluster(clock.now() + autopilot_call_timeout, false);
   cluster::SpaceFacts space{{}, std::move(known.sizes)};
+  co_await measure_disks(autopilot_call_timeout, space);
+  space_ = std::move(space);
+  measured_at_ = clock.now();
+}
+
+Task<std::set<NodeId>> Autopilot::find_damaged() {
+  const StatePtr state = parts_.control.metadata().state();
+  const auto is_down = [this](const auto& entry) {
+    return entry.first != parts_.control.self() && !loop_.peers().reachable(entry.first);
+  };
+  cluster::SpaceFacts space;
+  if (leading_since_ && state->change && std::ranges::any_of(state->members, is_down))
+    co_await measure_disks(decision_interval, space);
+  std::set<NodeId> damaged;
+  for (const auto& [node, usage] : space.disks)
+    if (usage.damaged) damaged.insert(node);
+  co_return damaged;
+}
+
+Task<void> Autopilot::measure_disks(Duration timeout, cluster::SpaceFacts& space) {
+  Clock& clock = loop_.clock();
   const StatePtr state = parts_.control.metadata().state();
   std::vector<Task<void>> calls;
   for (const auto& entry : state->members)
     if (entry.first == parts_.control.self() || loop_.peers().reachable(entry.first))
-      calls.push_back(measure_disk(entry.first, clock.now() + autopilot_call_timeout, space));
+      calls.push_back(measure_disk(entry.first, clock.now() + timeout, space));
   co_await when_all(clock, std::move(calls));
-  space_ = std::move(space);
-  measured_at_ = clock.now();
 }
 
 // decide() reports the disks that stay unknown.

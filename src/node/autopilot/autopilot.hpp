@@ -30,6 +30,7 @@ class Autopilot final : public Worker {
     Control& control;
     const Storage& storage;
     const NodeConfig& config;
+    const kv::RebuildGate& rebuilding;
     kv::Hints& hints;  ///< Of data loop 0.
     /// Writes an action or a refusal to the audit log.
     std::function<void(const std::string& what, bool refused)> audit;
@@ -51,6 +52,8 @@ class Autopilot final : public Worker {
   void stand_by();
   cluster::AutopilotFacts gather_facts(const cluster::State& state);
   Task<void> measure_space();
+  Task<std::set<NodeId>> find_damaged();
+  Task<void> measure_disks(Duration timeout, cluster::SpaceFacts& space);
   Task<void> measure_disk(NodeId node, Instant deadline, cluster::SpaceFacts& space);
   Task<Status> carry_out(cluster::CommandBody body);
   void publish(cluster::AutopilotReport report);

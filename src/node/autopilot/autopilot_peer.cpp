@@ -2,6 +2,7 @@
 
 #include "base/fields.hpp"
 #include "cluster/cluster_wire.hpp"
+#include "engine/maintenance.hpp"
 #include "kv/flow/committed.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -9,7 +10,7 @@
 
 namespace ouro::cluster {
 
-void fields(auto& io, DiskUsage& v) { io(v.total, v.free, v.tables); }
+void fields(auto& io, DiskUsage& v) { io(v.total, v.free, v.tables, v.damaged); }
 
 void fields(auto& io, AutoCountdown& v) {
   io(at_most(v.node, StateLimits::name_bytes), at_most(v.action, AutoAction::unmark), v.seconds);
@@ -46,6 +47,8 @@ cluster::DiskUsage AutopilotPeer::own_disk() const {
   for (const char* const name : {"data", "strong"})
     if (const engine::Db* const db = parts_.storage.database(name))
       usage.tables += db->stats().table_bytes;
+  usage.damaged = parts_.rebuilding.active() ||
+                  !engine::maintenance(*parts_.storage.data).health().damaged.empty();
   return usage;
 }
 

@@ -3,6 +3,7 @@
 
 #include "cluster/planning/autopilot.hpp"
 #include "cluster/replicated_metadata.hpp"
+#include "kv/storage/rebuild_gate.hpp"
 #include "node/autopilot/mark_keeper.hpp"
 #include "node/config.hpp"
 #include "node/storage.hpp"
@@ -22,6 +23,7 @@ class AutopilotPeer {
     cluster::ReplicatedMetadata& metadata;
     const Storage& storage;
     const NodeConfig& config;
+    const kv::RebuildGate& rebuilding;
     MarkKeeper& marks;
     NodeId self;
     /// Nothing unless this node is the leader and has decided.

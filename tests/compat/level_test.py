@@ -83,6 +83,25 @@ class Level4(unittest.TestCase):
                 node.stop()
                 self.assertEqual(self.identity_format(node), identity_format, node.name)
 
+    def test_new_requests_are_rejected_until_the_level_is_raised(self) -> None:
+        nodes = golden_servers(V0_4_0, self.addCleanup)
+        servers.start(nodes, servers.CURRENT)
+        servers.wait_until_connected(nodes)
+        servers.wait_until_available(nodes, "jobs")
+        commands = ["add jobs new/price 0.5 --decimal", "bucket set limited quota=1GiB", "bucket set jobs quota=1GiB",
+                    "bucket set limited-strong conflict=strong quota=1GiB", "bucket defaults quota=1GiB",
+                    "role set router route", "user set limited monitor --byte-rate-limit 1MB",
+                    "index create folded email email --ignore-case email --no-wait", "cluster fallback-nodes n",
+                    "cluster autopilot on"]
+        for command in commands:
+            done = nodes[0].command(*command.split())
+            self.assertNotEqual(done.returncode, 0, done)
+            self.assertIn(b"feature level 5", done.stderr, command)
+
+        servers.raise_feature_level(nodes, 5)
+        for command in commands:
+            servers.output_of(nodes[0].command(*command.split()))
+
 
 if __name__ == "__main__":
     servers.main()

@@ -16,6 +16,7 @@ from golden_regions import DefaultRegions, Regions
 from golden_transfer import Transfer
 from golden_types import update
 from indexed_load import COUNTER, INDEX, RANKED, STRONG_DOCUMENT
+from mixed_versions import MixedVersions
 from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0
 from rolling_cluster import FAILED, RollingCluster
 from servers import CURRENT
@@ -287,6 +288,10 @@ class Upgrade040(Upgrade030):
         node.call("POST", f"{STRONG_DOCUMENT}?add=1&field=steps")
         with self.assertRaisesRegex(AssertionError, "(?s)ranking .*step counter .*strong document "):
             self.load.verify()
+
+
+class Mixed040(MixedVersions, unittest.TestCase):
+    release = V0_4_0
 
 
 class StoredJwtKeys040(unittest.TestCase):

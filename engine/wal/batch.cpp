@@ -17,13 +17,16 @@ Status invalid(std::string message) {
 
 }  // namespace
 
-void Batch::begin(EntryKind kind, TableId table, std::string_view key, std::size_t value_size) {
+[[gnu::flatten]] void Batch::begin(EntryKind kind, TableId table, std::string_view key,
+                                   std::size_t value_size) {
   constexpr std::size_t overhead = 12;
   const std::size_t size = bytes_.size() + overhead + key.size() + value_size;
   if (size > bytes_.capacity()) bytes_.reserve(size);
   bytes_.push_back(static_cast<char>(kind));
-  put_fixed(bytes_, table);
-  put_sized(bytes_, key);
+  static_assert(sizeof table == 1);
+  bytes_.push_back(static_cast<char>(table));
+  put_varint(bytes_, key.size());
+  bytes_.append(key);
   ++count_;
   table_max_ = std::max(table_max_, table);
   key_min_ = std::min(key_min_, key.size());

@@ -131,6 +131,14 @@ TEST_CASE("a memtable agrees with a model", "[engine][memtable]") {
       return token_key((random.below(4096) << 52) - random.below(2));
     });
   }
+  SECTION("for keys that share beginnings of any length") {
+    check_against_model([](SeededRandom& random) {
+      std::string key(random.below(50), '\x7f');
+      for (char& c : key)
+        if (random.one_in(20)) c = static_cast<char>(random.below(2) * 255);
+      return key;
+    });
+  }
   SECTION("for keys shorter than a token, and none at all") {
     check_against_model([](SeededRandom& random) {
       std::string key(random.below(11), '\0');

@@ -204,11 +204,11 @@ class Decider {
       if (known.lost || !facts_.is_dead(node)) continue;
       if (!is_source && !receivers.contains(node)) {
         if (needed_to_rebuild.contains(node) && facts_.is_dead(node, stable_for_))
-          refuse(
-              node, AutoAction::out,
-              {RefusalReason::change_stuck,
-               "a node in the running topology change needs it to rebuild corrupt data: start it",
-               "ouro doctor"});
+          refuse(node, AutoAction::out,
+                 {RefusalReason::change_stuck,
+                  "a node in the running topology change needs it to rebuild corrupt data: start "
+                  "it, or declare it lost",
+                  lost_command(state_, {node})});
         continue;
       }
       const Duration patience = is_listed(node, OutReason::replaced) ? stable_for_ : down_after_;

@@ -45,7 +45,7 @@ bool shares_an_arc(const cluster::View& view, NodeId self) {
   for (const unsigned family : view.families())
     for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
       const cluster::Replicas replicas = view.replicas(arc, family);
-      if (replicas.contains(self) && sources_needed(replicas.reads, self) > 0) return true;
+      if (replicas.contains(self) && sources_needed(view, replicas.reads, self) > 0) return true;
     }
   return false;
 }
@@ -311,12 +311,12 @@ Status RangeRebuild::check_sources(ArcId arc) const {
   const cluster::ListParts lists = refill_sources(*view, replicas.reads, parts_.node.self);
   const std::string name = "arc " + std::to_string(arc.arc);
   if (lists.empty()) return Error{ErrorCode::not_found, name + " has no other replica"};
-  const auto is_source = [this](NodeId node) {
-    return node != parts_.node.self && parts_.peers.reachable(node);
+  const auto is_source = [&](NodeId node) {
+    return node != parts_.node.self && !view->node(node)->lost && parts_.peers.reachable(node);
   };
   std::size_t needed = 0, reachable = 0;
   for (const std::span<const NodeId> list : lists) {
-    needed = sources_needed(list, parts_.node.self);
+    needed = sources_needed(*view, list, parts_.node.self);
     reachable = static_cast<std::size_t>(std::ranges::count_if(list, is_source));
     if (reachable >= needed) return {};
   }

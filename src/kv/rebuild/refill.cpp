@@ -93,6 +93,12 @@ Task<Status> pull_from(RepairedNode& node, const cluster::View& view, ArcId arc,
   co_return Status();
 }
 
+std::size_t remaining_others(const cluster::View& view, std::span<const NodeId> owners,
+                             NodeId self) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      owners, [&](NodeId owner) { return owner != self && !view.node(owner)->lost; }));
+}
+
 }  // namespace
 
 Task<Status> give_up_clocks(RepairedNode& node, std::vector<ArcId> arcs) {
@@ -107,17 +113,16 @@ Task<Status> give_up_clocks(RepairedNode& node, std::vector<ArcId> arcs) {
 }
 
 // Every majority with this node in it then has one of those that were asked.
-std::size_t sources_needed(std::span<const NodeId> owners, NodeId self) {
+std::size_t sources_needed(const cluster::View& view, std::span<const NodeId> owners, NodeId self) {
   const std::size_t n = owners.size();
-  const std::size_t others = n - static_cast<std::size_t>(std::ranges::count(owners, self));
-  return std::min(others, n - n / 2);
+  return std::min(remaining_others(view, owners, self), n - n / 2);
 }
 
 cluster::ListParts refill_sources(const cluster::View& view, std::span<const NodeId> owners,
                                   NodeId self) {
   cluster::ListParts lists;
   for (const std::span<const NodeId> list : view.by_region(owners)) {
-    if (sources_needed(list, self) == 0) continue;
+    if (sources_needed(view, list, self) == 0) continue;
     if (view.same_region(list.front(), self)) {
       lists.assign(1, list);
       break;
@@ -134,10 +139,11 @@ Task<bool> refill_arc(RepairedNode& node, ArcId arc) {
       refill_sources(*view, view->replicas(arc.arc, arc.n).reads, node.self);
   for (const std::span<const NodeId> list : lists) {
     const bool remote = !view->same_region(list.front(), node.self);
-    const std::size_t needed = sources_needed(list, node.self);
+    const std::size_t needed = sources_needed(*view, list, node.self);
     std::size_t reached = 0;
     for (const NodeId source : list) {
-      if (source == node.self || (remote && reached == needed)) continue;
+      if (source == node.self || view->node(source)->lost || (remote && reached == needed))
+        continue;
       // Only the first remote source streams, because this node has no clock until then.
       const Status pulled = co_await pull_from(node, *view, arc, source, remote);
       reached += pulled ? 1 : 0;
@@ -152,19 +158,18 @@ Task<bool> refill_arc(RepairedNode& node, ArcId arc) {
 bool covers_all_regions(const cluster::View& view, std::span<const NodeId> owners, NodeId self,
                         std::span<const NodeId> sources) {
   const auto suffice = [&](std::span<const NodeId> list, std::size_t needed) {
-    std::size_t delivered = 0, left = 0;
-    for (const NodeId owner : list) {
+    std::size_t delivered = 0;
+    for (const NodeId owner : list)
       delivered += static_cast<std::size_t>(std::ranges::count(sources, owner));
-      left += owner != self && !view.node(owner)->lost ? 1 : 0;
-    }
-    return delivered >= std::min(needed, left);
+    return delivered >= needed;
   };
   const auto is_lost = [&view](NodeId owner) { return view.node(owner)->lost; };
   if (cluster::has_lost_regional_majority(view.by_region(owners), is_lost))
-    return suffice(owners, owners.size());
-  return suffice(owners, sources_needed(owners, self)) &&
+    return suffice(owners, remaining_others(view, owners, self));
+  return suffice(owners, sources_needed(view, owners, self)) &&
          std::ranges::all_of(view.by_region(owners), [&](std::span<const NodeId> list) {
-           return view.same_region(list.front(), self) || suffice(list, sources_needed(list, self));
+           return view.same_region(list.front(), self) ||
+                  suffice(list, sources_needed(view, list, self));
          });
 }
 

@@ -40,8 +40,8 @@ Result<std::uint64_t> hash_of_lost(FileSystem& files, const std::string& databas
 Task<Status> give_up_clocks(RepairedNode& node, std::vector<ArcId> arcs);
 
 /// How many other owners must deliver an arc so that one of them has every write that a majority
-/// of `owners` acknowledged. 0 if there is no other owner.
-std::size_t sources_needed(std::span<const NodeId> owners, NodeId self);
+/// of `owners` acknowledged. Lost owners are not awaited. 0 if there is no other owner.
+std::size_t sources_needed(const cluster::View& view, std::span<const NodeId> owners, NodeId self);
 
 /// The parts of `owners` from which `self` can refill an arc; sources_needed() of any one suffice.
 /// That is its own region or, if it is the only replica there, each other region. Empty if there is

@@ -377,6 +377,17 @@ TEST_CASE("other regions do not replace the sources of a node's own region", "[r
   CHECK_FALSE(Refilling(t, eu2).refill());
 }
 
+TEST_CASE("a refill does not wait for a replica that was declared lost", "[repair][regions]") {
+  Regions t;
+  t.at(eu1).put(1, "on the survivor");
+  t.at(eu3).kill();
+  cluster::ViewParts parts = t.metadata.view()->parts();
+  for (cluster::Node& node : parts.nodes) node.lost = node.id == NodeId{eu3};
+  t.metadata.set(cluster::View(std::move(parts)));
+  CHECK(Refilling(t, eu2).refill());
+  CHECK(t.at(eu2).values(1) == Values{"on the survivor"});
+}
+
 TEST_CASE("a region's only replica refills from a majority of another", "[repair][regions]") {
   Regions t({{eu, 3}, {us, 1}});
   t.spread(eu1, t.at(eu1).put(0, "on all of eu"));

@@ -127,6 +127,11 @@ TEST_CASE("the loser of a conflict that a patch keeps ends with the winner", "[h
     REQUIRE(t.a.patch(R"({"f":{"new":1}})"));
     CHECK(t.heal() == R"({"f":{"new":1}})");
   }
+  SECTION("which is replaced during a renewal") {
+    REQUIRE(t.a.renew("{}", 100));
+    REQUIRE(t.b.patch(R"({"f":{"new":1}})"));
+    CHECK(t.heal() == R"({"f":{"new":1}})");
+  }
 }
 
 TEST_CASE("the copy of an heir keeps the metadata and undoes no delete", "[history]") {

@@ -1,11 +1,14 @@
 #include "kv/model/types/typed_write.hpp"
 
 #include "kv/model/archived_request.hpp"
+#include "kv/model/types/document_fields.hpp"
 #include "kv/model/types/document_history.hpp"
 #include "kv/model/types/rendered.hpp"
 #include "kv/model/types/replaced_fields.hpp"
 
+#include <algorithm>
 #include <limits>
+#include <set>
 #include <utility>
 
 namespace ouro::kv {
@@ -15,6 +18,24 @@ namespace {
 bool overflows(CounterValue sum, CounterValue amount) {
   using Limits = std::numeric_limits<std::int64_t>;
   return amount > 0 ? sum + amount > Limits::max() : amount < 0 && sum + amount < Limits::min();
+}
+
+/// An object that takes the place of a leaf also replaces the entries that the leaf hid below it,
+/// of which a concurrent renewal makes copies.
+std::vector<std::uint64_t> changes_to(const std::vector<Sibling>& live, const DocumentPatch& patch,
+                                      std::uint64_t now) {
+  std::vector<std::uint64_t> changes = changes_of(patch);
+  if (patch.replaces_all) return changes;
+  std::set<std::string_view> objects;
+  for (const DocumentPatch::Step& step : patch.steps)
+    if (const DocumentField field = field_of(step.entry); !field.is_leaf() && !field.path.empty())
+      objects.insert(field.path);
+  if (objects.empty()) return changes;
+  for (const DocumentField& field : effective_fields(live, replaced_fields(live).entries, now))
+    if (field.is_leaf() && objects.contains(field.path))
+      std::ranges::replace(changes, change_hash(field.path, PathChange::made_object),
+                           change_hash(field.path, PathChange::replaced));
+  return changes;
 }
 
 }  // namespace
@@ -79,7 +100,7 @@ Result<Replacement> TypedWriter::write_document(const DocumentPatch& patch,
     root.history = next_history(live_, replacement->replaced,
                                 {.write = id,
                                  .seen = *writer.known,
-                                 .changes = changes_of(patch),
+                                 .changes = changes_to(live_, patch, time_.earliest),
                                  .now = time_.latest,
                                  .synced = writer.synced,
                                  .base = parent != nullptr ? base_of(*parent) : id,

@@ -100,7 +100,9 @@ Task<WorkerStep> SyncBarrier::step() {
   if (!view->supports(Feature::arc_holders))
     if (const Status possible = check_whole_node_can_sync(*view); !possible)
       co_return WorkerStep::of(possible, interval);
-  co_return co_await continue_pass(view);
+  WorkerStep passed = co_await continue_pass(view);
+  WorkerStep survey = WorkerStep::of(surveyed, interval);
+  co_return !surveyed && survey.state > passed.state ? std::move(survey) : std::move(passed);
 }
 
 Task<WorkerStep> SyncBarrier::continue_pass(std::shared_ptr<const cluster::View> view) {

@@ -60,6 +60,13 @@ TEST_CASE("a tenant is not paced alone, beside its equal, or without a queue", "
   for (const kv::LoadReport& load : peers) CHECK(Paced().run(5s, load) > 19'999);
 }
 
+TEST_CASE("rare long stalls count as a queue for as long as they last", "[tenants]") {
+  kv::FairShare share;
+  for (int i = 1; i <= 100; ++i) share.sample(i % 10 == 5 ? 250ms : 0ms);
+  CHECK(share.report({}).queued > 0.45);
+  CHECK(share.report({}).queued < 0.65);
+}
+
 TEST_CASE("turns are evenly spaced, and no request waits longer than it may", "[tenants]") {
   kv::Tenant tenant{.spacing = 100ms};
   const Instant now{1h};
@@ -126,6 +133,16 @@ TEST_CASE("a paced tenant waits, and its large body stays unread meanwhile", "[t
   CHECK(heavy->has_value());
   CHECK(status_in(turn) == http_undecided);
   CHECK(node.guard.admit(put.head).refusal.status == 0);
+}
+
+TEST_CASE("a paced request waits for up to a quarter of its timeout", "[tenants]") {
+  Metered node;
+  node.meter.bucket("heavy")->tenant = {.spacing = 1s, .next_turn = node.clock.now() + 10s};
+  const auto heavy = node.get("/v1/kv/heavy/k?timeout=4000");
+  node.scheduler.run_for(900ms);
+  CHECK_FALSE(heavy->has_value());
+  node.scheduler.run_for(200ms);
+  CHECK(status_in(heavy) == 404);
 }
 
 TEST_CASE("the series are bounded, miss no request, and come to name the busiest", "[tenants]") {

@@ -7,6 +7,7 @@
 #include "runtime/http_deferral.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -20,6 +21,7 @@ bool is_for_data(std::string_view target) {
 
 /// Its address is the HttpHead::route of a request that waits for its turn with its body unread.
 constexpr char waiting_route = 0;
+constexpr Duration turn_wait_max = std::chrono::seconds(2);
 
 std::shared_ptr<Account> tenant_account(const HttpHead& head) {
   const RequestAccounts* const accounts = accounts_of(head);
@@ -81,7 +83,7 @@ Continuation Guard::wait_for_turn(RequestAccounts& accounts, HttpRequest& reques
                                   HttpResponse& response) {
   const Instant now = clock_.now();
   const Instant turn = accounts.tenant->tenant.reserve_turn(
-      now, std::min(outside, request_timeout(request.head) / 4));
+      now, std::min(turn_wait_max, request_timeout(request.head) / 4));
   if (turn > now) {
     ++accounts.tenant->usage.delayed;
     co_await sleep_until(clock_, turn);

@@ -80,7 +80,15 @@ void Tenant::end_window(Duration length) {
   turns = work = 0;
 }
 
-void FairShare::sample(Duration late) { queued_ += ((late > queue_delay ? 1 : 0) - queued_) / 24; }
+// A late sample also stands for those that the loop could not take meanwhile.
+void FairShare::sample(Duration late) {
+  constexpr double samples_averaged = 24;
+  constexpr std::chrono::duration<double> time_averaged = std::chrono::milliseconds(600);
+  if (late <= queue_delay)
+    queued_ -= queued_ / samples_averaged;
+  else
+    queued_ = 1 - (1 - queued_) * (1 - 1 / samples_averaged) * std::exp(-late / time_averaged);
+}
 
 LoadReport FairShare::report(const Tenants& tenants) const {
   LoadReport load{.queued = queued_};

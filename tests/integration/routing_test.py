@@ -181,7 +181,7 @@ class FailedNodes(RoutingTest):
                     driver.run(action, bucket, "k1", consistency)
                     self.assertEqual(driver.may_return, expected, (library, bucket, action))
         for target in ["doomed"], ["--prefix", "doomed"]:
-            for flags, report in ([], b"no majority"), (["--json"], b"may_return"):
+            for flags, report in ([], b"can return"), (["--json"], b"may_return"):
                 self.cluster.nodes[0].put("doomed", "v", query=f"?consistency={consistency}")
                 done = run_ouro("del", "test", *target, *flags, "--consistency", consistency, *self.cluster.cli_flags())
                 self.assertEqual((done.returncode, report in done.stdout + done.stderr), (0, expected), done)

@@ -227,8 +227,11 @@ class Load {
     std::deque<Started>& queue = waiting_[node];
     for (std::size_t i = node; i < connections_.size() && !queue.empty(); i += waiting_.size()) {
       Connection& connection = *connections_[i];
-      if (connection.busy() || (!connection.is_open() && !connection.open(poll_))) continue;
-      send(connection, queue.front());
+      if (connection.busy()) continue;
+      if (connection.is_open() || connection.open(poll_))
+        send(connection, queue.front());
+      else if (now_ >= counted_from_)
+        ++result_.lost;
       queue.pop_front();
     }
   }

@@ -149,7 +149,7 @@ class Run {
 
   void corrupt(NodeId candidate) {
     const NodeId at = corrupted_machine_.value_or(candidate);
-    if (!corrupt_data_file({cluster_, at}, fault_random_)) return;
+    if (!stage_.corrupt(at, fault_random_)) return;
     corrupted_machine_ = at;
     note("corruption", at);
   }

@@ -126,6 +126,12 @@ void AutopilotStage::break_disk(NodeId at, DiskFault fault) {
   inject_disk_fault({cluster_, at}, fault, random_);
 }
 
+bool AutopilotStage::corrupt(NodeId at, Random& random) {
+  if (!corrupt_data_file({cluster_, at}, random)) return false;
+  corrupted_.insert(at);
+  return true;
+}
+
 void AutopilotStage::repair_disks() {
   if (disk_faults_.empty()) return;
   for (const auto& [at, faults] : disk_faults_) clear_disk_faults({cluster_, at});
@@ -147,7 +153,8 @@ bool AutopilotStage::wait(Duration time, const std::function<bool()>& holds) {
       const std::optional<Error> failure = cluster_.failure(at);
       if (!failure || !cluster_.running(at)) continue;
       // A block can become corrupt after the check at startup. The next start repairs it.
-      const bool is_corrupt = failure->code == ErrorCode::corruption && !cluster_.ready(at);
+      const bool is_corrupt =
+          corrupted_.contains(at) && failure->code == ErrorCode::corruption && !cluster_.ready(at);
       if (needs_restart(*failure) || is_corrupt || disk_faults_.contains(at)) restart(at);
     }
   }
@@ -192,14 +199,15 @@ std::vector<std::string> AutopilotStage::history() {
   return lines;
 }
 
-consistency::RestResponse AutopilotStage::insist(const consistency::RestRequest& request) {
+consistency::RestResponse AutopilotStage::insist(const consistency::RestRequest& request,
+                                                 std::optional<NodeId> machine) {
   consistency::RestResponse response;
   wait(30s, [&] {
     do {
-      response = sim::run(cluster_.scheduler(), sim::outside,
-                          transport_.send(random_.next(), request), 1min)
+      const std::uint64_t node = machine ? to_integer(*machine) - 1 : random_.next();
+      response = sim::run(cluster_.scheduler(), sim::outside, transport_.send(node, request), 1min)
                      .value_or(consistency::RestResponse());
-    } while (!response.delivered && !cluster_.serving().empty());
+    } while (!response.delivered && !machine && !cluster_.serving().empty());
     return response.status != 0 && response.status < 500;
   });
   return response;
@@ -283,6 +291,10 @@ void AutopilotStage::verify() {
     const int sum = response.status == 200 ? std::stoi(response.body) : 0;
     if (sum < range.least || sum > range.most)
       wrong.append(path).append(" is out of range: ").append(response.body).append("\n");
+    for (const NodeId at : cluster_.serving())
+      if (const auto own = insist({"GET", path + "?r=1"}, at);
+          own.status != response.status || (own.status == 200 && own.body != response.body))
+        wrong.append(path).append(" differs on ").append(name_of(at)).append("\n");
   }
   if (!wrong.empty()) throw std::runtime_error(wrong);
 }

@@ -38,6 +38,8 @@ class AutopilotStage final : public sim::Victims {
   void start(NodeId at) override;
 
   void break_disk(NodeId at, DiskFault fault);
+  /// False if the machine has no data file to corrupt.
+  bool corrupt(NodeId at, Random& random);
   /// Clears all disk faults, and restarts the nodes whose storage has failed after an I/O error.
   void repair_disks();
 
@@ -75,7 +77,8 @@ class AutopilotStage final : public sim::Victims {
 
   SimClusterOptions complete(SimClusterOptions options);
   void restart(NodeId at);
-  consistency::RestResponse insist(const consistency::RestRequest& request);
+  consistency::RestResponse insist(const consistency::RestRequest& request,
+                                   std::optional<NodeId> machine = {});
   Task<void> client(Instant end, std::string terms);
   Task<void> write_key(std::uint64_t node, std::string bucket, std::string terms, bool removes);
   Task<void> increment(std::uint64_t node, std::string terms);
@@ -89,6 +92,7 @@ class AutopilotStage final : public sim::Victims {
   std::map<std::string, bool> keys_;  // by path: whether it must exist or must not
   std::map<std::string, CounterRange> counters_;
   std::map<NodeId, std::set<DiskFault>> disk_faults_;  // since the last repair_disks()
+  std::set<NodeId> corrupted_;
   std::size_t next_key_ = 0;
   unsigned busy_ = 0;  // clients and writes
 };

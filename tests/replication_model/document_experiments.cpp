@@ -22,6 +22,8 @@ struct Mix {
   bool cut = false;       ///< Only two replicas write, and they merge only at the end.
   /// Three requests set one field. Merges then deliver earlier states, and records are evicted.
   bool contended = false;
+  /// Starts with a write whose merge makes heirs. Renewals have various TTLs, and no time passes.
+  bool shortening = false;
 };
 
 class Walk {
@@ -31,6 +33,7 @@ class Walk {
 
   void run() {
     if (mix_.contended) contend();
+    if (mix_.shortening) replace_one_attempt();
     for (int left = mix_.contended ? 0 : 4 + below(random_, 20); left > 0; --left)
       step(below(random_, mix_.cut ? 2 : 3));
     for (int round = 0; round < 4; ++round)
@@ -46,7 +49,9 @@ class Walk {
       if (entry != nullptr && !evicted_) check_not_revived(*entry);
       if (entry == nullptr) check_not_lost(field);
       if (entry != nullptr && !mix_.retries) check_renewed(*entry);
+      if (entry != nullptr && mix_.shortening) check_shortened(*entry);
     }
+    if (mix_.shortening) check_corrections_end();
   }
 
  private:
@@ -100,7 +105,18 @@ class Walk {
       for (Entry& entry : replica.live) entry.receipts &= ~bit(attempt);
   }
 
+  void replace_one_attempt() {
+    for (int i = 0; i < 2; ++i)
+      rules_.requests.push_back({.sets = 1, .whole = below(random_, 2) == 0, .ttl = 3});
+    write(0, 0);
+    write(1, 0);
+    write(0, 1);
+    merge(2, 0);
+  }
+
   Request random_request() {
+    if (mix_.shortening && below(random_, 2) == 0)
+      return {.renews = true, .ttl = 1 + below(random_, 4)};
     if (mix_.renewals && below(random_, 3) == 0) return {.renews = true, .ttl = 100};
     Request request{.whole = below(random_, 3) == 0, .ttl = 1 + below(random_, 2)};
     request.sets = static_cast<Bits>(below(random_, all_fields + 1));
@@ -189,6 +205,29 @@ class Walk {
       story_.require(entry.expires == 100, "a patched field ends before its renewed document");
   }
 
+  /// A renewal that had seen a field's write and all other renewals bounds the field's expiry.
+  void check_shortened(const Entry& entry) {
+    for (std::size_t last = 0; last < facts_.size(); ++last) {
+      const Fact& fact = facts_[last];
+      bool decides = request_of(last).renews && fact.expires[entry.field] != 0 &&
+                     fact.seen[rules_.attempts[entry.source].dot];
+      for (std::size_t i = 0; i < facts_.size(); ++i)
+        if (i != last && request_of(i).renews && !fact.seen[rules_.attempts[i].dot])
+          decides = false;
+      if (!decides) continue;
+      story_.require(entry.expires <= fact.expires[entry.field],
+                     "a field outlasts its last renewal");
+      story_.require(entry.expires >= fact.expires[entry.field],
+                     "a field expires before its last renewal");
+    }
+  }
+
+  void check_corrections_end() {
+    const Dots before = replicas_[0].seen;
+    for (int at = 0; at < 3; ++at) merge(at, (at + 2) % 3);
+    story_.require(replicas_[2].seen == before, "the corrections do not end");
+  }
+
   Mix mix_;
   Flaw flaw_;
   Random& random_;
@@ -213,13 +252,15 @@ const regions::Experiments& all_experiments() {
   static const regions::Experiments all = [] {
     using enum Flaw;
     constexpr Mix retries{.retries = true}, renewals{.renewals = true},
-        cut{.retries = true, .cut = true}, contended{.retries = true, .contended = true};
+        cut{.retries = true, .cut = true}, contended{.retries = true, .contended = true},
+        shortening{.retries = true, .shortening = true};
     regions::Experiments list{
         {"document-retries", "", walks(retries, none)},
         {"document-crossed-retries", "", walks(cut, none)},
         {"document-contended-retries", "", walks(contended, none)},
         {"document-renewals", "", walks(renewals, none)},
         {"document-retries-and-renewals", "", walks({true, true}, none)},
+        {"document-shortening-renewals", "", walks(shortening, none)},
         {"removal-of-one-attempt", "returned", walks(retries, attempts_unlinked)},
         {"removal-in-a-circle", "no client removed", walks(cut, ignores_cycles)},
         {"removal-of-successors", "no client removed", walks(contended, direct_cycles_only)},
@@ -232,6 +273,7 @@ const regions::Experiments& all_experiments() {
         {"removal-dropped-early", "returned", walks(renewals, one_way_barrier)},
         {"renewal-in-place", "renewed field is lost", walks(renewals, extends_in_place)},
         {"renewal-skips-patches", "ends before", walks(renewals, patches_not_renewed)},
+        {"renewal-spares-copies", "outlasts", walks(shortening, copies_not_limited)},
     };
     for (const regions::Experiment& experiment : archive_experiments()) list.push_back(experiment);
     return list;

@@ -10,7 +10,10 @@ using regions::has;
 
 namespace {
 
-Entry copy_of(Entry entry, int expires) {
+/// `lender` is null for the copy of a client's renewal.
+Entry copy_of(Entry entry, int expires, const Entry* lender) {
+  entry.expiry_from.reset();
+  if (lender != nullptr) entry.expiry_from = lender->expiry_from.value_or(lender->dot);
   entry.expires = expires;
   entry.copy = true;
   entry.receipts = 0;
@@ -145,7 +148,7 @@ void DocumentRules::keep_field(const Replica& before, Replica& at, int field, in
     at.live.front().removals |= record_heir(entry, inherited);
     const bool is_heir = inherited != 0 || (has_duplicate && order_of(before, field).inherited);
     if (renewed_until != 0 ? flaw_ != Flaw::extends_in_place : is_heir || expires != entry.expires)
-      add(at, copy_of(entry, expires));
+      add(at, copy_of(entry, expires, renewed_until != 0 ? nullptr : &entry));
     else
       at.live.emplace_back(entry).expires = expires;
   }
@@ -178,6 +181,11 @@ bool DocumentRules::write(Replica& at, int request) {
     root.origin = self;
   else if (const Entry* const latest = latest_root(at))
     std::tie(root.origin, root.expires) = std::tie(latest->origin, latest->expires);
+  const auto lasts_longer = [&root](const Entry& entry) {
+    return !entry.hidden && entry.expires > root.expires;
+  };
+  if (what.renews && std::ranges::any_of(at.live, lasts_longer))
+    root.removals |= record({self, Removal::no_field, seen, false, root.expires, at.seen});
   attempts.push_back({request, dots_});
   const Replica before = at;
   at.live.clear();
@@ -202,6 +210,31 @@ void DocumentRules::merge(Replica& at, const Replica& from) {
   }
   at.seen |= from.seen;
   correct(at);
+  if (flaw_ != Flaw::copies_not_limited) limit_copies(at);
+}
+
+int DocumentRules::limited_expiry(const Replica& at, const Entry& entry) const {
+  int expires = entry.expires;
+  if (entry.hidden || !entry.expiry_from) return expires;
+  Removals held;
+  for (const Entry& other : at.live) held |= other.removals;
+  for (std::size_t i = 0; i < removals_.size(); ++i) {
+    const Removal& renewal = removals_[i];
+    if (held[i] && renewal.clock[*entry.expiry_from] && has(renewal.seen, entry.source))
+      expires = std::min(expires, renewal.limit);
+  }
+  return expires;
+}
+
+/// Every merge ends with this, so readers and writers need not apply the limits.
+void DocumentRules::limit_copies(Replica& at) {
+  const Replica before = at;
+  for (const Entry& entry : before.live) {
+    const int expires = limited_expiry(before, entry);
+    if (expires == entry.expires) continue;
+    std::erase_if(at.live, [&entry](const Entry& own) { return own.dot == entry.dot; });
+    add(at, copy_of(entry, expires, &entry));
+  }
 }
 
 void DocumentRules::correct(Replica& at) {
@@ -214,7 +247,7 @@ void DocumentRules::correct(Replica& at) {
     hidden.removals |= record_heir(entry, inherited);
     if (inherited == 0 || flaw_ == Flaw::heirs_not_copied) continue;
     gone.set(entry.dot);
-    added.push_back(copy_of(entry, entry.expires));
+    added.push_back(copy_of(entry, entry.expires, &entry));
   }
   const Entry* const renewal = latest_root(at);
   const bool renews = renewal != nullptr && renewal->origin >= 0 &&
@@ -229,7 +262,7 @@ void DocumentRules::correct(Replica& at) {
     };
     if (flaw_ == Flaw::patches_not_renewed || std::ranges::none_of(at.live, lent_expiry)) continue;
     gone.set(entry->dot);
-    added.push_back(copy_of(*entry, renewal->expires));
+    added.push_back(copy_of(*entry, renewal->expires, renewal));
   }
   if (gone.none()) return;
   for (const Entry& entry : at.live) {

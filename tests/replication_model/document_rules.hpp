@@ -7,6 +7,7 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace ouro::replication_model::documents {
@@ -31,6 +32,7 @@ enum class Flaw : std::uint8_t {
   lost_with_expiry,    ///< An expired root leaves no hidden entry.
   one_way_barrier,     ///< A removal is dropped before every replica has it.
   extends_in_place,    ///< A renewal changes the expiry of entries under their dots.
+  copies_not_limited,  ///< A replica's copy ignores a concurrent renewal that shortens.
   patches_not_renewed  ///< A concurrent patch keeps the old expiry.
 };
 
@@ -53,10 +55,15 @@ struct Attempt {
 
 /// The record that `attempt` replaced the writes in `seen`, at one field or at Entry::root.
 struct Removal {
+  static constexpr int no_field = -2;
+
   int attempt = 0;
   int field = 0;
   Bits seen = 0;           ///< Attempts.
   bool inherited = false;  ///< Recorded for an heir.
+  // Of a renewal that shortens an expiry, which has `no_field`.
+  int limit = 0;
+  Dots clock{};
 };
 using Removals = std::bitset<256>;
 
@@ -72,6 +79,7 @@ struct Entry {
   int source = -1;  ///< The attempt that set it.
   int expires = 0;
   bool copy = false;
+  std::optional<std::size_t> expiry_from{};  ///< Of a replica's copy: the dot that lent its expiry.
   // Of a root or a hidden entry. Bits and indexes are of attempts.
   bool hidden = false;
   Bits receipts = 0;
@@ -118,6 +126,8 @@ class DocumentRules {
   Removals record_heir(const Entry& heir, Bits inherited);
   void keep_field(const Replica& before, Replica& at, int field, int renewed_until);
   [[nodiscard]] const Entry* latest_root(const Replica& at) const;
+  [[nodiscard]] int limited_expiry(const Replica& at, const Entry& entry) const;
+  void limit_copies(Replica& at);
   void correct(Replica& at);
   void add(Replica& at, Entry entry);
 

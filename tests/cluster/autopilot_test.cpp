@@ -277,6 +277,17 @@ TEST_CASE("a change that needs a dead node because of corrupt data is reported",
   CHECK(f.refusals() == Reasons{"change_stuck"});
 }
 
+TEST_CASE("a change that lacks only the confirmations of dead nodes is reported", "[autopilot]") {
+  Fixture f(6);
+  f.down(n1);
+  f.step();
+  done(f.state, StartArcs{f.state.change->id, in_phase(f.state, ArcPhase::before)});
+  for (const ring::Arc arc : in_phase(f.state, ArcPhase::write_both)) cover(f.state, arc);
+  CHECK(f.refusals().empty());
+  f.down(n2, 1min);
+  CHECK(f.refusals().contains("change_stuck"));
+}
+
 TEST_CASE("an empty node takes the name, key and arcs of a dead member", "[autopilot]") {
   Fixture f(3);
   Join claim = request(9, "n1");

@@ -2,8 +2,11 @@
 
 #include "cluster/state/state_check.hpp"
 #include "node/autopilot/rejoin.hpp"
+#include "node/worker_reports.hpp"
 #include "sim/run.hpp"
 #include "tests/node/keyed_world.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
@@ -172,6 +175,13 @@ void AutopilotStage::await(const std::string& what, const std::function<bool()>&
   for (std::size_t i = lines.size() - std::min<std::size_t>(lines.size(), 10); i < lines.size();
        ++i)
     text.append("\n").append(lines[i]);
+  for (const NodeId at : cluster_.serving())
+    for (const WorkerStatus& worker : worker_statuses(cluster_.machine(at).world()))
+      if (worker.state >= WorkerState::waiting)
+        text += fmt::format("\n{} {}: {}", name_of(at), worker.name, worker.reason);
+  text += "\n" + insist({"GET", "/v1/shards/strong"}).body;
+  const std::string status = insist({"GET", "/v1/cluster"}).body;
+  text += "\n" + status.substr(0, status.find(R"("audit")"));
   throw std::runtime_error(text);
 }
 

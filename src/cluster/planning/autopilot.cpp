@@ -2,6 +2,7 @@
 
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/autopilot_checks.hpp"
+#include "cluster/planning/steward_plan.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/auto_actions.hpp"
 #include "cluster/state/layouts.hpp"
@@ -192,15 +193,26 @@ class Decider {
     return sources;
   }
 
+  /// The former owners that have yet to confirm a move, if the living ones do not suffice.
+  [[nodiscard]] std::map<NodeId, Epoch> blocking_confirmations() const {
+    const ArcLists lists(state_);
+    std::map<NodeId, Epoch> all = words_needed(state_, lists), living = all;
+    std::erase_if(living, [this](const auto& entry) { return facts_.is_dead(entry.first); });
+    if (arcs_to_finish(state_, lists, living) == arcs_to_finish(state_, lists, all)) all.clear();
+    return all;
+  }
+
   void consider_change(const Change& change) {
     const auto is_dead = [this](const auto& entry) { return facts_.is_dead(entry.first); };
     if (std::ranges::none_of(state_.members, is_dead)) return;
     const std::set<NodeId> receivers = awaited_receivers(state_);
     const bool lacks_sources = sole_copy_objection(state_, facts_).has_value();
     const std::set<NodeId> needed_to_rebuild = rebuild_sources(change);
+    const std::map<NodeId, Epoch> confirmations = blocking_confirmations();
     for (const auto& [node, known] : state_.members) {
-      const bool is_source = lacks_sources && state_.table.seats.contains(node) &&
-                             state_.table.seats.at(node).weight > 0;
+      const bool is_source =
+          confirmations.contains(node) || (lacks_sources && state_.table.seats.contains(node) &&
+                                           state_.table.seats.at(node).weight > 0);
       if (known.lost || !facts_.is_dead(node)) continue;
       if (!is_source && !receivers.contains(node)) {
         if (needed_to_rebuild.contains(node) && facts_.is_dead(node, stable_for_))

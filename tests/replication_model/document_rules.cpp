@@ -138,6 +138,7 @@ void DocumentRules::keep_field(const Replica& before, Replica& at, int field, in
     bool has_duplicate = false, is_outlasted = false;
     for (const Entry& other : before.live) {
       if (&other == &entry || other.field != field || other.source != entry.source) continue;
+      if (other.expiry_from != entry.expiry_from) continue;
       has_duplicate = true;
       is_outlasted |= std::tie(other.expires, other.dot) > std::tie(entry.expires, entry.dot);
     }
@@ -177,10 +178,13 @@ bool DocumentRules::write(Replica& at, int request) {
   }
   const Entry* const parent = what.whole ? nullptr : shown(at, Entry::root);
   if (!what.deletes()) root.base = parent != nullptr ? parent->base : self;
-  if (what.whole || what.renews)
+  if (what.whole || what.renews) {
     root.origin = self;
-  else if (const Entry* const latest = latest_root(at))
+  } else if (const Entry* const latest = latest_root(at)) {
     std::tie(root.origin, root.expires) = std::tie(latest->origin, latest->expires);
+    if (latest->origin >= 0 && requests[attempts[latest->origin].request].renews)
+      root.expiry_from = latest->expiry_from.value_or(latest->dot);
+  }
   const auto lasts_longer = [&root](const Entry& entry) {
     return !entry.hidden && entry.expires > root.expires;
   };

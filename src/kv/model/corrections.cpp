@@ -43,12 +43,20 @@ Replacement document_correction(const std::vector<Sibling>& live, const ArchiveL
   }
   ReplacedFields dead = replaced_fields(live, archived);
   Replacement correction = renew_concurrent_fields(live, dead.entries, retention.now);
+  ExpiryLimits limits(live);
+  const auto copy = [&](const Sibling& entry) {
+    correction.replaced.add(entry.dot);
+    correction.entries.push_back(copy_of_field(entry, limits.expiry_of(entry), &entry));
+  };
   for (const Heir& heir : dead.heirs) {
     if (correction.replaced.contains(heir.entry->dot)) continue;  // renewed, and thus copied
-    correction.replaced.add(heir.entry->dot);
-    correction.entries.push_back(copy_of_field(*heir.entry, heir.entry->expires));
+    copy(*heir.entry);
   }
   correction.replaced.add(dead.entries);
+  for (const Sibling& entry : live)
+    if (!entry.removed && limits.expiry_of(entry) != entry.expires &&
+        !correction.replaced.contains(entry.dot))
+      copy(entry);
   if (correction.replaced.empty()) return correction;
   // Earlier corrections are absorbed, so that they do not pile up.
   for (const Sibling& entry : live)

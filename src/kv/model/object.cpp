@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "kv/model/types/replaced_fields.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -18,12 +19,14 @@ std::tuple<Stamp, Dot> order_of(const Sibling& sibling) { return {sibling.stamp,
 /// lasts longest, so that making room loses no field. Returns the number of dropped entries.
 std::size_t drop_renewed_copies(Object& object, std::size_t& size) {
   // An expiry of 0 is never, and wraps around to the greatest number.
-  const auto rank = [](const Sibling& copy) { return std::pair(copy.expires - 1, copy.dot); };
+  const auto rank = [](const Sibling& copy) {
+    return std::tuple(copy.expires - 1, copy.history.empty(), copy.dot);
+  };
   std::map<std::pair<Stamp, std::string_view>, const Sibling*> best;
   DotSet copies;
   for (const Sibling& entry : object.live) {
     if (entry.kind != EntryKind::field || entry.removed || has_idempotency_records(entry) ||
-        !entry.history.empty())
+        (!entry.history.empty() && is_root_marker(entry)))
       continue;
     const auto [at, is_first] = best.try_emplace({entry.stamp, entry.value.view()}, &entry);
     if (is_first) continue;

@@ -4,6 +4,7 @@
 #include "base/hash.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/types/counter.hpp"
+#include "kv/model/types/replaced_fields.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -204,7 +205,7 @@ std::optional<Sibling> remains_of(const Sibling& value) {
   if (value.removed) return value;
   const bool is_share = value.kind == EntryKind::share;
   const bool has_records = is_share ? has_counter_history(value) : has_idempotency_records(value);
-  if (!has_records && value.history.empty()) return std::nullopt;
+  if (!has_records && (value.history.empty() || !is_root_marker(value))) return std::nullopt;
   Sibling remains;
   if (is_share) {
     remains.kind = value.kind;

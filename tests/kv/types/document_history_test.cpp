@@ -146,6 +146,29 @@ TEST_CASE("the copy of an heir keeps the metadata and undoes no delete", "[histo
   CHECK(t.heal() == "absent");
 }
 
+TEST_CASE("the copy of an heir does not outlast a concurrent renewal", "[history]") {
+  Sides t;
+  const bool is_put = GENERATE(false, true);
+  for (TypedReplica* const side : {&t.a, &t.b})
+    REQUIRE(side->write_document(R"({"f":"x"})", is_put, {"x"}));
+  REQUIRE(t.a.write_document(R"({"f":"y","g":1})", is_put, {"y"}));
+  t.b.pull(t.a);
+  REQUIRE(t.b.correct());
+  t.a.now += one_second;
+  REQUIRE(t.a.renew("{}", 10));
+  if (GENERATE(false, true)) CHECK(t.heal() == R"({"f":"y","g":1})");
+  SECTION("that is the last") {
+    t.pass(20);
+    // The root of a patch's second attempt stays, like that of any concurrent patch.
+    CHECK(t.heal() == (is_put ? "absent" : "{}"));
+  }
+  SECTION("which limits no later one") {
+    REQUIRE(t.a.renew("{}", 100));
+    t.pass(20);
+    CHECK(t.heal() == R"({"f":"y","g":1})");
+  }
+}
+
 TEST_CASE("a renewal undoes no concurrent write", "[history]") {
   Sides t;
   t.start_session();

@@ -255,7 +255,8 @@ Result<Replacement> apply_patch(const std::vector<Sibling>& live, const Document
          kept_fields(unnamed(visible_fields(live, gone, now)), winners, dead)) {
       const WallTime expires = patch.renews ? times.expiry.expires : field.expires;
       if (patch.renews || field.needs_copy)
-        replacement.entries.push_back(copy_of_field(*field.entry, expires));
+        replacement.entries.push_back(
+            copy_of_field(*field.entry, expires, patch.renews ? nullptr : field.entry));
       else
         keep(field.entry);
     }
@@ -310,7 +311,7 @@ Replacement renew_concurrent_fields(const std::vector<Sibling>& live, const DotS
   Replacement renewed;
   for (const DocumentField& field : fields) renewed.replaced.add(field.entry->dot);
   for (const KeptField& field : kept_fields(fields, fields, {}))
-    renewed.entries.push_back(copy_of_field(*field.entry, renewal->expires));
+    renewed.entries.push_back(copy_of_field(*field.entry, renewal->expires, renewal));
   return renewed;
 }
 
@@ -332,7 +333,7 @@ std::vector<DocumentPart> document_parts(const std::vector<Sibling>& live, std::
   std::map<WallTime, DocumentFields, std::greater<>> others;
   for (const DocumentField& field : effective_fields(live, replaced_fields(live).entries, now)) {
     if (field.path.empty()) continue;
-    const WallTime expires = field.entry->expires;
+    const WallTime expires = field.expires;
     (expires == expiry->expires ? first : others[lifetime_rank(expires)]).push_back(field);
   }
   std::vector<DocumentPart> parts = {{expiry->expires, text_of_fields(first)}};

@@ -20,21 +20,21 @@ void prefer_lasting_copy(DocumentFields& fields, std::size_t at) {
   for (const DocumentField& other :
        std::ranges::equal_range(fields, leaf.path, {}, &DocumentField::path))
     if (other.entry->stamp == leaf.entry->stamp && other.text == leaf.text &&
-        std::pair(lifetime_rank(other.entry->expires), other.entry->dot) >
-            std::pair(lifetime_rank(leaf.entry->expires), leaf.entry->dot))
-      leaf.entry = other.entry;
+        std::pair(lifetime_rank(other.expires), other.entry->dot) >
+            std::pair(lifetime_rank(leaf.expires), leaf.entry->dot))
+      leaf = other;
 }
 
-/// The entry of `field` if it is among `winners`, or else one that overrides it, or null.
-const Sibling* winner_over(const DocumentField& field, const DocumentFields& winners) {
+/// `field` if it is among `winners`, or else one that overrides it, or null.
+const DocumentField* winner_over(const DocumentField& field, const DocumentFields& winners) {
   auto at = std::ranges::lower_bound(winners, field.path, {}, &DocumentField::path);
   if (at != winners.begin()) {
     const DocumentField& above = *std::prev(at);
-    if (above.is_leaf() && field.path.starts_with(above.path)) return above.entry;
+    if (above.is_leaf() && field.path.starts_with(above.path)) return &above;
   }
   for (; at != winners.end() && at->path.starts_with(field.path); ++at)
     if (at->entry == field.entry || field.is_leaf() || (at->is_leaf() && at->path == field.path))
-      return at->entry;
+      return &*at;
   return nullptr;
 }
 
@@ -62,10 +62,15 @@ DocumentFields visible_fields(const std::vector<Sibling>& live, const DotSet& re
                               std::uint64_t now) {
   DocumentFields fields;
   fields.reserve(live.size());
-  for (const Sibling& entry : live)
-    if (entry.kind == EntryKind::field && is_visible(entry, now) &&
-        (replaced.empty() || !replaced.contains(entry.dot)))
-      fields.push_back(field_of(entry.value, &entry));
+  ExpiryLimits limits(live);
+  for (const Sibling& entry : live) {
+    if (entry.kind != EntryKind::field || !is_visible(entry, now) ||
+        (!replaced.empty() && replaced.contains(entry.dot)))
+      continue;
+    const WallTime expires = limits.expiry_of(entry);
+    if (expires == entry.expires || expires > now)
+      fields.emplace_back(field_of(entry.value, &entry)).expires = expires;
+  }
   return fields;
 }
 
@@ -102,23 +107,30 @@ Sibling field_entry(SharedBytes bytes, Stamp stamp, std::uint64_t stamp_lead, Wa
   return entry;
 }
 
-Sibling copy_of_field(const Sibling& entry, WallTime expires) {
+Sibling copy_of_field(const Sibling& entry, WallTime expires, const Sibling* lender) {
   Sibling copy = field_entry(entry.value, entry.stamp, entry.stamp_lead, expires);
   copy.source = source_of(entry);
-  if (!is_root_marker(entry)) return copy;
-  copy.meta = entry.meta;
-  copy.history =
-      next_history({}, {}, {.base = base_of(entry), .renewed = history_of(entry).renewed});
+  HistoryUpdate history;
+  if (lender != nullptr) history.expiry_from = expiry_lender(*lender);
+  if (is_root_marker(entry)) {
+    copy.meta = entry.meta;
+    history.base = base_of(entry);
+    history.renewed = history_of(entry).renewed;
+  }
+  if (lender != nullptr || is_root_marker(entry))
+    copy.history = next_history({}, {}, std::move(history));
   return copy;
 }
 
 std::vector<KeptField> kept_fields(DocumentFields visible, const DocumentFields& winners,
                                    const ReplacedFields& dead) {
+  // Copies with different lenders are no duplicates: a renewal may yet limit one of them.
   const auto write_of = [](const DocumentField& field) {
-    return std::pair(field.path, source_of(*field.entry).dot);
+    return std::tuple(field.path, source_of(*field.entry).dot,
+                      history_of(*field.entry).expiry_from);
   };
   std::ranges::sort(visible, {}, [&write_of](const DocumentField& field) {
-    return std::tuple(write_of(field), lifetime_rank(field.entry->expires), field.entry->dot);
+    return std::tuple(write_of(field), lifetime_rank(field.expires), field.entry->dot);
   });
   DotSet heirs;
   for (const Heir& heir : dead.heirs) heirs.add(heir.entry->dot);
@@ -128,9 +140,10 @@ std::vector<KeptField> kept_fields(DocumentFields visible, const DocumentFields&
     const std::size_t first = i;
     while (i + 1 < visible.size() && write_of(visible[i + 1]) == write_of(visible[first])) ++i;
     const Sibling* const entry = visible[i].entry;
-    const Sibling* const winner = winner_over(visible[i], winners);
-    if (winner == nullptr || (winner != entry && ++losers > document_entries_max)) continue;
-    const WallTime expires = std::ranges::min(entry->expires, winner->expires, {}, lifetime_rank);
+    const DocumentField* const winner = winner_over(visible[i], winners);
+    if (winner == nullptr || (winner->entry != entry && ++losers > document_entries_max)) continue;
+    const WallTime expires =
+        std::ranges::min(visible[i].expires, winner->expires, {}, lifetime_rank);
     // A duplicate that is dropped may be the copy of an heir.
     const bool is_heir =
         heirs.contains(entry->dot) || (i > first && dead.contested.contains(entry->dot));

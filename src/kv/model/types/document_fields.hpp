@@ -17,6 +17,7 @@ struct DocumentField {
   std::string_view path;
   std::string_view text;  ///< Empty for a marker.
   const Sibling* entry = nullptr;
+  WallTime expires = 0;  ///< Of a visible field, within the ExpiryLimits.
 
   bool is_leaf() const { return !text.empty(); }
 };
@@ -41,8 +42,9 @@ DocumentFields effective_fields(const std::vector<Sibling>& live, const DotSet& 
 
 Sibling field_entry(SharedBytes bytes, Stamp stamp, std::uint64_t stamp_lead, WallTime expires);
 /// Lacks a dot. It keeps the timestamp and the source, so a concurrent write of the field replaces
-/// it. A root's copy has neither idempotency records nor removals.
-Sibling copy_of_field(const Sibling& entry, WallTime expires);
+/// it. A root's copy has neither idempotency records nor removals. `lender` is the entry
+/// from which it has its expiry, or null for the copy of a client's renewal.
+Sibling copy_of_field(const Sibling& entry, WallTime expires, const Sibling* lender = nullptr);
 
 struct KeptField {
   const Sibling* entry = nullptr;

@@ -18,6 +18,18 @@ namespace {
 
 constexpr std::uint64_t actor_part_max = std::numeric_limits<std::uint32_t>::max();
 constexpr std::uint64_t path_change_mask = 3;
+constexpr std::uint64_t shortening_kind = 3;
+constexpr std::uint64_t renewed_flag = 1, expiry_from_flag = 2;
+
+/// All but the removals.
+DocumentHistory read_history_head(Reader& reader) {
+  DocumentHistory history;
+  history.base = read_write_id(reader);
+  const std::uint64_t flags = reader.varint_up_to(renewed_flag | expiry_from_flag);
+  history.renewed = (flags & renewed_flag) != 0;
+  if ((flags & expiry_from_flag) != 0) history.expiry_from = read_write_id(reader).dot;
+  return history;
+}
 
 /// A clock that is catching up can have thousands of intervals. Then those with the writes of
 /// `live` are kept, and the longest others. Filling the gaps would remove concurrent writes.
@@ -123,6 +135,10 @@ std::uint64_t change_hash(std::string_view path, PathChange change) {
   return hash64(path) << 2 | static_cast<std::uint64_t>(change);
 }
 
+std::uint64_t shortening_to(std::uint64_t expires) {
+  return std::min(expires, std::numeric_limits<std::uint64_t>::max() >> 2) << 2 | shortening_kind;
+}
+
 bool Removal::had_seen(const Dot& dot) const {
   for (Reader reader(seen); reader.ok() && !reader.finished();) {
     const std::uint64_t node = reader.varint();
@@ -138,11 +154,9 @@ bool Removal::had_seen(const Dot& dot) const {
 }
 
 std::optional<DocumentHistory> decode_history(std::string_view bytes) {
-  DocumentHistory history;
-  if (bytes.empty()) return history;
+  if (bytes.empty()) return DocumentHistory();
   Reader reader(bytes);
-  history.base = read_write_id(reader);
-  history.renewed = reader.varint_up_to(1) == 1;
+  DocumentHistory history = read_history_head(reader);
   while (reader.ok() && !reader.finished()) {
     Removal& removal = history.removals.emplace_back();
     removal.write = read_write_id(reader);
@@ -166,14 +180,43 @@ bool has_history(const std::vector<Sibling>& live) {
   return std::ranges::any_of(live, [](const Sibling& entry) { return !entry.history.empty(); });
 }
 
+Dot expiry_lender(const Sibling& entry) {
+  const Dot original = history_of(entry).expiry_from;
+  return original != Dot() ? original : entry.dot;
+}
+
+std::uint64_t ExpiryLimits::limited_expiry(const Sibling& entry) {
+  Reader head(entry.history.view());
+  const Dot original = read_history_head(head).expiry_from;
+  if (original == Dot() || source_of(entry).dot == entry.dot) return entry.expires;
+  if (!limits_) {
+    std::vector<Limit> found;
+    for (const Sibling& other : live_)
+      for (const Removal& removal : history_of(other).removals)
+        for (Reader reader(removal.changes); !reader.finished();)
+          if (const auto change = reader.fixed<std::uint64_t>();
+              (change & path_change_mask) == shortening_kind)
+            found.push_back({removal, change >> 2});
+    limits_ = std::move(found);
+  }
+  std::uint64_t expires = entry.expires;
+  for (const Limit& limit : *limits_)
+    if ((expires == 0 || limit.expires < expires) && limit.renewal.had_seen(original) &&
+        limit.renewal.had_seen(source_of(entry).dot))
+      expires = limit.expires;
+  return expires;
+}
+
 SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replaced,
                          HistoryUpdate update) {
   constexpr std::uint64_t per_second = 1'000'000;
   std::string history;
   {
-    Writer out(history, write_id_size_max + varint_size_max);
+    Writer out(history, 2 * write_id_size_max + varint_size_max);
     put_write_id(out, update.base);
-    out.varint(update.renewed ? 1 : 0);
+    const bool has_lender = update.expiry_from != Dot();
+    out.varint((update.renewed ? renewed_flag : 0) | (has_lender ? expiry_from_flag : 0));
+    if (has_lender) put_write_id(out, {update.expiry_from});
   }
   // A rebuilt replica may hold entries that its clock lacks.
   for (const Sibling& entry : live) update.seen.add(source_of(entry).dot);

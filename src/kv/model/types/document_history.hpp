@@ -39,6 +39,10 @@ enum class PathChange : std::uint8_t {
 /// A hash of the path, with the change in its two lowest bits.
 std::uint64_t change_hash(std::string_view path, PathChange change);
 
+/// The change of a renewal that made some entry expire sooner. It has the new expiry in place of a
+/// hash.
+std::uint64_t shortening_to(std::uint64_t expires);
+
 /// One write in a history. Its views point into the encoded history.
 struct Removal {
   WriteId write{};
@@ -53,6 +57,7 @@ struct Removal {
 struct DocumentHistory {
   WriteId base{};        ///< Of a root: the PUT or the creating patch from which it descends.
   bool renewed = false;  ///< Of a root: a renewal set its expiry.
+  Dot expiry_from{};     ///< Of a replica's copy or a patch's root: the entry whose expiry it has.
   std::vector<Removal> removals{};
 };
 
@@ -61,6 +66,31 @@ std::optional<DocumentHistory> decode_history(std::string_view bytes);
 /// Of an entry that decode_record() has accepted.
 DocumentHistory history_of(const Sibling& entry);
 bool has_history(const std::vector<Sibling>& live);
+
+/// DocumentHistory::expiry_from for an entry that takes the expiry of `entry`.
+Dot expiry_lender(const Sibling& entry);
+
+/// Rule R24: a renewal that shortened the life of an entry also shortens that of the copies which
+/// replicas made concurrently. Borrows the entries.
+class ExpiryLimits {
+ public:
+  explicit ExpiryLimits(const std::vector<Sibling>& live) : live_(live) {}
+
+  std::uint64_t expiry_of(const Sibling& entry) {
+    return entry.history.empty() ? entry.expires : limited_expiry(entry);
+  }
+
+ private:
+  struct Limit {
+    Removal renewal;
+    std::uint64_t expires = 0;
+  };
+
+  std::uint64_t limited_expiry(const Sibling& entry);
+
+  const std::vector<Sibling>& live_;
+  std::optional<std::vector<Limit>> limits_;  // collected for the first such copy
+};
 
 /// An entry that takes the place of dead ones at its path. The write that drops them copies the
 /// heir under a new dot and records a removal for it, so concurrent writes cannot drop all of a
@@ -80,6 +110,7 @@ struct HistoryUpdate {
   std::uint64_t synced = 0;  ///< As Retention::synced. Earlier removals are dropped.
   WriteId base{};
   bool renewed = false;
+  Dot expiry_from{};
   std::vector<Heir> heirs{};
 };
 

@@ -21,11 +21,16 @@ bool overflows(CounterValue sum, CounterValue amount) {
 }
 
 /// An object that takes the place of a leaf also replaces the entries that the leaf hid below it,
-/// of which a concurrent renewal makes copies.
+/// of which a concurrent renewal makes copies. `expires` is the expiry of the write.
 std::vector<std::uint64_t> changes_to(const std::vector<Sibling>& live, const DocumentPatch& patch,
-                                      std::uint64_t now) {
+                                      WallTime expires, std::uint64_t now) {
   std::vector<std::uint64_t> changes = changes_of(patch);
   if (patch.replaces_all) return changes;
+  const auto lasts_longer = [expires](const Sibling& entry) {
+    return !entry.removed && lifetime_rank(entry.expires) > lifetime_rank(expires);
+  };
+  if (patch.renews && std::ranges::any_of(live, lasts_longer))
+    changes.push_back(shortening_to(expires));
   std::set<std::string_view> objects;
   for (const DocumentPatch::Step& step : patch.steps)
     if (const DocumentField field = field_of(step.entry); !field.is_leaf() && !field.path.empty())
@@ -36,6 +41,17 @@ std::vector<std::uint64_t> changes_to(const std::vector<Sibling>& live, const Do
       std::ranges::replace(changes, change_hash(field.path, PathChange::made_object),
                            change_hash(field.path, PathChange::replaced));
   return changes;
+}
+
+/// The renewal whose expiry a patch keeps, if any.
+Dot lending_renewal(const std::vector<Sibling>& live, const DocumentExpiry& kept) {
+  if (!kept.renewed) return {};
+  const Sibling* latest = nullptr;
+  for (const Sibling& entry : live)
+    if (is_root_marker(entry) && entry.expires == kept.expires && history_of(entry).renewed &&
+        (latest == nullptr || written_later(entry, *latest)))
+      latest = &entry;
+  return latest != nullptr ? expiry_lender(*latest) : Dot();
 }
 
 }  // namespace
@@ -97,15 +113,17 @@ Result<Replacement> TypedWriter::write_document(const DocumentPatch& patch,
   if (parent != nullptr) root.meta = parent->meta;
   if (writer.known) {
     const WriteId id{writer.dot, times.source.request};
-    root.history = next_history(live_, replacement->replaced,
-                                {.write = id,
-                                 .seen = *writer.known,
-                                 .changes = changes_to(live_, patch, time_.earliest),
-                                 .now = time_.latest,
-                                 .synced = writer.synced,
-                                 .base = parent != nullptr ? base_of(*parent) : id,
-                                 .renewed = patch.renews || times.expiry.renewed,
-                                 .heirs = replaced_fields(live_).heirs});
+    root.history =
+        next_history(live_, replacement->replaced,
+                     {.write = id,
+                      .seen = *writer.known,
+                      .changes = changes_to(live_, patch, times.expiry.expires, time_.earliest),
+                      .now = time_.latest,
+                      .synced = writer.synced,
+                      .base = parent != nullptr ? base_of(*parent) : id,
+                      .renewed = patch.renews || times.expiry.renewed,
+                      .expiry_from = lending_renewal(live_, times.expiry),
+                      .heirs = replaced_fields(live_).heirs});
   } else {
     for (Sibling& entry : replacement->entries) entry.source = {};
   }

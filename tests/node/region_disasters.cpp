@@ -2,6 +2,7 @@
 
 #include "cluster/planning/shard_moves.hpp"
 #include "cluster/state/state_check.hpp"
+#include "tests/node/disk_probe.hpp"
 
 #include <algorithm>
 #include <array>
@@ -23,6 +24,20 @@ constexpr const char* deletes_are_final = "a delete is final in a bucket created
 constexpr int late_keys = 8;
 
 std::string late_key(int number) { return "/v1/kv/late/k" + std::to_string(number); }
+
+bool clocks_differ(SimCluster& cluster) {
+  const auto wall = [&cluster](NodeId at) { return cluster.machine(at).wall().now(); };
+  const auto [slowest, fastest] = std::ranges::minmax(cluster.nodes(), {}, wall);
+  return wall(fastest) - wall(slowest) > 1'000'000;
+}
+
+/// Whether the delete succeeded without the warning that its value may return.
+bool deletes_finally(const DiskProbe& probe, const std::string& target) {
+  const HttpResponse response = probe.ask(target, HttpMethod::del);
+  for (const auto& [name, value] : response.fields)
+    if (name == "Ouro-May-Return") return false;
+  return response.status / 100 == 2 || response.status == 404;
+}
 
 }  // namespace
 
@@ -113,10 +128,14 @@ bool RegionDisasters::delete_around_healing(const Machines& near, const Machines
   const NodeId victim = any_of(far);
   if (far.size() > 1 && random_.one_in(3)) cluster_.kill(victim);
   bool all = true;
+  std::vector<std::string> repeated;  // as the manual advises; only a wrong clock may require it
   for (int key = 0; key < late_keys - 1; ++key) {
     if (key == healed_at) cluster_.network().heal();
     stage_.pass(1ms * random_.below(2000));
-    all = all && acknowledged(near, "DELETE", late_key(key));
+    if (!clocks_differ(cluster_))
+      all = all && acknowledged(near, "DELETE", late_key(key));
+    else if (!deletes_finally({cluster_, any_of(near)}, late_key(key)))
+      repeated.push_back(late_key(key));
   }
   stage_.heal();  // a range covers only the members that are reachable
   const std::string range =
@@ -124,6 +143,8 @@ bool RegionDisasters::delete_around_healing(const Machines& near, const Machines
   all = all && (strong ? acknowledged(near, "POST", "/v1/txn/late", range)
                        : acknowledged(near, "DELETE", late_key(late_keys - 1)));
   if (!cluster_.running(victim)) cluster_.start(victim);
+  if (!repeated.empty()) stage_.pass(5s);
+  for (const std::string& key : repeated) all = all && acknowledged(near, "DELETE", key);
   return all;
 }
 
@@ -137,6 +158,8 @@ void RegionDisasters::create_bucket_during_cut() {
   const std::string conflict(conflicts.at(random_.below(conflicts.size())));
   const std::string properties = R"({"conflict":")" + conflict + R"(","regions":")" + most->first +
                                  (near.size() < 3 ? ":1" : ":3") + "\"}";
+  if (!clocks_differ(cluster_) && random_.one_in(3))
+    cluster_.machine(any_of(near)).wall().jump(-30min);
   stage_.cut(fewest->first);
   // The last key is not deleted.
   bool written = acknowledged(near, "PUT", "/v1/buckets/late", properties);

@@ -164,7 +164,11 @@ Task<Status> FormerKeys::complete_one(GuardedWrite& write, Instant deadline) {
   const FormerKey tombstone = key.tombstone();
   const std::uint64_t request = write.idempotency_key.empty() ? 0 : hash64(write.idempotency_key);
   const Status written = co_await replicas_.edit(tombstone, DotSet(), deadline, request);
-  write.needs_tombstone = !written;
+  // While the clocks disagree, the tombstone may be dated before the value that it should cover. A
+  // later date could discard a write that follows the delete.
+  const TimeSpan time = parts_.with.clocks.span();
+  constexpr WallTime uncertainty_max = 1'000'000;
+  write.needs_tombstone = !written || time.latest > time.earliest + uncertainty_max;
   // Deletes must work on full disks, and while all default regions are cut off. The caller then
   // reports that the value can return.
   if (written || written.error().code == ErrorCode::unreachable ||

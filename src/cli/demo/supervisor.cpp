@@ -17,6 +17,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::chrono::seconds start_max = 30s;
+/// Every arc moves over the delayed links.
+constexpr std::chrono::seconds placement_max = 120s;
 constexpr std::chrono::seconds end_max = 10s;
 constexpr std::chrono::milliseconds look_interval = 50ms;
 constexpr std::chrono::milliseconds idle_interval = 1s;
@@ -116,7 +118,7 @@ Status Supervisor::use_all_regions() {
   request.fields.emplace_back("Content-Type", "application/json");
   request.body = properties_for_all_regions(settings_);
   std::string failure = "see the logs in " + dir_;
-  const auto deadline = std::chrono::steady_clock::now() + start_max;
+  const auto deadline = std::chrono::steady_clock::now() + placement_max;
   while (std::chrono::steady_clock::now() < deadline) {
     const auto pending = std::ranges::find_if(state_.members, [&](const DemoState::Member& member) {
       return member.pid != 0 &&
@@ -133,7 +135,7 @@ Status Supervisor::use_all_regions() {
   }
   return Error{ErrorCode::timeout,
                fmt::format("the defaults did not get all regions within {} s: {}",
-                           start_max.count(), failure)};
+                           placement_max.count(), failure)};
 }
 
 Status Supervisor::enable_autopilot() {

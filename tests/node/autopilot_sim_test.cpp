@@ -229,7 +229,9 @@ class Run {
         } else if (!cluster_.ready(at)) {
           healed = healed && name_taken;
         } else if (const NodeId id = cluster_.id_of(at); is_drained(state, id)) {
-          if (name_taken && state.autopilot.out.at(id).reason != cluster::OutReason::down)
+          const cluster::OutReason reason = state.autopilot.out.at(id).reason;
+          if (reason == cluster::OutReason::retired ||
+              (name_taken && reason == cluster::OutReason::replaced))
             cluster_.kill(at);
         } else {
           healed = healed && state.members.contains(id);

@@ -17,6 +17,17 @@ namespace ouro::node {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+/// In seconds, behind the one other region.
+double region_lag(const DiskProbe& probe) {
+  const std::string text(probe.ask("/metrics").body.view());
+  const std::size_t line = text.find("\nouro_region_lag_seconds");
+  return line == std::string::npos ? 0 : std::stod(text.substr(text.find(' ', line), 32));
+}
+
+}  // namespace
+
 AutopilotStage::AutopilotStage(std::uint64_t seed, SimClusterOptions options,
                                std::uint32_t down_after_seconds)
     : random_(seed), cluster_(seed, complete(std::move(options))) {
@@ -279,6 +290,13 @@ void AutopilotStage::verify() {
   await("all leftovers are handed over and the replicas agree", [this] {
     const auto has_leftovers = [](const auto& entry) { return !entry.second.leftover.empty(); };
     return std::ranges::none_of(state().members, has_leftovers) && cluster_.whole();
+  });
+  // Only the lag shows what another region lacks.
+  if (cluster_.has_regions()) pass(3s);
+  await("the regions catch up", [this] {
+    return !cluster_.has_regions() || std::ranges::none_of(cluster_.serving(), [this](NodeId at) {
+      return region_lag({cluster_, at}) > 2.5;
+    });
   });
   await("all nodes are ready", [this] {
     return std::ranges::all_of(cluster_.serving(), [this](NodeId at) {

@@ -119,7 +119,6 @@ Task<Error> reconsider_refusal(World& world, const Storage& storage, const NodeC
   self.registration = registration_of(config, own, world.control().random().next());
   const std::vector<PeerReport> reports =
       co_await prober.probe(std::move(addresses), self, rejoin_probe_timeout);
-  co_await prober.close();
   for (const PeerReport& report : reports)
     if (shares_history(own, report) && report.rejoin != cluster::Rejoin::never) {
       const RejoinRequest request{own.node, report.rejoin, report.members};

@@ -72,7 +72,6 @@ Task<Result<cluster::Identity>> Bootstrapper::run() {
   }
   Result<cluster::Identity> identity = co_await repeat_until_admitted();
   done_ = true;
-  co_await prober_.close();
   co_return identity;
 }
 

@@ -175,11 +175,6 @@ Task<void> IdentityMonitor::probe_region(std::function<void()> vouched) {
   }
 }
 
-Task<void> IdentityMonitor::close() {
-  co_await Worker::close();
-  co_await prober_.close();
-}
-
 Task<WorkerStep> IdentityMonitor::step() {
   if (stopped_) co_return WorkerStep::finished();
   const std::vector<Seed> candidates = co_await addresses_to_probe(is_cut_off());

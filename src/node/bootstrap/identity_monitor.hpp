@@ -49,7 +49,6 @@ class IdentityMonitor final : public Worker {
   /// Probes the other members of this node's region until the run may allocate dots, and calls
   /// `vouched` if one of them allows that first (vouches_for_boot()). Only the first call counts.
   void seek_consent(std::function<void()> vouched);
-  Task<void> close() override;
 
   Message answer_probe(const NodeDescription& sender);
 

@@ -1,7 +1,8 @@
 #include "node/bootstrap/prober.hpp"
 
 #include "cluster/cluster_wire.hpp"
-#include "runtime/inbox.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -13,25 +14,17 @@ namespace {
 constexpr std::size_t concurrent_queries_max = 64;
 constexpr Duration busy_backoff_max = std::chrono::milliseconds(50);
 constexpr Duration resolve_timeout = std::chrono::seconds(2);
-/// Workers end by the deadline. This only bounds the wait if close() has dropped them.
-constexpr Duration worker_slack = std::chrono::seconds(1);
 
 }  // namespace
 
 struct Prober::Batch {
-  explicit Batch(Clock& clock) : finished(clock) {}
-
   std::vector<Query> queries;
   std::vector<std::optional<Message>> responses;
   std::size_t next = 0;
   Instant deadline;
-  Inbox<bool> finished;  // one message from each worker
 };
 
-Prober::Prober(Loop& loop, const NodeConfig& config)
-    : loop_(loop), config_(config), nursery_(loop.executor(), loop.clock()) {}
-
-Task<void> Prober::close() { return nursery_.close(); }
+Prober::Prober(Loop& loop, const NodeConfig& config) : loop_(loop), config_(config) {}
 
 // A peer accepts few unidentified connections at a time, and a large cluster probes all at once.
 Task<std::optional<Message>> Prober::send_one(const Query& query, Instant deadline) {
@@ -50,26 +43,25 @@ Task<std::optional<Message>> Prober::send_one(const Query& query, Instant deadli
   co_return std::nullopt;
 }
 
-Task<void> Prober::work(std::shared_ptr<Batch> batch) {
-  while (batch->next < batch->queries.size()) {
-    const std::size_t index = batch->next++;
-    std::optional<Message> response = co_await send_one(batch->queries[index], batch->deadline);
-    batch->responses[index] = std::move(response);
+Task<void> Prober::work(Batch& batch) {
+  while (batch.next < batch.queries.size()) {
+    const std::size_t index = batch.next++;
+    std::optional<Message> response = co_await send_one(batch.queries[index], batch.deadline);
+    batch.responses[index] = std::move(response);
   }
-  batch->finished.send(true);
 }
 
 Task<std::vector<std::optional<Message>>> Prober::send(std::vector<Query> queries,
                                                        Duration timeout) {
-  const auto batch = std::make_shared<Batch>(loop_.clock());
-  batch->responses.resize(queries.size());
-  batch->queries = std::move(queries);
-  batch->deadline = loop_.clock().now() + timeout;
-  const std::size_t workers = std::min(batch->queries.size(), concurrent_queries_max);
-  for (std::size_t i = 0; i < workers; ++i) nursery_.spawn(work(batch));
-  for (std::size_t i = 0; i < workers; ++i)
-    static_cast<void>(co_await batch->finished.next(batch->deadline + worker_slack));
-  co_return batch->responses;
+  Batch batch;
+  batch.responses.resize(queries.size());
+  batch.queries = std::move(queries);
+  batch.deadline = loop_.clock().now() + timeout;
+  std::vector<Task<void>> workers;
+  while (workers.size() < std::min(batch.queries.size(), concurrent_queries_max))
+    workers.push_back(work(batch));
+  co_await when_all(loop_.clock(), std::move(workers));
+  co_return std::move(batch.responses);
 }
 
 Task<std::vector<PeerReport>> Prober::probe(std::vector<Seed> addresses, NodeDescription sender,

@@ -2,17 +2,15 @@
 #pragma once
 
 #include "node/bootstrap/probe.hpp"
-#include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 
-#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
 namespace ouro::node {
 
-/// For use on the control loop only. Await close() before destroying it.
+/// For use on the control loop only.
 class Prober {
  public:
   struct Query {
@@ -42,17 +40,14 @@ class Prober {
   /// Those received since the previous call, one for each address.
   std::vector<Ban> take_bans() { return std::exchange(bans_, {}); }
 
-  Task<void> close();
-
  private:
   struct Batch;
-  Task<void> work(std::shared_ptr<Batch> batch);
+  Task<void> work(Batch& batch);
   Task<std::optional<Message>> send_one(const Query& query, Instant deadline);
 
   Loop& loop_;
   const NodeConfig& config_;
   std::vector<Ban> bans_;
-  Nursery nursery_;
 };
 
 }  // namespace ouro::node

@@ -127,6 +127,10 @@ bool RegionDisasters::delete_around_healing(const Machines& near, const Machines
   const auto healed_at = static_cast<int>(random_.below(3));
   const NodeId victim = any_of(far);
   if (far.size() > 1 && random_.one_in(3)) cluster_.kill(victim);
+  // Its writes then look later than the deletes, and no node can tell.
+  const bool is_far_ahead = std::ranges::any_of(far, [this](NodeId at) {
+    return cluster_.machine(at).wall().now() > cluster_.clock().wall() + 1'000'000;
+  });
   bool all = true;
   std::vector<std::string> repeated;  // as the manual advises; only a wrong clock may require it
   for (int key = 0; key < late_keys - 1; ++key) {
@@ -134,7 +138,7 @@ bool RegionDisasters::delete_around_healing(const Machines& near, const Machines
     stage_.pass(1ms * random_.below(2000));
     if (!clocks_differ(cluster_))
       all = all && acknowledged(near, "DELETE", late_key(key));
-    else if (!deletes_finally({cluster_, any_of(near)}, late_key(key)))
+    else if (!deletes_finally({cluster_, any_of(near)}, late_key(key)) || is_far_ahead)
       repeated.push_back(late_key(key));
   }
   stage_.heal();  // a range covers only the members that are reachable

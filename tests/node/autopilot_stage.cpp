@@ -155,7 +155,20 @@ void AutopilotStage::repair_disks() {
     const DiskProbe probe{cluster_, at};
     const bool has_failed = faults.contains(DiskFault::io_errors) &&
                             (!cluster_.ready(at) || probe.says("/readyz", "storage failed"));
-    if (has_failed || cluster_.failure(at)) restart(at);
+    if (has_failed || cluster_.failure(at))
+      restart(at);
+    else if (faults.contains(DiskFault::io_errors))
+      may_fail_.insert(at);
+  }
+}
+
+void AutopilotStage::restart_failed_storage() {
+  for (const NodeId at : cluster_.nodes()) {
+    if (!may_fail_.contains(at) || !cluster_.ready(at) ||
+        !DiskProbe{cluster_, at}.says("/readyz", "storage failed"))
+      continue;
+    may_fail_.erase(at);
+    restart(at);
   }
 }
 
@@ -180,7 +193,10 @@ void AutopilotStage::pass(Duration time) {
 }
 
 void AutopilotStage::await(const std::string& what, const std::function<bool()>& holds) {
-  if (wait(150s, holds)) return;
+  for (int round = 0; round < 10; ++round) {
+    if (wait(15s, holds)) return;
+    restart_failed_storage();
+  }
   std::string text = "timed out waiting until " + what + "; " + cluster_.unsettled();
   const std::vector<std::string> lines = history();
   for (std::size_t i = lines.size() - std::min<std::size_t>(lines.size(), 10); i < lines.size();

@@ -77,6 +77,7 @@ class AutopilotStage final : public sim::Victims {
 
   SimClusterOptions complete(SimClusterOptions options);
   void restart(NodeId at);
+  void restart_failed_storage();
   consistency::RestResponse insist(const consistency::RestRequest& request,
                                    std::optional<NodeId> machine = {});
   Task<void> client(Instant end, std::string terms);
@@ -93,6 +94,8 @@ class AutopilotStage final : public sim::Victims {
   std::map<std::string, CounterRange> counters_;
   std::map<NodeId, std::set<DiskFault>> disk_faults_;  // since the last repair_disks()
   std::set<NodeId> corrupted_;
+  std::set<NodeId>
+      may_fail_;  // had I/O errors, of which a prepared file tells only when it is used
   std::size_t next_key_ = 0;
   unsigned busy_ = 0;  // clients and writes
 };

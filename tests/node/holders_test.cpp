@@ -1,5 +1,6 @@
 // Only the holders of an arc store its writes, and only they are waited for (rules R20 to R22).
 #include "cluster/state/holder_sets.hpp"
+#include "kv/model/object.hpp"
 #include "kv/model/placed.hpp"
 #include "tests/node/disk_probe.hpp"
 #include "tests/node/region_stage.hpp"

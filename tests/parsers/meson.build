@@ -37,7 +37,7 @@ if get_option('b_sanitize').contains('address')
       'kv/model/merge', 'kv/model/sessions', 'kv/model/stamp', 'kv/model/types/counter', 'kv/model/types/document',
       'kv/model/types/json_value', 'kv/model/types/member_key', 'kv/model/types/rendered', 'kv/model/types/share',
       'kv/model/types/typed_write', 'kv/model/archived_request', 'kv/model/types/document_history',
-      'kv/model/types/document_fields', 'kv/model/types/replaced_fields'],
+      'kv/model/types/document_fields', 'kv/model/types/replaced_fields', 'kv/model/corrections'],
   }
   decoder_libraries = []
   foreach unit, names : decoder_units

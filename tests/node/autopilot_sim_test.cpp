@@ -65,6 +65,7 @@ class Run {
     remove_wiped_member();
     await_healing();
     stage_.verify();
+    if (random_.one_in(4)) clear_mark();
   }
 
   AutopilotStage& stage() { return stage_; }
@@ -78,6 +79,16 @@ class Run {
     story_.push_back(simulated_time(cluster_.clock().now()) + " " + what + " for machine " +
                      std::to_string(to_integer(at)));
     faults_.count(what);
+  }
+
+  /// In a healed cluster, the proof for all arcs must succeed.
+  void clear_mark() {
+    const auto mark = [this] { return stage_.state().autopilot.mark; };
+    stage_.await("the mark is cleared", [&] {
+      if (mark() == cluster::SingleCopyMark::set)
+        static_cast<void>(stage_.command(cluster::SuspendMark()));
+      return mark() == cluster::SingleCopyMark::clear;
+    });
   }
 
   void bring_back() {

@@ -157,6 +157,14 @@ enum class Feature : std::uint16_t {
   arc_holders,
   /// The metadata leader can commit joins, and take out, replace and remove nodes by itself.
   autopilot,
+  /// A shard's replicas keep the log that a follower has missed, and send it instead of a snapshot.
+  log_catch_up,
+  /// Strong buckets double their shards.
+  shard_growth,
+  /// Strong buckets have indexes, unique values and updates by query.
+  strong_indexes,
+  /// Strong buckets hold tables for the DynamoDB API, and tokens can sign its requests.
+  dynamodb,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -16,7 +16,8 @@ namespace {
 
 bool is_for_data(std::string_view target) {
   return target.starts_with("/v1/kv/") || target.starts_with("/v1/batch") ||
-         target.starts_with("/v1/txn/") || target.starts_with("/v1/query/");
+         target.starts_with("/v1/txn/") || target.starts_with("/v1/query/") ||
+         target.starts_with("/v1/update/");
 }
 
 /// Its address is the HttpHead::route of a request that waits for its turn with its body unread.

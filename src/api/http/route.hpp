@@ -69,7 +69,7 @@ enum class RouteTraffic : std::uint8_t { administration, coordination, watch, ke
 constexpr RouteTraffic traffic_of(std::string_view path) {
   if (path == "/v1/kv/{bucket}/{key}") return RouteTraffic::key;
   if (path == "/v1/kv/{bucket}" || path == "/v1/batch" || path.starts_with("/v1/txn/") ||
-      path.starts_with("/v1/query/"))
+      path.starts_with("/v1/query/") || path.starts_with("/v1/update/"))
     return RouteTraffic::many_keys;
   if (path.starts_with("/v1/watch/")) return RouteTraffic::watch;
   const bool coordinates = path.starts_with("/v1/leases/") || path.starts_with("/v1/locks/");

@@ -72,6 +72,9 @@ Task<HttpResponse> delete_strong_value(Call call);
 Task<HttpResponse> add_to_number(Call call);
 Task<HttpResponse> run_txn(Call call);
 
+// strong/update_route.cpp
+Task<HttpResponse> run_update(Call call);
+
 // strong/key_report.cpp: succeeds also if the shard is unavailable, within five seconds.
 Task<HttpResponse> get_strong_key_report(Call call);
 

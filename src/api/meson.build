@@ -130,6 +130,11 @@ api_units = {
     'monitoring/usage/usage_route.cpp',
     'usage/usage_table.cpp',
   ),
+  'api_dynamodb': files(
+    'dynamodb/context.cpp',
+    'dynamodb/error.cpp',
+    'dynamodb/parameters.cpp',
+  ),
   'api_monitoring': files(
     'monitoring/documents/arcs_json.cpp',
     'monitoring/documents/bucket_size_json.cpp',
@@ -189,6 +194,6 @@ api_libraries = []
 foreach name, sources : api_units
   api_libraries += static_library(name, sources, dependencies: [kv, security, strong, json, fmt, libcrypto, zlib, zstd],
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),
-    override_options: (name in ['api_http', 'api_data', 'api_query'] ? [] : light_optimization) + no_unity.get(name, []))
+    override_options: (name in ['api_http', 'api_data', 'api_query', 'api_dynamodb'] ? [] : light_optimization) + no_unity.get(name, []))
 endforeach
 api = declare_dependency(link_with: api_libraries, dependencies: [kv, security, strong])

@@ -1,0 +1,28 @@
+#include "api/dynamodb/context.hpp"
+
+#include "api/http/authorize.hpp"
+
+#include <bit>
+#include <cstdint>
+#include <utility>
+
+namespace ouro::api::ddb {
+
+std::string_view Context::invocation_id() const {
+  const std::string_view id = call.request.head.field("amz-sdk-invocation-id");
+  return id.empty() ? call.request.head.field("aws-sdk-invocation-id") : id;  // as PHP names it
+}
+
+std::optional<ApiError> Context::authorize(Verbs verbs, std::string_view table) const {
+  const std::string prefix = std::string(table) + '/';
+  for (std::uint32_t left = verbs.bits; left != 0; left &= left - 1) {
+    const auto verb = static_cast<Verb>(std::countr_zero(left));
+    std::optional<Problem> denial = check_key(call, verb, bucket(), prefix);
+    if (!denial) continue;
+    denial->detail = "Table " + std::string(table) + ": " + denial->detail;
+    return ApiError(*std::move(denial));
+  }
+  return std::nullopt;
+}
+
+}  // namespace ouro::api::ddb

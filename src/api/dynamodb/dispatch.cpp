@@ -1,0 +1,87 @@
+// The route of the DynamoDB API: runs the operation that X-Amz-Target names.
+#include "api/dynamodb/context.hpp"
+#include "api/http/aws_response.hpp"
+#include "api/http/routes.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ouro::api {
+namespace ddb {
+namespace {
+
+struct NamedOperation {
+  std::string_view name;
+  OperationHandler run;
+  bool writes = false;
+};
+
+const std::vector<NamedOperation> named_operations{};
+
+/// A feature of DynamoDB that is left out, and a word in the targets of its operations.
+struct OmittedFeature {
+  std::string_view word;
+  std::string_view feature;
+};
+
+constexpr OmittedFeature omitted_features[]{
+    {"Execute", "PartiQL; use the item operations, Query and Scan"},
+    {"Stream", "streams; watch the bucket through the native API"},
+    {"GlobalTable", "global tables; place the bucket in several regions"},
+    {"Replica", "global tables; place the bucket in several regions"},
+    {"Backup", "AWS backups; use `ouro backup`"},
+    {"Restore", "AWS backups; use `ouro backup`"},
+    {"Import", "imports from S3; use BatchWriteItem"},
+    {"Export", "exports to S3; use Scan"},
+    {"Policy", "resource policies; use roles and grants"},
+};
+
+Expected<const NamedOperation*> find_operation(std::string_view target) {
+  constexpr std::string_view service = "DynamoDB_20120810.";
+  constexpr std::size_t shown_max = 100;
+  if (target.starts_with(service))
+    for (const NamedOperation& operation : named_operations)
+      if (operation.name == target.substr(service.size())) return &operation;
+  std::string message = target.empty()
+                            ? "The header X-Amz-Target must name an operation of the DynamoDB API"
+                            : "Unsupported operation " + std::string(target.substr(0, shown_max));
+  for (const auto& [word, feature] : omitted_features) {
+    if (target.find(word) == std::string_view::npos) continue;
+    message.append(": Ouro does not have ").append(feature);
+    break;
+  }
+  return ApiError("UnknownOperationException", std::move(message));
+}
+
+/// The response counts as unsent, because it may carry items.
+HttpResponse counted_response(const Call& call, std::string json, unsigned status) {
+  HttpResponse response = aws_response(call.asked, std::move(json), status);
+  response.body = call.unsent.count(std::move(response.body));
+  return response;
+}
+
+HttpResponse error_response(const Call& call, const ApiError& error) {
+  if (error.type.empty()) return problem_response(error.problem, call.asked);
+  return counted_response(call, error_json(error), error.problem.status);
+}
+
+}  // namespace
+}  // namespace ddb
+
+Task<HttpResponse> serve_dynamodb(Call call) {
+  const auto operation = ddb::find_operation(call.request.head.field("X-Amz-Target"));
+  if (!operation) co_return ddb::error_response(call, operation.error());
+  ddb::RequestBody body;
+  if (const auto error = body.parse(call.request.body)) co_return ddb::error_response(call, *error);
+  ddb::Context context{call, body.root()};
+  ddb::Expected<std::string> json = co_await (*operation)->run(context);
+  if (!json) co_return ddb::error_response(call, json.error());
+  if (!(*operation)->writes && call.unsent.refuses(*json))
+    co_return problem_response(problem_of(too_much_unsent()), call.asked);
+  co_return ddb::counted_response(call, *std::move(json), 200);
+}
+
+}  // namespace ouro::api

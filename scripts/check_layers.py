@@ -35,17 +35,18 @@ LAYERS = {
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/", "boost/container/small_vector.hpp")),
     "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/", "boost/container/small_vector.hpp"),
                     ((r"case_folding", ("unicode/",)),)),
-    "src/strong": Layer(CORE + ("src/cluster", "src/raft", "src/kv"), ASIO + ("fmt/",)),
+    "src/dynamodb": Layer(CORE + ("src/cluster", "src/raft", "src/kv"), ("fmt/",)),
+    "src/strong": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/dynamodb"), ASIO + ("fmt/",)),
     "src/security": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/",),
                           ((r"token|public_key", ("openssl/",)), JSON)),
-    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security"),
+    "src/api": Layer(CORE + ("src/cluster", "src/raft", "src/kv", "src/dynamodb", "src/strong", "src/security"),
                      ASIO + ("fmt/",), (JSON, CODING, DIGEST)),
     "src/client": Layer(("base", "runtime", "net"), ASIO + ("fmt/", "nlohmann/", "ouro/sdk/"),
                         ((r"tls_channel", ("openssl/",)),)),
     "include": Layer(("base", "engine", "runtime", "net"), RESULT + ("ouro/sdk/",)),
     "examples": Layer(others=("ouro/",)),
 }
-DATABASE = ("src/cluster", "src/raft", "src/kv", "src/strong", "src/security", "src/api")
+DATABASE = ("src/cluster", "src/raft", "src/kv", "src/dynamodb", "src/strong", "src/security", "src/api")
 LAYERS["src/node"] = Layer(CORE + ("net",) + DATABASE, ASIO + ("fmt/", "spdlog/"))
 LAYERS["src/backup"] = Layer(("base", "runtime", "net", "src/client"),
                              RESULT + ("fmt/", "nlohmann/", "openssl/", "zstd.h", "expat.h"))

@@ -1,6 +1,7 @@
 subdir('raft')
 subdir('cluster')
 subdir('kv')
+subdir('dynamodb')
 subdir('strong')
 subdir('security')
 subdir('api')

@@ -67,7 +67,7 @@ strong_units = {
 
 strong_libraries = []
 foreach name, sources : strong_units
-  strong_libraries += static_library(name, sources, dependencies: [cluster, kv, fmt],
+  strong_libraries += static_library(name, sources, dependencies: [cluster, kv, dynamodb, fmt],
     override_options: no_unity.get(name, []))
 endforeach
-strong = declare_dependency(link_with: strong_libraries, dependencies: [cluster, kv])
+strong = declare_dependency(link_with: strong_libraries, dependencies: [cluster, kv, dynamodb])

@@ -45,8 +45,9 @@ std::string_view name(FailureCode code) {
                                        "expiry_unconfirmed",
                                        "restoring",
                                        "not_a_document",
-                                       "quota_exceeded"};
-  static_assert(names.size() == static_cast<std::size_t>(FailureCode::quota_exceeded));
+                                       "quota_exceeded",
+                                       "invalid_item"};
+  static_assert(names.size() == static_cast<std::size_t>(FailureCode::invalid_item));
   return names.at(static_cast<std::size_t>(code) - 1);
 }
 

@@ -77,6 +77,7 @@ enum class FailureCode : std::uint8_t {
   restoring,             ///< 503: a restore has locked the keys. No leader sends it.
   not_a_document,        ///< 409: a stored value, or a field's parent, is not a JSON object.
   quota_exceeded,        ///< 409
+  invalid_item,          ///< A table's item would be invalid. The detail is DynamoDB's message.
 };
 
 /// The name of the enumerator.
@@ -89,6 +90,7 @@ struct Failure {
   /// means that it is not applied.
   bool indeterminate = false;
   Revision etag = 0;  ///< With precondition_failed: the current ETag, or 0 if the key is absent.
+  std::uint32_t operation = 0;  ///< With invalid_item: the index in its branch.
 
   /// Whether the same request may succeed later.
   bool retryable() const {
@@ -127,8 +129,8 @@ struct TxnRange {
 
 struct Compare {
   /// A key has the first four. A range has `etag` (RangeResult::etag), `exists` (any key does) and
-  /// `count`.
-  enum class Target : std::uint8_t { etag, value, exists, number, count };
+  /// `count`. An item of a table has `condition`, with dynamodb::encode_condition() in `value`.
+  enum class Target : std::uint8_t { etag, value, exists, number, count, condition };
   /// The four orderings are for `number` and `count` only.
   enum class Op : std::uint8_t { equal, not_equal, less, less_equal, greater, greater_equal };
 
@@ -146,7 +148,11 @@ struct Compare {
 };
 
 struct Operation {
-  enum class Kind : std::uint8_t { get, put, append, add, remove, patch };
+  /// `update` is for an item of a table, with dynamodb::encode_update() in `value`.
+  enum class Kind : std::uint8_t { get, put, append, add, remove, patch, update };
+  /// What a write of an item returns. The last three are for an update. All but `nothing` include
+  /// the item's sizes.
+  enum class Returns : std::uint8_t { nothing, sizes, all_old, updated_old, all_new, updated_new };
 
   Kind kind = Kind::get;
   std::string key{};
@@ -163,6 +169,7 @@ struct Operation {
   bool keep_ttl = false;            ///< put: a key that exists keeps its expiry.
   std::string field{};              ///< add: as Compare::field.
   bool renew = false;               ///< patch: a key that exists gets the TTL too.
+  Returns returns = Returns::nothing;
 };
 
 /// Every request for keys. A GET, PUT, DELETE or add is a transaction with one operation in `then`.
@@ -213,9 +220,13 @@ struct OperationResult {
   Operation::Kind kind = Operation::Kind::get;
   bool existed = false;  ///< Before the operation.
   /// get: everything, if it existed. add: `etag`, and the sum in `bytes`. put, append, patch:
-  /// `etag`. remove: nothing.
+  /// `etag`. remove: nothing. With Operation::returns, `bytes` has the attributes as a stored item,
+  /// or is empty if there are none.
   Value value{};
   std::optional<RangeResult> range{};  ///< In place of `value`, if the operation has a range.
+  /// With Operation::returns: the item's size by DynamoDB's rules, or 0 if it is absent.
+  std::uint32_t size_before = 0;
+  std::uint32_t size_after = 0;
 };
 
 struct TxnResult {

@@ -34,6 +34,7 @@ Problem problem_for(strong::FailureCode code, const std::string& detail) {
       return {409, "not_a_number", detail};
     case Code::quota_exceeded:
       return {409, "quota_exceeded", detail};
+    case Code::invalid_item:
     case Code::not_a_document:
       return {409, "not_a_document", detail};
     case Code::overflow:

@@ -52,8 +52,11 @@ constexpr bool is_json_space(char c) {
 /// malformed.
 class JsonTree::Parser {
  public:
-  explicit Parser(JsonTree& tree)
-      : tree_(tree), at_(tree.text_.data()), end_(at_ + tree.text_.size()) {}
+  Parser(JsonTree& tree, std::size_t nesting_max)
+      : tree_(tree),
+        nesting_max_(nesting_max),
+        at_(tree.text_.data()),
+        end_(at_ + tree.text_.size()) {}
 
   bool parse() {
     if (tree_.text_.size() > std::numeric_limits<std::uint32_t>::max()) return fail("too long");
@@ -71,8 +74,9 @@ class JsonTree::Parser {
   }
 
   bool may_nest(std::size_t depth) {
-    static_assert(json_nesting_max == 64);
-    return depth < json_nesting_max || fail("more than 64 levels of nesting");
+    if (depth < nesting_max_) return true;
+    tree_.exceeded_nesting_ = static_cast<std::uint32_t>(nesting_max_);
+    return fail(" levels of nesting");
   }
 
   std::uint32_t offset() const { return static_cast<std::uint32_t>(at_ - tree_.text_.data()); }
@@ -150,7 +154,7 @@ class JsonTree::Parser {
     }
   }
 
-  // NOLINTBEGIN(misc-no-recursion): the depth is limited to json_nesting_max.
+  // NOLINTBEGIN(misc-no-recursion): the depth is limited to nesting_max_.
   /// `entry` has the value's name, if it is a member.
   bool read_value(Entry entry, std::size_t depth) {
     skip_space();
@@ -221,20 +225,26 @@ class JsonTree::Parser {
   }
 
   JsonTree& tree_;
+  std::size_t nesting_max_;
   const char* at_;
   const char* end_;
   bool is_ascii_ = true;  // so far
 };
 
-bool JsonTree::parse(std::string_view text) {
+bool JsonTree::parse(std::string_view text) { return parse(text, json_nesting_max); }
+
+bool JsonTree::parse(std::string_view text, std::size_t nesting_max) {
   text_ = text;
   nodes_.clear();
-  return Parser(*this).parse();
+  exceeded_nesting_ = 0;
+  return Parser(*this, nesting_max).parse();
 }
 
 std::string JsonTree::problem() const {
   if (!is_utf8(text_)) return "invalid JSON: it is not UTF-8";
-  return "invalid JSON at byte " + std::to_string(problem_offset_) + ": " + problem_;
+  const std::string limit =
+      is_nested_too_deeply() ? "more than " + std::to_string(exceeded_nesting_) : "";
+  return "invalid JSON at byte " + std::to_string(problem_offset_) + ": " + limit + problem_;
 }
 
 bool JsonTree::begins_object(std::string_view text) {

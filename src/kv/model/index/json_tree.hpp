@@ -22,11 +22,14 @@ class JsonTree {
 
   /// Replaces the contents. Returns false if `text` is not one valid JSON value.
   bool parse(std::string_view text);
+  /// The same with another limit than json_nesting_max.
+  bool parse(std::string_view text, std::size_t nesting_max);
   /// The same, but the value must be an object.
   bool parse_object(std::string_view text) { return begins_object(text) && parse(text); }
   static bool begins_object(std::string_view text);
   /// Why and where parse() failed.
   std::string problem() const;
+  bool is_nested_too_deeply() const { return exceeded_nesting_ != 0; }
 
   /// The value as it is written.
   std::string_view text(Node node) const {
@@ -44,6 +47,8 @@ class JsonTree {
     for (Node child = parent + 1; child < nodes_[parent].next; child = nodes_[child].next)
       visit(child);
   }
+  /// The first node that is not inside `node`: its next sibling, if it has one.
+  Node after(Node node) const { return nodes_[node].next; }
   std::optional<Node> member(Node object, std::string_view name) const;
   /// The name of a member as it is written, in quotes.
   std::string_view quoted_name(Node member) const {
@@ -63,6 +68,7 @@ class JsonTree {
   std::string_view text_;
   const char* problem_ = "";
   std::uint32_t problem_offset_ = 0;
+  std::uint32_t exceeded_nesting_ = 0;  // the limit, if that is the problem
   boost::container::small_vector<Entry, 48> nodes_;
 };
 

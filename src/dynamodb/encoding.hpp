@@ -1,0 +1,26 @@
+// Parsed expressions on their way to a shard's leader (docs/formats.md). Equal requests give equal
+// bytes.
+#pragma once
+
+#include "dynamodb/condition.hpp"
+#include "dynamodb/update.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::dynamodb {
+
+struct KeyedUpdate {
+  Update update{};
+  Item key{};  ///< A missing item begins with these attributes.
+};
+
+std::string encode_condition(const Condition& condition);
+std::string encode_update(const Update& update, const Item& key);
+
+// Nothing if the bytes are malformed. Every result is safe to evaluate.
+std::optional<Condition> decode_condition(std::string_view bytes);
+std::optional<KeyedUpdate> decode_update(std::string_view bytes);
+
+}  // namespace ouro::dynamodb

@@ -1,0 +1,95 @@
+// The keys of items in their bucket, and their terms in secondary indexes (docs/formats.md).
+//
+//   key:   TABLE/HASH:LENGTH:PARTITION/SORT
+//   term:  HASH:LENGTH:PARTITION/ESCAPED-SORT TERMINATOR
+//
+// No term is a prefix of another. A position in an index is a term followed by the item's key.
+#pragma once
+
+#include "dynamodb/json.hpp"
+#include "dynamodb/value.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::dynamodb {
+
+constexpr std::size_t partition_key_size_max = 2048;
+constexpr std::size_t sort_key_size_max = 1024;
+
+struct KeyAttribute {
+  std::string name{};
+  Type type = Type::string;  ///< An ordered type.
+};
+
+/// Of a table or an index.
+struct KeySchema {
+  KeyAttribute partition{};
+  std::optional<KeyAttribute> sort{};
+
+  bool has(std::string_view attribute) const {
+    return attribute == partition.name || (sort && attribute == sort->name);
+  }
+};
+
+/// "TABLE/", with which all keys of the table begin.
+std::string table_prefix(std::string_view table);
+/// The beginning of all keys with that partition key. They are in one shard.
+std::string partition_prefix(std::string_view table, const Value& partition);
+
+/// The bucket's key for the parameter `Key`, which must have exactly the schema's attributes.
+Result<std::string> encode_key(std::string_view table, const KeySchema& schema, const Item& key);
+/// The same for the parameter `Item`.
+Result<std::string> key_of_item(std::string_view table, const KeySchema& schema, const Item& item);
+/// Copies the schema's attributes that `item` has into `key`.
+void copy_key_attributes(const KeySchema& schema, const Item& item, Item& key);
+/// Rejects an empty or overlong value of the key attribute `attribute`.
+Status check_key_value(const KeySchema& schema, std::string_view attribute, const Value& value);
+
+/// Nothing if the index omits the item: a key attribute is absent, or check_index_key() fails.
+/// A tree is a parsed stored item.
+std::optional<std::string> index_term(const KeySchema& index, const Item& item);
+std::optional<std::string> index_term(const KeySchema& index, const kv::JsonTree& item);
+/// Rejects a key attribute of an index that is empty, too long or of another type.
+Status check_index_key(std::string_view index_name, const KeySchema& index, const Item& item);
+Status check_index_key(std::string_view index_name, const KeySchema& index,
+                       const kv::JsonTree& item);
+
+/// What a Query selects.
+struct KeyCondition {
+  enum class Op : std::uint8_t {
+    any,
+    equal,
+    less,
+    less_equal,
+    greater,
+    greater_equal,
+    between,
+    begins_with
+  };
+
+  Value partition{};
+  Op op = Op::any;  ///< On the sort key.
+  Value operand{};
+  Value upper{};  ///< Of `between`.
+};
+
+/// Keys of a table, or positions in an index. Both bounds are always set.
+struct KeySpan {
+  std::string prefix{};  ///< Of everything in the span.
+  std::string start{};   ///< Inclusive.
+  std::string end{};     ///< Exclusive.
+
+  bool contains(std::string_view key) const { return key >= start && key < end; }
+};
+
+KeySpan table_span(std::string_view table, const KeyCondition& condition);
+KeySpan index_span(const KeyCondition& condition);
+/// A segment of a Scan. `prefix` is table_prefix(), or empty for an index. Requires
+/// `segment < total`.
+KeySpan segment_span(std::string_view prefix, std::uint32_t segment, std::uint32_t total);
+
+}  // namespace ouro::dynamodb

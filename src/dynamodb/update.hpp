@@ -1,0 +1,46 @@
+// The changes that UpdateItem makes to an item.
+#pragma once
+
+#include "dynamodb/condition.hpp"
+
+#include <cstdint>
+#include <vector>
+
+namespace ouro::dynamodb {
+
+/// An operand, or a function of the two results before it.
+struct Term {
+  enum class Kind : std::uint8_t { operand, plus, minus, if_not_exists, list_append };
+
+  Kind kind = Kind::operand;
+  Operand operand{};
+};
+
+struct Action {
+  /// `subtract` is DELETE. `append` is the legacy ADD of a list.
+  enum class Kind : std::uint8_t { set, remove, add, subtract, append };
+
+  Kind kind = Kind::set;
+  Path path{};
+  std::vector<Term> terms{};  ///< Its argument in postfix order. Empty for `remove`.
+};
+
+/// The default changes no attribute, and creates a missing item.
+struct Update {
+  std::vector<Action> actions{};  ///< Their paths do not collide.
+  std::vector<Value> values{};
+  bool creates = true;  ///< False: a missing item stays missing.
+};
+
+/// Rejects an update of a key attribute.
+Status check_update(const Update& update, const KeySchema& schema);
+
+/// Every operand and list index refers to the item as it was. Checks the size and the nesting of
+/// the result. For a missing item, pass its key.
+Result<Item> apply_update(const Update& update, Item item);
+
+/// What the ReturnValues UPDATED_OLD and UPDATED_NEW select. `old` is the item before the update.
+Projection updated_paths_before(const Update& update);
+Projection updated_paths_after(const Update& update, const Item& old);
+
+}  // namespace ouro::dynamodb

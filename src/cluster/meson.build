@@ -39,6 +39,7 @@ cluster_units = {
     'apply/apply_boots.cpp',
     'apply/apply_buckets.cpp',
     'apply/apply_change.cpp',
+    'apply/apply_growth.cpp',
     'apply/apply_holders.cpp',
     'apply/apply_indexes.cpp',
     'apply/apply_members.cpp',

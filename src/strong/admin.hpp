@@ -7,6 +7,7 @@
 #include "cluster/state/view.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
+#include "strong/split_stage.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -19,7 +20,7 @@
 
 namespace ouro::strong {
 
-enum class ShardState : std::uint8_t { ok, moving, unavailable };
+enum class ShardState : std::uint8_t { ok, moving, unavailable, incoming };
 
 struct ShardStatus {
   unsigned shard = 0;
@@ -31,6 +32,9 @@ struct ShardStatus {
   std::optional<std::uint64_t> bytes{};  ///< An estimate of the size of its rows.
   std::optional<std::uint64_t> prepared{};
   std::vector<NodeId> lagging{};  ///< The voters that do not respond, or are behind the leader.
+  SplitStage split = SplitStage::none;
+  /// Of the keys and their values alone. Needs Feature::shard_growth.
+  std::optional<std::uint64_t> client_bytes{};
 };
 
 /// The end of a replica's log. Of two positions, the greater has all that was committed at the

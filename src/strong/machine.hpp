@@ -9,9 +9,11 @@
 #include "base/lane.hpp"
 #include "base/result.hpp"
 #include "base/shared_bytes.hpp"
+#include "cluster/state/indexes.hpp"
 #include "cluster/state/strong_bucket.hpp"
 #include "engine/db.hpp"
 #include "runtime/clock.hpp"
+#include "strong/split_stage.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -64,7 +66,7 @@ struct TermFacts {
   std::string bucket{};
   Era first_era = 0;
   unsigned shard = 0;
-  unsigned shards = 1;
+  unsigned shards = 1;  ///< At the creation of the bucket: StrongBucket::first_shards().
   std::uint64_t hash_seed = 0;
   /// With `era`, unique among all leaders that the shard ever has. A recovery may lower it.
   std::uint64_t term = 0;
@@ -95,6 +97,12 @@ class Leadership {
   virtual const TermFacts& facts() const = 0;
   /// The current properties. The reference is valid until control returns to the host.
   virtual const cluster::BucketProperties& properties() const = 0;
+  /// The bucket's shards, including this one. Valid like properties().
+  virtual const cluster::StrongBucket& bucket() const = 0;
+  /// The bucket's declared indexes. Valid like properties().
+  virtual cluster::IndexDefinitions indexes() const = 0;
+  /// Of the metadata that those three are from. An earlier leader may have known a later epoch.
+  virtual Epoch epoch() const = 0;
   /// Whether transactions that add data must be rejected.
   virtual bool is_over_quota() const { return false; }
   /// Monotonic.
@@ -127,6 +135,16 @@ class Leadership {
   /// Asks the metadata for a new era, because the counter of this one is nearly used up. May be
   /// called repeatedly. The term ends once there is one.
   virtual void request_era() = 0;
+
+  /// Calls `done` once the background rate allows `bytes` more to be moved.
+  virtual void pace(std::size_t bytes, UniqueFunction<void()> done) = 0;
+  /// Whether this shard may copy rows to its child, which one shard per loop may. It keeps the
+  /// slot until it releases it or the term ends.
+  virtual bool acquire_copy_slot() = 0;
+  virtual void release_copy_slot() = 0;
+  /// Tells the metadata that the split to `depth` is complete. Call it on every tick until
+  /// bucket() shows that depth; the host limits the rate.
+  virtual void report_split(unsigned depth) = 0;
 };
 
 /// The state machine of one term. It is created once all earlier terms are applied, and destroyed
@@ -151,6 +169,7 @@ class ShardMachine {
 
   /// The number of prepared transactions, for the shard's status.
   virtual std::uint64_t prepared() const = 0;
+  virtual SplitStage split_stage() const { return SplitStage::none; }
 };
 
 /// Must not return null. Called on any data loop. The leadership outlives the machine. The machine

@@ -34,7 +34,7 @@ TEST_CASE("an index configures its bucket, survives a truncate, and goes with a 
 
 TEST_CASE("indexes are limited, and keep their bucket from becoming a type without them") {
   State state = founded_at(4, 3);
-  for (std::uint64_t i = 1; i <= IndexLimits::per_bucket; ++i)
+  for (std::uint64_t i = 1; i <= IndexLimits::per_key; ++i)
     done(state, create("b", "i" + std::to_string(i), i));
   CHECK(refused(state, create("b", "more", 99)).code == ErrorCode::invalid_argument);
   CHECK(refused(state, create("c", "bad name", 99)).code == ErrorCode::invalid_argument);

@@ -7,12 +7,14 @@
 namespace ouro::strong::fake {
 
 FakeBucket::FakeBucket(unsigned shards, bool watch, Surroundings surroundings)
-    : around(surroundings),
+    : around(std::move(surroundings)),
       layout_{"b", "", 7, shards},
       faults_(shards),
       leaders_(shards),
       deposed_(shards) {
   properties.watch = watch;
+  around.bucket.phase = cluster::StrongPhase::active;
+  around.bucket.shards.resize(shards);
   for (unsigned shard = 0; shard < shards; ++shard) replace(shard, {});
   settle();
 }

@@ -35,6 +35,10 @@ struct Surroundings {
   Duration wall_error{};
   bool wall_steady = true;
   std::uint64_t boot = 0;  ///< Of the next leaders.
+  // The metadata.
+  cluster::StrongBucket bucket{};
+  std::vector<cluster::IndexDefinition> indexes{};
+  Epoch epoch = 1;
 };
 
 class FakeTerm final : public Leadership {
@@ -66,6 +70,9 @@ class FakeTerm final : public Leadership {
 
   const TermFacts& facts() const override { return parts_.facts; }
   const cluster::BucketProperties& properties() const override { return parts_.properties; }
+  const cluster::StrongBucket& bucket() const override { return parts_.around.bucket; }
+  cluster::IndexDefinitions indexes() const override { return parts_.around.indexes; }
+  Epoch epoch() const override { return parts_.around.epoch; }
   Instant now() const override { return parts_.around.now; }
   Duration served() const override { return parts_.served_before + (now() - started_); }
   WallReading wall() const override;
@@ -78,7 +85,14 @@ class FakeTerm final : public Leadership {
   void offload(Job job, UniqueFunction<void()> done) override;
   void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;
   void request_era() override { ++era_requests; }
+  void pace(std::size_t /*bytes*/, UniqueFunction<void()> done) override {
+    jobs_.push_back(std::move(done));
+  }
+  bool acquire_copy_slot() override { return true; }
+  void release_copy_slot() override {}
+  void report_split(unsigned depth) override { reported_depth = depth; }
 
+  unsigned reported_depth = 0;
   unsigned era_requests = 0;
   std::size_t writes() const { return log_.size(); }
 

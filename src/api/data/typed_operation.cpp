@@ -18,6 +18,8 @@ std::string_view advice_for(cluster::BucketType type) {
       return "a counter is read with GET, and changed with POST KEY?add=N";
     case cluster::BucketType::set:
       return R"(a set is changed with PATCH and a body such as {"add":["a"],"remove":["b"]})";
+    case cluster::BucketType::dynamodb:
+      return "an item is read with GET, and written through the DynamoDB API";
     case cluster::BucketType::value:
       break;
   }

@@ -1,4 +1,5 @@
 // Declaring and dropping secondary indexes.
+#include "base/feature.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/names.hpp"
 #include "cluster/state/rules.hpp"
@@ -15,7 +16,39 @@ std::string index_title(const std::string& bucket, const std::string& name) {
   return "index " + name + " of bucket " + bucket;
 }
 
+/// The largest number of `indexes` that cover one key with `prefix`.
+std::size_t most_covering(IndexDefinitions indexes, const std::string& prefix) {
+  const auto covering = [indexes](const std::string& key) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        indexes, [&key](const IndexDefinition& index) { return index.covers(key); }));
+  };
+  std::size_t most = covering(prefix);
+  for (const IndexDefinition& index : indexes)
+    if (index.prefix.starts_with(prefix)) most = std::max(most, covering(index.prefix));
+  return most;
+}
+
+Status check_index_fits_bucket(const State& state, const CreateIndex& create) {
+  if (const BucketProperties properties = bucket(state, create.bucket); !is_indexable(properties))
+    return invalid("a bucket of type " + std::string(name(properties.type)) +
+                   " cannot have indexes");
+  const auto strong = state.strong.find(create.bucket);
+  if (strong == state.strong.end()) {
+    if (!create.index.unique && create.index.prefix.empty()) return {};
+    return invalid("unique and prefix apply only to indexes of strong buckets");
+  }
+  const Status able = require(state.feature_level, Feature::strong_indexes,
+                              "an index on strong bucket " + create.bucket);
+  if (!able) return invalid(able.error().message);
+  if (strong->second.phase == StrongPhase::active) return {};
+  return refuse(ErrorCode::busy,
+                "strong bucket " + create.bucket + " is being created or dropped: try again later");
+}
+
 Status check_index_room(const State& state, const CreateIndex& create) {
+  if (most_covering(indexes_of(state, create.bucket), create.index.prefix) >= IndexLimits::per_key)
+    return invalid("bucket " + create.bucket + " has " + std::to_string(IndexLimits::per_key) +
+                   " indexes on the same keys, which is the limit: drop one first");
   if (indexes_of(state, create.bucket).size() >= IndexLimits::per_bucket)
     return invalid("bucket " + create.bucket + " has " + std::to_string(IndexLimits::per_bucket) +
                    " indexes, which is the limit: drop one first");
@@ -50,9 +83,14 @@ Status begin_configured(State& state, const std::string& name, const Origin& ori
 
 Status check_keeps_indexes(const State& state, const std::string& name,
                            const BucketProperties& wanted) {
-  if (is_indexable(wanted) || !state.indexes.contains(name)) return {};
+  if (!state.indexes.contains(name)) return {};
+  if (wanted.conflicts == Conflicts::strong && bucket(state, name).conflicts != Conflicts::strong)
+    return invalid("bucket " + name +
+                   " has indexes: drop them first (see ouro index list), and create them again "
+                   "once it is strong");
+  if (is_indexable(wanted)) return {};
   return invalid("bucket " + name +
-                 " has indexes, which counters, sets and strong buckets cannot have: drop them "
+                 " has indexes, which counters and sets cannot have: drop them "
                  "first (see ouro index list)");
 }
 
@@ -62,14 +100,14 @@ Result<Applied> carry_out(State& state, const CreateIndex& create, const Origin&
   if (const Status checked = check_bucket_name(create.bucket); !checked) return checked.error();
   if (const Status checked = check_index(create.index); !checked) return checked.error();
   if (create.index.id == 0) return invalid("an index needs an id other than 0");
-  if (state.strong.contains(create.bucket) || !is_indexable(bucket(state, create.bucket)))
-    return invalid("counters, sets and strong buckets cannot have indexes");
+  if (const Status fits = check_index_fits_bucket(state, create); !fits) return fits.error();
   const std::string title = index_title(create.bucket, create.index.name);
   std::string what = title + " was created on";
   for (const std::string& field : create.index.fields) what += " " + field;
   if (const auto* const known = find_index(indexes_of(state, create.bucket), create.index.name)) {
     if (known->fields == create.index.fields && known->delimiter == create.index.delimiter &&
-        known->ignore_case == create.index.ignore_case)
+        known->ignore_case == create.index.ignore_case && known->unique == create.index.unique &&
+        known->prefix == create.index.prefix)
       return already(state, what);
     return refuse(ErrorCode::exists,
                   title + " exists with another definition: drop it first, or use another name");

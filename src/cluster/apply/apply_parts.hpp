@@ -119,6 +119,15 @@ Result<Applied> carry_out(State& state, const CreateStrong& create, const Origin
 Result<Applied> carry_out(State& state, const ReportShard& report, const Origin& origin);
 Result<Applied> carry_out(State& state, const RecoverShards& recover, const Origin& origin);
 Result<Applied> carry_out(State& state, const RaiseEra& raise, const Origin& origin);
+Result<Applied> carry_out(State& state, const GrowShards& grow, const Origin& origin);
+Result<Applied> carry_out(State& state, const ReportSplit& report, const Origin& origin);
+/// Begins a doubling if the active bucket has fewer shards than its minimum and can grow now. Call
+/// it after begin().
+void grow_to_minimum(State& state, const std::string& name, const Origin& origin);
+/// Error invalid_argument unless the active bucket could grow to `shards`.
+Status check_growth(const State& state, const std::string& name, unsigned shards);
+/// Error invalid_argument if no era follows `last`.
+Status check_era(Era last);
 /// SetBucket and DropBucket where the bucket is, or is wanted to be, strong.
 Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Origin& origin);
 Result<Applied> drop_strong_bucket(State& state, const std::string& name, const Origin& origin);

@@ -29,13 +29,6 @@ Error strong_bucket_busy(const std::string& name, const StrongBucket& bucket) {
                                      (creating ? "created" : "dropped") + ": try again later");
 }
 
-Status check_era(Era last) {
-  if (last < era_max) return {};
-  return refuse(ErrorCode::invalid_argument,
-                "era " + std::to_string(last) +
-                    " is too high: revisions have room for eras up to " + std::to_string(era_max));
-}
-
 BucketProperties within_strong_limits(BucketProperties properties) {
   properties.value_max = std::min(properties.value_max, StateLimits::strong_value_bytes);
   return properties;
@@ -48,6 +41,9 @@ std::string strong_summary(const State& state, const std::string& name,
       " n=" + std::to_string(properties.n) + " ttl=" + std::to_string(properties.ttl_seconds) +
       " value_max=" + std::to_string(properties.value_max);
   if (properties.quota != 0) text += " quota=" + std::to_string(properties.quota);
+  if (properties.shard_mib != 0) text += " shard_mib=" + std::to_string(properties.shard_mib);
+  if (properties.type != BucketType::value)
+    text.append(" type=").append(cluster::name(properties.type));
   if (!properties.regions.empty()) text += " regions=" + layout_text(state, properties.regions);
   if (properties.home) text.append(" home=").append(region_name(state, *properties.home));
   return text;
@@ -126,6 +122,7 @@ Result<Applied> suspend_name(State& state, const CreateStrong& create) {
 /// Makes the name of a sealed bucket an unconfigured one.
 void forget_strong(State& state, const std::string& name) {
   state.strong.edit().erase(name);
+  forget_indexes(state, name);
   BucketProperties left;
   begin_anew(state, left);
   state.buckets[name] = Bucket{std::move(left), true};
@@ -155,6 +152,13 @@ Applied seal_shards(State& state, const std::string& name, const Origin& origin,
 
 }  // namespace
 
+Status check_era(Era last) {
+  if (last < era_max) return {};
+  return refuse(ErrorCode::invalid_argument,
+                "era " + std::to_string(last) +
+                    " is too high: revisions have room for eras up to " + std::to_string(era_max));
+}
+
 Status check_shard_room(const State& state) {
   const std::size_t most = most_shard_replicas(state);
   if (most <= shard_replicas_max) return {};
@@ -176,15 +180,20 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
   if (known->phase != StrongPhase::active) return strong_bucket_busy(set.name, *known);
   const BucketProperties present = bucket(state, set.name);
   BucketProperties wanted = within_strong_limits(set.properties);
-  if (wanted.conflicts != present.conflicts || wanted.shards != present.shards ||
+  if (wanted.conflicts != present.conflicts || wanted.type != present.type ||
       (present.watch && !wanted.watch) || wanted.placement != present.placement)
     return invalid(std::string(has_regions(state) ? "only n, regions, home," : "only n,") +
-                   " quota, ttl and value_max of strong bucket " + set.name +
+                   " shards, shard_mib, quota, ttl and value_max of strong bucket " + set.name +
                    " can change, and watch can be turned on: export its keys and import them into "
                    "a new bucket");
   if (wanted.watch != present.watch) {
     const Status able = require(state.feature_level, Feature::strong_v2,
                                 "turning watch on for strong bucket " + set.name);
+    if (!able) return invalid(able.error().message);
+  }
+  if (wanted.shards != present.shards) {
+    const Status able = require(state.feature_level, Feature::shard_growth,
+                                "changing the shards of strong bucket " + set.name);
     if (!able) return invalid(able.error().message);
   }
   wanted.generation = present.generation;
@@ -201,8 +210,12 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
   reconfigure_strong(next, set.name, std::move(wanted));
   if (const Status room = check_shard_room(next); !room && (moves || set.properties.n > present.n))
     return room.error();
+  if (set.properties.shards > present.shards)
+    if (const Status fits = check_growth(next, set.name, set.properties.shards); !fits)
+      return fits.error();
   state = std::move(next);
   Applied applied = told(state, origin, what);
+  grow_to_minimum(state, set.name, origin);
   applied.change_ended = settle(state);
   return applied;
 }

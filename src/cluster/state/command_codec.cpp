@@ -69,6 +69,8 @@ void fields(auto& io, ReportShard& v) {
 void fields(auto& io, RecoverShards& v) {
   io(bucket_name_field(v.name), v.era, map_of(v.survivors, shards_max));
 }
+void fields(auto& io, GrowShards& v) { io(bucket_name_field(v.name), v.first_era, v.from); }
+void fields(auto& io, ReportSplit& v) { io(bucket_name_field(v.name), v.shard, v.era, v.depth); }
 void fields(auto& io, RaiseEra& v) { io(v.above, bucket_name_field(v.bucket)); }
 void fields(auto& io, RecordBackup& v) { io(v.backup); }
 void fields(auto& io, RetireSlots& v) { io(v.first); }

@@ -64,7 +64,9 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"mark_single_copy", Feature::autopilot},
      {"suspend_mark", Feature::autopilot},
      {"admit_member", Feature::autopilot},
-     {"retire_members", Feature::autopilot}}};
+     {"retire_members", Feature::autopilot},
+     {"grow_shards", Feature::shard_growth},
+     {"report_split", Feature::shard_growth}}};
 
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))
@@ -76,11 +78,17 @@ bool uses_regions(const CommandBody& body) {
   return create != nullptr && is_regional(create->properties);
 }
 
+/// Null if the command has none.
+const BucketProperties* properties_in(const CommandBody& body) {
+  if (const auto* const set = std::get_if<SetBucket>(&body)) return &set->properties;
+  if (const auto* const set = std::get_if<SetDefaults>(&body)) return &set->properties;
+  if (const auto* const set = std::get_if<CreateStrong>(&body)) return &set->properties;
+  const auto* const replace = std::get_if<ReplaceBucket>(&body);
+  return replace != nullptr ? &replace->properties : nullptr;
+}
+
 bool uses_quotas(const CommandBody& body) {
-  if (const auto* const set = std::get_if<SetBucket>(&body)) return set->properties.quota != 0;
-  if (const auto* const set = std::get_if<SetDefaults>(&body)) return set->properties.quota != 0;
-  if (const auto* const set = std::get_if<CreateStrong>(&body)) return set->properties.quota != 0;
-  if (const auto* const set = std::get_if<ReplaceBucket>(&body)) return set->properties.quota != 0;
+  if (const BucketProperties* const properties = properties_in(body)) return properties->quota != 0;
   const auto* const access = std::get_if<ChangeAccess>(&body);
   return access != nullptr && std::ranges::any_of(access->users, [](const auto& user) {
            return user.second && user.second->byte_rate_limit != 0;
@@ -128,6 +136,13 @@ Status check_level(const Command& command, std::uint32_t level) {
   if (create != nullptr && create->step == CreateStep::activate_without_all)
     needed = Feature::region_autonomy;
   if (uses_quotas(command.body)) needed = Feature::quotas;
+  if (declares != nullptr && (declares->index.unique || !declares->index.prefix.empty()))
+    needed = Feature::strong_indexes;
+  if (const BucketProperties* const properties = properties_in(command.body)) {
+    if (properties->shard_mib != 0 || properties->shards > fixed_shards_max)
+      needed = Feature::shard_growth;
+    if (properties->type == BucketType::dynamodb) needed = Feature::dynamodb;
+  }
   return require(level, needed,
                  "the cluster is at feature level " + std::to_string(level) + ", and this");
 }

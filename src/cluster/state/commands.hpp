@@ -364,15 +364,29 @@ struct RetireMembers {
   std::vector<NodeId> nodes{};
 };
 
-using CommandBody =
-    std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
-                 CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
-                 DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
-                 CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
-                 CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots,
-                 RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket, CreateIndex,
-                 DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
-                 ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers>;
+/// Begins to double the shards of a strong bucket, unless it has more than `from` already.
+struct GrowShards {
+  std::string name{};
+  Era first_era = 0;
+  unsigned from = 0;
+};
+
+/// A shard's leader reports that its child is active, and that the moved rows are deleted.
+struct ReportSplit {
+  std::string name{};
+  unsigned shard = 0;
+  Era era = 0;         ///< Of the leader's term.
+  unsigned depth = 0;  ///< After the split.
+};
+
+using CommandBody = std::variant<
+    Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage, CommitPlan,
+    StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket, DropBucket, SetDefaults,
+    DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots, CloseNames, ForgetNames, TruncateBucket,
+    HoldBucket, SetNodeKey, ChangeAccess, CreateStrong, ReportShard, RecoverShards, RaiseEra,
+    RecordBackup, RetireSlots, RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket,
+    CreateIndex, DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
+    ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers, GrowShards, ReportSplit>;
 
 struct Command {
   CommandBody body;

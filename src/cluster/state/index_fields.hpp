@@ -13,8 +13,13 @@ void fields(auto& io, IndexDefinition& v) {
   std::string first = v.version == 1 ? v.name : std::string();
   io(at_most(first, IndexLimits::name_bytes));
   if (first.empty()) {
-    io(at_most(v.version, index_version_max), v.ignore_case,
-       at_most(v.name, IndexLimits::name_bytes));
+    constexpr unsigned has_options = 64;  // added to the version
+    unsigned form = v.version + (v.unique || !v.prefix.empty() ? has_options : 0);
+    io(form, v.ignore_case, at_most(v.name, IndexLimits::name_bytes));
+    if ((form & has_options) != 0) io(v.unique, at_most(v.prefix, IndexLimits::prefix_bytes));
+    form &= ~has_options;
+    io.require(form <= index_version_max);
+    if (io.decoding) v.version = static_cast<std::uint8_t>(form);
     io.require(v.version > 1 || v.name.empty());
   } else if (io.decoding) {
     v.name = first;

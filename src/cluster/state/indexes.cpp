@@ -37,6 +37,10 @@ Status check_index(const IndexDefinition& index) {
       return beyond("a field of an index must have 1 to", IndexLimits::field_bytes, "bytes");
   if (index.delimiter.size() > IndexLimits::delimiter_bytes)
     return beyond("the delimiter may have at most", IndexLimits::delimiter_bytes, "bytes");
+  if (index.prefix.size() > IndexLimits::prefix_bytes)
+    return beyond("the prefix may have at most", IndexLimits::prefix_bytes, "bytes");
+  if (index.version < 2 && (index.unique || !index.prefix.empty()))
+    return Error{ErrorCode::invalid_argument, "unique and prefix need an index of version 2"};
   if (index.ignore_case >> (index.version > 1 ? index.fields.size() : 0) != 0)
     return Error{ErrorCode::invalid_argument,
                  "ignore_case does not fit the index's fields or version"};

@@ -15,12 +15,14 @@
 namespace ouro::cluster {
 
 struct IndexLimits {
-  static constexpr std::size_t per_bucket = 8;
+  static constexpr std::size_t per_key = 8;  ///< Indexes whose prefix one key can have.
+  static constexpr std::size_t per_bucket = 64;
   static constexpr std::size_t per_cluster = 1024;
   static constexpr std::size_t fields = 4;
   static constexpr std::size_t name_bytes = 64;
   static constexpr std::size_t field_bytes = 256;
   static constexpr std::size_t delimiter_bytes = 64;
+  static constexpr std::size_t prefix_bytes = 256;
 };
 
 /// Versions differ in their rows (docs/formats.md). Version 2 needs Feature::index_v2.
@@ -35,7 +37,11 @@ struct IndexDefinition {
   Epoch epoch = 0;       ///< Of the declaration.
   std::uint8_t version = 1;
   std::uint8_t ignore_case = 0;  ///< One bit for each field, from the lowest. Needs version 2.
+  // These two are for strong buckets only, and need version 2.
+  bool unique = false;   ///< No two keys of a partition may have the same values.
+  std::string prefix{};  ///< Only keys that begin with it are indexed.
 
+  bool covers(std::string_view key) const { return key.starts_with(prefix); }
   bool ignores_case(std::size_t field) const { return (ignore_case >> field & 1) != 0; }
   bool operator==(const IndexDefinition&) const = default;
 };
@@ -46,7 +52,8 @@ using IndexDefinitions = std::span<const IndexDefinition>;
 /// Null if there is none.
 const IndexDefinition* find_index(IndexDefinitions indexes, std::string_view name);
 
-/// Error invalid_argument unless the name, the fields and the delimiter are within their limits.
+/// Error invalid_argument unless the name, the fields, the delimiter and the prefix are within
+/// their limits.
 Status check_index(const IndexDefinition& index);
 
 /// A sentence that says that `bucket` has no index `name`, and lists those that it has.

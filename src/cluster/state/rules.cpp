@@ -46,12 +46,17 @@ Status check_primaries(std::string_view what, unsigned primaries, std::string_vi
 Status check_strong_properties(const BucketProperties& properties) {
   if (properties.conflicts != Conflicts::strong) {
     if (properties.home) return invalid("home applies only to buckets with conflict=strong");
+    if (properties.shard_mib != 0)
+      return invalid("shard_mib applies only to buckets with conflict=strong");
     if (properties.shards == 0) return {};
     return invalid("shards applies only to buckets with conflict=strong");
   }
   if (!std::has_single_bit(properties.shards) || properties.shards > shards_max)
     return invalid("shards is " + std::to_string(properties.shards) +
                    ": it must be a power of two from 1 to " + std::to_string(shards_max));
+  if (properties.shard_mib > shard_mib_max)
+    return invalid("shard_mib is " + std::to_string(properties.shard_mib) +
+                   ": it must be 0 (never grow by size) to " + std::to_string(shard_mib_max));
   if (properties.scope != Scope::local)
     return invalid("scope does not apply to a strong bucket: leave it out");
   if (properties.n > StateLimits::n)
@@ -109,6 +114,10 @@ Status check_quorums(const BucketProperties& properties) {
 
 Status check_type(const BucketProperties& properties) {
   if (properties.type == BucketType::value) return {};
+  if (properties.type == BucketType::dynamodb) {
+    if (properties.conflicts == Conflicts::strong) return {};
+    return invalid("type=dynamodb needs conflict=strong");
+  }
   const std::string type = "type=" + std::string(name(properties.type));
   if (properties.conflicts != Conflicts::siblings)
     return invalid(type + " cannot be combined with conflict=" +

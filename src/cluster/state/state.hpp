@@ -50,6 +50,8 @@ struct StateLimits {
   static constexpr unsigned n = 7;
   static constexpr unsigned siblings = 64;
   static constexpr std::uint64_t value_bytes = std::uint64_t{8} << 20;
+  /// Of a bucket of type dynamodb: the largest item as JSON.
+  static constexpr std::uint64_t table_item_bytes = std::uint64_t{3} << 20;
   static constexpr std::uint64_t strong_value_bytes = std::uint64_t{1} << 20;
   static constexpr std::uint64_t ttl_seconds = std::uint64_t{100} * 365 * 24 * 3600;
 };

@@ -300,7 +300,9 @@ class Checker {
     const BucketProperties properties = bucket(state_, name);
     const bool creating = strong.phase == StrongPhase::creating;
     expect(creating == (properties.conflicts != Conflicts::strong) &&
-               strong.shards.size() == properties.shards,
+               (creating ? strong.shards.empty() : std::has_single_bit(strong.count())) &&
+               (strong.count() == properties.shards ||
+                supports(state_.feature_level, Feature::shard_growth)),
            "the shards of bucket " + name + " contradict its properties");
     expect(strong.since <= state_.epoch && (creating || strong.first_era > 0) &&
                strong.first_era <= strong.era && strong.recovered_era <= strong.era &&
@@ -310,7 +312,7 @@ class Checker {
       const auto has_replica = [&](NodeId node) {
         return std::ranges::binary_search(shard.replicas, node);
       };
-      return shard.group >= strong.first_era && shard.group <= strong.era &&
+      return shard.group >= strong.first_era && shard.group <= state_.era &&
              !shard.founders.empty() && !shard.wanted.empty() && !shard.voters.empty() &&
              std::ranges::all_of(shard.wanted, has_replica) &&
              std::ranges::all_of(shard.voters, has_replica);

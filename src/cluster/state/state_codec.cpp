@@ -58,8 +58,18 @@ void fields(auto& io, ShardPlacement& v) {
      v.settled, v.sealed);
 }
 void fields(auto& io, StrongBucket& v) {
-  io(at_most(v.phase, StrongPhase::dropping), v.since, v.first_era, v.era, v.recovered_era,
-     at_most(v.shards, shards_max));
+  // One number for both, so that a bucket that never grew has the bytes of earlier releases.
+  constexpr unsigned phases = 4;
+  unsigned both = static_cast<unsigned>(v.phase) + phases * v.doublings;
+  io(both, v.since, v.first_era, v.era, v.recovered_era, at_most(v.shards, shards_max));
+  io.require(both % phases <= static_cast<unsigned>(StrongPhase::dropping) &&
+             both / phases <= depth_for(v.count()));
+  if (io.decoding) {
+    v.phase = static_cast<StrongPhase>(both % phases);
+    v.doublings = both / phases;
+  }
+  if (v.doublings == 0) return;
+  for (unsigned child = v.count() / 2; child < v.count(); ++child) io(v.shards[child].incoming);
 }
 void fields(auto& io, RestoreLock& v) {
   io(fixed_width(v.restore), at_most(v.prefix, restore_prefix_bytes_max));

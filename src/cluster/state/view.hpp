@@ -51,9 +51,9 @@ enum class Conflicts : std::uint8_t {
   strong,    ///< There are none: Raft shards order all writes. Needs feature level 2.
 };
 
-/// What a bucket's keys hold. All but `value` merge concurrent writes by themselves, and need
-/// feature level 3.
-enum class BucketType : std::uint8_t { value, document, counter, set };
+/// What a bucket's keys hold. Documents, counters and sets merge concurrent writes by themselves,
+/// and need feature level 3. `dynamodb` is for strong buckets only, and needs level 5.
+enum class BucketType : std::uint8_t { value, document, counter, set, dynamodb };
 
 constexpr std::string_view name(BucketType type) {
   switch (type) {
@@ -63,6 +63,8 @@ constexpr std::string_view name(BucketType type) {
       return "counter";
     case BucketType::set:
       return "set";
+    case BucketType::dynamodb:
+      return "dynamodb";
     default:
       return "value";
   }
@@ -97,7 +99,9 @@ struct BucketProperties {
   /// The generation in which it went by the defaults, if it left that while a node was silent: keys
   /// may still turn up there (kv/maintenance/former_keys.hpp). 0: none.
   std::uint64_t former = 0;
-  unsigned shards = 0;  ///< Of a strong bucket; 0 for all others.
+  /// The minimum that a strong bucket grows to; 0 for all others. StrongBucket has the actual
+  /// count.
+  unsigned shards = 0;
   BucketType type = BucketType::value;
   /// Empty: `n` replicas in the cluster's first region. Otherwise `n` is the sum over the regions.
   Layout regions = {};
@@ -107,6 +111,8 @@ struct BucketProperties {
   Scope scope = Scope::local;         ///< Of requests that name none.
   std::optional<RegionId> home = {};  ///< Of a strong bucket: where its leaders should be.
   std::uint64_t quota = 0;            ///< Bytes of keys and values; 0: unlimited.
+  /// A strong bucket doubles its shards when most are larger than this. 0: never.
+  std::uint32_t shard_mib = 0;
 
   /// Whose owners and clocks it shares: see families.hpp.
   unsigned family() const { return own_family != 0 ? own_family : shared_family(); }
@@ -120,8 +126,8 @@ struct BucketProperties {
 };
 
 /// Orders the classes of bucket_classes.hpp. Buckets of one class differ at most in `generation`,
-/// `placement`, `ttl_seconds`, `siblings_max`, and nonzero values of `value_max`, `former` and
-/// `quota`.
+/// `placement`, `ttl_seconds`, `siblings_max`, `shard_mib`, and nonzero values of `value_max`,
+/// `former` and `quota`.
 bool class_less(const BucketProperties& a, const BucketProperties& b);
 
 /// Whether the bucket's writes need a majority of the replicas themselves, or use no fallback
@@ -132,8 +138,7 @@ inline bool has_strict_writes(const BucketProperties& bucket) {
 
 /// Whether the bucket can have secondary indexes.
 inline bool is_indexable(const BucketProperties& bucket) {
-  return bucket.conflicts != Conflicts::strong &&
-         (bucket.type == BucketType::value || bucket.type == BucketType::document);
+  return bucket.type == BucketType::value || bucket.type == BucketType::document;
 }
 
 /// Whether keys are stored in the same places and the same form. If not, an empty bucket that

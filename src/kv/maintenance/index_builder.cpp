@@ -42,6 +42,10 @@ Result<IndexBuilder::Shares> with_oversized_keys(engine::Db& db,
   return shares;
 }
 
+bool is_indexed_by_shards(const cluster::View& view, const std::string& bucket) {
+  return view.bucket(bucket).conflicts == cluster::Conflicts::strong;
+}
+
 bool is_obsolete(const LocalIndex& index, const cluster::View& view) {
   const bool declared = std::ranges::count(view.indexes(index.bucket), index.definition.id,
                                            &cluster::IndexDefinition::id) > 0;
@@ -100,6 +104,7 @@ Task<IndexBuilder::Shares> IndexBuilder::shares_of(std::string bucket) {
 Task<bool> IndexBuilder::covers(TokenRange tokens) {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   for (const auto& [bucket, indexes] : view->parts().indexes) {
+    if (is_indexed_by_shards(*view, bucket)) continue;
     for (const cluster::IndexDefinition& declared : indexes) {
       const LocalIndex* const index = find(declared.id, view->bucket(bucket).generation);
       if (index == nullptr || index->progress.unbuilt.overlaps(tokens)) co_return false;
@@ -231,6 +236,7 @@ Task<Status> IndexBuilder::adopt_view() {
     kept.emplace(index.definition.id, index.generation);
   }
   for (const auto& [bucket, declared] : view->parts().indexes) {
+    if (is_indexed_by_shards(*view, bucket)) continue;
     const std::uint64_t generation = view->bucket(bucket).generation;
     for (const cluster::IndexDefinition& definition : declared) {
       if (kept.contains({definition.id, generation})) continue;

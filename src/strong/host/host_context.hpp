@@ -89,9 +89,10 @@ struct HostContext {
   Status writable;                            ///< As this node's databases say.
   bool declines = false;                      ///< This node should not lead.
   std::set<NodeId> declining_peers;
-  std::set<NodeId> full_peers;  ///< Those of them that have reported a full disk.
-  std::size_t log_share = 0;    ///< Memory for the log of one replica.
-  unsigned streams = 0;         ///< Being sent.
+  std::set<NodeId> full_peers;     ///< Those of them that have reported a full disk.
+  std::size_t log_share = 0;       ///< Memory for the log of one replica.
+  unsigned streams = 0;            ///< Being sent.
+  std::optional<ShardId> copying;  ///< The parent that has this loop's copy slot.
   bool closing = false;
   HostCounters counters;
   Nursery nursery;  // last: what runs in it refers to all of the above

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "cluster/administration.hpp"
+#include "kv/flow/governor.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "strong/host/replica.hpp"
@@ -16,6 +17,14 @@ namespace {
 /// Writes are merged into one entry until it has this size.
 constexpr std::size_t merged_entry_bytes = std::size_t{512} << 10;
 constexpr Duration era_request_time = std::chrono::seconds(5);
+constexpr Duration split_report_interval = std::chrono::seconds(1);
+
+Task<void> propose_to_metadata(HostContext& host, cluster::CommandBody command) {
+  auto proposal = host.parts.administration.carry_out(std::move(command), "a shard's leader",
+                                                      host.now() + era_request_time);
+  // After a failure the machine asks again.
+  static_cast<void>(co_await std::move(proposal));
+}
 
 }  // namespace
 
@@ -35,6 +44,7 @@ void LeaderTerm::start() { machine_ = host_.parts.make_machine(*this); }
 void LeaderTerm::stop() {
   stopped_ = true;
   machine_->stop();
+  release_copy_slot();
   confirmations_.clear();
   jobs_.clear();
   machine_.reset();
@@ -162,15 +172,37 @@ Task<void> LeaderTerm::carry(std::weak_ptr<LeaderTerm> term, Task<Result<SharedB
 void LeaderTerm::request_era() {
   if (stopped_ || now() < next_era_request_) return;
   next_era_request_ = now() + era_request_time;
-  host_.nursery.spawn(raise_era(shared_from_this()));
+  host_.nursery.spawn(propose_to_metadata(host_, cluster::RaiseEra{facts_.era, facts_.bucket}));
 }
 
-Task<void> LeaderTerm::raise_era(std::shared_ptr<LeaderTerm> term) {
-  cluster::CommandBody command = cluster::RaiseEra{term->facts_.era, term->facts_.bucket};
-  auto proposal = term->host_.parts.administration.carry_out(std::move(command), "a shard's leader",
-                                                             term->now() + era_request_time);
-  // After a failure the machine asks again.
-  static_cast<void>(co_await std::move(proposal));
+void LeaderTerm::pace(std::size_t bytes, UniqueFunction<void()> done) {
+  if (stopped_) return;
+  const std::uint64_t id = next_job_++;
+  jobs_.emplace(id, std::move(done));
+  host_.nursery.spawn(finish_after(weak_from_this(), host_.governor->admit(bytes), id));
+}
+
+Task<void> LeaderTerm::finish_after(std::weak_ptr<LeaderTerm> term, Task<void> wait,
+                                    std::uint64_t job) {
+  co_await std::move(wait);
+  if (const std::shared_ptr<LeaderTerm> alive = term.lock()) alive->finish_job(job);
+}
+
+bool LeaderTerm::acquire_copy_slot() {
+  if (stopped_) return false;
+  if (!host_.copying) host_.copying = replica_.id();
+  return host_.copying == replica_.id();
+}
+
+void LeaderTerm::release_copy_slot() {
+  if (host_.copying == replica_.id()) host_.copying.reset();
+}
+
+void LeaderTerm::report_split(unsigned depth) {
+  if (stopped_ || now() < next_split_report_) return;
+  next_split_report_ = now() + split_report_interval;
+  host_.nursery.spawn(propose_to_metadata(
+      host_, cluster::ReportSplit{facts_.bucket, facts_.shard, facts_.era, depth}));
 }
 
 }  // namespace ouro::strong

@@ -37,6 +37,11 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
 
   const TermFacts& facts() const override { return facts_; }
   const cluster::BucketProperties& properties() const override { return *assignment_.properties; }
+  const cluster::StrongBucket& bucket() const override { return *assignment_.bucket; }
+  cluster::IndexDefinitions indexes() const override {
+    return assignment_.view->indexes(*assignment_.name);
+  }
+  Epoch epoch() const override { return assignment_.view->epoch(); }
   /// A restore stores what the bucket has accepted before.
   bool is_over_quota() const override {
     return host_.parts.metadata.is_over_quota(*assignment_.name, properties()) &&
@@ -54,6 +59,10 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   void offload(Job job, UniqueFunction<void()> done) override;
   void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;
   void request_era() override;
+  void pace(std::size_t bytes, UniqueFunction<void()> done) override;
+  bool acquire_copy_slot() override;
+  void release_copy_slot() override;
+  void report_split(unsigned depth) override;
 
  private:
   struct Logged {
@@ -67,7 +76,8 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
 
   static Task<void> carry(std::weak_ptr<LeaderTerm> term, Task<Result<SharedBytes>> call,
                           Respond done);
-  static Task<void> raise_era(std::shared_ptr<LeaderTerm> term);
+  static Task<void> finish_after(std::weak_ptr<LeaderTerm> term, Task<void> wait,
+                                 std::uint64_t job);
   void cut_entry();
   void finish_job(std::uint64_t job);
   void request_turn();
@@ -93,6 +103,7 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   std::map<std::uint64_t, UniqueFunction<void()>> jobs_;
   std::uint64_t next_job_ = 0;
   Instant next_era_request_ = Instant::min();
+  Instant next_split_report_ = Instant::min();
   bool stopped_ = false;
   std::unique_ptr<ShardMachine> machine_;  // last: it refers to this object
 };

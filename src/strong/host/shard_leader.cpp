@@ -105,7 +105,7 @@ void ShardLeader::start_machine() {
   TermFacts facts{*assignment.name,
                   replica_.id().bucket,
                   replica_.id().shard,
-                  assignment.properties->shards,
+                  assignment.bucket->first_shards(),
                   assignment.view->hash_seed(),
                   term_,
                   applied.control.era,

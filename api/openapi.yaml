@@ -35,6 +35,7 @@ tags:
   - { name: scans, description: "Scans, batches and watches." }
   - { name: indexes, description: "Indexes on JSON fields, and queries." }
   - { name: strong, description: "Transactions, leases, locks and shards. Buckets without conflict=strong reject them with 400 cas_needs_strong." }
+  - { name: dynamodb, description: "The DynamoDB API, which AWS documents." }
   - { name: buckets, description: Bucket properties. }
   - { name: ring, description: Data placement. }
   - { name: cluster, description: "Membership and topology changes." }
@@ -1667,6 +1668,20 @@ paths:
         "200": { description: Version and links., content: { application/json: { schema: { $ref: "#/components/schemas/Index" } } } }
         "302": { description: Redirect to /ui/., headers: { Location: { required: true, schema: { type: string } } } }
         4XX: { $ref: "#/components/responses/Problem" }
+    post: &dynamodb
+      operationId: call_default_dynamodb
+      tags: [dynamodb]
+      summary: Run a DynamoDB operation on the bucket dynamodb
+      description: Also accepts AWS Signature Version 4. Needs feature level 5.
+      parameters: [{ name: X-Amz-Target, in: header, required: true, schema: { type: string }, example: DynamoDB_20120810.ListTables }]
+      requestBody: { required: true, content: &aws_json { application/x-amz-json-1.0: {} } }
+      responses:
+        "200": { description: The operation's result., content: *aws_json }
+        4XX: { description: An error in DynamoDB's format. Nothing was applied., content: *aws_json }
+        5XX: { description: "An error in DynamoDB's format. After 500, the outcome is unknown.", content: *aws_json }
+  /v1/dynamodb/{bucket}:
+    parameters: [{ name: bucket, in: path, required: true, schema: { type: string } }]
+    post: { <<: *dynamodb, operationId: call_dynamodb, summary: Run a DynamoDB operation on another bucket }
   /livez:
     get: &health
       operationId: get_livez
@@ -1845,6 +1860,7 @@ components:
       properties:
         user: { type: string }
         ttl: { type: integer, minimum: 1, description: "Seconds. Without it the token does not expire." }
+        aws: { type: boolean, description: "Create AWS keys for the DynamoDB API instead of a bearer token. Needs feature level 5." }
     Token:
       type: object
       required: [id, user, created]
@@ -1854,6 +1870,9 @@ components:
         created: { $ref: "#/components/schemas/Time" }
         expires: { $ref: "#/components/schemas/Time" }
         token: { type: string, description: Only in the response to its creation. }
+        aws: { type: boolean, description: "It signs DynamoDB requests, and is no bearer token." }
+        access_key_id: { type: string, description: "In place of `token`, if `aws` is true." }
+        secret_access_key: { type: string, description: "With `access_key_id`." }
         pending: { $ref: "#/components/schemas/Pending" }
     Roles: { type: object, required: [roles], properties: { roles: &roles { type: array, items: { $ref: "#/components/schemas/Role" } } } }
     Users: { type: object, required: [users], properties: { users: &users { type: array, items: { $ref: "#/components/schemas/User" } } } }

@@ -19,7 +19,7 @@ class Layer:
 
 CORE = ("base", "ring", "engine", "runtime")
 JSON = (r".*json.*", ("nlohmann/",))
-CODING = (r"content_coding.*", ("zlib.h", "zstd.h"))
+CODING = (r"content_coding.*|aws_response", ("zlib.h", "zstd.h"))
 DIGEST = (r"digest", ("openssl/evp.h",))
 ASIO = ("boost/asio/", "boost/system/")
 RESULT = ("boost/system/",)

@@ -111,11 +111,6 @@ Checked<Match> match_of(const HttpHead& head) {
   return match_known(*static_cast<const Route*>(head.route), head.target);
 }
 
-/// Asked for by clients who store and read, and nothing that may wait for long.
-bool is_about_data(std::string_view route) {
-  return route.starts_with("/v1/kv/") || route == "/v1/batch" || route.starts_with("/v1/txn/");
-}
-
 /// The response to a request that is followed, whose span ends with it.
 Continuation followed(Continuation rest, const HttpResponse& response, OpenSpan span) {
   if (rest.valid()) co_await std::move(rest);
@@ -138,6 +133,7 @@ Asked Handler::asked(const HttpHead& head) {
   const std::string_view given = head.field("X-Request-Id");
   Asked asked{head.method,
               is_request_id(given) ? std::string(given) : new_request_id(services_.random.next())};
+  set_protocol(head, asked);
   const std::string_view parent = head.field("traceparent");
   if (parent.data() == nullptr) return asked;
   asked.trace = parse_traceparent(parent).value_or(TraceContext());
@@ -173,6 +169,7 @@ std::optional<HttpResponse> Handler::refuse_access(const HttpHead& head,
   if (caller && accounts != nullptr && accounts->had_turn) return std::nullopt;  // counted before
   if (caller && match && services_.meter != nullptr)
     services_.meter->open(head, *match, caller->principal());
+  if (caller && caller->signs()) return std::nullopt;  // see admit_signed()
   if (const auto problem = caller ? gate_->throttle(*caller) : caller.error()) {
     const Asked asked = this->asked(head);
     const Caller refused = caller ? *caller : Caller(gate_, route, nullptr);
@@ -188,6 +185,22 @@ std::optional<HttpResponse> Handler::refuse_access(const HttpHead& head,
   if (route_allows(*caller, named->name)) return std::nullopt;
   const Asked asked = this->asked(head);
   return problem_response(deny_route({*caller, head, asked.request_id}, named->name), asked);
+}
+
+/// The signature covers the body. An access key id is no secret, so nothing counts against its
+/// user's limits before this.
+std::optional<Problem> Handler::admit_signed(const HttpRequest& request, const Caller& caller,
+                                             const Asked& asked) {
+  const HttpHead& head = request.head;
+  if (auto forged = gate_->verify_signature(request, caller)) {
+    if (RequestAccounts* const accounts = accounts_of(head)) *accounts = RequestAccounts();
+    gate_->record_refusal({Caller(gate_, caller.route(), nullptr), head, asked.request_id},
+                          *forged);
+    return forged;
+  }
+  std::optional<Problem> limited = gate_->throttle(caller);
+  if (limited) gate_->record_refusal({caller, head, asked.request_id}, *limited);
+  return limited;
 }
 
 HttpHandler::Admission Handler::admit(const HttpHead& head) {
@@ -254,6 +267,9 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
   }
   Checked<Named> named = read_target(*match, head.target, query_plus_);
   if (!named) return reject(named.error(), asked, response);
+  if (caller->signs())
+    if (const auto problem = admit_signed(request, *caller, asked))
+      return reject(*problem, asked, response);
   if (!route_allows(*caller, named->name))
     return reject(deny_route({*caller, head, asked.request_id}, named->name), asked, response);
   if (const auto problem = problem_with_headers(head, *match->route))
@@ -266,20 +282,19 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
   audit_route_access(call);
   Continuation rest = start_metered(route, call, response);
   if (span) rest = followed(std::move(rest), response, std::move(span));
+  if (route.protocol == Protocol::dynamodb) return rest;  // its checksum is that of the plain body
   const Coding coding = preferred_coding(joined_field(head, "Accept-Encoding"));
   if (coding == Coding::identity || (!rest.valid() && !packing_pays(response))) return rest;
   return pack(std::move(rest), response, coding, unsent_);
 }
 
 void Handler::answered(const HttpHead& head, const HttpResponse& response, Duration taken) {
-  const bool routed = head.route != nullptr && head.route != &undecided_route;
-  const Route* const route =
-      routed ? static_cast<const Route*>(head.route) : route_of(head.method, head.target);
+  const Route* const route = route_of(head);
   if (services_.counts != nullptr) services_.counts->add(route, response.status);
   if (services_.meter != nullptr) services_.meter->close(head, response);
   const bool late = slow_ > Duration() && taken > slow_;
   if (!services_.trouble || route == nullptr || (response.status < 500 && !late)) return;
-  if (!is_about_data(route->path)) return;
+  if (route->traffic < RouteTraffic::key) return;
   services_.trouble({head.method_name, route->path, response.fields.find("X-Request-Id"),
                      response.fields.find("traceresponse"), response.status, taken});
 }

@@ -17,6 +17,7 @@
 namespace ouro::api {
 
 class AccessGate;
+class Caller;
 class CorsPolicy;
 struct Match;
 struct Route;
@@ -57,6 +58,8 @@ class Handler final : public HttpHandler {
  private:
   Asked asked(const HttpHead& head);
   OpenSpan follow(const HttpHead& head, const Route& route, Asked& asked);
+  std::optional<Problem> admit_signed(const HttpRequest& request, const Caller& caller,
+                                      const Asked& asked);
   std::optional<HttpResponse> refuse_access(const HttpHead& head, const Checked<Match>& match);
   Continuation answer_when_confirmed(HttpRequest& request, HttpResponse& response);
   Continuation dispatch(HttpRequest& request, HttpResponse& response, bool may_wait);

@@ -9,6 +9,8 @@ api_units = {
     'http/access_watch.cpp',
     'http/audit_record.cpp',
     'http/authorize.cpp',
+    'http/aws_response.cpp',
+    'http/aws_signature.cpp',
     'http/body_admission.cpp',
     'http/caller.cpp',
     'http/content_coding.cpp',

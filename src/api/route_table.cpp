@@ -47,6 +47,18 @@ constexpr Permission backup_users = allow::cluster(Verb::backup);
 constexpr Permission lease_users = allow::checked_by_handler({Verb::lock, Verb::bucket_admin});
 constexpr Permission access_admins = allow::cluster(Verb::auth);
 
+/// The handler authorizes each table.
+constexpr Route dynamodb_route(std::string_view path, std::string_view bucket = {}) {
+  return {.method = post,
+          .path = path,
+          .permission = allow::bucket_member.as_data_access(),
+          .action = serve_dynamodb,
+          .body_max = std::uint64_t{16} << 20,
+          .traffic = RouteTraffic::many_keys,
+          .protocol = Protocol::dynamodb,
+          .bucket = bucket};
+}
+
 // What is asked most stands first.
 constexpr std::array table{
     Route{get, "/v1/kv/{bucket}/{key}", allow::key(Verb::read), get_value, reading, 0, "If-Match"},
@@ -56,6 +68,8 @@ constexpr std::array table{
           delete_headers},
     Route{post, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), increment_value, adding, 0,
           add_headers, "add"},
+    dynamodb_route("/", "dynamodb"),
+    dynamodb_route("/v1/dynamodb/{bucket}"),
 
     Route{get, "/v1/kv/{bucket}", allow::checked_by_handler(Verb::list), list_keys, listing},
     Route{post, "/v1/kv/{bucket}", allow::bucket(Verb::write), add_value, writing,

@@ -1,5 +1,6 @@
 #include "security/authenticator.hpp"
 
+#include "base/sigv4.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "runtime/http.hpp"
 #include "security/access_control.hpp"
@@ -122,9 +123,34 @@ Authentication Authenticator::by_bearer(std::string_view text, std::string_view 
                                         const Clock& clock) {
   if (!text.starts_with(token_prefix))
     return by_jwt(verifier_.verify(text, source.substr(0, source.rfind(':')), clock));
-  return {by_token(text, clock),
+  std::shared_ptr<const Principal> principal = by_token(text, clock);
+  if (principal != nullptr && !principal->aws_secret.empty())
+    return not_authenticated("this is an AWS access key id, which only signs DynamoDB requests");
+  return {std::move(principal),
           {Rejection::Kind::invalid,
            "the token is not valid: it is malformed, unknown, expired or revoked"}};
+}
+
+Authentication Authenticator::by_access_key(std::string_view id, const Clock& clock) {
+  constexpr std::string_view reason =
+      "the access key id is unknown, expired or revoked: create one with ouro token create USER "
+      "--aws";
+  if (!id.starts_with(token_prefix))
+    return not_authenticated(reason, Rejection::Kind::unrecognized);
+  std::shared_ptr<const Principal> principal = by_token(id, clock);
+  if (principal == nullptr || principal->aws_secret.empty()) return not_authenticated(reason);
+  return {std::move(principal)};
+}
+
+Sha256Digest Authenticator::signing_key(const Principal& principal, std::string_view scope) {
+  const auto cached = tokens_.find(principal.token_id);
+  if (cached == tokens_.end() || scope.empty()) return sigv4_key(principal.aws_secret, scope);
+  KnownToken& known = cached->second;
+  if (known.scope != scope) {
+    known.scope = scope;
+    known.signing_key = sigv4_key(principal.aws_secret, scope);
+  }
+  return known.signing_key;
 }
 
 Authentication Authenticator::by_jwt(const JwtVerdict& verdict) {
@@ -179,6 +205,7 @@ std::shared_ptr<const Principal> Authenticator::by_token(std::string_view text,
   auto principal = std::make_shared<Principal>(*user);
   principal->token_id = stored->first;
   principal->expires = token.expires;
+  if (!token.salt.empty()) principal->aws_secret = aws_secret(parts->stem, token.salt);
   tokens_.emplace(stored->first, KnownToken{std::string(text), principal});
   return principal;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "base/sha256.hpp"
 #include "runtime/clock.hpp"
 #include "security/grant_set.hpp"
 #include "security/jwt_verifier.hpp"
@@ -40,6 +41,8 @@ struct Principal {
   std::shared_ptr<const VerifiedJwt> jwt{};
   std::shared_ptr<const HttpPeer> certificate{};  ///< A connection that presented it.
   std::shared_ptr<RateLimiter> byte_limiter{};    ///< Null: unlimited.
+  /// Unless empty, the token is an AWS access key id, and counts only with a signature by this.
+  std::string aws_secret{};
 };
 
 struct Authentication {
@@ -59,6 +62,10 @@ class Authenticator {
 
   /// An Ouro token, or else a JWT. `source` is the client's address, with its port.
   Authentication by_bearer(std::string_view text, std::string_view source, const Clock& clock);
+  /// An AWS access key id. The caller must still verify the request's signature.
+  Authentication by_access_key(std::string_view id, const Clock& clock);
+  /// The sigv4_key() of a principal from by_access_key().
+  Sha256Digest signing_key(const Principal& principal, std::string_view scope);
   /// `peer` has a client certificate.
   Authentication by_certificate(const HttpPeer& peer);
   /// A client without credentials in permissive mode. It has every verb but auth, so that it cannot
@@ -80,6 +87,8 @@ class Authenticator {
   struct KnownToken {
     std::string text;
     std::shared_ptr<const Principal> principal;
+    std::string scope{};  // of the last signed request
+    Sha256Digest signing_key{};
   };
   using Principals = std::map<std::string, std::shared_ptr<const Principal>, std::less<>>;
   // Bounds of the caches: the prefixes and role names of all compiled grants, and the number of

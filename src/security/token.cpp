@@ -25,6 +25,17 @@ std::string generate_token(Random& random) {
   return text;
 }
 
+std::string generate_salt(Random& random) {
+  std::string salt(cluster::token_salt_size, '\0');
+  for (char& byte : salt) byte = static_cast<char>(random.next());
+  return salt;
+}
+
+std::string aws_secret(std::string_view stem, std::string_view salt) {
+  constexpr std::size_t secret_bytes = 20;
+  return to_hex(view_of(hmac_sha256(salt, stem)).substr(0, secret_bytes));
+}
+
 std::string issued_token(std::string_view stem, Epoch epoch) {
   return fmt::format("{}_{}", stem, epoch);
 }

@@ -12,7 +12,7 @@ if get_option('b_sanitize').contains('address')
       'api/http/json', 'api/http/json_reader', 'api/http/json_text', 'api/http/negotiation', 'api/http/problem',
       'api/http/respond', 'api/http/text', 'api/http/unsent', 'api/http/value_meta', 'api/strong/conditions',
       'api/strong/request_json', 'api/strong/response_json', 'api/http/json_parser', 'api/http/meta_json',
-      'api/http/region_names'],
+      'api/http/region_names', 'api/http/aws_response'],
     'security_decoders': ['security/jose_json', 'security/name_map', 'security/public_key', 'security/token'],
     'file_decoders': [
       'backup/format/envelope', 'backup/format/manifest', 'backup/operations/restore_plan',

@@ -6,6 +6,7 @@
 #include "security/access_control.hpp"
 #include "security/authenticator.hpp"
 #include "security/jose_json.hpp"
+#include "security/token.hpp"
 
 #include <array>
 #include <chrono>
@@ -47,6 +48,7 @@ Json user_object(std::string_view name, const cluster::User& user) {
 Json token_object(std::string_view id, const cluster::AccessToken& token) {
   Json object{{"id", id}, {"user", token.user}, {"created", rfc3339(token.created)}};
   if (token.expires != 0) object["expires"] = rfc3339(token.expires);
+  if (!token.salt.empty()) object["aws"] = true;
   return object;
 }
 
@@ -108,7 +110,12 @@ std::string user_json(std::string_view name, const cluster::User& user) {
 std::string token_json(std::string_view id, const cluster::AccessToken& token,
                        std::string_view text) {
   Json object = token_object(id, token);
-  if (!text.empty()) object["token"] = text;
+  if (const auto parts = security::parse_token(text); parts && !token.salt.empty()) {
+    object["access_key_id"] = text;
+    object["secret_access_key"] = security::aws_secret(parts->stem, token.salt);
+  } else if (!text.empty()) {
+    object["token"] = text;
+  }
   return dump_json(object);
 }
 

@@ -176,6 +176,7 @@ Checked<cluster::User> parse_user(std::string_view body, std::string_view name) 
 Checked<TokenRequest> parse_token_request(std::string_view body) {
   JsonReader reader(body);
   TokenRequest request{reader.text("user")};
+  request.aws = reader.flag("aws");
   if (reader.has("ttl")) {
     request.ttl_seconds = reader.number("ttl");
     if (request.ttl_seconds < 1 || request.ttl_seconds > token_ttl_max)

@@ -22,6 +22,7 @@ Checked<cluster::User> parse_user(std::string_view body, std::string_view name);
 struct TokenRequest {
   std::string user;
   std::uint64_t ttl_seconds = 0;  ///< 0: it does not expire.
+  bool aws = false;
 };
 Checked<TokenRequest> parse_token_request(std::string_view body);
 

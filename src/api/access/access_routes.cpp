@@ -268,6 +268,7 @@ Task<HttpResponse> create_token(Call call) {
   const std::string id(security::parse_token(stem)->id);
   cluster::AccessToken token{request->user, security::secure_digest(stem),
                              call.services.clock.wall()};
+  if (request->aws) token.salt = security::generate_salt(call.services.random);
   const AccessGate* const gate = call.caller.gate();
   if (request->ttl_seconds != 0)
     token.expires =

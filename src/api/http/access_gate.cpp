@@ -1,6 +1,7 @@
 #include "api/http/access_gate.hpp"
 
 #include "api/http/access_watch.hpp"
+#include "api/http/aws_signature.hpp"
 #include "api/http/negotiation.hpp"
 #include "api/http/route.hpp"
 #include "api/http/text.hpp"
@@ -23,7 +24,8 @@ constexpr Duration grants_poll = 2ms;
 
 struct AuthorizationField {
   unsigned count = 0;
-  std::string_view token;  ///< Of the last one, if its scheme is Bearer.
+  std::string_view token;  ///< Of the last one: a bearer token or an AWS access key id.
+  bool bearer = false;
 };
 
 AuthorizationField authorization_of(const HttpHead& head) {
@@ -33,8 +35,9 @@ AuthorizationField authorization_of(const HttpHead& head) {
   for (const auto& [field, value] : head.fields) {
     if (field.size() != name.size() || !same_ignoring_case(field, name)) continue;
     ++found.count;
-    const bool bearer = same_ignoring_case(value.substr(0, scheme.size()), scheme);
-    found.token = bearer ? trimmed(value.substr(scheme.size())) : std::string_view();
+    found.bearer = same_ignoring_case(value.substr(0, scheme.size()), scheme);
+    found.token =
+        found.bearer ? trimmed(value.substr(scheme.size())) : parse_aws_authorization(value).key_id;
   }
   return found;
 }
@@ -99,7 +102,9 @@ Checked<Caller> AccessGate::authenticate(const HttpHead& head, const Route* rout
   const AuthMode mode = control_.mode();
   if (mode == AuthMode::off || is_open_to(head, route)) return Caller(this, route, nullptr);
   const bool permissive = mode == AuthMode::permissive;
-  const AuthorizationField field = authorization_of(head);
+  AuthorizationField field = authorization_of(head);
+  if (!field.bearer && (route == nullptr || route->protocol != Protocol::dynamodb))
+    field.token = {};
   const std::string_view source = head.peer != nullptr ? head.peer->address : std::string_view();
   // Clients that worked without authentication may send credentials that are meant for a proxy.
   const auto is_ignored = [permissive](const security::Authentication& outcome) {
@@ -107,8 +112,14 @@ Checked<Caller> AccessGate::authenticate(const HttpHead& head, const Route* rout
            outcome.rejection.kind == security::Rejection::Kind::unrecognized;
   };
   security::Authentication outcome{nullptr, {security::Rejection::Kind::unrecognized}};
-  if (!field.token.empty()) outcome = authenticator_.by_bearer(field.token, source, clock_);
-  const bool has_token = field.count > 0 && !is_ignored(outcome);
+  if (!field.token.empty())
+    outcome = field.bearer ? authenticator_.by_bearer(field.token, source, clock_)
+                           : authenticator_.by_access_key(field.token, clock_);
+  // An AWS SDK signs every request, also if a certificate identifies the client.
+  const bool is_placeholder = !field.bearer && !field.token.empty() &&
+                              !field.token.starts_with(security::token_prefix) &&
+                              has_client_certificate(head);
+  const bool has_token = field.count > 0 && !is_ignored(outcome) && !is_placeholder;
   const bool uses_certificate = !has_token && has_client_certificate(head);
   if (uses_certificate) outcome = authenticator_.by_certificate(*head.peer);
   if (is_ignored(outcome)) return Caller(this, route, authenticator_.anonymous());
@@ -125,6 +136,16 @@ Checked<Caller> AccessGate::authenticate(const HttpHead& head, const Route* rout
   return auth_unavailable(
       "the token is newer than this node's metadata, or belongs to another cluster: retry, or use "
       "another node");
+}
+
+std::optional<Problem> AccessGate::verify_signature(const HttpRequest& request,
+                                                    const Caller& caller) {
+  const AwsAuthorization authorization =
+      parse_aws_authorization(request.head.field("Authorization"));
+  if (auto problem = problem_with_signed_head(request.head, authorization, clock_.wall()))
+    return problem;
+  return problem_with_signature(
+      request, authorization, authenticator_.signing_key(*caller.principal(), authorization.scope));
 }
 
 bool AccessGate::has_revoked_certificate(const HttpHead& head) const {

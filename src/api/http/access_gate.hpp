@@ -49,6 +49,9 @@ class AccessGate {
   /// unauthenticated (401), auth_unavailable (503). Records nothing: see record_refusal().
   Checked<Caller> authenticate(const HttpHead& head, const Route* route, Instant received);
 
+  /// Completes the authentication of a caller that signs(). Problem: bad_signature (401).
+  std::optional<Problem> verify_signature(const HttpRequest& request, const Caller& caller);
+
   /// Whether the request's connection has a certificate whose key was revoked.
   bool has_revoked_certificate(const HttpHead& head) const;
 

@@ -62,6 +62,14 @@ void audit_data(const Call& call, AuditRecord record) {
   write_audit(gate.control(), gate.clock().wall(), &request, record);
 }
 
+/// With a prefix, bucket_admin covers nothing but tables.
+bool may_some_keys(const Caller& caller, Verbs verbs, std::string_view bucket) {
+  if (verbs.has_any(Verb::bucket_admin) && caller.may_bucket(Verb::bucket_admin, bucket))
+    return true;
+  verbs.bits &= cluster::key_verbs.bits;
+  return caller.may_in(verbs, bucket);
+}
+
 bool passes(const Caller& caller, const Permission& permission, const kv::KeyName& name) {
   switch (permission.scope) {
     case PermissionScope::anyone:
@@ -81,7 +89,7 @@ bool passes(const Caller& caller, const Permission& permission, const kv::KeyNam
       return caller.may(only_verb(permission.verbs), name.bucket, name.key);
     case PermissionScope::checked_by_handler:
       return name.bucket.empty() ? caller.may(permission.verbs)
-                                 : caller.may_in(permission.verbs, name.bucket);
+                                 : may_some_keys(caller, permission.verbs, name.bucket);
   }
   return false;
 }

@@ -8,6 +8,8 @@ std::string_view Caller::user() const {
   return principal_ != nullptr ? std::string_view(principal_->user) : std::string_view();
 }
 
+bool Caller::signs() const { return principal_ != nullptr && !principal_->aws_secret.empty(); }
+
 bool Caller::may(Verbs verbs) const {
   return principal_ == nullptr || principal_->grants->verbs().has_any(verbs);
 }

@@ -29,6 +29,9 @@ class Caller {
   /// Empty if authentication is off or the client is anonymous.
   std::string_view user() const;
 
+  /// Whether it presented an AWS access key id, which proves nothing without a signature.
+  bool signs() const;
+
   /// Whether one of the verbs is granted, on the cluster or on anything in it.
   bool may(Verbs verbs) const;
   bool may(Verb verb, std::string_view bucket, std::string_view key) const;

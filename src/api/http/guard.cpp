@@ -2,6 +2,7 @@
 
 #include "api/http/body_admission.hpp"
 #include "api/http/meter.hpp"
+#include "api/http/router.hpp"
 #include "api/http/unsent.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
@@ -14,10 +15,9 @@
 namespace ouro::api {
 namespace {
 
-bool is_for_data(std::string_view target) {
-  return target.starts_with("/v1/kv/") || target.starts_with("/v1/batch") ||
-         target.starts_with("/v1/txn/") || target.starts_with("/v1/query/") ||
-         target.starts_with("/v1/update/");
+bool is_for_data(const HttpHead& head) {
+  const Route* const route = route_of(head);
+  return route != nullptr && route->traffic >= RouteTraffic::key;
 }
 
 /// Its address is the HttpHead::route of a request that waits for its turn with its body unread.
@@ -44,7 +44,7 @@ bool needs_turn(const RequestAccounts* accounts) {
 HttpHandler::Admission Guard::admit(const HttpHead& head) {
   Admission admission = behind_.admit(head);
   const bool large = head.chunked || head.content_length > large_body;
-  if (admission.refusal.status == 0 && large && is_for_data(head.target)) {
+  if (admission.refusal.status == 0 && large && is_for_data(head)) {
     if (!door_.open_to(tenant_of(head))) {
       admission.refusal = turn_away(head);
     } else if (needs_turn(accounts_of(head))) {
@@ -59,7 +59,7 @@ HttpHandler::Admission Guard::admit(const HttpHead& head) {
 Task<HttpResponse> Guard::answer(HttpRequest& request) { return answer_by_start(request); }
 
 Continuation Guard::start(HttpRequest& request, HttpResponse& response) {
-  if (is_for_data(request.head.target)) {
+  if (is_for_data(request.head)) {
     RequestAccounts* const accounts = accounts_of(request.head);
     if (accounts == nullptr) return enter(request, response);
     if (!accounts->tenant && meter_ != nullptr) meter_->open_batch(*accounts, request.body.view());
@@ -124,13 +124,15 @@ HttpResponse Guard::turn_away(const HttpHead& head) {
   door_.turn_away();
   if (const std::shared_ptr<Account> account = tenant_account(head);
       account && door_.exceeds_share(account->tenant))
-    return behind_.refuse(429, "overloaded",
-                          "this node is overloaded, and " + account->name +
-                              " has more than its share of the requests in progress; nothing was "
-                              "done: retry shortly");
-  return behind_.refuse(
-      503, "overloaded",
-      "this node is overloaded; nothing was done: retry shortly, or use another node");
+    return refuse_request(behind_, head,
+                          {429, "overloaded",
+                           "this node is overloaded, and " + account->name +
+                               " has more than its share of the requests in progress; nothing was "
+                               "done: retry shortly"});
+  return refuse_request(
+      behind_, head,
+      {503, "overloaded",
+       "this node is overloaded; nothing was done: retry shortly, or use another node"});
 }
 
 Continuation Guard::inside(HttpRequest& request, HttpResponse& response) {

@@ -1,5 +1,6 @@
 #include "api/http/read_only.hpp"
 
+#include "api/http/aws_response.hpp"
 #include "api/http/router.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
@@ -12,7 +13,8 @@ namespace {
 bool only_asks(const HttpHead& head) {
   if (head.method == HttpMethod::get || head.method == HttpMethod::head) return true;
   const Route* const route = route_of(head.method, head.target);
-  return route != nullptr && route->permission.only_reads;
+  if (route == nullptr) return false;
+  return route->protocol == Protocol::dynamodb ? is_aws_read(head) : route->permission.only_reads;
 }
 
 void mark_read_only(HttpResponse& response) { response.set("Ouro-Access", "read"); }
@@ -29,9 +31,10 @@ HttpHandler::Admission ReadOnly::admit(const HttpHead& head) {
   const unsigned status = admission.refusal.status;
   if (!closed_ || only_asks(head) || status == 401 || status == http_undecided) return admission;
   admission = Admission();
-  admission.refusal = inner_.refuse(403, "read_only",
-                                    "this node is read_only: send the request to another member, "
-                                    "or change the setting and send this node SIGHUP");
+  admission.refusal = refuse_request(inner_, head,
+                                     {403, "read_only",
+                                      "this node is read_only: send the request to another member, "
+                                      "or change the setting and send this node SIGHUP"});
   return admission;
 }
 

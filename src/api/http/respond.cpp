@@ -1,5 +1,6 @@
 #include "api/http/respond.hpp"
 
+#include "api/http/aws_response.hpp"
 #include "api/http/json.hpp"
 #include "api/http/text.hpp"
 
@@ -70,6 +71,7 @@ HttpResponse json_response(const Asked& asked, std::string document, unsigned st
 }
 
 HttpResponse problem_response(const Problem& problem, const Asked& asked) {
+  if (asked.protocol == Protocol::dynamodb) return aws_problem_response(problem, asked);
   HttpResponse response = new_response(problem.status, asked);
   response.set("Content-Type", "application/problem+json");
   if (!problem.allow.empty()) response.set("Allow", problem.allow);

@@ -8,10 +8,14 @@
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
 namespace ouro::api {
+
+/// The conventions of a route: how its requests are authenticated, and the format of its errors.
+enum class Protocol : std::uint8_t { native, dynamodb };
 
 /// What a response needs to know of its request.
 struct Asked {
@@ -20,6 +24,8 @@ struct Asked {
   TraceContext trace{};
   bool in_batch = false;  ///< The header fields of the response become JSON, and are not sent.
   WallTime time = 0;      ///< For Ouro-Time, from which clients derive births; 0: not sent.
+  Protocol protocol = Protocol::native;
+  bool retried = false;  ///< With Protocol::dynamodb: an earlier attempt may have been applied.
 };
 
 /// A response with the fields that all have: X-Request-Id and the security headers.

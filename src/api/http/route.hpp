@@ -93,6 +93,8 @@ struct Route {
   /// Unless empty, the route exists only for targets that have this query parameter.
   std::string_view selector{};
   RouteTraffic traffic = traffic_of(path);
+  Protocol protocol = Protocol::native;
+  std::string_view bucket{};  ///< That of the requests, if the path names none.
 };
 
 /// All routes of a node.

@@ -1,8 +1,10 @@
 #include "api/http/router.hpp"
 
+#include "api/http/aws_response.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <ranges>
 
@@ -88,7 +90,9 @@ std::optional<Match> match(const Route& route, std::string_view path) {
   const std::size_t fixed = std::min(route.path.find('{'), route.path.size());
   if (!path.starts_with(route.path.substr(0, fixed))) return std::nullopt;
   const std::string_view shape = route.path.substr(fixed);
-  const std::string_view rest = path.substr(fixed);
+  std::string_view rest = path.substr(fixed);
+  // Some SDKs append a slash to the endpoint.
+  if (route.protocol == Protocol::dynamodb && rest.ends_with('/')) rest.remove_suffix(1);
   const std::size_t slash = rest.find('/');
   if (shape == "{bucket}/{key}" && slash != rest.npos)
     return Match{&route, rest.substr(0, slash), rest.substr(slash + 1)};
@@ -102,7 +106,7 @@ std::optional<Match> match(const Route& route, std::string_view path) {
       shape.substr(shape.find('/')) == rest.substr(slash))
     return Match{&route, rest.substr(0, slash), {}};
   if (names_entry(shape) && slash == rest.npos && !rest.empty()) return Match{&route, {}, rest};
-  if (shape.empty() && rest.empty()) return Match{&route, {}, {}};
+  if (shape.empty() && rest.empty()) return Match{&route, route.bucket, {}};
   return std::nullopt;
 }
 
@@ -230,6 +234,32 @@ const Route* route_of(HttpMethod method, std::string_view target) {
   return nullptr;
 }
 
+const Route* route_of(const HttpHead& head) {
+  // A request that waits for admission has another address there.
+  const std::span<const Route> all = routes();
+  const std::less_equal<const void*> not_after;
+  if (not_after(&all.front(), head.route) && not_after(head.route, &all.back()))
+    return static_cast<const Route*>(head.route);
+  return route_of(head.method, head.target);
+}
+
+void set_protocol(const HttpHead& head, Asked& asked) {
+  const Route* const route = head.method == HttpMethod::post ? route_of(head) : nullptr;
+  if (route == nullptr || route->protocol == Protocol::native) return;
+  asked.protocol = route->protocol;
+  asked.retried = is_aws_retry(head);
+}
+
+HttpResponse refuse_request(HttpHandler& handler, const HttpHead& head, const Problem& problem) {
+  HttpResponse native = handler.refuse(problem.status, problem.code, problem.detail);
+  Asked asked{head.method, std::string(native.fields.find("X-Request-Id"))};
+  set_protocol(head, asked);
+  if (asked.protocol == Protocol::native) return native;
+  HttpResponse response = problem_response(problem, asked);
+  response.close = native.close;
+  return response;
+}
+
 Checked<Named> read_target(const Match& match, std::string_view target, QueryPlus plus) {
   const bool bare =
       target.starts_with('/') && target.find('?') == target.npos && target.find('#') == target.npos;
@@ -243,7 +273,7 @@ Checked<Named> read_target(const Match& match, std::string_view target, QueryPlu
   Checked<std::optional<std::string>> query_key = take_query_key(match, parsed->query);
   if (!query_key) return query_key.error();
   if (auto problem = problem_with_query(*match.route, parsed->query)) return *std::move(problem);
-  Named named{{}, std::move(parsed->query)};
+  Named named{{std::string(match.route->bucket), {}}, std::move(parsed->query)};
   if (match.route->path.find('{') == std::string_view::npos) return named;
   if (names_entry(match.route->path.substr(match.route->path.find('{')))) {
     Result<std::string> entry = percent_decode(match.key);

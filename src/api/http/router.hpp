@@ -28,6 +28,15 @@ Match match_known(const Route& route, std::string_view target);
 /// The same for who only wants to know; null if there is none.
 const Route* route_of(HttpMethod method, std::string_view target);
 
+/// The same, without a search if admission has found the route.
+const Route* route_of(const HttpHead& head);
+
+/// Sets what `asked` says of the protocol of the request's route.
+void set_protocol(const HttpHead& head, Asked& asked);
+
+/// HttpHandler::refuse(), in the format of the request's route.
+HttpResponse refuse_request(HttpHandler& handler, const HttpHead& head, const Problem& problem);
+
 /// What else the target says.
 struct Named {
   kv::KeyName name;

@@ -92,6 +92,9 @@ Task<HttpResponse> list_locks(Call call);
 Task<HttpResponse> get_shards(Call call);
 Task<HttpResponse> recover_shards(Call call);
 
+// dynamodb/: every operation of the DynamoDB API.
+Task<HttpResponse> serve_dynamodb(Call call);
+
 // ring_routes.cpp
 HttpResponse get_ring(const Call& call);
 HttpResponse get_place(const Call& call);

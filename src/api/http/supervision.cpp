@@ -12,7 +12,9 @@
 namespace ouro::api {
 namespace {
 
-std::optional<AuditRecord::Event> audit_event_of(const Route& route) {
+std::optional<AuditRecord::Event> audit_event_of(const Route& route, bool described) {
+  // One route serves items and tables, and only changes of tables describe themselves.
+  if (route.protocol == Protocol::dynamodb && described) return AuditRecord::Event::change;
   const Permission& permission = route.permission;
   const bool administrative = !cluster::key_verbs.has_any(permission.verbs);
   if (administrative && permission.administers && route.method != HttpMethod::get)
@@ -54,7 +56,8 @@ Task<HttpResponse> run_supervised(RouteRunner run, Call call) {
   std::string description;
   call.caller.describe_into(&description);
   HttpResponse response = co_await run(route, std::move(call));
-  if (const auto event = audit_event_of(route); event && is_recorded(caller)) {
+  if (const auto event = audit_event_of(route, !description.empty());
+      event && is_recorded(caller)) {
     AuditRecord record{*event, audit_outcome_of(response), response.status, route.permission.verbs,
                        name.bucket};
     // What is not a valid name may be a whole token, sent in the place of its id.
@@ -63,6 +66,7 @@ Task<HttpResponse> run_supervised(RouteRunner run, Call call) {
       record.name = name.key;
     else if (!name.bucket.empty() && !name.key.empty())
       record.key = name.key;
+    if (route.protocol == Protocol::dynamodb) record.verbs = Verb::bucket_admin;
     record.detail = description;
     write_audit(gate.control(), gate.clock().wall(), &request, record);
   }

@@ -1,6 +1,7 @@
 #include "backup/store/sigv4.hpp"
 
 #include "base/sha256.hpp"
+#include "base/sigv4.hpp"
 #include "base/text.hpp"
 #include "runtime/time_text.hpp"
 #include "runtime/url.hpp"
@@ -41,23 +42,14 @@ void sign_request(net::HttpClientRequest& request, const S3Credentials& credenti
     lines += fmt::format("{}:{}\n", name, value);
     names.append(names.empty() ? "" : ";").append(name);
   }
-  const std::string_view target = request.target;
-  const std::size_t mark = std::min(target.find('?'), target.size());
-  const std::string canonical =
-      fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, target.substr(0, mark),
-                  target.substr(std::min(mark + 1, target.size())), lines, names, payload);
-
-  const std::string day = time.substr(0, 8);
-  const std::string scope = fmt::format("{}/{}/s3/aws4_request", day, region);
-  const std::string text =
-      fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, to_hex(view_of(sha256(canonical))));
-  Sha256Digest key = hmac_sha256("AWS4" + credentials.secret_key, day);
-  for (const std::string& part : {region, std::string("s3"), std::string("aws4_request"), text})
-    key = hmac_sha256(view_of(key), part);
+  const std::string scope = fmt::format("{}/{}/s3/aws4_request", time.substr(0, 8), region);
+  const std::string signature =
+      sigv4_signature(sigv4_key(credentials.secret_key, scope),
+                      {request.method, request.target, lines, names, payload, time, scope});
   request.fields.emplace_back(
       "Authorization",
-      fmt::format("AWS4-HMAC-SHA256 Credential={}/{},SignedHeaders={},Signature={}",
-                  credentials.access_key, scope, names, to_hex(view_of(key))));
+      fmt::format("{} Credential={}/{},SignedHeaders={},Signature={}", sigv4_algorithm,
+                  credentials.access_key, scope, names, signature));
 }
 
 }  // namespace ouro::backup

@@ -34,7 +34,7 @@ struct AccessArguments {
   std::optional<std::uint64_t> ttl;
   std::optional<std::uint32_t> rate_limit;
   std::optional<std::string> byte_rate_limit;
-  bool no_roles = false, yes = false;
+  bool no_roles = false, yes = false, aws = false;
 
   std::string target(std::string_view collection) const {
     return fmt::format("/v1/auth/{}/{}", collection, percent_encode(name, false));
@@ -234,12 +234,29 @@ int token_file_failure(const Status& status, const std::string& hint) {
   return failed;
 }
 
+/// Removes the secrets from the response. AWS keys become a credentials file, or shell variables.
+std::string take_credentials(Json& response, const AccessArguments& arguments) {
+  const auto take = [&response](const char* name) {
+    std::string text = escaped(response.at(name).get<std::string>());
+    response.erase(name);
+    return text;
+  };
+  if (!arguments.aws) return take("token");
+  const std::string id = take("access_key_id");
+  const std::string secret = take("secret_access_key");
+  if (arguments.file.empty())
+    return fmt::format("AWS_ACCESS_KEY_ID={}\nAWS_SECRET_ACCESS_KEY={}", shell_command({id}),
+                       shell_command({secret}));
+  return fmt::format("[default]\naws_access_key_id = {}\naws_secret_access_key = {}", id, secret);
+}
+
 int run_token_create(const AccessArguments& arguments) {
   const bool to_file = !arguments.file.empty();
   if (const Status free = to_file ? check_new_token_file(arguments.file) : Status(); !free)
     return token_file_failure(free, "");
   Json body{{"user", arguments.name}};
   if (arguments.ttl) body["ttl"] = *arguments.ttl;
+  if (arguments.aws) body["aws"] = true;
   Reach reach = arguments.reach;
   reach.json = reach.json && !to_file;
   Status written;
@@ -248,11 +265,10 @@ int run_token_create(const AccessArguments& arguments) {
       ask_and_print(reach, json_request("POST", "/v1/auth/tokens", body), [&](Json response) {
         warn_of_pending(response);
         id = response.at("id").get<std::string>();
-        const auto token = response.at("token").get<std::string>();
+        const std::string token = take_credentials(response, arguments);
         say("token " + id + " was created for " + arguments.name + "; it cannot be shown again");
-        if (!to_file) return escaped(token) + "\n";
+        if (!to_file) return token + "\n";
         written = write_token_file(arguments.file, token);
-        response.erase("token");
         return arguments.reach.json ? response.dump() + "\n" : std::string();
       });
   return written ? code
@@ -396,6 +412,8 @@ void add_token_commands(CLI::App& app, Chosen& chosen) {
       group.add("create", "USER", "Create a token and print it, once",
                 "  ouro token create shop --ttl 30d --file shop.token", run_token_create);
   add_ttl(create, group.arguments->ttl);
+  create.add_flag("--aws", group.arguments->aws,
+                  "Create an access key id and a secret for the DynamoDB API");
   create.add_option("--file", group.arguments->file, "Write the token to this new file instead")
       ->type_name("FILE");
   group

@@ -25,7 +25,7 @@ enum class Verb : std::uint8_t {
   list,
   watch,
   lock,
-  // On a whole bucket:
+  // On a whole bucket, or with a prefix on its DynamoDB tables only:
   bucket_admin,
   // On the cluster:
   monitor,
@@ -83,6 +83,9 @@ struct AccessToken {
   std::uint64_t created = 0;
   std::uint64_t expires = 0;  ///< 0: never.
   Epoch epoch = 0;            ///< At which it was issued; 0 if it was enrolled from a file.
+  /// If not empty, the token is an AWS access key id, and never a bearer token. The secret is
+  /// derived from both. Needs Feature::dynamodb.
+  std::string salt{};
 
   bool operator==(const AccessToken&) const = default;
 };

@@ -26,8 +26,13 @@ void fields(auto& io, User& v) {
   if (io.decoding) v.rate_limit = static_cast<std::uint32_t>(both);
 }
 void fields(auto& io, AccessToken& v) {
-  io(access_name_field(v.user), at_most(v.digest, token_digest_size), v.created, v.expires,
-     v.epoch);
+  // Sharing a field leaves a token without a salt the encoding of earlier releases.
+  std::string both = v.digest + v.salt;
+  io(access_name_field(v.user), at_most(both, token_digest_size + token_salt_size), v.created,
+     v.expires, v.epoch);
+  if (!io.decoding) return;
+  v.digest = both.substr(0, token_digest_size);
+  v.salt = both.substr(v.digest.size());
 }
 void fields(auto& io, Revocation& v) { io(v.revoked); }
 

@@ -31,9 +31,9 @@ Status check_grant(const Grant& grant) {
   if (one_bucket && grant.verbs.has_any(cluster_verbs))
     return invalid("the verbs " + verbs_text(cluster_verbs) +
                    " apply to the whole cluster: put them in a grant without a bucket");
-  if (!grant.prefix.empty() && !key_verbs.has_all(grant.verbs))
+  if (!grant.prefix.empty() && grant.verbs.has_any(cluster_verbs))
     return invalid("only the verbs " + verbs_text(key_verbs) +
-                   " can have a prefix: put the others in a grant of their own");
+                   " and bucket_admin can have a prefix: put the others in a grant of their own");
   if (grant.prefix.size() > AccessLimits::prefix_bytes)
     return invalid("a prefix has at most " + std::to_string(AccessLimits::prefix_bytes) + " bytes");
   return {};
@@ -129,6 +129,8 @@ Status check_user(const AccessState& access, std::string_view name, const User& 
 Status check_token(const AccessState& access, std::string_view id, const AccessToken& token) {
   if (id.size() != token_id_size || !is_lower_hex(id) || token.digest.size() != token_digest_size)
     return invalid("a token has a malformed id or digest");
+  if (!token.salt.empty() && token.salt.size() != token_salt_size)
+    return invalid("a token has a malformed salt");
   if (Status named = check_access_name("user", token.user); !named) return named;
   if (!access.users.contains(token.user))
     return invalid("there is no user " + token.user + ": create it first");

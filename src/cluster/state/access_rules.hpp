@@ -20,6 +20,7 @@ inline constexpr std::string_view all_buckets = "*";
 inline constexpr std::string_view admin_name = "admin";
 inline constexpr std::size_t token_id_size = 16;
 inline constexpr std::size_t token_digest_size = 32;
+inline constexpr std::size_t token_salt_size = 32;
 inline constexpr std::size_t key_fingerprint_size = 64;
 
 Verbs all_verbs();

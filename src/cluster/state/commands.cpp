@@ -102,6 +102,17 @@ bool uses_default_regions(const CommandBody& body) {
   return set != nullptr && !set->properties.regions.empty();
 }
 
+bool uses_table_access(const ChangeAccess& change) {
+  for (const auto& [id, token] : change.tokens)
+    if (token && !token->salt.empty()) return true;
+  for (const auto& [role_name, role] : change.roles) {
+    if (!role) continue;
+    for (const Grant& grant : role->grants)
+      if (grant.verbs.has_any(Verb::bucket_admin) && !grant.prefix.empty()) return true;
+  }
+  return false;
+}
+
 bool grants_route(const ChangeAccess& change) {
   for (const auto& [role_name, role] : change.roles) {
     if (!role) continue;
@@ -128,6 +139,7 @@ Status check_level(const Command& command, std::uint32_t level) {
   const auto* const access = std::get_if<ChangeAccess>(&command.body);
   if (access != nullptr && !access->revocations.empty()) needed = Feature::key_revocation;
   if (access != nullptr && grants_route(*access)) needed = Feature::route_verb;
+  if (access != nullptr && uses_table_access(*access)) needed = Feature::dynamodb;
   const auto* const declares = std::get_if<CreateIndex>(&command.body);
   if (declares != nullptr && declares->index.version > 1) needed = Feature::index_v2;
   if (uses_regions(command.body)) needed = Feature::regions;

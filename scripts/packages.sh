@@ -55,6 +55,7 @@ test_packages() {
   esac
   echo "curl talks to the servers under test"
   echo "python3-requests is an ordinary HTTP client in tests"
+  echo "python3-boto3 is the DynamoDB client in tests"
   echo "jq reads JSON in the manual's examples"
   echo "openssl makes and checks certificates in tests"
   echo "git lists the files to lint, and holds the previous release"

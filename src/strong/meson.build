@@ -21,6 +21,11 @@ strong_units = {
     'routing/shard_endpoint.cpp',
     'routing/shard_router.cpp',
   ),
+  # Indexes and unique values.
+  'strong_index': files(
+    'index/index_rows.cpp',
+    'index/where.cpp',
+  ),
   # The state machine and the service above it.
   'strong_machine': files(
     'request.cpp',

@@ -46,8 +46,13 @@ std::string_view name(FailureCode code) {
                                        "restoring",
                                        "not_a_document",
                                        "quota_exceeded",
-                                       "invalid_item"};
-  static_assert(names.size() == static_cast<std::size_t>(FailureCode::invalid_item));
+                                       "invalid_item",
+                                       "unique_violation",
+                                       "index_failed",
+                                       "index_building",
+                                       "unknown_index",
+                                       "bad_query"};
+  static_assert(names.size() == static_cast<std::size_t>(FailureCode::bad_query));
   return names.at(static_cast<std::size_t>(code) - 1);
 }
 

@@ -32,6 +32,10 @@ constexpr std::size_t txn_ranges_max = 16;
 /// Keys in all ranges of a transaction, and the bytes of those keys.
 constexpr std::size_t txn_range_keys_max = 4096;
 constexpr std::size_t txn_range_key_bytes_max = std::size_t{512} << 10;
+/// Bytes of the index rows that a transaction adds and deletes.
+constexpr std::size_t txn_index_size_max = std::size_t{2} << 20;
+/// Values of unique indexes that a transaction gives to keys.
+constexpr std::size_t txn_claims_max = 256;
 constexpr std::uint64_t lease_ttl_seconds_max = 86'400;
 constexpr std::size_t lease_keys_max = 1000;
 constexpr std::size_t lease_locks_max = 1000;
@@ -78,6 +82,11 @@ enum class FailureCode : std::uint8_t {
   not_a_document,        ///< 409: a stored value, or a field's parent, is not a JSON object.
   quota_exceeded,        ///< 409
   invalid_item,          ///< A table's item would be invalid. The detail is DynamoDB's message.
+  unique_violation,      ///< 409: another key has a value of a unique index.
+  index_failed,          ///< 409: the build of a unique index found a duplicate.
+  index_building,        ///< 503
+  unknown_index,         ///< 404
+  bad_query,             ///< 400 bad_body: the prefix or the cursor does not fit the query.
 };
 
 /// The name of the enumerator.
@@ -94,7 +103,8 @@ struct Failure {
 
   /// Whether the same request may succeed later.
   bool retryable() const {
-    return code >= FailureCode::no_leader && code <= FailureCode::restoring;
+    return (code >= FailureCode::no_leader && code <= FailureCode::restoring) ||
+           code == FailureCode::index_building;
   }
 };
 
@@ -130,7 +140,8 @@ struct TxnRange {
 struct Compare {
   /// A key has the first four. A range has `etag` (RangeResult::etag), `exists` (any key does) and
   /// `count`. An item of a table has `condition`, with dynamodb::encode_condition() in `value`.
-  enum class Target : std::uint8_t { etag, value, exists, number, count, condition };
+  /// `where` is for a key, with the JSON text of a query's conditions in `value`.
+  enum class Target : std::uint8_t { etag, value, exists, number, count, condition, where };
   /// The four orderings are for `number` and `count` only.
   enum class Op : std::uint8_t { equal, not_equal, less, less_equal, greater, greater_equal };
 
@@ -145,6 +156,7 @@ struct Compare {
   /// The path of a field in the key's JSON object; empty: the whole value. A field has `exists`,
   /// `number` and `value`, which is then the JSON text of a scalar.
   std::string field{};
+  std::vector<std::string> ignore_case{};  ///< `where`: the paths whose letter case is ignored.
 };
 
 struct Operation {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "runtime/task.hpp"
+#include "strong/index/requests.hpp"
 #include "strong/request.hpp"
 
 #include <memory>
@@ -80,6 +81,16 @@ class Service {
                                               std::size_t limit) = 0;
 
   virtual Task<Outcome<Listing>> list(Target target, List list) = 0;
+
+  /// A page has every write that was acknowledged before it began. Failures: those of list();
+  /// unknown_index, index_building, index_failed, bad_query, too_many.
+  virtual Task<Outcome<kv::QueryPage>> query(Target target, IndexQuery query) = 0;
+  /// The same guarantee. An index that a shard does not have is index_building.
+  virtual Task<Outcome<IndexListing>> scan_index(Target target, IndexScan scan) = 0;
+  /// One element for each of up to 1,024 index ids. Neither a shard that does not respond nor a
+  /// restore makes it fail.
+  virtual Task<Outcome<std::vector<IndexProgress>>> index_progress(
+      Target target, std::vector<std::uint64_t> indexes) = 0;
 
   /// The deadline applies to this call only. The service outlives the feed.
   virtual Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, Watch watch) = 0;

@@ -1,4 +1,5 @@
 // Lists and watches of a strong bucket, over a service of literals.
+#include "kv/model/index/query.hpp"
 #include "strong/service.hpp"
 #include "tests/api/bench.hpp"
 
@@ -48,6 +49,16 @@ class LiteralService final : public strong::Service {
 
   Task<Outcome<strong::TxnResult>> execute(Target, strong::Txn) override {
     return unexpected<strong::TxnResult>();
+  }
+  Task<Outcome<kv::QueryPage>> query(Target, strong::IndexQuery) override {
+    return unexpected<kv::QueryPage>();
+  }
+  Task<Outcome<strong::IndexListing>> scan_index(Target, strong::IndexScan) override {
+    return unexpected<strong::IndexListing>();
+  }
+  Task<Outcome<std::vector<strong::IndexProgress>>> index_progress(
+      Target, std::vector<std::uint64_t>) override {
+    return unexpected<std::vector<strong::IndexProgress>>();
   }
   Task<Outcome<strong::Lease>> grant_lease(Target, std::uint64_t, strong::Caller) override {
     return unexpected<strong::Lease>();

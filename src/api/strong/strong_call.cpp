@@ -37,6 +37,16 @@ Problem problem_for(strong::FailureCode code, const std::string& detail) {
     case Code::invalid_item:
     case Code::not_a_document:
       return {409, "not_a_document", detail};
+    case Code::unique_violation:
+      return {409, "unique_violation", detail};
+    case Code::index_failed:
+      return {409, "index_failed", detail};
+    case Code::index_building:
+      return {503, "index_building", detail};
+    case Code::unknown_index:
+      return {404, "unknown_index", detail};
+    case Code::bad_query:
+      return {400, "bad_body", detail};
     case Code::overflow:
       return {409, "overflow", detail};
     case Code::too_many:

@@ -5,6 +5,7 @@
 #include "base/hash.hpp"
 #include "base/text.hpp"
 #include "cluster/state/quotas.hpp"
+#include "strong/index/where.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/json_edit.hpp"
 #include "strong/model/numbers.hpp"
@@ -259,8 +260,10 @@ class TxnRun {
 
   Outcome<bool> compare_key(const Compare& compare) {
     const KeyRow& row = slots_.at(compare.key).row;
-    if (!compare.field.empty() || is_decimal(compare))
+    const bool filters = compare.target == Compare::Target::where;
+    if (filters || !compare.field.empty() || is_decimal(compare))
       if (auto failure = charge_json(row.value.size() + compare.value.size())) return *failure;
+    if (filters) return where_passes(compare, row.value.view());
     if (compare.field.empty()) return passes(compare, row);
     return field_passes(compare, document_in(row));
   }

@@ -10,9 +10,10 @@ namespace ouro::strong {
 constexpr bool is_known(FailureCode code) {
   return (code >= FailureCode::invalid_argument && code <= FailureCode::storage) ||
          code == FailureCode::expiry_unconfirmed || code == FailureCode::not_a_document ||
-         code == FailureCode::quota_exceeded;
+         code == FailureCode::quota_exceeded ||
+         (code >= FailureCode::unique_violation && code <= FailureCode::bad_query);
 }
-constexpr bool is_known(Compare::Target target) { return target <= Compare::Target::count; }
+constexpr bool is_known(Compare::Target target) { return target <= Compare::Target::where; }
 constexpr bool is_known(Compare::Op op) { return op <= Compare::Op::greater_equal; }
 constexpr bool is_known(Operation::Kind kind) { return kind <= Operation::Kind::patch; }
 constexpr bool is_known(RangeDetail detail) { return detail <= RangeDetail::existence; }
@@ -43,6 +44,7 @@ void fields(auto& io, Compare& v) {
   io(v.op, v.etag, v.value, v.exists, v.number);
   io.added(v.range);
   if (flagged) io(v.field);
+  if (v.target == Compare::Target::where) io(v.ignore_case);
 }
 void fields(auto& io, Operation& v) {
   const bool flagged = flagged_enumerator(io, v.kind, !v.field.empty() || v.renew);

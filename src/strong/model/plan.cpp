@@ -3,6 +3,7 @@
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "ring/token.hpp"
+#include "strong/index/where.hpp"
 #include "strong/model/json_edit.hpp"
 #include "strong/model/numbers.hpp"
 
@@ -61,6 +62,7 @@ std::optional<Failure> check_field(std::string_view field, bool allowed) {
 std::optional<Failure> check_compare(const Compare& compare) {
   using On = Compare::Target;
   if (auto failure = check_decimal(compare)) return failure;
+  if (auto failure = check_where(compare)) return failure;
   if (auto failure = check_field(compare.field, !compare.range && compare.target != On::etag))
     return failure;
   if (compare.target != On::number && compare.target != On::count &&
@@ -297,6 +299,7 @@ TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence) 
   keys.reserve(txn.compare.size() + txn.then.size() + txn.otherwise.size());
   for (const Compare& compare : txn.compare) {
     const bool with_value = compare.target == Compare::Target::value ||
+                            compare.target == Compare::Target::where ||
                             compare.target == Compare::Target::number || !compare.field.empty();
     if (!compare.range) keys.push_back({compare.key, false, with_value});
   }

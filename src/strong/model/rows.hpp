@@ -34,18 +34,22 @@ using RowChanges = std::vector<RowChange>;
 
 /// The first byte of a row's key.
 enum class RowKind : char {
-  attachment = 'a',  ///< Lease id, key: the key may name that lease. Empty.
-  decision = 'd',    ///< Attempt: DecisionRow.
-  events = 'e',      ///< Position: EventRow.
-  hold = 'h',        ///< Attempt: HoldRow.
-  key = 'k',         ///< Key: KeyRow.
-  lease = 'l',       ///< Lease id: LeaseRow.
-  state = 'm',       ///< StateRow.
-  place = 'q',       ///< Token: PlaceRow.
-  receipt = 'r',     ///< Receipt id: ReceiptRow.
-  values = 'v',      ///< Position: ValueRow.
-  expiry = 'x',      ///< Key time, the key of the key row or receipt that expires then. Empty.
-  retention = 'y',   ///< Serving time, the key of the receipt that expires then. Empty.
+  index_state = 'I',  ///< Index id: IndexStateRow.
+  attachment = 'a',   ///< Lease id, key: the key may name that lease. Empty.
+  decision = 'd',     ///< Attempt: DecisionRow.
+  events = 'e',       ///< Position: EventRow.
+  hold = 'h',         ///< Attempt: HoldRow.
+  index = 'i',        ///< Index id, position, token (index_rows.hpp).
+  key = 'k',          ///< Key: KeyRow.
+  lease = 'l',        ///< Lease id: LeaseRow.
+  state = 'm',        ///< StateRow.
+  note = 'n',         ///< Claim, ETag: that claim may be stale. Empty.
+  place = 'q',        ///< Token: PlaceRow.
+  receipt = 'r',      ///< Receipt id: ReceiptRow.
+  claim = 'u',        ///< Index id, hash of a unique value, token: the key that may have the value.
+  values = 'v',       ///< Position: ValueRow.
+  expiry = 'x',       ///< Key time, the key of the key row or receipt that expires then. Empty.
+  retention = 'y',    ///< Serving time, the key of the receipt that expires then. Empty.
 };
 
 std::string row_key(RowKind kind, std::string_view rest = {});

@@ -1,7 +1,9 @@
 // The Service of a data loop: validates requests and sends each to the shard that decides it.
+#include "kv/model/index/query.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/semaphore.hpp"
 #include "strong/factory.hpp"
+#include "strong/index/where.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/service/listing.hpp"
 #include "strong/service/shard_client.hpp"
@@ -49,6 +51,8 @@ class RoutingService final : public LoopService {
     if (auto failure = check_txn(txn)) return failed<TxnResult>(std::move(*failure));
     const Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<TxnResult>(route.error());
+    if (auto failure = route->check_level(where_use_of(txn), Feature::strong_indexes))
+      return failed<TxnResult>(std::move(*failure));
     if (auto failure = route->check_level(decimal_use_of(txn), Feature::decimals))
       return failed<TxnResult>(std::move(*failure));
     if (auto failure = route->check_level(document_use_of(txn), Feature::strong_documents))
@@ -156,6 +160,18 @@ class RoutingService final : public LoopService {
     if (auto failure = route->check_restore(watch.prefix))
       return failed<std::unique_ptr<Feed>>(std::move(*failure));
     return open_feed(subscriptions_, std::move(*route), std::move(watch), target.deadline);
+  }
+
+  Task<Outcome<kv::QueryPage>> query(Target, IndexQuery) override {
+    return failed<kv::QueryPage>({FailureCode::index_building, "no shard has built the index"});
+  }
+  Task<Outcome<IndexListing>> scan_index(Target, IndexScan) override {
+    return failed<IndexListing>({FailureCode::index_building, "no shard has built the index"});
+  }
+  Task<Outcome<std::vector<IndexProgress>>> index_progress(Target,
+                                                           std::vector<std::uint64_t>) override {
+    return failed<std::vector<IndexProgress>>(
+        {FailureCode::index_building, "no shard has built the index"});
   }
 
   Task<void> close() override { return client_.close(); }

@@ -34,6 +34,8 @@ class IndexSchema::RowBuilder {
     return add_values(record);
   }
 
+  bool add_only(const JsonTree& document) { return add_value(document); }
+
   std::vector<IndexRow> finish() {
     if (correlated_ || rows_.size() > 1) link_rows();
     return std::move(rows_);
@@ -266,6 +268,14 @@ bool IndexSchema::for_each_value(const std::vector<Sibling>& live,
   if (!partition || record.live().empty()) return {};
   RowBuilder rows(*this, *partition, key);
   if (rows.add_record(record)) return {rows.finish(), false};
+  return {rows.oversized_rows(), true};
+}
+
+RecordRows IndexSchema::rows_of_value(std::string_view key, const JsonTree& document) const {
+  const std::optional<std::string_view> partition = partition_of(key);
+  if (!partition) return {};
+  RowBuilder rows(*this, *partition, key);
+  if (rows.add_only(document)) return {rows.finish(), false};
   return {rows.oversized_rows(), true};
 }
 

@@ -113,6 +113,8 @@ class IndexSchema {
   RecordRows rows_of(std::string_view key, const std::vector<Sibling>& live) const {
     return rows_of(key, ParsedRecord(live));
   }
+  /// The rows of a single value, in an index from version 2 on.
+  RecordRows rows_of_value(std::string_view key, const JsonTree& document) const;
   /// A quick test: if it is true, the records have equal rows.
   bool has_same_fields(const ParsedRecord& a, const ParsedRecord& b) const;
 

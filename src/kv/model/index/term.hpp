@@ -2,7 +2,7 @@
 //
 // A *term* is stored in index rows (docs/formats.md) and has a bounded size, so long values can
 // tie. Its encoding must never change, because old rows are found by computing them again. An
-// *exact term* is never stored, and distinguishes all values.
+// *exact term* distinguishes all values. Unique indexes store its hash, so it is fixed too.
 #pragma once
 
 #include <cstddef>

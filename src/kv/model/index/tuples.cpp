@@ -1,5 +1,6 @@
 #include "kv/model/index/tuples.hpp"
 
+#include "base/sha256.hpp"
 #include "kv/model/index/term.hpp"
 
 #include <algorithm>
@@ -31,6 +32,7 @@ class TupleWalk {
     Keep keep = Keep::all;
     std::size_t limit = 1;
     FieldConditions conditions{};
+    bool unique = false;
   };
 
   TupleWalk(const TupleLayout& layout, const JsonTree& document, Options options)
@@ -77,8 +79,11 @@ class TupleWalk {
     for (const std::string_view scalar : scalars) {
       if (overflowed_) break;
       if (condition != nullptr && !condition->accepts(scalar)) continue;
+      if (options_.unique && scalar == "null") continue;
       TermArray terms;
-      append_term(terms[number], scalar, field.descending, field.ignore_case);
+      const bool exact = append_term(terms[number], scalar, field.descending, field.ignore_case);
+      if (options_.unique && !exact)
+        terms[number] += view_of(sha256(exact_term(scalar, field.ignore_case)));
       add(set, std::move(terms));
     }
     make_distinct(set);
@@ -142,17 +147,25 @@ class TupleWalk {
   bool correlated_ = false;
 };
 
-}  // namespace
-
-std::optional<DocumentTuples> tuples_of(const TupleLayout& layout, const JsonTree& document,
-                                        std::size_t limit) {
-  TupleWalk walk(layout, document, {TupleWalk::Keep::all, limit});
+std::optional<DocumentTuples> all_tuples(TupleWalk walk) {
   TermArrays set = walk.run();
   if (walk.overflowed()) return std::nullopt;
   DocumentTuples found{{}, walk.correlated()};
   found.tuples.reserve(set.size());
   for (TermArray& terms : set) found.tuples.push_back(joined_terms(terms));
   return found;
+}
+
+}  // namespace
+
+std::optional<DocumentTuples> tuples_of(const TupleLayout& layout, const JsonTree& document,
+                                        std::size_t limit) {
+  return all_tuples({layout, document, {TupleWalk::Keep::all, limit}});
+}
+
+std::optional<DocumentTuples> unique_tuples_of(const TupleLayout& layout, const JsonTree& document,
+                                               std::size_t limit) {
+  return all_tuples({layout, document, {.limit = limit, .unique = true}});
 }
 
 std::optional<std::string> first_tuple(const TupleLayout& layout, const JsonTree& document,

@@ -38,6 +38,11 @@ struct DocumentTuples {
 std::optional<DocumentTuples> tuples_of(const TupleLayout& layout, const JsonTree& document,
                                         std::size_t limit);
 
+/// The combinations that a unique index compares: those without a null, in an encoding that is
+/// equal only for equal values and never changes. Nothing if there are more than `limit`.
+std::optional<DocumentTuples> unique_tuples_of(const TupleLayout& layout, const JsonTree& document,
+                                               std::size_t limit);
+
 /// For each field, the condition that must accept its value, or null.
 using FieldConditions = std::array<const PathCondition*, cluster::IndexLimits::fields>;
 

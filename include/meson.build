@@ -18,6 +18,7 @@ net_disk = static_library('net_disk',
 
 client_library = static_library('ouro-client',
   files('../src/client/client.cpp', '../src/client/endpoint.cpp', '../src/client/sdk/json_codec.cpp',
+        '../src/client/sdk/query_codec.cpp',
     '../src/client/sdk/outcome.cpp', '../src/client/sdk/retry.cpp', '../src/client/sdk/batch.cpp',
     '../src/client/sdk/bucket.cpp', '../src/client/sdk/client.cpp', '../src/client/sdk/lease.cpp',
     '../src/client/sdk/lock.cpp', '../src/client/sdk/node_pool.cpp', '../src/client/sdk/scan.cpp',

@@ -1,7 +1,6 @@
 """A shop: customers with unique e-mail addresses, carts, a checkout that happens once, and the latest orders.
 
-What must be exact is in one strong bucket, where transactions can change it together. What is searched by its fields
-is in document buckets, which have indexes.
+Everything is in one strong bucket, so a transaction can change any of it together with its indexes.
 """
 import uuid
 from datetime import datetime, timezone
@@ -20,27 +19,22 @@ class ShopError(Exception):
 
 class Shop:
     def __init__(self, client: ouro.Client) -> None:
-        # Its keys are email/ADDRESS, product/SKU, cart/ID and outbox/ID.
+        # Its keys are customer/ID, product/SKU, cart/ID and order/ID.
         self._store = client.create_bucket("shop", conflict="strong")
-        self._customers = client.create_bucket("shop-customers", type="document")
-        self._orders = client.create_bucket("shop-orders", type="document")
-        self._customers.create_index("by-email", ["email"])
-        self._orders.create_index("recent", ["customer", "-at"])
+        self._store.create_index("by-email", ["email"], prefix="customer/", unique=True, ignore_case=["email"])
+        self._store.create_index("recent", ["customer", "-at"], prefix="order/")
 
     def register(self, customer: str, email: str, name: str) -> None:
-        """`customer` is a new random ID. After an error, call again with the same one.
-
-        An index is never unique, so the address is first claimed in the strong bucket.
-        """
-        email = email.lower()
-        key = f"email/{email}"
-        claim = self._store.transact([Compare.exists(key, False)], [Op.put(key, customer)], [Op.get(key)])
-        if not claim.succeeded and claim.results[0].value != customer.encode():
-            raise ShopError(f"{email} is already registered")
-        self._customers.put_json(customer, {"id": customer, "email": email, "name": name})
+        """`customer` is a new random ID. After an error, call again with the same one."""
+        try:
+            self._store.put_json(f"customer/{customer}", {"id": customer, "email": email, "name": name})
+        except ouro.NotApplied as error:
+            if error.code == "unique_violation":
+                raise ShopError(f"{email} is already registered") from error
+            raise
 
     def find_customer(self, email: str) -> Document | None:
-        match = next(self._customers.query("by-email", {"email": email.lower()}, limit=1), None)
+        match = next(self._store.query("by-email", {"email": email}, limit=1), None)
         return match.document if match else None
 
     def restock(self, sku: str, quantity: int) -> int:
@@ -73,7 +67,6 @@ class Shop:
             if not contents or not contents["items"]:
                 raise ShopError("this cart is empty or has expired")
             if contents["status"] == "ordered" or self._place_order(cart, contents, entry.values[0].etag):
-                self.publish_orders(cart)
                 return cart
 
     def _place_order(self, cart: str, contents: Document, etag: str) -> bool:
@@ -86,23 +79,13 @@ class Shop:
                      *(Compare.field_number(f"product/{sku}", "stock", ">=", count) for sku, count in items.items())],
             then=[*(Op.add(f"product/{sku}", -count, field="stock") for sku, count in items.items()),
                   Op.patch(key, {"status": "ordered"}, WriteOptions(ttl=CART_LIFETIME, renew=True)),
-                  Op.put_json(f"outbox/{cart}", order)])
+                  Op.put_json(f"order/{cart}", order)])
         unchanged, *in_stock = placed.compared
         if unchanged and not placed.succeeded:
             raise ShopError("out of stock: " + ", ".join(sku for sku, enough in zip(items, in_stock) if not enough))
         return placed.succeeded
 
-    def publish_orders(self, cart: str = "") -> None:
-        """Moves orders from the outbox to the indexed bucket, which a transaction cannot write. It is safe to repeat.
-
-        Call it periodically without a cart, for checkouts that crashed after their transaction.
-        """
-        for item in self._store.scan(f"outbox/{cart}", values=True):
-            order = item.value.json()
-            self._orders.put_json(order["id"], order)
-            self._store.delete(item.key)
-
     def latest_orders(self, customer: str, count: int = 20, cursor: str = "") -> tuple[list[Document], str]:
         """A page of orders, newest first, and the cursor of the next page, which is empty after the last."""
-        page = self._orders.query("recent", {"customer": customer}, limit=count, cursor=cursor)
+        page = self._store.query("recent", {"customer": customer}, limit=count, cursor=cursor)
         return [match.document for match in page], page.cursor

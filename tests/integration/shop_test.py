@@ -3,7 +3,6 @@
 import concurrent.futures
 import runpy
 import threading
-from unittest import mock
 
 from cluster import ClusterTest, main
 from python_client import ROOT, ouro
@@ -53,7 +52,7 @@ class ShopTest(ClusterTest):
         self.shop.register("c-anna", "ann@example.com.au", "Anna")
         for shop in self.shops:
             self.assertEqual(shop.find_customer("ANN@example.com"),
-                             {"id": "c-ann", "email": "ann@example.com", "name": "Ann"})
+                             {"id": "c-ann", "email": "Ann@example.com", "name": "Ann"})
         self.assertIsNone(self.shop.find_customer("ann@example"))
 
     def test_one_of_several_customers_gets_an_address_and_may_repeat_the_registration(self):
@@ -61,8 +60,8 @@ class ShopTest(ClusterTest):
         self.assertEqual(results.count(None), 1, results)
         winner = f"rival-{results.index(None)}"
         self.shop.register(winner, "rival@example.com", "Rival")
-        self.assertEqual([item.key.decode() for item in self.clients[0].bucket("shop-customers").scan("rival-")],
-                         [winner])
+        self.assertEqual([item.key.decode() for item in self.clients[0].bucket("shop").scan("customer/rival-")],
+                         [f"customer/{winner}"])
         self.assertEqual(self.shop.find_customer("rival@example.com")["id"], winner)
 
     def test_repeated_clicks_make_one_order_and_take_the_stock_once(self):
@@ -96,14 +95,12 @@ class ShopTest(ClusterTest):
         second, end = self.shops[2].latest_orders("eve", 3, cursor)
         self.assertEqual(([order["id"] for order in first + second], len(first), end), (orders[::2][::-1], 3, ""))
 
-    def test_the_order_of_a_checkout_that_crashed_is_published_later(self):
-        self.shop.restock("ink", 1)
-        cart = self.cart("fay", {"ink": 1})
-        with mock.patch.object(self.shop, "publish_orders", side_effect=SystemExit):
-            self.assertRaises(SystemExit, self.shop.check_out, cart)
-        self.assertEqual(self.order_ids("fay"), [])
-        self.shops[1].publish_orders()
-        self.assertEqual((self.order_ids("fay"), list(self.clients[0].bucket("shop").scan("outbox/"))), ([cart], []))
+    def test_an_address_is_taken_in_any_letter_case_until_its_customer_changes_it(self):
+        self.shop.register("c-fay", "fay@example.com", "Fay")
+        self.assertRaisesRegex(ShopError, "already registered", self.shop.register, "c-gus", "FAY@example.com", "Gus")
+        self.shop.register("c-fay", "fay@example.org", "Fay")
+        self.shop.register("c-gus", "FAY@example.com", "Gus")
+        self.assertEqual(self.shop.find_customer("fay@example.com")["id"], "c-gus")
 
 
 if __name__ == "__main__":

@@ -67,7 +67,7 @@ it('offers only what the bucket, the roles and the node allow', async () => {
   };
   access.value = 'write';
   await offers(false, ['Drop', 'Create index', 'Run query', 'Count']);
-  await offers(true, ['Run query', 'Count']);
+  await offers(true, ['Drop', 'Create index', 'Run query', 'Count']);
   identity.value = { mode: 'required', user: 'u', grants: [{ bucket: 'b', verbs: ['list', 'read'] }] };
   await offers(false, ['Run query', 'Count']);
   identity.value = { mode: 'required', user: 'u', grants: [{ bucket: 'b', verbs: ['list'] }] };
@@ -80,7 +80,8 @@ it('offers only what the bucket, the roles and the node allow', async () => {
 /** Shows the query in the address. Each response is one match, whose document is the request's conditions. */
 function showQuery(where: string, headers: HeadersInit = {}) {
   const bodies: { where: object; count?: true }[] = [];
-  answerWith(async (_path, init) => {
+  answerWith(async (path, init) => {
+    if (path.startsWith('/v1/indexes')) return Response.json({ indexes: [] });
     const body = JSON.parse(init!.body as string);
     bodies.push(body);
     return Response.json({ ...(body.count ? { count: 1 } : { items: [{ key: 'k', document: body.where }] }), more: false }, { headers });
@@ -118,7 +119,8 @@ it('loads a result in a background tab', async () => {
 });
 
 it('totals the groups of all pages exactly', async () => {
-  answerWith(async (_path, init) => {
+  answerWith(async (path, init) => {
+    if (path.startsWith('/v1/indexes')) return Response.json({ indexes: [] });
     const { sum, group_by, cursor } = JSON.parse(init!.body as string);
     const part = { count: 1, sum: cursor ? 0.2 : 0.1 };
     return Response.json(sum === 'n' ? { ...part, groups: [{ value: group_by, ...part }], more: !cursor, cursor: 'c' } : { items: [], more: false });
@@ -133,4 +135,24 @@ it('names the oversized keys of an index', async () => {
   answerWith(async () => Response.json({ indexes: [{ name: 'i', fields: ['a'], ignore_case: ['a'], state: 'ready', percent: 100, oversized: ['big'] }] }));
   render(<Search bucket="b" strong={false} prefix="" />, root);
   await vi.waitFor(() => expect(root.querySelector('tbody')?.textContent).toMatch(/ignoring the case of a.*oversized keys, such as big/));
+});
+
+it('names the duplicates of a failed index, and does not offer it for queries', async () => {
+  answerWith(async () => Response.json({ indexes: [{ name: 'email', fields: ['a'], unique: true, prefix: 'u/', state: 'failed', percent: 0, duplicates: ['u/1', '<b>'] }] }));
+  render(<Search bucket="b" strong prefix="" />, root);
+  await vi.waitFor(() => expect(root.querySelector('tbody')?.textContent).toContain('a; unique; only keys under u/failed: u/1 and <b> have the same value'));
+  expect([...root.querySelectorAll('option')].map(({ value }) => value)).toEqual(['']);
+});
+
+it('creates a unique index on a prefix of a strong bucket', async () => {
+  const bodies: unknown[] = [];
+  answerWith(async (_path, init) => (init?.method === 'PUT' && bodies.push(JSON.parse(init.body as string)), Response.json({ indexes: [] })));
+  access.value = 'write';
+  render(<Search bucket="b" strong prefix="" />, root);
+  const created = await vi.waitUntil(() => root.querySelector('form[aria-label="New index"]'));
+  const [name, fields, , , prefix, unique] = created.querySelectorAll('input');
+  for (const [input, value] of [[name, 'email'], [fields, 'email'], [prefix, 'u/']] as const) await act(() => void Object.assign(input, { value }).dispatchEvent(new Event('input')));
+  await act(() => void Object.assign(unique, { checked: true }).dispatchEvent(new Event('change')));
+  await act(() => void created.dispatchEvent(new Event('submit')));
+  await vi.waitFor(() => expect(bodies).toEqual([{ fields: ['email'], prefix: 'u/', unique: true }]));
 });

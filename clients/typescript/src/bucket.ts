@@ -26,6 +26,7 @@ import type { OuroError } from './errors.js';
 import { Lease, type LeaseOptions } from './strong/lease.js';
 import { Lock, type LockOptions } from './strong/lock.js';
 import { transact, type Transaction, type TransactionOptions, type TransactionResult } from './strong/transaction.js';
+import { DELETION, patchMember, updateWhere, type Updated, type UpdateWhereOptions } from './strong/update-where.js';
 import type { Data } from './util/bytes.js';
 import { encodeJson, JSON_TYPE, roundedIntegers, type JsonOptions } from './util/json.js';
 
@@ -147,6 +148,26 @@ export class Bucket<T = unknown> {
   /** Like count(), and also the sum, minimum and maximum of fields, optionally for each value of `groupBy`. */
   aggregate(index: string | null, where: Where = {}, options: AggregateOptions = {}): Promise<Aggregate> {
     return aggregate(this.#target, index, where, options);
+  }
+
+  /**
+   * Strong buckets only. Patches the first `limit` matches, each only if it still matches.
+   *
+   * It is never retried after an attempt that may have been applied, because a retry could pick other keys. To find
+   * the keys after an unknown outcome, put an ID of the call into the patch.
+   */
+  async updateWhere(
+    index: string,
+    where: Where,
+    patch: object | string,
+    options: UpdateWhereOptions = {},
+  ): Promise<Updated<T>> {
+    return updateWhere(this.#target, { index, where, change: patchMember(patch) }, options);
+  }
+
+  /** Like updateWhere(), but deletes the keys. */
+  deleteWhere(index: string, where: Where, options: UpdateWhereOptions = {}): Promise<Updated<T>> {
+    return updateWhere(this.#target, { index, where, change: DELETION }, options);
   }
 
   /** Creates the index unless it exists, and waits until it is ready. A leading "-" makes a field descending. */

@@ -31,6 +31,7 @@ export { Compare } from './strong/compare.js';
 export type { Lease, LeaseOptions } from './strong/lease.js';
 export type { Lock, LockOptions } from './strong/lock.js';
 export type { Transaction, TransactionOptions, TransactionResult } from './strong/transaction.js';
+export type { Updated, UpdateWhereOptions } from './strong/update-where.js';
 export type { Logger } from './transport/platform.js';
 export type { Data } from './util/bytes.js';
 export { fieldPath, type JsonOptions, type Scalar } from './util/json.js';

@@ -115,8 +115,17 @@ class Bucket {
   /// The totals of those keys, over all pages. Fails with too_many beyond 1,000 groups.
   [[nodiscard]] Outcome<Aggregate> aggregate(QueryOptions options,
                                              const AggregateOptions& wanted) const;
+  /// Strong buckets. Applies a JSON merge patch to the first matches, each only if it still
+  /// matches.
+  ///
+  /// It is never retried after an attempt that may have been applied, because a retry could pick
+  /// other keys. To find the keys after an unknown outcome, put an ID of the call into the patch.
+  [[nodiscard]] Outcome<Updated> update_where(const Selection& selection,
+                                              std::string_view patch) const;
+  /// Like update_where(), but removes the keys.
+  [[nodiscard]] Outcome<Updated> remove_where(const Selection& selection) const;
   /// Also succeeds if the same index exists. Does not wait for the build: a query retries while the
-  /// index is not ready, and index() shows the progress.
+  /// index is not ready, and index() shows the progress. Rely on a unique index once it is ready.
   [[nodiscard]] Outcome<IndexStatus> create_index(const Index& index) const;
   [[nodiscard]] Outcome<IndexStatus> index(std::string_view name) const;
   [[nodiscard]] Outcome<std::vector<IndexStatus>> indexes() const;
@@ -146,6 +155,8 @@ class Bucket {
                                  const WriteOptions& options) const;
   Outcome<void> change_members(std::string_view key, std::string_view field,
                                std::vector<std::string> members, WriteOptions options) const;
+  Outcome<Updated> send_update(const Selection& selection,
+                               std::optional<std::string_view> patch) const;
   std::string fence_header() const;
   /// Marks the lock as lost if the failure shows that it is.
   Failure noted(Failure failure) const;

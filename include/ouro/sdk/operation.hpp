@@ -138,6 +138,10 @@ struct Compare {
                          std::optional<std::string> path = {}) {
     return {std::move(key), "decimal", std::move(op), std::move(operand), {}, std::move(path)};
   }
+  /// Whether the key holds a JSON object that satisfies `conditions`, as in QueryOptions::where.
+  static Compare where(std::string key, std::string conditions) {
+    return {std::move(key), "where", "==", std::move(conditions)};
+  }
   /// Whether the range has any key.
   static Compare range_exists(KeyRange keys, bool wanted = true) {
     return {{}, "exists", "==", wanted, std::move(keys)};

@@ -23,6 +23,8 @@ struct Index {
   std::vector<std::string> fields{};  ///< One to four dotted paths. A leading '-' means descending.
   std::string delimiter{};  ///< If not empty, each key prefix up to it is indexed separately.
   std::vector<std::string> ignore_case{};  ///< The fields whose letter case is ignored.
+  bool unique = false;   ///< Strong buckets: no two keys may have the same values.
+  std::string prefix{};  ///< Strong buckets: only the keys with it are indexed.
 };
 
 struct IndexStatus {
@@ -32,6 +34,9 @@ struct IndexStatus {
   std::vector<std::string> waiting_for{};  ///< The nodes that have not built it yet.
   /// Set if keys exceed the index's limits: the first of them, if the user may list the bucket.
   std::optional<std::vector<std::string>> oversized{};
+  /// Keys shared a value when this unique index was built. It will never be ready.
+  bool failed = false;
+  std::vector<std::string> duplicates{};  ///< Two of those keys, if the user may read them.
 };
 
 struct QueryOptions {
@@ -46,6 +51,7 @@ struct QueryOptions {
   unsigned page_size = 100;
   std::string cursor{};  ///< Query::cursor() of a query with the same conditions.
   std::string consistency{};
+  bool snapshot = false;  ///< Strong buckets: all pages show one moment.
 };
 
 /// Dotted paths. An empty one is not computed.
@@ -73,6 +79,23 @@ struct Match {
   std::string etag{};
   std::string document{};      ///< JSON, with its numbers as they were written.
   std::uint64_t siblings = 1;  ///< The number of values; Bucket::get() returns them all.
+};
+
+/// The keys that an update by query changes. The members are as in QueryOptions.
+struct Selection {
+  std::string index{};
+  std::string where{};
+  std::string prefix{};
+  bool reverse = false;
+  unsigned limit = 1;  ///< At most 128.
+};
+
+struct Updated {
+  std::vector<Match> items{};  ///< The documents after the patch, or before the removal.
+  /// Keys that may have been changed; "base64:..." for one that is not UTF-8.
+  std::vector<std::string> unknown{};
+  bool more = false;                 ///< Further keys may match.
+  std::optional<Failure> stopped{};  ///< What ended the update after it had changed `items`.
 };
 
 /// Fetches a page at a time, from any node. One thread at a time.

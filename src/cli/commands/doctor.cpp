@@ -98,7 +98,7 @@ void look_at_indexes(client::Client& client, const Reach& reach, Findings& findi
   const Json all = Json::parse(answer->body, nullptr, false);
   if (!all.is_object()) return;
   for (const Json& index : all.value("indexes", Json::array()))
-    if (const auto found = oversized_finding(index.value("bucket", ""), index))
+    if (const auto found = index_finding(index.value("bucket", ""), index))
       findings.push_back({Grade::warning, found->what, found->fix});
 }
 

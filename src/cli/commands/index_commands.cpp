@@ -21,9 +21,9 @@ namespace {
 
 struct IndexArguments {
   Reach reach;
-  std::string bucket, name, delimiter;
+  std::string bucket, name, delimiter, prefix;
   std::vector<std::string> fields, ignore_case;
-  bool no_wait = false;
+  bool unique = false, no_wait = false;
 };
 
 std::string indexes_target(const IndexArguments& arguments) {
@@ -41,8 +41,22 @@ std::string comma_separated(const Json& texts) {
   return text;
 }
 
-std::string oversized_warning(const std::string& bucket, const Json& index) {
-  const std::optional<IndexFinding> found = oversized_finding(bucket, index);
+/// Continues a sentence with examples of keys, if there are any.
+std::string such_as_keys(const Json& keys) {
+  std::string text;
+  for (const Json& key : keys) text.append(text.empty() ? ", such as " : ", ").append(key.dump());
+  return text;
+}
+
+IndexFinding failed_finding(const std::string& bucket, const Json& index) {
+  return {escaped("unique index " + index.value("name", "") + " of " + bucket +
+                  " has failed and enforces nothing, because keys have the same value" +
+                  such_as_keys(index.value("duplicates", Json::array()))),
+          "change or delete the duplicates, then drop the index and create it again"};
+}
+
+std::string index_warning(const std::string& bucket, const Json& index) {
+  const std::optional<IndexFinding> found = index_finding(bucket, index);
   return found ? "warning: " + found->what + "; " + found->fix + "\n" : std::string();
 }
 
@@ -50,6 +64,8 @@ std::string index_fields_text(const Json& index) {
   std::string text = comma_separated(index.at("fields"));
   if (index.contains("ignore_case"))
     text += " (ignoring the case of " + comma_separated(index.at("ignore_case")) + ")";
+  if (index.value("unique", false)) text += " (unique)";
+  if (index.contains("prefix")) text += " (keys under " + index.at("prefix").dump() + ")";
   return text;
 }
 
@@ -69,7 +85,7 @@ std::string index_table(const std::string& bucket, const Json& indexes) {
                     index.value("delimiter", ""), index.at("state").get<std::string>(),
                     index.at("percent").dump() + "%", comma_separated(index.at("waiting_for"))});
   std::string text = aligned(rows);
-  for (const Json& index : indexes) text += oversized_warning(bucket, index);
+  for (const Json& index : indexes) text += index_warning(bucket, index);
   return text;
 }
 
@@ -99,6 +115,8 @@ int create_index(const IndexArguments& arguments) {
   if (!arguments.ignore_case.empty())
     definition["ignore_case"] = trimmed_paths(arguments.ignore_case);
   if (!arguments.delimiter.empty()) definition["delimiter"] = arguments.delimiter;
+  if (!arguments.prefix.empty()) definition["prefix"] = arguments.prefix;
+  if (arguments.unique) definition["unique"] = true;
   Request request = Request::post(index_target(arguments), definition);
   request.method = "PUT";
   return with_client(arguments.reach, request, [&](client::Client& client) -> int {
@@ -108,6 +126,12 @@ int create_index(const IndexArguments& arguments) {
     if (!answer || !answer->ok())
       return tell_failure(answer, false, "the index was declared: see ouro index show");
     const std::string state = state_of_index(parse_response(answer->body));
+    if (state == "failed") {
+      if (arguments.reach.json) print_text(answer->body);
+      const IndexFinding found = failed_finding(arguments.bucket, parse_response(answer->body));
+      say_error(found.what, found.fix);
+      return conflict;
+    }
     if (state != "ready" && state != "building") {
       say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
       return failed;
@@ -117,7 +141,7 @@ int create_index(const IndexArguments& arguments) {
       print_text(answer->body);
     else
       print_text(title + (arguments.no_wait ? " was declared\n" : " is ready\n") +
-                 oversized_warning(arguments.bucket, parse_response(answer->body)));
+                 index_warning(arguments.bucket, parse_response(answer->body)));
     return done;
   });
 }
@@ -130,13 +154,12 @@ int drop_index(const IndexArguments& arguments) {
 
 }  // namespace
 
-std::optional<IndexFinding> oversized_finding(const std::string& bucket, const Json& index) {
+std::optional<IndexFinding> index_finding(const std::string& bucket, const Json& index) {
+  if (state_of_index(index) == "failed") return failed_finding(bucket, index);
   if (!index.contains("oversized")) return std::nullopt;
-  std::string what = "index " + index.value("name", "") + " of " + bucket +
-                     " has oversized keys, which every query must read";
-  const char* separator = ", such as ";
-  for (const Json& key : index.at("oversized"))
-    what.append(std::exchange(separator, ", ")).append(key.dump());
+  const std::string what = "index " + index.value("name", "") + " of " + bucket +
+                           " has oversized keys, which every query must read" +
+                           such_as_keys(index.at("oversized"));
   return IndexFinding{escaped(what), index.value("version", 1) == 1
                                          ? "create the index again at feature level 5, where only "
                                            "its fields count toward the limits"
@@ -161,6 +184,7 @@ void add_indexes(CLI::App& app, Chosen& chosen) {
   CLI::App& create =
       add("create", "Declare an index, and wait until it is built",
           "  ouro index create users email email --ignore-case email\n"
+          "  ouro index create shop email email --unique --prefix user/\n"
           "  ouro index create orders recent customer,-at       a leading - means descending\n"
           "  ouro index create orders latest -- -at             if the first field has one",
           true);
@@ -174,6 +198,10 @@ void add_indexes(CLI::App& app, Chosen& chosen) {
                   "Fields whose letter case is ignored, separated by commas")
       ->delimiter(',')
       ->allow_extra_args(false);
+  create.add_flag("--unique", arguments->unique,
+                  "Strong buckets: reject a write that gives two keys the same values");
+  create.add_option("--prefix", arguments->prefix,
+                    "Strong buckets: index only the keys with this prefix");
   create.add_flag("--no-wait", arguments->no_wait, "Do not wait for the build");
   on_chosen(create, chosen, arguments, create_index);
 

@@ -13,7 +13,8 @@ struct IndexFinding {
   std::string fix;
 };
 
-/// `index` is the status of an index of `bucket`. Nothing unless it has oversized keys.
-std::optional<IndexFinding> oversized_finding(const std::string& bucket, const Json& index);
+/// `index` is the status of an index of `bucket`. Nothing unless it has failed or has oversized
+/// keys.
+std::optional<IndexFinding> index_finding(const std::string& bucket, const Json& index);
 
 }  // namespace ouro::cli

@@ -1,4 +1,4 @@
-// `ouro query`: the keys whose JSON values match a filter.
+// `ouro query` and `ouro update`: listing and changing the keys whose JSON values match a filter.
 //
 // Queries and documents stay text, because nlohmann::json would round their numbers.
 #include "base/check.hpp"
@@ -24,7 +24,7 @@ namespace {
 struct QueryArguments {
   Reach reach;
   std::string bucket, index, query, scope, consistency;
-  bool scan = false;
+  bool scan = false, snapshot = false;
 };
 
 Request query_request(const QueryArguments& arguments, const kv::JsonValue& query) {
@@ -37,6 +37,7 @@ Request query_request(const QueryArguments& arguments, const kv::JsonValue& quer
   };
   add("scope=", arguments.scope);
   add("consistency=", arguments.consistency);
+  add("snapshot=", arguments.snapshot ? "1" : "");
   kv::append_json(request.body, query);
   request.fields.emplace_back("Content-Type", "application/json");
   return request;
@@ -172,6 +173,73 @@ int run_query(const QueryArguments& given) {
   });
 }
 
+/// Prints the response to an update, and returns the exit code.
+int print_updated(const std::string& body, bool json) {
+  kv::JsonTree result;
+  const auto items =
+      result.parse_object(body) ? result.member(kv::JsonTree::root, "items") : std::nullopt;
+  if (!items) {
+    say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
+    return indeterminate;
+  }
+  std::string lines;
+  result.for_each_child(*items,
+                        [&](kv::JsonTree::Node item) { lines += match_line(result, item, false); });
+  if (!print_data(json ? for_standard_output(std::string(result.text(kv::JsonTree::root))) + "\n"
+                       : lines))
+    return failed;
+  if (const auto unknown = member_text(result, kv::JsonTree::root, "unknown"); unknown != "[]") {
+    say_error("these keys may or may not have been changed: " + std::string(unknown),
+              "read them before you repeat the update");
+    return indeterminate;
+  }
+  if (const auto stopped = result.member(kv::JsonTree::root, "stopped")) {
+    say_error("the update stopped after the listed keys: " +
+                  std::string(member_text(result, *stopped, "detail")),
+              "");
+    return failed;
+  }
+  if (!lines.empty()) return done;
+  if (member_text(result, kv::JsonTree::root, "more") == "false") {
+    say_error("no key matches; nothing was changed", "");
+    return not_found;
+  }
+  say_error("no matching key was found in time; nothing was changed",
+            "repeat the command, or raise --timeout");
+  return unavailable;
+}
+
+int run_update(const QueryArguments& arguments) {
+  Request request{"POST",
+                  "/v1/update/" + percent_encode(arguments.bucket, false) + "/" +
+                      percent_encode(arguments.index, false) +
+                      "?timeout=" + std::to_string(arguments.reach.timeout_ms),
+                  arguments.query};
+  request.fields.emplace_back("Content-Type", "application/json");
+  return with_client(arguments.reach, request, [&](client::Client& client) {
+    const Result<client::Answer> answer = ask(client, arguments.reach, request);
+    if (!answer || !answer->ok()) return tell_failure(answer, true);
+    return print_updated(answer->body, arguments.reach.json);
+  });
+}
+
+void add_update(CLI::App& app, Chosen& chosen) {
+  const auto arguments = std::make_shared<QueryArguments>();
+  CLI::App& update = add_command(
+      app, "update", "Patch or delete the keys of a strong bucket that match a query",
+      R"(  ouro update jobs queue '{"where":{"state":"new"},"patch":{"state":"running"}}')"
+      "\n"
+      R"(  ouro update jobs queue '{"where":{"state":"done"},"delete":true,"limit":100}')");
+  update.add_option("BUCKET", arguments->bucket)->required();
+  update.add_option("INDEX", arguments->index)->required();
+  update
+      .add_option("UPDATE", arguments->query,
+                  "JSON with where, prefix, reverse, limit (default 1), and patch or delete")
+      ->required();
+  add_reach(update, arguments->reach);
+  on_chosen(update, chosen, arguments, run_update);
+}
+
 }  // namespace
 
 void add_query(CLI::App& app, Chosen& chosen) {
@@ -192,11 +260,13 @@ void add_query(CLI::App& app, Chosen& chosen) {
                    "group_by; without a limit, "
                    "all matches are listed");
   query.add_flag("--scan", arguments->scan, "Use no index, and read every key");
+  query.add_flag("--snapshot", arguments->snapshot, "Strong buckets: all pages show one moment");
   query.add_option("--consistency", arguments->consistency, "one, quorum, all or strict")
       ->check(CLI::IsMember({"one", "quorum", "all", "strict"}));
   add_scope(query, arguments->scope);
   add_reach(query, arguments->reach);
   on_chosen(query, chosen, arguments, run_query);
+  add_update(app, chosen);
 }
 
 }  // namespace ouro::cli

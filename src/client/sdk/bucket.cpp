@@ -353,6 +353,26 @@ Outcome<Aggregate> Bucket::aggregate(QueryOptions options, const AggregateOption
   return result;
 }
 
+Outcome<Updated> Bucket::update_where(const Selection& selection, std::string_view patch) const {
+  return send_update(selection, patch);
+}
+
+Outcome<Updated> Bucket::remove_where(const Selection& selection) const {
+  return send_update(selection, std::nullopt);
+}
+
+Outcome<Updated> Bucket::send_update(const Selection& selection,
+                                     std::optional<std::string_view> patch) const {
+  if (fence_.lease) return invalid_call("an update by query cannot be fenced: use a transaction");
+  Outcome<Request> request = update_request(name_, selection, patch);
+  if (!request) return request.error();
+  const Outcome<Response> response = transport_->send(*std::move(request));
+  if (!response) return response.error();
+  Outcome<Updated> updated = decode_updated(response->body);
+  if (!updated) return undecodable(*response, updated.error().message);
+  return updated;
+}
+
 Outcome<IndexStatus> Bucket::create_index(const Index& index) const {
   Outcome<std::string> body = encode_index(index);
   if (!body) return body.error();

@@ -1,11 +1,9 @@
 #include "client/sdk/json_codec.hpp"
 
 #include "base/base64.hpp"
-#include "base/json_numbers.hpp"
 #include "base/text.hpp"
 #include "client/sdk/expiry.hpp"
-
-#include <nlohmann/json.hpp>
+#include "client/sdk/json_fields.hpp"
 
 #include <algorithm>
 #include <array>
@@ -15,46 +13,6 @@
 
 namespace ouro::sdk {
 namespace {
-
-using Json = nlohmann::json;
-
-/// Runs `read` on the parsed body. The JSON library reports a wrong shape by throwing.
-template <class T, class Read>
-Outcome<T> decode(std::string_view body, const Read& read) {
-  try {
-    return read(Json::parse(body));
-  } catch (const std::exception& error) {
-    return Failure{Failure::Kind::not_applied, "bad_response",
-                   std::string("cannot decode the response: ") + error.what()};
-  }
-}
-
-Outcome<std::string> encode(const Json& document) {
-  try {
-    return document.dump();
-  } catch (const Json::exception&) {
-    return invalid_call(
-        "a bucket name, content type, metadata, patch or option is not valid UTF-8");
-  }
-}
-
-const Json::array_t& array_of(const Json& object, const char* field) {
-  return object.at(field).get_ref<const Json::array_t&>();
-}
-
-std::string text_of(const Json& object, const std::string& field) {
-  const auto found = object.find(field);
-  return found == object.end() || found->is_null() ? std::string() : found->get<std::string>();
-}
-
-/// The bytes in FIELD_base64 or FIELD.
-std::string bytes_of(const Json& object, const std::string& field) {
-  const std::string encoded = text_of(object, field + "_base64");
-  if (encoded.empty()) return text_of(object, field);
-  Result<std::string> bytes = decode_base64(encoded, Base64::standard);
-  if (!bytes) throw std::invalid_argument(bytes.error().message);
-  return *std::move(bytes);
-}
 
 Value read_value(const Json& object) {
   const auto expires = parse_expiry(text_of(object, "expires"));
@@ -68,69 +26,6 @@ Item read_item(const Json& object) {
   item.size = object.value("size", std::uint64_t{item.value.data.size()});
   item.siblings = object.value("siblings", std::uint64_t{1});
   return item;
-}
-
-IndexStatus read_index(const Json& object) {
-  using Texts = std::vector<std::string>;
-  IndexStatus status{{text_of(object, "name"), object.at("fields").get<Texts>(),
-                      text_of(object, "delimiter"), object.value("ignore_case", Texts())},
-                     text_of(object, "state") == "ready",
-                     object.at("percent").get<unsigned>(),
-                     object.at("waiting_for").get<Texts>()};
-  if (object.contains("oversized")) status.oversized = object.at("oversized").get<Texts>();
-  return status;
-}
-
-/// `scalar` is a part of `page.json`.
-ScalarValue read_scalar(const Json& scalar, const ExtractedNumbers& page) {
-  if (scalar.is_null()) return {};
-  if (scalar.is_boolean()) return scalar.get<bool>();
-  if (scalar.is_string()) return scalar.get<std::string>();
-  return Decimal::parse(page.numbers.at(scalar.get<std::size_t>())).value_or(Decimal());
-}
-
-GroupTotals read_group_totals(const Json& object, const ExtractedNumbers& page) {
-  const auto count =
-      parse_integer<std::uint64_t>(page.numbers.at(object.at("count").get<std::size_t>()));
-  if (!count) throw std::invalid_argument("count is not a natural number");
-  GroupTotals totals{*count,
-                     {},
-                     read_scalar(object.value("min", Json()), page),
-                     read_scalar(object.value("max", Json()), page)};
-  if (object.contains("sum")) totals.sum = std::get<Decimal>(read_scalar(object.at("sum"), page));
-  return totals;
-}
-
-std::string scalar_json(const ScalarValue& value) {
-  if (const auto* const number = std::get_if<Decimal>(&value)) return number->text();
-  if (const auto* const text = std::get_if<std::string>(&value)) return Json(*text).dump();
-  if (const auto* const flag = std::get_if<bool>(&value)) return Json(*flag).dump();
-  return "null";
-}
-
-Totals totals_as_text(const GroupTotals& totals) {
-  return {totals.count, totals.sum.text(), scalar_json(totals.min), scalar_json(totals.max)};
-}
-
-/// Moves the documents out of a page of matches, and leaves empty objects. The JSON library would
-/// round their numbers. They are the only objects inside its items.
-std::vector<std::string> cut_documents(std::string_view page, std::string& rest) {
-  constexpr std::size_t item_depth = 3;
-  std::vector<std::string> documents;
-  std::size_t depth = 0;
-  bool in_string = false, is_escaped = false;
-  for (const char c : page) {
-    const bool opens = !in_string && (c == '{' || c == '[');
-    if (opens && ++depth == item_depth + 1) {
-      documents.emplace_back();
-      rest += "{}";
-    }
-    (depth > item_depth ? documents.back() : rest) += c;
-    if (!in_string && depth > 0 && (c == '}' || c == ']')) --depth;
-    if (c == '"' && !is_escaped) in_string = !in_string;
-    is_escaped = in_string && c == '\\' && !is_escaped;
-  }
-  return documents;
 }
 
 Entry read_siblings(const Json& object) {
@@ -220,20 +115,18 @@ Json operation_json(const Operation& operation) {
   return object;
 }
 
-Json compare_json(const Compare& compare) {
+Outcome<std::string> encode_compare(const Compare& compare) {
   Json object = subject_json(compare.key, compare.range);
   object["op"] = compare.op;
   const auto* const text = std::get_if<std::string>(&compare.operand);
   if (compare.field) object["field"] = *compare.field;
+  if (text != nullptr && compare.target == "where")
+    return with_member(encode(object), "where", *text);
   if (text != nullptr && compare.target == "value" && !compare.field)
     object["value_base64"] = encode_base64(*text, Base64::standard);
   else
     std::visit([&](const auto& operand) { object[compare.target] = operand; }, compare.operand);
-  return object;
-}
-
-std::string next_cursor(const Json& page) {
-  return page.at("more").get<bool>() ? page.at("cursor").get<std::string>() : std::string();
+  return encode(object);
 }
 
 }  // namespace
@@ -257,7 +150,12 @@ Outcome<std::string> encode_batch_operation(const std::string& bucket, const Ope
 Outcome<std::string> encode_transaction(const Transaction& transaction, const std::string& lock,
                                         const std::string& token) {
   Json object = Json::object();
-  for (const Compare& each : transaction.compare) object["compare"].push_back(compare_json(each));
+  std::string compares;
+  for (const Compare& each : transaction.compare) {
+    const Outcome<std::string> compare = encode_compare(each);
+    if (!compare) return compare.error();
+    compares.append(compares.empty() ? R"("compare":[)" : ",").append(*compare);
+  }
   for (const auto& [field, branch] :
        {std::pair("then", &transaction.then), std::pair("else", &transaction.otherwise)}) {
     for (const Operation& each : *branch) {
@@ -269,7 +167,9 @@ Outcome<std::string> encode_transaction(const Transaction& transaction, const st
     object["fence"]["lock"] = lock;
     object["fence"]["token"] = token;
   }
-  return encode(object);
+  Outcome<std::string> text = encode(object);
+  if (text && !compares.empty()) text->insert(1, compares + (object.empty() ? "]" : "],"));
+  return text;
 }
 
 ErrorDocument decode_error(unsigned status, std::string_view body) {
@@ -323,82 +223,6 @@ Outcome<ScanPage> decode_scan_page(std::string_view body) {
     ScanPage page{{}, next_cursor(object), text_of(object, "since")};
     for (const Json& item : array_of(object, "items")) page.items.push_back(read_item(item));
     return page;
-  });
-}
-
-Outcome<std::string> encode_index(const Index& index) {
-  Json document{{"fields", index.fields}};
-  if (!index.delimiter.empty()) document["delimiter"] = index.delimiter;
-  if (!index.ignore_case.empty()) document["ignore_case"] = index.ignore_case;
-  return encode(document);
-}
-
-Outcome<std::string> encode_query(const QueryOptions& options, const AggregateOptions* totals) {
-  // It is spliced into the body, where more than one value would add members.
-  if (!options.where.empty() && !Json::accept(extract_numbers(options.where).json))
-    return invalid_call("the query's `where` is not valid JSON");
-  Json document{{"reverse", options.reverse}};
-  if (totals != nullptr) {
-    document["count"] = true;
-    if (!totals->sum.empty()) document["sum"] = totals->sum;
-    if (!totals->min.empty()) document["min"] = totals->min;
-    if (!totals->max.empty()) document["max"] = totals->max;
-    if (!totals->group_by.empty()) document["group_by"] = totals->group_by;
-  } else {
-    document["limit"] =
-        std::min<std::uint64_t>(options.limit.value_or(options.page_size), options.page_size);
-    if (options.fields) document["fields"] = *options.fields;
-  }
-  if (!options.prefix.empty()) document["prefix"] = options.prefix;
-  if (!options.cursor.empty()) document["cursor"] = options.cursor;
-  Outcome<std::string> text = encode(document);
-  if (text && !options.where.empty())
-    text->insert(text->size() - 1, R"(,"where":)" + options.where);
-  return text;
-}
-
-Outcome<QueryPage> decode_query_page(std::string_view body) {
-  std::string rest;
-  std::vector<std::string> documents = cut_documents(body, rest);
-  return decode<QueryPage>(rest, [&documents](const Json& object) {
-    QueryPage page;
-    page.cursor = next_cursor(object);
-    for (const Json& item : array_of(object, "items"))
-      page.matches.push_back({bytes_of(item, "key"), text_of(item, "etag"),
-                              std::move(documents.at(page.matches.size())),
-                              item.value("siblings", std::uint64_t{1})});
-    return page;
-  });
-}
-
-Outcome<QueryPage> decode_totals_page(std::string_view body) {
-  const ExtractedNumbers exact = extract_numbers(body);
-  return decode<QueryPage>(exact.json, [&exact](const Json& object) {
-    QueryPage page;
-    page.cursor = next_cursor(object);
-    page.totals.overall = read_group_totals(object, exact);
-    for (const Json& group : object.value("groups", Json::array()))
-      page.totals.groups[read_scalar(group.at("value"), exact)] = read_group_totals(group, exact);
-    return page;
-  });
-}
-
-Aggregate encode_aggregate(const QueryTotals& totals) {
-  Aggregate result{totals_as_text(totals.overall)};
-  for (const auto& [value, group] : totals.groups)
-    result.groups.push_back({totals_as_text(group), scalar_json(value)});
-  return result;
-}
-
-Outcome<IndexStatus> decode_index(std::string_view body) {
-  return decode<IndexStatus>(body, read_index);
-}
-
-Outcome<std::vector<IndexStatus>> decode_indexes(std::string_view body) {
-  return decode<std::vector<IndexStatus>>(body, [](const Json& object) {
-    std::vector<IndexStatus> indexes;
-    for (const Json& index : array_of(object, "indexes")) indexes.push_back(read_index(index));
-    return indexes;
   });
 }
 

@@ -61,6 +61,9 @@ Outcome<std::string> encode_properties(const BucketProperties& properties);
 Outcome<std::string> encode_index(const Index& index);
 /// For the next page, of matches or of their `totals` unless that is null.
 Outcome<std::string> encode_query(const QueryOptions& options, const AggregateOptions* totals);
+/// Without a `patch`, the update removes the keys.
+Outcome<std::string> encode_update(const Selection& selection,
+                                   std::optional<std::string_view> patch);
 Aggregate encode_aggregate(const QueryTotals& totals);
 /// One element of a batch's "ops".
 Outcome<std::string> encode_batch_operation(const std::string& bucket, const Operation& operation);
@@ -77,6 +80,7 @@ Outcome<Entry> decode_siblings(std::string_view body);
 Outcome<ScanPage> decode_scan_page(std::string_view body);
 Outcome<QueryPage> decode_query_page(std::string_view body);
 Outcome<QueryPage> decode_totals_page(std::string_view body);
+Outcome<Updated> decode_updated(std::string_view body);
 Outcome<IndexStatus> decode_index(std::string_view body);
 Outcome<std::vector<IndexStatus>> decode_indexes(std::string_view body);
 Outcome<MembersPage> decode_members_page(std::string_view body);

@@ -35,12 +35,27 @@ Outcome<QueryPage> read_query_page(Transport& transport, const std::string& buck
                   .headers = {{"Content-Type", "application/json"}},
                   .body = *std::move(body)};
   add_parameter(request.target, "consistency", options.consistency);
+  if (options.snapshot) add_parameter(request.target, "snapshot", "1");
   const Outcome<Response> response = transport.send(std::move(request));
   if (!response) return response.error();
   Outcome<QueryPage> page =
       totals != nullptr ? decode_totals_page(response->body) : decode_query_page(response->body);
   if (page) pager.advance(*response, page->cursor);
   return page;
+}
+
+Outcome<Request> update_request(const std::string& bucket, const Selection& selection,
+                                std::optional<std::string_view> patch) {
+  if (selection.index.empty()) return invalid_call("an update by query needs an index");
+  if (is_dot_segment(selection.index)) return dot_segment_failure();
+  Outcome<std::string> body = encode_update(selection, patch);
+  if (!body) return body.error();
+  return Request{.method = "POST",
+                 .target = index_path("update", bucket, selection.index),
+                 .headers = {{"Content-Type", "application/json"}},
+                 .body = *std::move(body),
+                 .writes = true,
+                 .at_most_once = true};
 }
 
 Outcome<Response> send_to_index(Transport& transport, const std::string& bucket,

@@ -16,6 +16,10 @@ Outcome<QueryPage> read_query_page(Transport& transport, const std::string& buck
                                    QueryOptions options, Pager& pager,
                                    const AggregateOptions* totals);
 
+/// Without a `patch`, it removes the keys.
+Outcome<Request> update_request(const std::string& bucket, const Selection& selection,
+                                std::optional<std::string_view> patch);
+
 /// Sends `request` to the index `name`, which must not be empty.
 Outcome<Response> send_to_index(Transport& transport, const std::string& bucket,
                                 std::string_view name, Request request);

@@ -41,7 +41,8 @@ Route route_of(std::string_view method, std::string_view target, std::string_vie
   }
   if (resource == "txn" || resource == "leases" || resource == "locks")
     return {Kind::write, std::move(bucket), std::string(body_key)};
-  if (resource == "kv" || resource == "batch" || resource == "query") return {Kind::spread};
+  if (resource == "kv" || resource == "batch" || resource == "query" || resource == "update")
+    return {Kind::spread};
   if (resource == "watch") return {Kind::pinned};
   return {method == "GET" ? Kind::none : Kind::change};
 }

@@ -191,6 +191,7 @@ Outcome<Response> Transport::send(Request request) {
     log(LogLevel::warning,
         request.method + " " + path_of(request) + " failed on " + node->url() + ": " + last->code);
     report_failure(*node, *last, request.long_poll);
+    if (indeterminate && request.at_most_once) break;
     permit.reset();
     reconnect = needs_reconnect(*last, request.long_poll);
     if (failed->retry == FailedAttempt::Retry::elsewhere) excluded.insert(node->url());

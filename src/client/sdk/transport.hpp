@@ -29,7 +29,7 @@ namespace ouro::sdk {
 
 inline constexpr Milliseconds call_timeout_max = std::chrono::hours(24);
 
-/// For Transport::send() and HedgedCall, a request must be safe to repeat.
+/// For Transport::send() and HedgedCall, a request must be safe to repeat or have `at_most_once`.
 struct Request {
   std::string method = "GET";
   std::string target{};
@@ -37,7 +37,8 @@ struct Request {
   std::string body{};
 
   bool writes = false;
-  bool only_reads = false;  ///< For try_nodes(): it changes nothing, whatever its method.
+  bool at_most_once = false;  ///< send() stops after an attempt that may have been applied.
+  bool only_reads = false;    ///< For try_nodes(): it changes nothing, whatever its method.
   /// For try_nodes(): the caller repeats it after a timeout, so it need not wait for a hung node.
   bool caller_retries = false;
   std::string idempotency_key{};

@@ -16,7 +16,11 @@ export interface Index {
   ignore_case?: string[];
   /** Present if keys exceed its limits. It names some if the user may list keys. */
   oversized?: string[];
-  state: 'building' | 'ready';
+  unique?: boolean;
+  prefix?: string;
+  state: 'building' | 'ready' | 'failed';
+  /** Of a failed index: two keys with the same value, if the user may read them. */
+  duplicates?: string[];
   percent: number;
   waiting_for?: string[];
 }

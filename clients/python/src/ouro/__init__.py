@@ -11,11 +11,12 @@ from .operations import Compare, KeyRange, Op, Result, TransactionResult
 from .queries import AsyncQuery, Match, Query
 from .streams import AsyncScan, AsyncWatch, Event, Item, Scan, Watch
 from .totals import Totals
+from .updates import Updated
 from .values import DELETE, KEEP, Change, Deleted, Entry, Value, WriteOptions, Written, path
 
 __all__ = [
     "AsyncBucket", "AsyncClient", "AsyncLease", "AsyncLock", "AsyncMembers", "AsyncQuery", "AsyncScan", "AsyncWatch",
     "Bucket", "Change", "Client", "Compare", "DELETE", "Deleted", "Entry", "Error", "Event", "Index", "Item", "KEEP",
     "KeyRange", "Lease", "Lock", "Match", "Members", "NotApplied", "Op", "OutcomeUnknown", "Query", "Result", "Scan",
-    "Totals", "TransactionResult", "Value", "Watch", "WriteOptions", "Written", "path",
+    "Totals", "TransactionResult", "Updated", "Value", "Watch", "WriteOptions", "Written", "path",
 ]

@@ -19,7 +19,7 @@ DECODING_ERRORS = (ValueError, LookupError, TypeError, AttributeError)
 
 @dataclass
 class Request:
-    """A request that is safe to repeat."""
+    """A request that is safe to repeat, unless it has `at_most_once`."""
 
     method: str
     path: str
@@ -27,6 +27,7 @@ class Request:
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes | Json | None = None
     writes: bool = False
+    at_most_once: bool = False  # it is not repeated after an attempt that may have been applied
     sent_before: bool = False  # an attempt outside this call may have been applied
     idempotent: bool = False  # its first attempt gives it the key of a session, unless it has the caller's
     write: WriteAttempts | None = None

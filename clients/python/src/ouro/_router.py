@@ -29,7 +29,7 @@ class Route:
             return Route("write", bucket)
         if resource == "txn" or (resource == "kv" and key):  # a longer key is rejected, and slow to hash
             return Route("read" if method == "GET" else "write", bucket, key[:KEY_BYTES_MAX])
-        if resource in ("kv", "batch", "query"):
+        if resource in ("kv", "batch", "query", "update"):
             return Route("spread")
         return Route("pinned" if resource == "watch" else "none" if method == "GET" else "change")
 

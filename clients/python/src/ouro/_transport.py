@@ -99,7 +99,7 @@ class Transport:
             request.is_retry = request.writes
             if request.write and request.write.fail_or_renew(last) and time.monotonic() < deadline:
                 continue
-            if last.retry is Retry.NEVER:
+            if last.retry is Retry.NEVER or (indeterminate and request.at_most_once):
                 break
             logger.warning("%s %s failed on %s: %s", request.method, request.path, node.url, last.code)
             reconnect = last.needs_reconnect(request.long_poll)

@@ -15,12 +15,13 @@ from ._types import (as_json, decimal_text, encode_json, field_path, member_bodi
                      require_untyped)
 from ._wire import Json, bare_etag, bucket_path, bytes_of, decode_meta_name, encode_meta_name, time_of, ttl_of, value_of
 from .errors import Error, NotApplied, OutcomeUnknown
-from .indexes import Index, create_index, drop_index, list_indexes, read_index
+from .indexes import Index, create_index, drop_index, index_definition, list_indexes, read_index
 from .members import AsyncMembers
 from .operations import Compare, Op, Result, TransactionResult
-from .queries import AsyncQuery, QueryRequests, Where
+from .queries import AsyncQuery, QueryRequests, Where, encode_exactly
 from .streams import AsyncScan, AsyncWatch, scan_query
 from .totals import Totals, read_totals
+from .updates import DELETION, Updated, patch_member, send_update, update_body
 from .values import Change, Data, Deleted, Entry, Patch, Value, WriteOptions, Written, to_bytes
 
 
@@ -170,6 +171,8 @@ class AsyncBucket:
         if self._fence:
             body["fence"] = {"lock": self._fence.lock, "token": self._fence.token}
         request = Request("POST", bucket_path("txn", self.name), body=body, timeout=timeout)
+        if any("where" in each for each in body["compare"]):  # only conditions can hold a Decimal
+            request.body, request.headers["Content-Type"] = encode_exactly(body), "application/json"
         request.body_key = bytes_of([*body["compare"], *body["then"], {}][0], "key")
         if any(each["op"] != "get" for each in body["then"] + body["else"]):
             request.make_idempotent(idempotency_key)
@@ -188,25 +191,35 @@ class AsyncBucket:
 
     def query(self, index: str | None, where: Where | None = None, *, prefix: Data = b"", reverse: bool = False,
               fields: Sequence[str] | None = None, limit: int | None = None, cursor: str = "", page_size: int = 100,
-              consistency: str = "", timeout: float | None = None) -> AsyncQuery:
-        requests = QueryRequests(self.name, index, where, prefix, consistency, timeout)
+              consistency: str = "", snapshot: bool = False, timeout: float | None = None) -> AsyncQuery:
+        requests = QueryRequests(self.name, index, where, prefix, consistency, timeout, snapshot)
         return AsyncQuery(self._transport, requests, reverse=reverse, fields=fields, limit=limit, cursor=cursor,
                           page_size=page_size)
 
     async def count(self, index: str | None, where: Where | None = None, *, prefix: Data = b"", consistency: str = "",
-                    timeout: float | None = None) -> int:
-        requests = QueryRequests(self.name, index, where, prefix, consistency, timeout)
+                    snapshot: bool = False, timeout: float | None = None) -> int:
+        requests = QueryRequests(self.name, index, where, prefix, consistency, timeout, snapshot)
         return (await read_totals(self._transport, requests)).count
 
     async def aggregate(self, index: str | None, where: Where | None = None, *, sum: str | None = None,
                         min: str | None = None, max: str | None = None, group_by: str | None = None, prefix: Data = b"",
-                        consistency: str = "", timeout: float | None = None) -> Totals:
-        requests = QueryRequests(self.name, index, where, prefix, consistency, timeout)
+                        consistency: str = "", snapshot: bool = False, timeout: float | None = None) -> Totals:
+        requests = QueryRequests(self.name, index, where, prefix, consistency, timeout, snapshot)
         return await read_totals(self._transport, requests, sum=sum, min=min, max=max, group_by=group_by)
 
+    async def update_where(self, index: str, where: Where, patch: Patch, *, limit: int = 1, prefix: Data = b"",
+                           reverse: bool = False, timeout: float | None = None) -> Updated:
+        return await self._send_update(index, update_body(patch_member(patch), where, prefix, reverse, limit), timeout)
+
+    async def delete_where(self, index: str, where: Where, *, limit: int = 1, prefix: Data = b"",
+                           reverse: bool = False, timeout: float | None = None) -> Updated:
+        return await self._send_update(index, update_body(DELETION, where, prefix, reverse, limit), timeout)
+
     async def create_index(self, name: str, fields: Sequence[str], *, delimiter: str = "", wait: float = math.inf,
-                           ignore_case: Sequence[str] = (), timeout: float | None = None) -> Index:
-        return await create_index(self._transport, self.name, name, fields, delimiter, ignore_case, wait, timeout)
+                           ignore_case: Sequence[str] = (), unique: bool = False, prefix: str = "",
+                           timeout: float | None = None) -> Index:
+        definition = index_definition(fields, ignore_case, delimiter=delimiter, unique=unique, prefix=prefix)
+        return await create_index(self._transport, self.name, name, definition, wait, timeout)
 
     async def get_index(self, name: str, *, timeout: float | None = None) -> Index:
         return await read_index(self._transport, self.name, name, timeout)
@@ -257,6 +270,11 @@ class AsyncBucket:
             # Each member records the key, so the requests can share it. Now that it has been sent, a failure is an
             # unknown outcome, as it must be once some members have changed.
             options = dataclasses.replace(options, idempotency_key=request.idempotency_key)
+
+    async def _send_update(self, index: str, body: bytes, timeout: float | None) -> Updated:
+        if self._fence:
+            raise ValueError("an update by query cannot be fenced: use a transaction")
+        return await send_update(self._transport, self.name, index, body, timeout)
 
     async def _send(self, request: Request) -> Response:
         try:

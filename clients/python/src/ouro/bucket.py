@@ -16,6 +16,7 @@ from .operations import Compare, Op, Result, TransactionResult
 from .queries import Query, Where
 from .streams import Scan, Watch
 from .totals import Totals
+from .updates import Updated
 from .values import Change, Data, Deleted, Entry, Patch, WriteOptions, Written
 
 
@@ -140,43 +141,65 @@ class Bucket:
 
     def query(self, index: str | None, where: Where | None = None, *, prefix: Data = b"", reverse: bool = False,
               fields: Sequence[str] | None = None, limit: int | None = None, cursor: str = "", page_size: int = 100,
-              consistency: str = "", timeout: float | None = None) -> Query:
+              consistency: str = "", snapshot: bool = False, timeout: float | None = None) -> Query:
         """Iterates over the JSON objects that match, in the order of `index`. With None, it filters a key scan.
 
         `where` is like {"customer": "ann", "total": {"gte": 10}}, and `fields` are the paths to return. `prefix` is a
-        key prefix in UTF-8; an index with a delimiter needs one. `limit`, `cursor` and the timeout are as in scan().
+        key prefix in UTF-8; an index with a delimiter needs one. `limit`, `cursor`, `snapshot` and the timeout are as
+        in scan().
         """
         return Query(self._core.query(index, where, prefix=prefix, reverse=reverse, fields=fields, limit=limit,
-                                      cursor=cursor, page_size=page_size, consistency=consistency, timeout=timeout))
+                                      cursor=cursor, page_size=page_size, consistency=consistency, snapshot=snapshot,
+                                      timeout=timeout))
 
     def count(self, index: str | None, where: Where | None = None, *, prefix: Data = b"", consistency: str = "",
-              timeout: float | None = None) -> int:
+              snapshot: bool = False, timeout: float | None = None) -> int:
         """The number of keys that query() would list. The timeout applies to each of its requests.
 
         Where a query would set Query.missed, this logs a warning.
         """
-        return run(self._core.count(index, where, prefix=prefix, consistency=consistency, timeout=timeout))
+        return run(self._core.count(index, where, prefix=prefix, consistency=consistency, snapshot=snapshot,
+                                    timeout=timeout))
 
     def aggregate(self, index: str | None, where: Where | None = None, *, sum: str | None = None,
                   min: str | None = None, max: str | None = None, group_by: str | None = None, prefix: Data = b"",
-                  consistency: str = "", timeout: float | None = None) -> Totals:
+                  consistency: str = "", snapshot: bool = False, timeout: float | None = None) -> Totals:
         """Like count(), and also totals the values at the paths `sum`, `min` and `max`. Numbers are exact.
 
         With `group_by`, the result has the same for each value of that path, for up to 1,000 values.
         """
         return run(self._core.aggregate(index, where, sum=sum, min=min, max=max, group_by=group_by, prefix=prefix,
-                                        consistency=consistency, timeout=timeout))
+                                        consistency=consistency, snapshot=snapshot, timeout=timeout))
+
+    def update_where(self, index: str, where: Where, patch: Patch, *, limit: int = 1, prefix: Data = b"",
+                     reverse: bool = False, timeout: float | None = None) -> Updated:
+        """Strong buckets. Patches the first `limit` matches, at most 128, each only if it still matches.
+
+        It is never retried after an attempt that may have been applied, because a retry could pick other keys. To
+        find the keys after an OutcomeUnknown, put an ID of the call into the patch.
+        """
+        return run(self._core.update_where(index, where, patch, limit=limit, prefix=prefix, reverse=reverse,
+                                           timeout=timeout))
+
+    def delete_where(self, index: str, where: Where, *, limit: int = 1, prefix: Data = b"", reverse: bool = False,
+                     timeout: float | None = None) -> Updated:
+        """Like update_where(), but deletes the keys."""
+        return run(self._core.delete_where(index, where, limit=limit, prefix=prefix, reverse=reverse, timeout=timeout))
 
     def create_index(self, name: str, fields: Sequence[str], *, delimiter: str = "", wait: float = math.inf,
-                     ignore_case: Sequence[str] = (), timeout: float | None = None) -> Index:
+                     ignore_case: Sequence[str] = (), unique: bool = False, prefix: str = "",
+                     timeout: float | None = None) -> Index:
         """Creates an index on paths such as ["customer", "-at"], unless it exists. A "-" means descending.
 
         Returns once it is ready, or after `wait` seconds while the build continues. The timeout applies to each
         request. If the name has another definition, raises NotApplied with exists. A failure while
         waiting raises OutcomeUnknown; the call is safe to repeat.
+
+        In a strong bucket, an index can be `unique`, and can cover only the keys with `prefix`. If keys already share
+        a value, this raises NotApplied with index_failed, and the failed index remains until it is dropped.
         """
         return run(self._core.create_index(name, fields, delimiter=delimiter, wait=wait, ignore_case=ignore_case,
-                                           timeout=timeout))
+                                           unique=unique, prefix=prefix, timeout=timeout))
 
     def get_index(self, name: str, *, timeout: float | None = None) -> Index:
         """The definition and the progress of the build. Raises NotApplied with unknown_index if there is none."""

@@ -24,5 +24,5 @@ class NotApplied(Error):
 class OutcomeUnknown(Error):
     """The write may have taken effect, or may still do so.
 
-    Repeating the call with this error's `idempotency_key` applies it at most once.
+    Repeating the call with this error's `idempotency_key` applies it at most once. An update by query has none.
     """

@@ -19,11 +19,14 @@ class Index:
     name: str
     fields: tuple[str, ...]  # a leading "-" means descending
     delimiter: str
-    state: str  # building or ready
+    state: str  # building, ready or failed
     percent: float
     waiting_for: tuple[str, ...]  # the nodes that are still building it
     ignore_case: tuple[str, ...] = ()
     oversized: tuple[str, ...] | None = None  # if keys exceed its limits: the first of them, if the user may list keys
+    unique: bool = False
+    prefix: str = ""
+    duplicates: tuple[str, ...] = ()  # if it has failed: two keys with the same value, if the user may read them
 
     @property
     def ready(self) -> bool:
@@ -34,7 +37,8 @@ class Index:
         return Index(document["name"], tuple(document["fields"]), document.get("delimiter") or "", document["state"],
                      document["percent"], tuple(document.get("waiting_for", ())),
                      tuple(document.get("ignore_case", ())),
-                     tuple(document["oversized"]) if "oversized" in document else None)
+                     tuple(document["oversized"]) if "oversized" in document else None, document.get("unique", False),
+                     document.get("prefix", ""), tuple(document.get("duplicates", ())))
 
 
 async def _change(transport: Transport, request: Request) -> Response:
@@ -66,7 +70,7 @@ async def list_indexes(transport: Transport, bucket: str, timeout: float | None)
 
 async def _wait_until_ready(transport: Transport, bucket: str, name: str, wait: float, timeout: float | None) -> Index:
     end, pause = time.monotonic() + wait, POLL_SECONDS_MIN
-    while not (index := await read_index(transport, bucket, name, timeout)).ready:
+    while (index := await read_index(transport, bucket, name, timeout)).state == "building":
         if (left := end - time.monotonic()) <= 0:
             break
         await transport.runtime.sleep(min(pause, left), NEVER)
@@ -74,20 +78,25 @@ async def _wait_until_ready(transport: Transport, bucket: str, name: str, wait: 
     return index
 
 
-async def create_index(transport: Transport, bucket: str, name: str, fields: Sequence[str], delimiter: str,
-                       ignore_case: Sequence[str], wait: float, timeout: float | None) -> Index:
-    definition: Json = {"fields": path_list(fields)}
-    if ignore_case:
-        definition["ignore_case"] = path_list(ignore_case)
-    if delimiter:
-        definition["delimiter"] = delimiter
+def index_definition(fields: Sequence[str], ignore_case: Sequence[str], **options: str | bool) -> Json:
+    """Leaves the defaults out, because older nodes reject options that they do not know."""
+    given = {"ignore_case": ignore_case and path_list(ignore_case), **options}
+    return {"fields": path_list(fields), **{name: value for name, value in given.items() if value}}
+
+
+async def create_index(transport: Transport, bucket: str, name: str, definition: Json, wait: float,
+                       timeout: float | None) -> Index:
     await _change(transport, Request("PUT", index_path("indexes", bucket, name), body=definition, writes=True,
                                      sends_timeout=False, timeout=timeout))
     try:
-        return await _wait_until_ready(transport, bucket, name, wait, timeout)
+        index = await _wait_until_ready(transport, bucket, name, wait, timeout)
     except NotApplied as error:
         detail = f"the index was created, but its state is unknown: {error.detail}"
         raise OutcomeUnknown(error.code, detail, error.status) from error
+    if index.state == "failed":
+        raise NotApplied("index_failed", f"keys have the same value in the unique index {name}, so it enforces "
+                         "nothing: change the duplicates that get_index() names, drop it and create it again", 409)
+    return index
 
 
 async def drop_index(transport: Transport, bucket: str, name: str, timeout: float | None) -> None:

@@ -5,6 +5,7 @@ from typing import Literal
 
 from ._types import as_json, decimal_text, encode_json, field_path, patch_body
 from ._wire import Json, encode, ttl_of, value_of
+from .queries import Where, copy_conditions
 from .streams import Item
 from .values import Data, Entry, Patch, WriteOptions, to_bytes
 
@@ -162,6 +163,11 @@ class Compare:
         """Compares the value, or its field, exactly. What is absent or null counts as 0."""
         path = {} if field is None else {"field": field_path(field)}
         return Compare(key, op, {"decimal": decimal_text(number), **path})
+
+    @staticmethod
+    def where(key: Data, where: Where) -> "Compare":
+        """Whether the key holds a JSON object that satisfies the conditions of a query."""
+        return Compare(key, "==", {"where": copy_conditions(where)})
 
     @staticmethod
     def range_exists(keys: KeyRange, wanted: bool = True) -> "Compare":

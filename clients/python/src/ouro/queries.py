@@ -26,32 +26,37 @@ class Match:
         return Match(bytes_of(item, "key"), item["document"], item.get("etag", ""), item.get("siblings", 1))
 
 
-def _encode_exactly(value: object) -> bytes:
+def encode_exactly(value: object) -> bytes:
     """Like encode_json(), but a Decimal becomes a number with all its digits."""
     if isinstance(value, Mapping):
-        members = (encode_json(str(name)) + b":" + _encode_exactly(each) for name, each in value.items())
+        members = (encode_json(str(name)) + b":" + encode_exactly(each) for name, each in value.items())
         return b"{" + b",".join(members) + b"}"
     if isinstance(value, (list, tuple, set, frozenset)):
-        return b"[" + b",".join(map(_encode_exactly, value)) + b"]"
+        return b"[" + b",".join(map(encode_exactly, value)) + b"]"
     return str(value).encode() if isinstance(value, Decimal) and value.is_finite() else encode_json(value)
+
+
+def copy_conditions(where: Where) -> Json:
+    if not isinstance(where, Mapping):
+        raise TypeError(f"where is a mapping from paths to conditions, not a {type(where).__name__}")
+    return dict(json.loads(encode_exactly(where), parse_float=Decimal, parse_int=_integer))
 
 
 class QueryRequests:
     """Makes the requests of one query. Its conditions are copied, so the caller may change them afterwards."""
 
     def __init__(self, bucket: str, index: str | None, where: Where | None, prefix: Data, consistency: str,
-                 timeout: float | None) -> None:
-        if where is not None and not isinstance(where, Mapping):
-            raise TypeError(f"where is a mapping from paths to conditions, not a {type(where).__name__}")
+                 timeout: float | None, snapshot: bool) -> None:
+        self._body: Json = {"where": copy_conditions({} if where is None else where),
+                            "prefix": to_bytes(prefix).decode()}
         self._path = bucket_path("query", bucket) if index is None else index_path("query", bucket, index)
-        conditions = json.loads(_encode_exactly(where or {}), parse_float=Decimal, parse_int=_integer)
-        self._body: Json = {"where": conditions, "prefix": to_bytes(prefix).decode()}
-        self._consistency, self._timeout = consistency, timeout
+        self._query: dict[str, Data] = {"consistency": consistency, "snapshot": "1" if snapshot else ""}
+        self._timeout = timeout
 
     def page(self, cursor: str, **more: object) -> Request:
         body: Json = {name: value for name, value in {**self._body, "cursor": cursor}.items() if value}
-        return Request("POST", self._path, {"consistency": self._consistency}, {"Content-Type": "application/json"},
-                       _encode_exactly({**body, **more}), timeout=self._timeout)
+        return Request("POST", self._path, self._query, {"Content-Type": "application/json"},
+                       encode_exactly({**body, **more}), timeout=self._timeout)
 
 
 def _integer(digits: str) -> int | Decimal:
@@ -61,7 +66,7 @@ def _integer(digits: str) -> int | Decimal:
         return Decimal(digits)
 
 
-def _parse_page(response: Response) -> Json:
+def parse_page(response: Response) -> Json:
     """An integer beyond sys.get_int_max_str_digits() becomes a Decimal, so that no document blocks the query."""
     try:
         return response.json()
@@ -78,7 +83,7 @@ class AsyncQuery(_AsyncItems[Match], _Resumable[Match]):
         if fields is not None:
             options["fields"] = path_list(fields)
         self._pages = Pages(transport, lambda after, size: requests.page(after, limit=size, **options),
-                            Match.from_json, page_size, limit, cursor, _parse_page)
+                            Match.from_json, page_size, limit, cursor, parse_page)
 
 
 class Query(_BlockingItems[Match], _Resumable[Match]):

@@ -31,6 +31,8 @@ export interface Where {
 export interface CountOptions extends ReadOptions {
   /** A key prefix, for an index with a delimiter or a query without an index. */
   prefix?: string;
+  /** Strong buckets only: all pages show one moment. */
+  snapshot?: boolean;
 }
 
 export interface QueryOptions extends CountOptions, PageOptions, JsonOptions {
@@ -69,18 +71,18 @@ export interface Match<T = unknown> extends Keyed {
   readonly siblings: number;
 }
 
-interface MatchJson<T> extends KeyJson {
+export interface MatchJson<T> extends KeyJson {
   document: T;
   etag?: string;
   siblings?: number;
 }
 
-function matchOf<T>(json: MatchJson<T>): Match<T> {
+export function matchOf<T>(json: MatchJson<T>): Match<T> {
   return { ...keyOf(json), document: required(json.document), etag: json.etag ?? '', siblings: json.siblings ?? 1 };
 }
 
 /** JSON would drop an undefined condition, and the query would match more than it should. */
-function copyConditions(conditions: unknown): object {
+export function copyConditions(conditions: unknown): object {
   if (!isPlainObject(conditions)) throw new TypeError('where is an object with a condition for each path');
   const copy = (name: string, condition: unknown): unknown => {
     if (condition === undefined) throw new TypeError(`the condition "${name}" is undefined`);
@@ -99,12 +101,12 @@ function sender(
 ): (fields: object) => Promise<Reply> {
   const path = index === null ? bucketPath('query', bucket) : indexPath('query', bucket, index);
   const body = { where: copyConditions(where), prefix: options.prefix || undefined };
-  const query = { consistency: options.consistency };
+  const query = { consistency: options.consistency, snapshot: options.snapshot ? 1 : undefined };
   return (fields) => transport.send({ method: 'POST', path, query, json: { ...body, ...fields }, options });
 }
 
 export function query<T>(target: Target, index: string | null, where: Where, options: QueryOptions): Pages<Match<T>> {
-  checkOptions(options, [...PAGE_OPTIONS, 'prefix', 'reverse', 'fields', 'bigint']);
+  checkOptions(options, [...PAGE_OPTIONS, 'prefix', 'snapshot', 'reverse', 'fields', 'bigint']);
   const send = sender(target, index, where, options);
   const { reverse, fields } = options;
   return new Pages(options, PAGE_SIZE, async (cursor, limit) => {
@@ -120,7 +122,7 @@ export async function count(
   where: Where,
   options: CountOptions,
 ): Promise<number> {
-  checkOptions(options, [...READ_OPTIONS, 'prefix']);
+  checkOptions(options, [...READ_OPTIONS, 'prefix', 'snapshot']);
   return (await aggregate(target, index, where, options)).count;
 }
 
@@ -130,7 +132,7 @@ export async function aggregate(
   where: Where,
   options: AggregateOptions,
 ): Promise<Aggregate> {
-  checkOptions(options, [...READ_OPTIONS, 'prefix', 'sum', 'min', 'max', 'groupBy', 'bigint']);
+  checkOptions(options, [...READ_OPTIONS, 'prefix', 'snapshot', 'sum', 'min', 'max', 'groupBy', 'bigint']);
   const send = sender(target, index, where, options);
   const wanted = { count: true, sum: options.sum, min: options.min, max: options.max, group_by: options.groupBy };
   const pages = new Pages({}, 1, async (cursor) => {

@@ -2,6 +2,7 @@
 
 import { keyFields, rangeFields, type KeyRange } from '../data/op.js';
 import { bareEtag } from '../data/options.js';
+import { copyConditions, type Where } from '../data/query.js';
 import { toBase64, type Data } from '../util/bytes.js';
 import { checkInteger, checkNotEmpty } from '../util/checks.js';
 import type { Scalar } from '../util/json.js';
@@ -51,6 +52,11 @@ export const Compare = {
   /** A field that is absent or null counts as 0. */
   fieldNumber(key: Data, field: string, op: Ordering, number: number | bigint): Compare {
     return { ...Compare.number(key, op, number), field: checkNotEmpty('field', field) };
+  },
+
+  /** Whether the key holds a JSON object that satisfies the conditions of a query. */
+  where(key: Data, where: Where): Compare {
+    return { ...keyFields(key), op: '==', where: copyConditions(where) };
   },
 
   /** Whether the range has any key. */

@@ -1,4 +1,4 @@
-// A request that is safe to repeat, and its encoding.
+// A request that is safe to repeat unless it has `atMostOnce`, and its encoding.
 
 import { percentEncode, toBytes, toByteString, type Data } from '../util/bytes.js';
 import { checkNotEmpty } from '../util/checks.js';
@@ -23,6 +23,8 @@ export interface Request {
   /** The key by which a transaction is routed. */
   bodyKey?: Data;
   writes?: boolean;
+  /** It is not repeated after an attempt that may have been applied. */
+  atMostOnce?: boolean;
   /** The write has the caller's `key`, or else a session's. If later requests share it, the session is not reused. */
   idempotency?: { key?: string; shared?: boolean };
   /** An attempt outside this call may have been applied. */

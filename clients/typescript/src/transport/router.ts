@@ -21,7 +21,7 @@ export function routeOf({ method, path, query, bodyKey }: Request): Route {
   if (['txn', 'leases', 'locks'].includes(resource)) return { kind: 'write', bucket, key: bodyKey };
   const key = query?.key as Data | undefined;
   if (resource === 'kv' && key) return { kind: method === 'GET' ? 'read' : 'write', bucket, key };
-  if (['kv', 'batch', 'query'].includes(resource)) return { kind: 'spread' };
+  if (['kv', 'batch', 'query', 'update'].includes(resource)) return { kind: 'spread' };
   return { kind: resource === 'watch' ? 'pinned' : method === 'GET' ? 'none' : 'change' };
 }
 

@@ -122,7 +122,7 @@ export class Transport {
   }
 
   async #retry(call: Call): Promise<Outcome> {
-    const { writes = false, longPoll, options } = call.message.request;
+    const { writes = false, atMostOnce, longPoll, options } = call.message.request;
     let last = QUEUE_TIMEOUT;
     let failures = 0;
     for (;;) {
@@ -133,7 +133,7 @@ export class Transport {
       call.indeterminate ||= writes && last.indeterminate;
       call.isRetry = writes;
       if (call.write?.failOrRenew(last) && performance.now() < call.deadline) continue;
-      if (last.retry === 'never') return last;
+      if (last.retry === 'never' || (atMostOnce && call.indeterminate)) return last;
       call.reconnect = needsReconnect(last, longPoll);
       failures++;
       // Retry-After speaks for one node, so the others get their turn first. A rate limit is not evaded that way.

@@ -12,7 +12,8 @@ import { Act, Bar, Panel, Refusal, Sign, Table, type Column } from '../../parts/
 import { may } from '../../session';
 import { mayWrite } from '../../state';
 
-function Progress({ index: { name, state, percent, waiting_for = [], oversized } }: { index: Index }) {
+function Progress({ index: { name, state, percent, waiting_for = [], oversized, duplicates = [] } }: { index: Index }) {
+  if (state === 'failed') return <Sign mood="bad">failed: {duplicates.length > 0 ? keyText({ key: duplicates.join(' and ') }) : 'two keys'} have the same value. Change one, then drop the index and create it again</Sign>;
   if (state === 'ready' && oversized) return <Sign mood="warning">ready, but every query must read its oversized keys{oversized.length > 0 && `, such as ${keyText({ key: oversized.join(', ') })}`}</Sign>;
   if (state === 'ready') return <Sign mood="good">ready</Sign>;
   const done = `${Math.floor(percent)}%`;
@@ -24,18 +25,23 @@ function Progress({ index: { name, state, percent, waiting_for = [], oversized }
   );
 }
 
-function NewIndex({ bucket, onCreated }: { bucket: string; onCreated: () => void }) {
-  const blank = { name: '', fields: '', ignoreCase: '', delimiter: '' };
+function definitionText({ fields, unique, ignore_case, prefix, delimiter }: Index): string {
+  const parts = [fields.join(', '), unique && 'unique', ignore_case && `ignoring the case of ${ignore_case.join(', ')}`, prefix && `only keys under ${prefix}`, delimiter && `per key prefix up to ${delimiter}`];
+  return keyText({ key: parts.filter(Boolean).join('; ') });
+}
+
+function NewIndex({ bucket, strong, onCreated }: { bucket: string; strong: boolean; onCreated: () => void }) {
+  const blank = { name: '', fields: '', ignoreCase: '', delimiter: '', prefix: '', unique: false };
   const [form, setForm] = useState(blank);
   const [problem, setProblem] = useState('');
-  const field = (name: keyof typeof blank, label: string, placeholder: string) => (
+  const field = (name: Exclude<keyof typeof blank, 'unique'>, label: string, placeholder: string) => (
     <label class="field"><span>{label}</span><input value={form[name]} required={name === 'name' || name === 'fields'} placeholder={placeholder} autocomplete="off" onInput={(event) => setForm({ ...form, [name]: event.currentTarget.value })} /></label>
   );
   const create = async (event: Event) => {
     event.preventDefault();
     setProblem('');
     try {
-      await put(indexPath('/v1/indexes', bucket, form.name), { fields: pathsOf(form.fields), ignore_case: form.ignoreCase ? pathsOf(form.ignoreCase) : undefined, delimiter: form.delimiter || undefined });
+      await put(indexPath('/v1/indexes', bucket, form.name), { fields: pathsOf(form.fields), ignore_case: form.ignoreCase ? pathsOf(form.ignoreCase) : undefined, delimiter: form.delimiter || undefined, prefix: form.prefix || undefined, unique: form.unique || undefined });
       setForm(blank);
       onCreated();
     } catch (error) {
@@ -50,6 +56,8 @@ function NewIndex({ bucket, onCreated }: { bucket: string; onCreated: () => void
         {field('fields', 'Fields', 'customer, -at')}
         {field('ignoreCase', 'Ignore case of', 'none')}
         {field('delimiter', 'Delimiter', 'none')}
+        {strong && field('prefix', 'Only keys under', 'all keys')}
+        {strong && <div class="tools"><label><input type="checkbox" checked={form.unique} onChange={(event) => setForm({ ...form, unique: event.currentTarget.checked })} /> Unique values</label></div>}
         <p class="quiet">A leading - makes a field descending. With a delimiter such as /, each key prefix is indexed separately.</p>
         <div class="buttons"><button class="main">Create index</button></div>
       </form>
@@ -58,11 +66,11 @@ function NewIndex({ bucket, onCreated }: { bucket: string; onCreated: () => void
   );
 }
 
-export function Indexes({ bucket, indexes: { data, problem, again } }: { bucket: string; indexes: Asked<{ indexes: Index[] }> }): JSX.Element {
+export function Indexes({ bucket, strong, indexes: { data, problem, again } }: { bucket: string; strong: boolean; indexes: Asked<{ indexes: Index[] }> }): JSX.Element {
   const manages = mayWrite.value && may('bucket_admin', bucket);
   const columns: Column<Index>[] = [
     { name: 'Index', cell: ({ name }) => name },
-    { name: 'Fields', cell: ({ fields, ignore_case, delimiter }) => keyText({ key: fields.join(', ') + (ignore_case ? `; ignoring the case of ${ignore_case.join(', ')}` : '') + (delimiter ? `; per key prefix up to ${delimiter}` : '') }) },
+    { name: 'Fields', cell: definitionText },
     { name: 'State', cell: (index) => <Progress index={index} /> },
   ];
   if (manages) columns.push({ name: 'Action', cell: ({ name }) => <Act allowed kind="danger" sure="Confirm drop" run={() => dropIndex(bucket, name).then(again)}>Drop</Act> });
@@ -70,7 +78,7 @@ export function Indexes({ bucket, indexes: { data, problem, again } }: { bucket:
     <Panel title="Indexes">
       {(problem || !data) && <Refusal problem={problem} what="indexes" />}
       {data && <Table label={`Indexes of ${bucket}`} rows={data.indexes} id={({ name }) => name} columns={columns} empty="This bucket has no indexes." />}
-      {data && manages && <NewIndex bucket={bucket} onCreated={again} />}
+      {data && manages && <NewIndex bucket={bucket} strong={strong} onCreated={again} />}
     </Panel>
   );
 }

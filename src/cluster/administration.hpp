@@ -50,6 +50,8 @@ class Administration {
   /// Takeover::run().
   virtual Task<Result<Applied>> take_over(std::set<NodeId> lost, Instant deadline) = 0;
 
+  /// Waits until this node has applied all that was committed before the call. Error timeout.
+  virtual Task<Status> catch_up(Instant deadline) = 0;
   /// Waits until every reachable member has applied `epoch`, or until the deadline.
   virtual Task<void> announce(Epoch epoch, Instant deadline) = 0;
 

@@ -21,6 +21,7 @@ cluster_units = {
     'state/restore_locks.cpp',
     'state/rules.cpp',
     'state/shard_placement.cpp',
+    'state/tables.cpp',
     'state/view.cpp',
   ),
   'cluster_control': files(
@@ -48,6 +49,7 @@ cluster_units = {
     'apply/apply_restores.cpp',
     'apply/apply_staging.cpp',
     'apply/apply_strong.cpp',
+    'apply/apply_tables.cpp',
     'planning/bucket_edit.cpp',
     'planning/bucket_quorums.cpp',
     'planning/bucket_trial.cpp',

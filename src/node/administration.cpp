@@ -58,6 +58,10 @@ Task<Result<cluster::Applied>> NodeAdministration::take_over(std::set<NodeId> lo
   return on_executor(loop_.executor(), control_.takeover().run(std::move(lost), deadline));
 }
 
+Task<Status> NodeAdministration::catch_up(Instant deadline) {
+  return on_executor(loop_.executor(), control_.metadata().catch_up(deadline));
+}
+
 Task<void> NodeAdministration::announce(Epoch epoch, Instant deadline) {
   return on_executor(loop_.executor(), control_.metadata().announce(epoch, deadline));
 }

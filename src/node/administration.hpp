@@ -39,6 +39,7 @@ class NodeAdministration final : public cluster::Administration {
   Task<Result<cluster::Applied>> carry_out(cluster::CommandBody body, std::string who,
                                            Instant deadline) override;
   Task<Result<cluster::Applied>> take_over(std::set<NodeId> lost, Instant deadline) override;
+  Task<Status> catch_up(Instant deadline) override;
   Task<void> announce(Epoch epoch, Instant deadline) override;
   Task<Result<cluster::TopologyPlan>> plan(Instant deadline) override;
   Task<Result<cluster::TopologyPlan>> plan_with(Planner planner, Instant deadline) override;

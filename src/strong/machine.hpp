@@ -13,6 +13,7 @@
 #include "cluster/state/strong_bucket.hpp"
 #include "engine/db.hpp"
 #include "runtime/clock.hpp"
+#include "strong/report.hpp"
 #include "strong/split_stage.hpp"
 
 #include <cstddef>
@@ -26,7 +27,8 @@
 
 namespace ouro::cluster {
 struct BucketProperties;
-}
+struct TableSet;
+}  // namespace ouro::cluster
 
 namespace ouro::strong {
 
@@ -103,6 +105,10 @@ class Leadership {
   virtual cluster::IndexDefinitions indexes() const = 0;
   /// Of the metadata that those three are from. An earlier leader may have known a later epoch.
   virtual Epoch epoch() const = 0;
+  /// The bucket's tables at epoch(); null if it has never had any. Valid like properties().
+  virtual const cluster::TableSet* tables() const { return nullptr; }
+  /// The recent sizes of this shard's tables and indexes; null until they are measured.
+  virtual const GroupSizes* group_sizes() const { return nullptr; }
   /// Whether transactions that add data must be rejected.
   virtual bool is_over_quota() const { return false; }
   /// Monotonic.

@@ -5,6 +5,8 @@
 #include "runtime/clock.hpp"
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,6 +33,9 @@ struct ShardContents {
   std::uint64_t bytes = 0;  ///< Of the keys and their values.
 };
 
+/// By the prefix that the rows of a table or an index share: see size_group_of().
+using GroupSizes = std::map<std::string, ShardContents, std::less<>>;
+
 struct ReplicaReport {
   std::string bucket{};
   unsigned shard = 0;
@@ -44,7 +49,8 @@ struct ReplicaReport {
   std::string problem{};  ///< Why it has stopped or cannot start; empty if it runs.
   std::vector<std::string> missing_names{};  ///< Of the missing voters.
   std::optional<StreamProgress> incoming{};
-  std::optional<ShardContents> contents{};  ///< On the leader, once it has measured them.
+  std::optional<ShardContents> contents{};        ///< On the leader, once it has measured them.
+  std::map<std::string, ShardContents> tables{};  ///< Likewise, by name.
 };
 
 /// Counted since the process started.

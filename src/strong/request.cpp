@@ -51,8 +51,10 @@ std::string_view name(FailureCode code) {
                                        "index_failed",
                                        "index_building",
                                        "unknown_index",
-                                       "bad_query"};
-  static_assert(names.size() == static_cast<std::size_t>(FailureCode::bad_query));
+                                       "bad_query",
+                                       "wrong_type",
+                                       "no_table"};
+  static_assert(names.size() == static_cast<std::size_t>(FailureCode::no_table));
   return names.at(static_cast<std::size_t>(code) - 1);
 }
 

@@ -87,6 +87,8 @@ enum class FailureCode : std::uint8_t {
   index_building,        ///< 503
   unknown_index,         ///< 404
   bad_query,             ///< 400 bad_body: the prefix or the cursor does not fit the query.
+  wrong_type,            ///< 409: a native write to a bucket of tables. No leader sends it.
+  no_table,              ///< A key is not in one of Target::tables, as its shard has them.
 };
 
 /// The name of the enumerator.

@@ -4,6 +4,7 @@
 #include "runtime/task.hpp"
 #include "strong/index/requests.hpp"
 #include "strong/request.hpp"
+#include "strong/table_survey.hpp"
 
 #include <memory>
 #include <stop_token>
@@ -18,6 +19,9 @@ struct Target {
   Instant deadline{};
   bool restoring = false;  ///< Sent by a restore or a backup, to which restore locks do not apply.
   bool direct = false;     ///< Bypasses the WriteInterceptor.
+  /// The ids of the tables whose items the request uses. Without any, it is a native request, which
+  /// cannot write to a bucket of tables.
+  std::vector<std::uint64_t> tables{};
 };
 
 /// Executes the valid transactions that write to certain buckets, in place of a Service.
@@ -81,6 +85,10 @@ class Service {
                                               std::size_t limit) = 0;
 
   virtual Task<Outcome<Listing>> list(Target target, List list) = 0;
+
+  /// Asks all shards about Target::tables, or about every table if that is empty. Shards that do
+  /// not respond make the survey incomplete.
+  virtual Task<TableSurvey> survey_tables(Target target) = 0;
 
   /// A page has every write that was acknowledged before it began. Failures: those of list();
   /// unknown_index, index_building, index_failed, bad_query, too_many.

@@ -66,6 +66,7 @@ class FakeAdministration final : public ouro::cluster::Administration {
     taken_over_without = std::move(lost);
     co_return ouro::cluster::Applied{};
   }
+  ouro::Task<ouro::Status> catch_up(ouro::Instant) override { co_return ouro::Status(); }
   ouro::Task<void> announce(ouro::Epoch epoch, ouro::Instant) override {
     announced = epoch;
     co_return;

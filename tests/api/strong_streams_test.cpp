@@ -39,6 +39,7 @@ Task<Outcome<T>> unexpected() {
 
 class LiteralService final : public strong::Service {
  public:
+  Task<strong::TableSurvey> survey_tables(Target) override { co_return strong::TableSurvey(); }
   Task<Outcome<strong::Listing>> list(Target, strong::List list) override {
     asked.push_back(std::move(list));
     co_return pages.at(asked.size() - 1);

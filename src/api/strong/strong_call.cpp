@@ -37,6 +37,9 @@ Problem problem_for(strong::FailureCode code, const std::string& detail) {
     case Code::invalid_item:
     case Code::not_a_document:
       return {409, "not_a_document", detail};
+    case Code::wrong_type:
+    case Code::no_table:
+      return {409, "wrong_type", detail};
     case Code::unique_violation:
       return {409, "unique_violation", detail};
     case Code::index_failed:

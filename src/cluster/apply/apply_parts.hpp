@@ -152,6 +152,7 @@ Status install_bucket(State& state, const std::string& name, BucketProperties pr
 
 Result<Applied> carry_out(State& state, const CreateIndex& create, const Origin& origin);
 Result<Applied> carry_out(State& state, const DropIndex& drop, const Origin& origin);
+Result<Applied> carry_out(State& state, const SetTable& set, const Origin& origin);
 /// Error invalid_argument if the bucket has indexes, and could not have them as `wanted`.
 Status check_keeps_indexes(const State& state, const std::string& name,
                            const BucketProperties& wanted);

@@ -124,6 +124,7 @@ void drop_buckets_stored_only_in(State& state, RegionId region, const Origin& or
       state.strong.edit().erase(name);
     state.successors.erase(name);
     forget_indexes(state, name);
+    state.tables.erase(name);
     BucketProperties left;
     begin_anew(state, left);
     state.buckets[name] = Bucket{std::move(left), true};

@@ -122,6 +122,7 @@ Result<Applied> suspend_name(State& state, const CreateStrong& create) {
 /// Makes the name of a sealed bucket an unconfigured one.
 void forget_strong(State& state, const std::string& name) {
   state.strong.edit().erase(name);
+  state.tables.erase(name);
   forget_indexes(state, name);
   BucketProperties left;
   begin_anew(state, left);

@@ -4,6 +4,7 @@
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/index_fields.hpp"
 #include "cluster/state/shared_fields.hpp"
+#include "cluster/state/tables.hpp"
 
 #include <array>
 #include <utility>
@@ -108,6 +109,10 @@ void fields(auto& io, MarkSingleCopy& v) { io(v.node, v.rebuilt); }
 void fields(auto& /*io*/, SuspendMark& /*v*/) {}
 void fields(auto& io, AdmitMember& v) { io(at_most(v.name, StateLimits::name_bytes)); }
 void fields(auto& io, RetireMembers& v) { io(at_most(v.nodes, StateLimits::members)); }
+void fields(auto& io, SetTable& v) {
+  io(bucket_name_field(v.bucket), at_most(v.name, TableLimits::name_bytes), v.expected,
+     at_most(v.definition, TableLimits::definition_bytes));
+}
 
 /// What follows the kind and the form. A decoder's body already has the right alternative.
 void fields(auto& io, Command& v) {

@@ -66,7 +66,8 @@ constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
      {"admit_member", Feature::autopilot},
      {"retire_members", Feature::autopilot},
      {"grow_shards", Feature::shard_growth},
-     {"report_split", Feature::shard_growth}}};
+     {"report_split", Feature::shard_growth},
+     {"set_table", Feature::dynamodb}}};
 
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))

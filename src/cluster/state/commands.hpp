@@ -379,14 +379,24 @@ struct ReportSplit {
   unsigned depth = 0;  ///< After the split.
 };
 
-using CommandBody = std::variant<
-    Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage, CommitPlan,
-    StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket, DropBucket, SetDefaults,
-    DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots, CloseNames, ForgetNames, TruncateBucket,
-    HoldBucket, SetNodeKey, ChangeAccess, CreateStrong, ReportShard, RecoverShards, RaiseEra,
-    RecordBackup, RetireSlots, RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket,
-    CreateIndex, DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
-    ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers, GrowShards, ReportSplit>;
+/// Creates, changes or removes the definition of a table, unless that has changed meanwhile.
+struct SetTable {
+  std::string bucket{};
+  std::string name{};
+  Epoch expected = 0;        ///< TableDefinition::epoch of the present one; 0: there is none.
+  std::string definition{};  ///< From encode_table(). Empty: it is removed.
+};
+
+using CommandBody =
+    std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
+                 CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
+                 DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
+                 CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
+                 CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots,
+                 RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket, CreateIndex,
+                 DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
+                 ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers, GrowShards,
+                 ReportSplit, SetTable>;
 
 struct Command {
   CommandBody body;

@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -313,6 +314,8 @@ struct State {
   std::vector<EndedChange> ended_changes;  ///< Likewise.
   HolderState holders;
   AutopilotState autopilot;
+  /// By bucket, which is strong and of type dynamodb. An entry outlasts its last table.
+  ChunkedMap<std::shared_ptr<const TableSet>> tables;
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

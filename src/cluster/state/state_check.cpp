@@ -37,6 +37,7 @@ class Checker {
     check_buckets();
     check_restores();
     check_indexes();
+    check_table_buckets();
     check_counter_slots();
     for (const auto& [name, bucket] : state_.strong) check_strong(name, bucket);
     // A ring can be made of sound tables only.
@@ -271,6 +272,12 @@ class Checker {
                  std::ranges::is_sorted(indexes, {}, &IndexDefinition::name),
              "the indexes of bucket " + name + " are malformed");
     }
+  }
+
+  void check_table_buckets() {
+    for (const auto& [name, tables] : state_.tables)
+      expect(state_.strong.contains(name) && bucket(state_, name).type == BucketType::dynamodb,
+             "bucket " + name + " cannot have tables");
   }
 
   void check_counter_slots() {

@@ -5,6 +5,7 @@
 #include "cluster/state/index_fields.hpp"
 #include "cluster/state/shared_fields.hpp"
 #include "cluster/state/state_check.hpp"
+#include "cluster/state/tables.hpp"
 
 #include <algorithm>
 #include <map>
@@ -158,6 +159,23 @@ void holders_fields(auto& io, State& state) {
         state.members[node].leftover.insert(arc);
 }
 
+void table_set_fields(FieldEncoder& io, const std::shared_ptr<const TableSet>& tables) {
+  io(tables->epoch, tables->by_name.size());
+  for (const auto& [name, table] : tables->by_name) io(encode_table(*table));
+}
+
+void table_set_fields(FieldDecoder<>& io, std::shared_ptr<const TableSet>& tables) {
+  TableSet decoded;
+  std::vector<std::string> definitions;
+  io(decoded.epoch, at_most(definitions, TableLimits::per_cluster));
+  for (const std::string& bytes : definitions) {
+    const Result<TableDefinition> table = decode_table(bytes);
+    io.require(table.has_value());
+    if (table) decoded.by_name[table->name] = std::make_shared<const TableDefinition>(*table);
+  }
+  tables = std::make_shared<const TableSet>(std::move(decoded));
+}
+
 Error damaged(const std::string& why) {
   return {ErrorCode::corruption,
           "the metadata snapshot is corrupt (" + why + "): fetch it from another node"};
@@ -172,7 +190,8 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool has_holders = state.holders.changed_at != 0;
+  const bool has_tables = !state.tables.empty();
+  const bool has_holders = has_tables || state.holders.changed_at != 0;
   const bool has_outcomes = has_holders || !state.ended_changes.empty();
   const bool has_losses = has_outcomes || !state.losses.empty();
   const bool indexed = has_losses || !state.indexes.empty();
@@ -222,7 +241,11 @@ void fields(auto& io, State& state) {
   if (io.trailing(has_losses)) io(at_most(state.losses, StateLimits::losses));
   if (io.trailing(has_outcomes)) io(at_most(state.ended_changes, StateLimits::ended_changes));
   if (io.trailing(has_holders)) holders_fields(io, state);
-  if (io.trailing(has_holders && state.autopilot != AutopilotState())) io(state.autopilot);
+  if (io.trailing(has_tables || (has_holders && state.autopilot != AutopilotState())))
+    io(state.autopilot);
+  if (io.trailing(has_tables))
+    io(map_of(state.tables, StateLimits::bucket_names, bucket_name_field,
+              [&io](auto& tables) { table_set_fields(io, tables); }));
 }
 
 std::string encode_state(const State& state) {

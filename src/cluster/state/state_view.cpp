@@ -114,6 +114,7 @@ ViewParts parts_without_buckets(const State& state, const View* previous) {
   parts.strong = state.strong;
   parts.restore_locks = state.restore_locks;
   parts.indexes = state.indexes;
+  parts.tables = state.tables;
   for (const auto& [id, out] : state.autopilot.out) parts.out.insert(id);
   parts.forbids_single_copy =
       state.autopilot.enabled && state.autopilot.mark != SingleCopyMark::set;

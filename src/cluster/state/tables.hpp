@@ -104,6 +104,7 @@ struct TableDefinition {
   std::string table_class{};  ///< Stored and echoed. Empty: not set.
   bool deletion_protection = false;
   std::map<std::string, std::string> tags{};
+  std::uint64_t request = 0;  ///< Identifies the last request that changed it, for its retries.
 
   /// Null if there is none.
   [[nodiscard]] const TableIndex* index(std::string_view index_name) const;

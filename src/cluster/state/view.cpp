@@ -236,6 +236,11 @@ const StrongBucket* View::strong(std::string_view name) const {
   return at != parts_.strong.end() ? &at->second : nullptr;
 }
 
+const TableSet* View::tables(std::string_view bucket) const {
+  const auto at = parts_.tables.find(bucket);
+  return at == parts_.tables.end() ? nullptr : at->second.get();
+}
+
 IndexDefinitions View::indexes(std::string_view bucket) const {
   const auto at = parts_.indexes.find(bucket);
   return at == parts_.indexes.end() ? IndexDefinitions() : IndexDefinitions(at->second);

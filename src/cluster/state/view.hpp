@@ -248,6 +248,7 @@ struct HolderState {
 
 struct BucketSource;
 struct ClosedBoots;
+struct TableSet;
 
 /// What a View is made of.
 struct ViewParts {
@@ -290,6 +291,7 @@ struct ViewParts {
   std::set<NodeId> out = {};                   ///< The members in AutopilotState::out.
   /// The autopilot is on and its mark is not set, so a write needs two synced votes (P5).
   bool forbids_single_copy = false;
+  ChunkedMap<std::shared_ptr<const TableSet>> tables = {};  ///< By bucket.
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -355,6 +357,8 @@ class View {
   bool has_restore_locks() const { return !parts_.restore_locks.empty(); }
   RestoreLocks restore_locks(std::string_view bucket) const;
   IndexDefinitions indexes(std::string_view bucket) const;
+  /// Null if the bucket has never had a table.
+  const TableSet* tables(std::string_view bucket) const;
   /// Were the bucket's keys of this generation dropped?
   bool is_past(std::string_view bucket, std::uint64_t generation) const;
   Terms terms(std::string_view bucket, ring::Arc arc) const;

@@ -42,6 +42,9 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
     return assignment_.view->indexes(*assignment_.name);
   }
   Epoch epoch() const override { return assignment_.view->epoch(); }
+  const cluster::TableSet* tables() const override {
+    return assignment_.view->tables(*assignment_.name);
+  }
   /// A restore stores what the bucket has accepted before.
   bool is_over_quota() const override {
     return host_.parts.metadata.is_over_quota(*assignment_.name, properties()) &&

@@ -77,6 +77,7 @@ bool RetryState::may_retry(const Failure& failure) {
 
 Failure RetryState::conclude(Failure last) const {
   const bool evaluated = !last.retryable() && last.code != FailureCode::not_strong &&
+                         last.code != FailureCode::no_table &&
                          last.code != FailureCode::invalid_argument;
   if (kind_ == Kind::read) {
     last.indeterminate = false;

@@ -9,8 +9,8 @@ namespace ouro::strong {
 
 constexpr bool is_known(FailureCode code) {
   return (code >= FailureCode::invalid_argument && code <= FailureCode::storage) ||
-         code == FailureCode::expiry_unconfirmed || code == FailureCode::not_a_document ||
-         code == FailureCode::quota_exceeded ||
+         code == FailureCode::expiry_unconfirmed || code == FailureCode::no_table ||
+         code == FailureCode::not_a_document || code == FailureCode::quota_exceeded ||
          (code >= FailureCode::unique_violation && code <= FailureCode::bad_query);
 }
 constexpr bool is_known(Compare::Target target) { return target <= Compare::Target::where; }

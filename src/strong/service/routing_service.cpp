@@ -174,6 +174,8 @@ class RoutingService final : public LoopService {
         {FailureCode::index_building, "no shard has built the index"});
   }
 
+  Task<TableSurvey> survey_tables(Target) override { co_return TableSurvey(); }
+
   Task<void> close() override { return client_.close(); }
 
  private:

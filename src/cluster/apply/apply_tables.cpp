@@ -1,0 +1,90 @@
+// Creating, changing and removing the definitions of tables.
+#include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/rules.hpp"
+#include "cluster/state/tables.hpp"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace ouro::cluster::apply_parts {
+namespace {
+
+Status check_table_room(const State& state, const SetTable& set, const SharedTable& present) {
+  if (present && set.definition.size() <= encode_table(*present).size()) return {};
+  std::size_t count = 1;
+  std::size_t bytes = set.definition.size();
+  for (const auto& [bucket, tables] : state.tables)
+    for (const auto& [name, table] : tables->by_name) {
+      if (table == present) continue;
+      ++count;
+      bytes += encode_table(*table).size();
+    }
+  if (count <= TableLimits::per_cluster && bytes <= TableLimits::cluster_bytes) return {};
+  return refuse(ErrorCode::quota_exceeded,
+                "a cluster can have " + std::to_string(TableLimits::per_cluster) +
+                    " tables, with definitions of " + std::to_string(TableLimits::cluster_bytes) +
+                    " bytes in all: delete a table first");
+}
+
+/// Shards know a table and its indexes by their ids, so what determines their rows is fixed.
+bool may_follow(const TableDefinition& present, const TableDefinition& next) {
+  if (next.id != present.id || next.key != present.key || next.phase < present.phase) return false;
+  for (const TableIndex& before : present.indexes)
+    for (const TableIndex& after : next.indexes)
+      if (before.id == after.id && before.key != after.key) return false;
+  return !present.ttl || !next.ttl || present.ttl->id != next.ttl->id || present.ttl == next.ttl;
+}
+
+/// Null removes the table.
+Result<SharedTable> next_table(const State& state, const SetTable& set,
+                               const SharedTable& present) {
+  if (set.definition.empty()) {
+    if (present && present->phase == TablePhase::deleting) return SharedTable();
+    return invalid("only a table that is being deleted can be removed");
+  }
+  Result<TableDefinition> next = decode_table(set.definition);
+  if (!next) return next.error();
+  if (next->name != set.name || (present && !may_follow(*present, *next)))
+    return invalid("the name, id and keys of a table cannot change, and a deletion is final");
+  if (const Status room = check_table_room(state, set, present); !room) return room.error();
+  next->epoch = state.epoch + 1;
+  return std::make_shared<const TableDefinition>(*std::move(next));
+}
+
+const char* table_change_text(const SharedTable& present, const SharedTable& next) {
+  if (!present) return " was created";
+  if (!next) return " was deleted";
+  if (next->phase == present->phase) return " was changed";
+  return next->phase == TablePhase::deleting ? " is being deleted" : " is active";
+}
+
+}  // namespace
+
+Result<Applied> carry_out(State& state, const SetTable& set, const Origin& origin) {
+  const auto strong = state.strong.find(set.bucket);
+  if (strong == state.strong.end() || strong->second.phase != StrongPhase::active ||
+      bucket(state, set.bucket).type != BucketType::dynamodb)
+    return refuse(ErrorCode::not_found, "there is no bucket " + set.bucket + " of type dynamodb");
+  TableSet tables = state.tables.contains(set.bucket) ? *state.tables.at(set.bucket) : TableSet();
+  const SharedTable present = find_table(&tables, set.name);
+  const std::string title = "table " + set.name + " of bucket " + set.bucket;
+  if ((present ? present->epoch : 0) != set.expected)
+    return refuse(ErrorCode::stale_epoch, title + " was changed meanwhile: try again");
+  const Result<SharedTable> next = next_table(state, set, present);
+  if (!next) return next.error();
+
+  tables.epoch = begin(state);
+  if (*next)
+    tables.by_name[set.name] = *next;
+  else
+    tables.by_name.erase(set.name);
+  state.tables[set.bucket] = std::make_shared<const TableSet>(std::move(tables));
+  std::string what = title + table_change_text(present, *next);
+  // The end of a creation or deletion is recorded by whichever request observes it.
+  const bool observed = !*next || (present && present->phase == TablePhase::creating &&
+                                   (*next)->phase == TablePhase::active);
+  return observed ? untold(state, std::move(what)) : told(state, origin, std::move(what));
+}
+
+}  // namespace ouro::cluster::apply_parts

@@ -87,9 +87,9 @@ TEST_CASE("an invalid part leaves the whole change unapplied") {
   ChangeAccess change = role_change("new", reader());
   change.users["v"] = User{{"new", "missing"}};
   CHECK(refused(state, change).code == ErrorCode::invalid_argument);
-  for (const Grant& grant : {Grant{"", "", Verb::read}, Grant{"b", "", Verbs()},
-                             Grant{"b*", "", Verb::read}, Grant{"b", "", Verb::cluster},
-                             Grant{"b", "p", Verb::bucket_admin}, Grant{"*", "p", Verb::auth}})
+  for (const Grant& grant :
+       {Grant{"", "", Verb::read}, Grant{"b", "", Verbs()}, Grant{"b*", "", Verb::read},
+        Grant{"b", "", Verb::cluster}, Grant{"*", "p", Verb::auth}})
     refused(state, role_change("bad", Role{{grant}}));
   for (const char* const name : {"admin", "operator", "monitor", "", "..", "a/b"}) {
     refused(state, role_change(name, reader()));

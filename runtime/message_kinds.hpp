@@ -234,6 +234,7 @@ enum class ShardMessage : std::uint16_t {
   survey = 223,   ///< Asks about a node's replicas of one bucket.
   barrier = 224,  ///< Waits until a node has applied an epoch.
   reply = 225,
+  entries = 226,  ///< Log entries that a replica has missed.
 };
 
 }  // namespace strong

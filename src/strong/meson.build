@@ -3,9 +3,12 @@ strong_units = {
   'strong_host': files(
     'host/host.cpp',
     'host/leader_term.cpp',
+    'host/log_retention.cpp',
+    'host/log_stream.cpp',
     'host/replica.cpp',
     'host/replica_set.cpp',
     'host/replica_store.cpp',
+    'host/replica_stream.cpp',
     'host/serving_clock.cpp',
     'host/shard_format.cpp',
     'host/shard_leader.cpp',

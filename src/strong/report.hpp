@@ -61,6 +61,7 @@ struct HostCounters {
   std::uint64_t snapshots_sent = 0;
   std::uint64_t snapshots_received = 0;
   std::uint64_t snapshot_bytes_received = 0;
+  std::uint64_t log_bytes_received = 0;  ///< Of missed entries, from the leaders' disks.
 };
 
 struct Report {
@@ -68,6 +69,7 @@ struct Report {
   HostCounters counters{};
   std::uint64_t log_bytes = 0;           ///< Of the Raft logs in memory.
   const engine::Db* database = nullptr;  ///< Null unless it is open.
+  std::uint64_t retained_log_bytes = 0;  ///< Of the entries that are only on disk.
 };
 
 }  // namespace ouro::strong

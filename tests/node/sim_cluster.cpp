@@ -241,7 +241,8 @@ NodeConfig SimCluster::config_of(NodeId machine) const {
   config.spans = options_.spans;
   config.transfer_bytes_per_second = options_.transfer_bytes_per_second;
   config.memory_bytes = 256 << 10;
-  config.memtable_bytes = 32 << 10;  // small, so that tables are written and merged often
+  config.retained_log_bytes = 16 << 10;  // shard replicas catch up both by log and by snapshot
+  config.memtable_bytes = 32 << 10;      // small, so that tables are written and merged often
   if (options_.random_value_files && (seed_ / 3 + to_integer(machine)) % 3 != 0)
     config.value_threshold = 1;
   if (options_.configure) options_.configure(machine, config);

@@ -17,7 +17,8 @@ api::NodeFault StartupWait::initial_fault() {
 
 std::optional<api::NodeFault> StartupWait::look(std::vector<strong::ShardLag> lags,
                                                 const strong::Report& report, Instant now) {
-  const std::uint64_t received = report.counters.snapshot_bytes_received;
+  const std::uint64_t received =
+      report.counters.snapshot_bytes_received + report.counters.log_bytes_received;
   if (std::exchange(received_, received) != received) progressed_ = now;
   std::erase_if(lags, [&report](const strong::ShardLag& lag) {
     const auto has_stopped = [&lag](const strong::ReplicaReport& replica) {

@@ -70,7 +70,8 @@ StrongLoops::StrongLoops(const Parts& parts) {
     hosts_.push_back(std::make_unique<strong::Host>(
         strong::HostParts{loop, parts.metadata, parts.administration, parts.self,
                           strong::make_machine, parts.read_lane, parts.log_bytes / count,
-                          log_for_host, parts.rolled_back, wall, boot, strong::client_bytes},
+                          log_for_host, parts.rolled_back, wall, boot, strong::client_bytes,
+                          parts.retained_log_bytes},
         index, count));
     loops_.push_back(
         std::make_unique<PerLoop>(strong::ShardEndpoint::Parts{loop, index, hosts_, parts.metadata,
@@ -157,12 +158,14 @@ strong::Report StrongLoops::report() const {
     const std::shared_ptr<const strong::Report> part = host->report();
     all.replicas.insert(all.replicas.end(), part->replicas.begin(), part->replicas.end());
     all.log_bytes += part->log_bytes;
+    all.retained_log_bytes += part->retained_log_bytes;
     all.counters.terms += part->counters.terms;
     all.counters.entries += part->counters.entries;
     all.counters.requests += part->counters.requests;
     all.counters.snapshots_sent += part->counters.snapshots_sent;
     all.counters.snapshots_received += part->counters.snapshots_received;
     all.counters.snapshot_bytes_received += part->counters.snapshot_bytes_received;
+    all.counters.log_bytes_received += part->counters.log_bytes_received;
   }
   return all;
 }

@@ -52,7 +52,8 @@ class StrongLoops {
     std::function<Task<Status>()> quiesce;  ///< See strong::Quiesce.
     std::function<void()> rolled_back;      ///< Called on a data loop.
     ClockMonitor& time;
-    std::uint64_t machine_boot;  ///< See NodeConfig.
+    std::uint64_t machine_boot;        ///< See NodeConfig.
+    std::uint64_t retained_log_bytes;  ///< See NodeConfig.
   };
   explicit StrongLoops(const Parts& parts);
   ~StrongLoops();

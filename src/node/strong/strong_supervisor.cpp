@@ -37,7 +37,7 @@ StrongSupervisor::StrongSupervisor(Parts parts)
               *parts.storage.read_lanes, plan_strong_memory(parts.config.memory_bytes).logs,
               [this] { return on_executor(parts_.world.control().executor(), quiesce()); },
               [this] { post_to(parts_.world.control().executor(), [this] { note_rollback(); }); },
-              parts.time, parts.config.machine_boot}),
+              parts.time, parts.config.machine_boot, parts.config.retained_log_bytes}),
       worker_("strong_supervisor", parts.world.control(), [this] { return step(); }) {
   parts_.storage.strong_database = [this] { return database_.db(); };
   parts_.storage.strong_commit_lane = [this]() -> Lane& { return database_.commit_lane(); };

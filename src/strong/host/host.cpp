@@ -9,6 +9,7 @@
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "strong/host/leader_term.hpp"
+#include "strong/host/log_stream.hpp"
 #include "strong/host/shard_sizes.hpp"
 #include "strong/host/snapshot_receiver.hpp"
 
@@ -78,6 +79,10 @@ bool stores_no_new_values(const HostContext& host, const Replica& replica) {
   return leader == raft::no_node || leader == host.parts.self ||
          host.declining_peers.contains(leader) || replica.advice().only_shrinks ||
          replica.assignment().bucket->phase == cluster::StrongPhase::dropping;
+}
+
+ShardReply no_replica_here() {
+  return {Error{ErrorCode::not_found, "this node has no replica of the shard"}};
 }
 
 void set_membership(std::set<NodeId>& nodes, NodeId node, bool belongs) {
@@ -292,7 +297,9 @@ void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas) {
       for (const raft::Entry& entry : packet.entries) open.bytes += entry.data.size();
       if (open.shards.empty() || open.shards.back() != replica->id())
         open.shards.push_back(replica->id());
-      open.bundle.packets.push_back({replica->id(), std::move(packet), replica->advice_for(to)});
+      const RetentionAdvice retention = replica->retention_for(packet);
+      open.bundle.packets.push_back(
+          {replica->id(), std::move(packet), replica->advice_for(to), retention});
       if (open.bytes >= bundle_bytes_max || open.heads >= bundle_heads_max) flush(to, open);
     }
   for (auto& [to, open] : bundles)
@@ -314,9 +321,9 @@ Task<void> Host::send(NodeId to, Message message, std::vector<ShardId> shards) {
 void Host::deliver(NodeId from, PacketBundle bundle) {
   set_membership(context_.declining_peers, from, bundle.declines);
   set_membership(context_.full_peers, from, bundle.full);
-  for (auto& [id, packet, advice] : bundle.packets)
+  for (auto& [id, packet, advice, retention] : bundle.packets)
     if (Replica* const replica = replicas_.find(id)) {
-      replica->step(std::move(packet), advice);
+      replica->step(std::move(packet), advice, retention);
       request_turn(id);
     }
 }
@@ -340,11 +347,19 @@ Task<ShardReply> Host::serve(ShardCall call, Instant deadline) {
 
 Task<ShardReply> Host::receive(NodeId from, StreamChunk chunk) {
   Replica* const found = replicas_.find(chunk.id);
-  if (found == nullptr)
-    co_return ShardReply{Error{ErrorCode::not_found, "this node has no replica of the shard"}};
+  if (found == nullptr) co_return no_replica_here();
   const std::shared_ptr<Replica> replica = found->shared_from_this();
   const Status received = co_await replica->receiver().receive(from, std::move(chunk));
   co_return received ? ShardReply() : ShardReply{received.error()};
+}
+
+Task<ShardReply> Host::receive(MissedEntries entries) {
+  Replica* const found = replicas_.find(entries.id);
+  if (found == nullptr) co_return no_replica_here();
+  const std::shared_ptr<Replica> replica = found->shared_from_this();
+  const auto extent = co_await receive_missed_entries(*replica, std::move(entries.append));
+  if (!extent) co_return ShardReply{extent.error()};
+  co_return ShardReply{SharedBytes(encode_log_extent(*extent))};
 }
 
 Task<std::vector<ReplicaSurvey>> Host::survey(Era bucket) {
@@ -377,6 +392,7 @@ void Host::publish_report() {
   for (const auto& [id, replica] : replicas_.running()) {
     report.replicas.push_back(replica->report());
     report.log_bytes += replica->core().log().bytes();
+    report.retained_log_bytes += replica->retained_bytes();
   }
   replicas_.report_failures(report);
   report_.publish(std::make_shared<const Report>(std::move(report)));

@@ -43,6 +43,7 @@ class Host {
   /// Gives a request to the shard's machine, if this node leads it.
   Task<ShardReply> serve(ShardCall call, Instant deadline);
   Task<ShardReply> receive(NodeId from, StreamChunk chunk);
+  Task<ShardReply> receive(MissedEntries entries);
   Task<std::vector<ReplicaSurvey>> survey(Era bucket);
 
   /// Any thread. The leader that this node's replica follows; 0 if it has none.

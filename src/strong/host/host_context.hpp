@@ -46,6 +46,7 @@ struct HostParts {
   std::uint64_t boot = 0;  ///< See TermFacts::boot.
   /// See strong/factory.hpp. Called on the read lane.
   std::optional<std::uint64_t> (*client_bytes)(std::string_view, std::string_view) = nullptr;
+  std::uint64_t retained_log_bytes = 0;  ///< The least limit of a LogRetention.
 };
 
 /// What a host needs before it can have replicas.

@@ -1,12 +1,14 @@
 #include "strong/host/replica.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 #include "strong/host/leader_term.hpp"
+#include "strong/host/replica_stream.hpp"
 #include "strong/host/row_counter.hpp"
 #include "strong/host/shard_leader.hpp"
 #include "strong/host/snapshot_receiver.hpp"
-#include "strong/host/snapshot_sender.hpp"
 
 #include <fmt/format.h>
 
@@ -49,16 +51,28 @@ Replica::Replica(HostContext& host, ShardId id, Assignment assignment, StoredRep
       position_(std::move(stored.position)),
       visible_(position_.applied),
       core_(shard_core_options(host.parts.self), host.parts.loop.random(), std::move(stored.raft)),
+      retention_(host.parts.retained_log_bytes),
+      retains_log_(position_.recorded.end != 0 ||
+                   assignment_.view->supports(Feature::log_catch_up)),
+      discardable_end_(position_.recorded.end),
       serving_clock_(host.now()),
       leader_seen_(host.now()),
       forgot_(core_.hard().forgot),
-      receiver_(std::make_unique<SnapshotReceiver>(*this, position_.applied.slot)) {}
+      receiver_(std::make_unique<SnapshotReceiver>(*this, position_.applied.slot)) {
+  // Everything stays until a leader says what is needed.
+  retention_.advise({position_.first, stored.retained_bytes});
+  retention_.add(position_.memory_first, stored.retained_bytes);
+}
 
 Replica::~Replica() = default;
 
-void Replica::assign(Assignment assignment) { assignment_ = std::move(assignment); }
+void Replica::assign(Assignment assignment) {
+  assignment_ = std::move(assignment);
+  retains_log_ = retains_log_ || assignment_.view->supports(Feature::log_catch_up);
+}
 
-void Replica::step(raft::Packet packet, const SpaceAdvice& advice) {
+void Replica::step(raft::Packet packet, const SpaceAdvice& advice,
+                   const RetentionAdvice& retention) {
   if (stopped_) return;
   const NodeId from = packet.from;
   const raft::Term term = packet.term;
@@ -66,7 +80,9 @@ void Replica::step(raft::Packet packet, const SpaceAdvice& advice) {
       packet.kind >= raft::PacketKind::append && packet.kind <= raft::PacketKind::heartbeat_answer;
   core_.step(std::move(packet));
   if (replicates && term == core_.term()) serving_clock_.heard(from, host_.now());
-  if (from == core_.leader() && term == core_.term()) advice_ = advice;
+  if (from != core_.leader() || term != core_.term()) return;
+  advice_ = advice;
+  if (retention.from != 0) retention_.advise(retention);
 }
 
 void Replica::tick() {
@@ -90,6 +106,67 @@ void Replica::tick() {
   follow_role();
   if (leader_) leader_->tick();
   keep_row_counter();
+  if (leader_ && retains_log_) advise_retention();
+  if (host_.is_full()) free_retained_log();
+}
+
+// The matched entry itself stays too: its term shows whether a follower's log continues this one.
+void Replica::advise_retention() {
+  std::vector<raft::Index> matches{core_.log().stable()};
+  for (const auto& [node, progress] : core_.followers())
+    matches.push_back(progress.match() != 0 ? progress.match() : inherited_match_);
+  const bool measured = bytes_ && row_counter_ && row_counter_->count().complete;
+  retention_.advise({lowest_reachable_match(matches, position_.first, core_.commit()),
+                     measured ? bytes_.value_or(0) / 2 : retention_.advice().bytes_max});
+}
+
+RetentionAdvice Replica::retention_for(const raft::Packet& packet) const {
+  const bool advises = retains_log_ && packet.kind == raft::PacketKind::heartbeat;
+  return advises ? retention_.advice() : RetentionAdvice();
+}
+
+bool Replica::installs_snapshot() const {
+  return ready_ && ready_->snapshot &&
+         ready_->snapshot->index > position_.applied.index + committed_.size();
+}
+
+raft::Index Replica::keep_from() const {
+  if (discarding_) return position_.first;
+  if (installs_snapshot()) return raft::number_max;
+  const bool retains = retains_log_ && !host_.is_full() && !receiver_->progress();
+  raft::Index from = retains ? retention_.keep_from() : raft::number_max;
+  for (const auto& [node, pin] : pins_) from = std::min(from, pin.next);
+  return from;
+}
+
+// Tombstones would free the space only after a compaction, for which a full disk has no room.
+void Replica::free_retained_log() {
+  const raft::Index end = std::min(discardable_end_, keep_from());
+  if (end <= std::max(position_.first, discarded_end_) || retention_.bytes() < host_.log_share)
+    return;
+  discarding_ = true;
+  discarded_end_ = end;
+  host_.nursery.spawn(discard_retained_log(shared_from_this()));
+}
+
+// After an error, the next turns trim the entries.
+Task<void> Replica::discard_retained_log(std::shared_ptr<Replica> replica) {
+  if (replica->stopped_) co_return;
+  HostContext& host = replica->host_;
+  const raft::Index end = replica->discarded_end_;
+  auto work = [&db = host.db(), id = replica->id_, end] { return discard_entries(db, id, end); };
+  auto discarding = on_lane<void>(*host.storage.upkeep_lane, work);
+  const Status done = co_await std::move(discarding);
+  replica->discarding_ = false;
+  if (!done) co_return;
+  replica->position_.first = std::max(replica->position_.first, end);
+  replica->retention_.trimmed(end);
+}
+
+Status Replica::accepts_stream(raft::GroupId sender_group, raft::Term sender_term) const {
+  if (stopped_ || sender_group != group() || sender_term < core_.term())
+    return Error{ErrorCode::stale_epoch, "the replica is in another group or term"};
+  return host_.is_full() ? host_.writable : Status();
 }
 
 // The advice may lapse for a moment, which must not restart a long scan on a full disk.
@@ -110,6 +187,7 @@ void Replica::follow_role() {
     static_cast<void>(core_.take_reads());  // of an earlier term
     leader_ = std::make_unique<ShardLeader>(*this);
     ++host_.counters.terms;
+    inherited_match_ = retention_.advice().from;
   }
 }
 
@@ -162,17 +240,24 @@ void Replica::compact() {
   // A large tail would stay until the next write, so it is better to wait for the follower.
   if (kept > host_.log_share / 2 && log.bytes() < lag_max) return;
   compacted_at_ = applied_bytes_;
+  const std::size_t before = log.bytes();
   static_cast<void>(core_.compact({}, kept));  // fails only for a large state
+  retention_.add(log.first(), before - log.bytes());
 }
 
 std::optional<Replica::Write> Replica::stage(engine::Batch& batch) {
-  if (stopped_ || (committed_.empty() && !ready_)) return std::nullopt;
+  if (stopped_) return std::nullopt;
+  TurnWrites writes{committed_, ready_ ? &*ready_ : nullptr, keep_from()};
+  if (retains_log_) writes.retained_bytes = retention_.bytes();
+  // A snapshot deletes the stored log in one batch, so a long one is trimmed first.
+  if (installs_snapshot() && position_.first + trimmed_entries_max < position_.memory_first)
+    writes.ready = nullptr;
+  const bool has_ready = writes.ready != nullptr;
+  const bool trims = position_.first < std::min(writes.keep_from, position_.memory_first);
+  if (committed_.empty() && !has_ready && !trims) return std::nullopt;
   if (row_counter_ && !row_counter_->note(committed_)) discard_row_counter();
-  TurnWrites writes{committed_, ready_ ? &*ready_ : nullptr};
-  for (const auto& [node, pin] : pins_)
-    writes.keep_from = writes.keep_from == 0 ? pin.next : std::min(writes.keep_from, pin.next);
   Result<DiskPosition> position = stage_turn(batch, id_, position_, writes);
-  if (position) return Write{std::move(*position), ready_.has_value(), ready_ && ready_->must_sync};
+  if (position) return Write{std::move(*position), has_ready, has_ready && writes.ready->must_sync};
   stop(position.error().message);
   return std::nullopt;
 }
@@ -186,7 +271,8 @@ void Replica::queued(const Write& write) {
   if (after.slot != before.slot) discard_row_counter();
   position_ = write.position;
   committed_.clear();
-  ready_.reset();
+  if (write.has_ready) ready_.reset();
+  retention_.trimmed(position_.first);
   ++writes_in_progress_;
 }
 
@@ -197,6 +283,7 @@ void Replica::written(const Write& write) {
   const RowSlot slot = visible_.slot;
   check(write.position.applied.index >= visible_.index);
   visible_ = write.position.applied;
+  discardable_end_ = write.position.recorded.end;
   if (visible_.slot != slot) {
     serving_clock_.written(host_.now());
     receiver_->switched(visible_.slot);
@@ -209,7 +296,7 @@ std::vector<raft::Packet> Replica::take_packets() {
   if (stopped_) return {};
   std::erase_if(packets, [this](const raft::Packet& packet) {
     if (packet.kind != raft::PacketKind::install_snapshot) return false;
-    start_snapshot(shared_from_this(), packet.to, packet.term);
+    ReplicaStream::start(shared_from_this(), packet.to, packet.term);
     return true;
   });
   return packets;

@@ -3,6 +3,7 @@
 
 #include "raft/core.hpp"
 #include "strong/host/host_context.hpp"
+#include "strong/host/log_retention.hpp"
 #include "strong/host/serving_clock.hpp"
 #include "strong/host/shard_wire.hpp"
 
@@ -30,7 +31,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
     bool must_sync = false;
   };
 
-  /// A snapshot that is being sent needs the log from its position on.
+  /// A stream that is being sent needs the log from its position on.
   struct StreamPin {
     raft::Index next = 0;     ///< The first entry to keep on disk.
     std::uint64_t bytes = 0;  ///< applied_bytes() at that entry.
@@ -41,7 +42,8 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   ~Replica();
 
   void assign(Assignment assignment);
-  void step(raft::Packet packet, const SpaceAdvice& advice = {});
+  void step(raft::Packet packet, const SpaceAdvice& advice = {},
+            const RetentionAdvice& retention = {});
   void tick();
   /// Proposes, notifies the machine, and collects what to write.
   void advance();
@@ -67,6 +69,14 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   const SpaceAdvice& advice() const { return advice_; }
   /// For a follower; empty unless this replica leads.
   SpaceAdvice advice_for(NodeId node) const;
+  /// What to send with one of its packets. Only heartbeats carry advice.
+  RetentionAdvice retention_for(const raft::Packet& packet) const;
+  /// Whether the feature level lets replicas catch up from the log on disk.
+  bool retains_log() const { return retains_log_; }
+  raft::Index first_stored() const { return position_.first; }
+  std::uint64_t retained_bytes() const { return retention_.bytes(); }
+  /// Errors: stale_epoch for a sender of another group or an earlier term, no_space.
+  Status accepts_stream(raft::GroupId sender_group, raft::Term sender_term) const;
   /// Whether it has fallen behind, the group does without it, and the leader's rows are clearly
   /// smaller than its own. On a full disk it can then get the deletes only by starting afresh.
   bool has_outgrown_leader() const;
@@ -99,6 +109,11 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   void follow_role();
   void keep_row_counter();
   void compact();
+  void advise_retention();
+  bool installs_snapshot() const;
+  raft::Index keep_from() const;
+  void free_retained_log();
+  static Task<void> discard_retained_log(std::shared_ptr<Replica> replica);
   void watch_for_rollback();
 
   HostContext& host_;
@@ -114,6 +129,13 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   unsigned writes_in_progress_ = 0;
   std::uint64_t applied_bytes_ = 0;
   std::uint64_t compacted_at_ = 0;  // applied_bytes_ then
+
+  LogRetention retention_;
+  bool retains_log_ = false;
+  raft::Index inherited_match_ = 0;  // assumed of followers that have not responded in this term
+  raft::Index discardable_end_;      // RetainedLog::end, as the engine has written it
+  raft::Index discarded_end_ = 0;    // of the latest attempt
+  bool discarding_ = false;
 
   std::map<NodeId, StreamPin> pins_;
   bool throttled_ = false;

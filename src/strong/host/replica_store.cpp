@@ -20,9 +20,11 @@ std::string shard_entry_key(ShardId id, raft::Index index) {
   return log_key(id, raft::entry_key(index));
 }
 
-engine::Range shard_entries(ShardId id) {
-  return {shard_entry_key(id, 0), shard_entry_key(id, raft::number_max + 1)};
+engine::Range entries_before(ShardId id, raft::Index end) {
+  return {shard_entry_key(id, 0), shard_entry_key(id, end)};
 }
+
+engine::Range shard_entries(ShardId id) { return entries_before(id, raft::number_max + 1); }
 
 Result<raft::Entry> entry_at(ShardId id, const engine::Iterator& row) {
   const auto index = raft::entry_index(row.key().substr(replica_prefix(id).size()));
@@ -50,32 +52,58 @@ bool is_lost_record(const Error& error) {
   return error.code == ErrorCode::not_found || error.code == ErrorCode::corruption;
 }
 
+/// Finds the start of the stored log, and returns the first entry that is worth reading.
+Result<raft::Index> skip_retained_entries(engine::Db& db, ShardId id, StoredReplica& replica) {
+  const auto recorded = log_record(db, id, retained_log_key, decode_retained_log);
+  if (!recorded && recorded.error().code == ErrorCode::not_found) return raft::Index();
+  if (!recorded) return recorded.error();
+  if (recorded->end > replica.raft.snapshot.index + 1)
+    return inconsistent_replica("its retained log is ahead of its snapshot");
+  replica.position.recorded = *recorded;
+  const auto rows =
+      db.scan(shard_log_table, entries_before(id, recorded->end), {.fill_cache = false});
+  rows->seek_to_first();
+  if (Status read = rows->status(); !read) return read.error();
+  if (rows->valid()) {
+    const Result<raft::Entry> oldest = entry_at(id, *rows);
+    if (!oldest) return oldest.error();
+    replica.position.first = oldest->index;
+    replica.retained_bytes = recorded->bytes;
+  }
+  return recorded->end;
+}
+
 Status load_entries(engine::Db& db, const ReplicaOrder& order, StoredReplica& replica) {
   const raft::Index snapshot = replica.raft.snapshot.index;
   DiskPosition& position = replica.position;
   position.first = snapshot + 1;
   position.last = snapshot;
+  const Result<raft::Index> from = skip_retained_entries(db, order.id, replica);
+  if (!from) return from.error();
   std::deque<raft::Entry> entries;
   std::size_t bytes = 0;
   const auto rows = db.scan(shard_log_table, shard_entries(order.id), {.fill_cache = false});
-  for (rows->seek_to_first(); rows->valid(); rows->next()) {
+  for (rows->seek(shard_entry_key(order.id, *from)); rows->valid(); rows->next()) {
     Result<raft::Entry> entry = entry_at(order.id, *rows);
     if (!entry) return entry.error();
     if (entries.empty() && entry->index <= snapshot)
-      position.first = entry->index;
+      position.first = std::min(position.first, entry->index);
     else if (entry->index != position.last + 1)
       return inconsistent_replica("its log has a gap");
     position.last = entry->index;
     bytes += raft::cost(*entry);
     entries.push_back(std::move(*entry));
     for (; bytes > order.tail_bytes && entries.size() > 1 && position.last <= snapshot;
-         entries.pop_front())
+         entries.pop_front()) {
       bytes -= raft::cost(entries.front());
+      replica.retained_bytes += raft::cost(entries.front());
+    }
   }
   if (Status read = rows->status(); !read) return read;
   const raft::Index applied = position.applied.index;
   if (applied < snapshot || std::max(applied, replica.raft.hard.commit) > position.last)
     return inconsistent_replica("its rows and its log contradict each other");
+  position.memory_first = entries.empty() ? snapshot + 1 : entries.front().index;
   replica.raft.entries.assign(entries.begin(), entries.end());
   replica.raft.applied = applied;
   return {};
@@ -122,12 +150,19 @@ void discard_log(StoredReplica& replica, const ReplicaOrder& order) {
   replica.raft.hard.group = group;
   replica.raft.hard.forgot = order.nonce;
   replica.position = {};
+  replica.retained_bytes = 0;
   replica.position.applied.slot = slot;
 }
 
 /// A new group begins with a snapshot of everything that the log here holds, committed or not.
-Status found_group(engine::Batch& batch, StoredReplica& replica, const ReplicaOrder& order) {
+Status found_group(engine::Db& db, engine::Batch& batch, StoredReplica& replica,
+                   const ReplicaOrder& order) {
   DiskPosition& position = replica.position;
+  if (position.first + trimmed_entries_max < position.recorded.end) {
+    if (Status done = discard_entries(db, order.id, position.recorded.end); !done) return done;
+    position.first = position.recorded.end;
+  }
+  replica.retained_bytes = 0;
   const auto unapplied = std::ranges::find_if(replica.raft.entries, [&](const raft::Entry& entry) {
     return entry.index > position.applied.index;
   });
@@ -164,6 +199,8 @@ engine::Batch with_records(engine::Batch batch, ShardId id, const StoredReplica&
             raft::encode_hard_state(replica.raft.hard));
   batch.put(shard_log_table, log_key(id, applied_state_key),
             encode_applied_state(replica.position.applied));
+  if (replica.position.recorded.end == 0)
+    batch.remove(shard_log_table, log_key(id, retained_log_key));
   return batch;
 }
 
@@ -205,6 +242,53 @@ Status clear_leftovers(engine::Db& db, ShardId id, const AppliedState& applied) 
   return applied.index == 0 ? clear_range(db, shard_log_table, shard_entries(id)) : Status();
 }
 
+void remove_entries(engine::Batch& batch, ShardId id, raft::Index first, raft::Index last) {
+  for (raft::Index index = first; index <= last; ++index)
+    batch.remove(shard_log_table, shard_entry_key(id, index));
+}
+
+Status stage_ready(engine::Batch& batch, ShardId id, DiskPosition& position,
+                   const raft::Ready& ready) {
+  const bool installs = ready.snapshot && ready.snapshot->index > position.applied.index;
+  if (installs) {
+    Result<AppliedState> installed = decode_applied_state(ready.snapshot->state);
+    if (!installed) return installed.error();
+    position.applied = std::move(*installed);
+  }
+  if (ready.hard)
+    batch.put(shard_log_table, log_key(id, raft::hard_state_key),
+              raft::encode_hard_state(*ready.hard));
+  if (ready.snapshot)
+    batch.put(shard_log_table, log_key(id, raft::snapshot_key),
+              raft::encode_snapshot(*ready.snapshot));
+  if (installs || ready.first > position.last + 1) {  // the new log does not continue the old one
+    remove_entries(batch, id, position.first, std::min(ready.first - 1, position.last));
+    position.first = ready.first;
+  }
+  remove_entries(batch, id, std::max(position.first, ready.last + 1), position.last);
+  for (const raft::Entry& entry : ready.entries)
+    batch.put(shard_log_table, shard_entry_key(id, entry.index), raft::encode_entry(entry));
+  position.memory_first = ready.first;
+  position.last = ready.last;
+  return {};
+}
+
+void stage_trim(engine::Batch& batch, ShardId id, DiskPosition& position,
+                const TurnWrites& writes) {
+  const raft::Index first = std::clamp(std::min(writes.keep_from, position.memory_first),
+                                       position.first, position.first + trimmed_entries_max);
+  remove_entries(batch, id, position.first, first - 1);
+  position.first = first;
+  RetainedLog retained;
+  if (writes.retained_bytes && first < position.memory_first)
+    retained = {position.memory_first, *writes.retained_bytes};
+  if (std::exchange(position.recorded, retained) == retained) return;
+  if (retained.end == 0)
+    batch.remove(shard_log_table, log_key(id, retained_log_key));
+  else
+    batch.put(shard_log_table, log_key(id, retained_log_key), encode_retained_log(retained));
+}
+
 }  // namespace
 
 Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& order) {
@@ -222,7 +306,8 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
   raft::HardState& hard = replica->raft.hard;
   const bool new_group = hard.group < order.group;
   if (new_group && founds) {
-    if (Status founded = found_group(batch, *replica, order); !founded) return founded.error();
+    if (Status founded = found_group(*disk.db, batch, *replica, order); !founded)
+      return founded.error();
   } else if (new_group) {
     discard_log(*replica, order);
   } else if (replica->header.disk != disk.identity) {
@@ -309,6 +394,10 @@ Result<std::vector<raft::Entry>> read_log(engine::Db& db, ShardId id, raft::Inde
   return entries;
 }
 
+Status discard_entries(engine::Db& db, ShardId id, raft::Index end) {
+  return clear_range(db, shard_log_table, entries_before(id, end));
+}
+
 Result<DiskPosition> stage_turn(engine::Batch& batch, ShardId id, DiskPosition position,
                                 const TurnWrites& writes) {
   const raft::Index applied_before = position.applied.index;
@@ -319,30 +408,10 @@ Result<DiskPosition> stage_turn(engine::Batch& batch, ShardId id, DiskPosition p
       applied = stage_rows(batch, prefix, entry.data);
     if (!applied) return applied.error();
   }
-  if (const raft::Ready* const ready = writes.ready) {
-    raft::Index first = ready->first;
-    if (ready->snapshot && ready->snapshot->index > position.applied.index) {
-      Result<AppliedState> installed = decode_applied_state(ready->snapshot->state);
-      if (!installed) return installed.error();
-      position.applied = std::move(*installed);
-    } else if (writes.keep_from != 0) {
-      first = std::max(position.first, std::min(first, writes.keep_from));
-    }
-    if (ready->hard)
-      batch.put(shard_log_table, log_key(id, raft::hard_state_key),
-                raft::encode_hard_state(*ready->hard));
-    if (ready->snapshot)
-      batch.put(shard_log_table, log_key(id, raft::snapshot_key),
-                raft::encode_snapshot(*ready->snapshot));
-    for (raft::Index index = position.first; index < first && index <= position.last; ++index)
-      batch.remove(shard_log_table, shard_entry_key(id, index));
-    for (raft::Index index = std::max(first, ready->last + 1); index <= position.last; ++index)
-      batch.remove(shard_log_table, shard_entry_key(id, index));
-    for (const raft::Entry& entry : ready->entries)
-      batch.put(shard_log_table, shard_entry_key(id, entry.index), raft::encode_entry(entry));
-    position.first = first;
-    position.last = ready->last;
-  }
+  if (writes.ready != nullptr)
+    if (Status staged = stage_ready(batch, id, position, *writes.ready); !staged)
+      return staged.error();
+  stage_trim(batch, id, position, writes);
   if (position.applied.index != applied_before)
     batch.put(shard_log_table, log_key(id, applied_state_key),
               encode_applied_state(position.applied));

@@ -27,12 +27,15 @@ struct DiskPosition {
   AppliedState applied{};
   raft::Index first = 1;  ///< The stored entries. `first` may be before the log in memory.
   raft::Index last = 0;
+  raft::Index memory_first = 1;  ///< The entries from here on are in memory too.
+  RetainedLog recorded{};        ///< The row retained_log_key.
 };
 
 struct StoredReplica {
   ReplicaHeader header{};
   raft::Stored raft{};
   DiskPosition position{};
+  std::uint64_t retained_bytes = 0;  ///< Of the stored entries before `raft.entries`.
 };
 
 struct ReplicaOrder {
@@ -64,10 +67,18 @@ Status clear_range(engine::Db& db, engine::TableId table, const engine::Range& r
 Result<std::vector<raft::Entry>> read_log(engine::Db& db, ShardId id, raft::Index from,
                                           raft::Index to, std::size_t bytes_max);
 
+/// Deletes the entries before `end` without tombstones. After an error, any of them may be gone.
+Status discard_entries(engine::Db& db, ShardId id, raft::Index end);
+
+/// The most entries that one turn trims, unless a snapshot replaces the whole log.
+constexpr raft::Index trimmed_entries_max = 8192;
+
 struct TurnWrites {
   std::span<const raft::Entry> committed{};
   const raft::Ready* ready = nullptr;
-  raft::Index keep_from = 0;  ///< A stream still needs the entries from here on; 0: none does.
+  raft::Index keep_from = raft::number_max;  ///< Entries from here on stay after leaving memory.
+  /// The size of those that have left it. Nothing below feature level 5, which has no row for it.
+  std::optional<std::uint64_t> retained_bytes{};
 };
 
 /// Adds the rows of the committed entries, then the Ready, to `batch`, and returns the position

@@ -143,6 +143,24 @@ Result<ReplicaHeader> decode_replica_header(std::string_view bytes) {
   return header;
 }
 
+std::string encode_retained_log(const RetainedLog& log) {
+  std::string out(1, shard_record_version);
+  put_varint(out, log.end);
+  put_varint(out, log.bytes);
+  return out;
+}
+
+Result<RetainedLog> decode_retained_log(std::string_view bytes) {
+  Reader reader(bytes);
+  if (reader.fixed<std::uint8_t>() > shard_record_version)
+    return later_shard_record("the retained log");
+  RetainedLog log;
+  log.end = reader.varint_up_to(raft::number_max);
+  log.bytes = reader.varint_up_to(raft::number_max);
+  if (!reader.finished()) return damaged_shard_record("the retained log");
+  return log;
+}
+
 std::string control_command(const ControlState& control) {
   std::string command(1, control_command_kind);
   put_control(command, control);

@@ -39,10 +39,11 @@ std::optional<ShardId> replica_of_key(std::string_view key);
 engine::Range replica_range(ShardId id);
 std::string slot_prefix(ShardId id, RowSlot slot);
 engine::Range slot_range(ShardId id, RowSlot slot);
-/// `name` is a key of raft/format.hpp, or one of the two below.
+/// `name` is a key of raft/format.hpp, or one of the three below.
 std::string log_key(ShardId id, std::string_view name);
 inline constexpr std::string_view applied_state_key = "a";
 inline constexpr std::string_view replica_header_key = "r";
+inline constexpr std::string_view retained_log_key = "k";
 
 /// What the host itself replicates. No field ever falls within one group.
 struct ControlState {
@@ -79,11 +80,21 @@ struct ReplicaHeader {
   raft::Index salvage_index = 0;
 };
 
+/// The stored entries that have left memory, and that a start therefore does not read.
+struct RetainedLog {
+  raft::Index end = 0;  ///< The first entry after them. 0: there are none.
+  std::uint64_t bytes = 0;
+
+  bool operator==(const RetainedLog&) const = default;
+};
+
 // Decoding fails with corruption, or with unsupported for a later version.
 std::string encode_applied_state(const AppliedState& state);
 Result<AppliedState> decode_applied_state(std::string_view bytes);
 std::string encode_replica_header(const ReplicaHeader& header);
 Result<ReplicaHeader> decode_replica_header(std::string_view bytes);
+std::string encode_retained_log(const RetainedLog& log);
+Result<RetainedLog> decode_retained_log(std::string_view bytes);
 
 std::string control_command(const ControlState& control);
 /// A command without changes; append_row_change() adds to it.

@@ -13,6 +13,8 @@ namespace {
 constexpr std::uint8_t shard_wire_version = 1;
 /// Set in the kind of a packet that is followed by a SpaceAdvice.
 constexpr std::uint16_t advice_bit = 0x8000;
+/// The same for a RetentionAdvice.
+constexpr std::uint16_t retention_bit = 0x4000;
 constexpr unsigned sender_declines = 1, sender_is_full = 2;
 
 Message shard_message(ShardMessage kind, const SharedBytes& attachment, const auto&... meta) {
@@ -53,6 +55,11 @@ void fields(auto& io, SpaceAdvice& v) {
   io(v.only_shrinks);
   size_field(io, v.leader_bytes);
 }
+void fields(auto& io, RetentionAdvice& v) { io(at_most(v.from, raft::number_max), v.bytes_max); }
+void fields(auto& io, LogExtent& v) {
+  io(at_most(v.commit, raft::number_max), at_most(v.commit_term, raft::number_max),
+     at_most(v.last, raft::number_max));
+}
 void fields(auto& io, EpochBarrier& v) { io(v.epoch, v.drain); }
 
 void fields(auto& io, StreamChunk& v) {
@@ -82,12 +89,14 @@ Message to_message(const PacketBundle& bundle) {
   const unsigned sender = bundle.full ? sender_is_full : bundle.declines ? sender_declines : 0;
   Message message = shard_message(ShardMessage::packets, {}, sender);
   FieldEncoder io(message.meta);
-  for (const auto& [id, packet, advice] : bundle.packets) {
+  for (const auto& [id, packet, advice, retention] : bundle.packets) {
     Message inner = raft::encode_packet(packet);
     const bool advises = advice != SpaceAdvice();
     if (advises) inner.kind |= advice_bit;
+    if (retention.from != 0) inner.kind |= retention_bit;
     io(id, fixed_width(inner.kind));
     if (advises) io(advice);
+    if (retention.from != 0) io(retention);
     io(inner.meta, inner.attachment_size());
     for (SharedBytes& piece : inner.attachment) message.attachment.push_back(std::move(piece));
   }
@@ -107,11 +116,16 @@ std::optional<PacketBundle> read_bundle(NodeId from, NodeId to, const Message& m
     ShardId id;
     Message inner;
     SpaceAdvice advice;
+    RetentionAdvice retention;
     std::size_t size = 0;
     io(id, fixed_width(inner.kind));
     if ((inner.kind & advice_bit) != 0) {
       inner.kind ^= advice_bit;
       io(advice);
+    }
+    if ((inner.kind & retention_bit) != 0) {
+      inner.kind ^= retention_bit;
+      io(retention);
     }
     io(inner.meta, at_most(size, data.size() - offset));
     if (!io.ok()) return std::nullopt;
@@ -120,7 +134,7 @@ std::optional<PacketBundle> read_bundle(NodeId from, NodeId to, const Message& m
     std::optional<raft::Packet> packet = raft::decode_packet(from, to, inner);
     // A snapshot is valid only at the end of its stream.
     if (!packet || packet->kind == raft::PacketKind::install_snapshot) return std::nullopt;
-    bundle.packets.push_back({id, std::move(*packet), advice});
+    bundle.packets.push_back({id, std::move(*packet), advice, retention});
   }
   return bundle;
 }
@@ -144,6 +158,32 @@ std::optional<StreamChunk> read_chunk(const Message& message) {
   if (!read_meta(message, chunk)) return std::nullopt;
   chunk.rows = whole_attachment(message);
   return chunk;
+}
+
+Message to_message(const MissedEntries& entries) {
+  Message inner = raft::encode_packet(entries.append);
+  Message message = shard_message(ShardMessage::entries, {}, entries.id, inner.meta);
+  message.attachment = std::move(inner.attachment);
+  return message;
+}
+
+std::optional<MissedEntries> read_missed_entries(NodeId from, NodeId to, const Message& message) {
+  ShardId id;
+  Message inner;
+  if (!read_meta(message, id, inner.meta)) return std::nullopt;
+  inner.kind = static_cast<std::uint16_t>(raft::PacketKind::append);
+  inner.attachment = message.attachment;
+  std::optional<raft::Packet> append = raft::decode_packet(from, to, inner);
+  if (!append) return std::nullopt;
+  return MissedEntries{id, std::move(*append)};
+}
+
+std::string encode_log_extent(const LogExtent& extent) { return encode_fields(extent); }
+
+std::optional<LogExtent> decode_log_extent(std::string_view bytes) {
+  LogExtent extent;
+  if (!decode_fields(bytes, extent)) return std::nullopt;
+  return extent;
 }
 
 Message to_message(const EpochBarrier& barrier) {

@@ -4,6 +4,7 @@
 #include "raft/packet.hpp"
 #include "runtime/message.hpp"
 #include "runtime/message_kinds.hpp"
+#include "strong/host/log_retention.hpp"
 #include "strong/host/shard_format.hpp"
 
 #include <cstdint>
@@ -32,7 +33,8 @@ struct SpaceAdvice {
 struct ShardPacket {
   ShardId id{};
   raft::Packet packet{};
-  SpaceAdvice advice{};  ///< Needs feature level 3 unless it is empty.
+  SpaceAdvice advice{};         ///< Needs feature level 3 unless it is empty.
+  RetentionAdvice retention{};  ///< Needs feature level 5 unless it is empty.
 };
 
 struct PacketBundle {
@@ -54,6 +56,19 @@ struct StreamChunk {
   std::uint64_t sequence = 0;         ///< From 0.
   SharedBytes rows{};                 ///< A rows command. An empty one ends the snapshot's rows.
   std::optional<AppliedState> end{};  ///< In the last chunk: what the rows amount to.
+};
+
+/// Needs feature level 5. The reply is a LogExtent; an append after index 0 only asks for that.
+struct MissedEntries {
+  ShardId id{};
+  raft::Packet append{};
+};
+
+/// How far a follower's log reaches. It need not be durable yet.
+struct LogExtent {
+  raft::Index commit = 0;
+  raft::Term commit_term = 0;
+  raft::Index last = 0;
 };
 
 struct EpochBarrier {
@@ -86,15 +101,19 @@ struct ShardReply {
 Message to_message(const PacketBundle& bundle);
 Message to_message(const ShardCall& call);
 Message to_message(const StreamChunk& chunk);
+Message to_message(const MissedEntries& entries);
 Message to_message(const EpochBarrier& barrier);
 Message to_message(const ShardReply& reply);
 Message survey_message(Era bucket);
+std::string encode_log_extent(const LogExtent& extent);
 std::string encode_surveys(const std::vector<ReplicaSurvey>& surveys);
 
 // Each returns nothing for malformed bytes.
 std::optional<PacketBundle> read_bundle(NodeId from, NodeId to, const Message& message);
 std::optional<ShardCall> read_call(const Message& message);
 std::optional<StreamChunk> read_chunk(const Message& message);
+std::optional<MissedEntries> read_missed_entries(NodeId from, NodeId to, const Message& message);
+std::optional<LogExtent> decode_log_extent(std::string_view bytes);
 std::optional<EpochBarrier> read_barrier(const Message& message);
 std::optional<Era> read_survey_request(const Message& message);
 std::optional<std::vector<ReplicaSurvey>> decode_surveys(std::string_view bytes);

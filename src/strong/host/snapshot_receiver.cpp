@@ -19,11 +19,8 @@ constexpr unsigned engine_busy_attempts = 250;
 
 Task<Status> SnapshotReceiver::receive(NodeId from, StreamChunk chunk) {
   HostContext& host = replica_.host();
-  if (replica_.is_stopped() || chunk.group != replica_.group() ||
-      chunk.term < replica_.core().term())
-    co_return Error{ErrorCode::stale_epoch, "the replica is in another group or term"};
+  if (Status open = replica_.accepts_stream(chunk.group, chunk.term); !open) co_return open;
   if (writing_) co_return Error{ErrorCode::busy, "the replica is writing another chunk"};
-  if (host.is_full()) co_return host.writable;
   if (chunk.sequence == 0) {
     abandon();
     stream_ = Stream{chunk.stream, 0, ++last_slot_, from, host.now(), host.now()};

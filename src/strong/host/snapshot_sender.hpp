@@ -1,4 +1,4 @@
-// Streams a shard to a replica that the log in memory no longer reaches.
+// Streams a shard to a replica that the log no longer reaches.
 //
 // The rows of an engine snapshot go first, then the entries that were applied meanwhile, which the
 // leader keeps on disk. The last chunk describes the result, and the receiver's Raft core installs
@@ -6,15 +6,13 @@
 #pragma once
 
 #include "raft/types.hpp"
-
-#include <memory>
+#include "runtime/task.hpp"
 
 namespace ouro::strong {
 
-class Replica;
+class ReplicaStream;
 
-/// Starts the stream in the host's nursery, and tells the core how it ended. If the host is sending
-/// too many already, the core is told at once that it failed, and asks again.
-void start_snapshot(const std::shared_ptr<Replica>& replica, NodeId to, raft::Term term);
+/// Returns the last entry that the snapshot includes.
+Task<Result<raft::Index>> send_snapshot(ReplicaStream& stream);
 
 }  // namespace ouro::strong

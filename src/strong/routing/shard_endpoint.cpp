@@ -44,6 +44,12 @@ Task<ShardReply> ShardEndpoint::handle(NodeId from, Message request, Instant dea
       auto receiving = on_executor(host.loop().executor(), host.receive(from, std::move(*chunk)));
       co_return co_await std::move(receiving);
     }
+  } else if (is_of_kind(request, ShardMessage::entries)) {
+    if (auto entries = read_missed_entries(from, parts_.self, request)) {
+      Host& host = host_of(entries->id);
+      auto receiving = on_executor(host.loop().executor(), host.receive(std::move(*entries)));
+      co_return co_await std::move(receiving);
+    }
   } else if (is_of_kind(request, ShardMessage::survey)) {
     if (const auto bucket = read_survey_request(request)) co_return co_await survey(*bucket);
   } else if (is_of_kind(request, ShardMessage::barrier)) {

@@ -49,6 +49,9 @@ void write_shards(Exposition& out, const strong::Report& report) {
   out.sample(number(totals.prepared));
   out.gauge("ouro_shard_log_bytes", "Memory used by the Raft logs of shards.");
   out.sample(number(report.log_bytes));
+  out.gauge("ouro_shard_retained_log_bytes",
+            "Log entries kept on disk for shard replicas that are behind.");
+  out.sample(number(report.retained_log_bytes));
   out.counter("ouro_shard_elections_won", "Terms in which this node began to lead a shard.");
   out.sample(number(report.counters.terms));
   out.counter("ouro_shard_requests", "Requests that this node served as a shard's leader.");
@@ -58,6 +61,10 @@ void write_shards(Exposition& out, const strong::Report& report) {
   out.counter("ouro_shard_snapshots", "Completed snapshot streams of shards, by direction.");
   out.sample(number(report.counters.snapshots_sent), {{"direction", "sent"}});
   out.sample(number(report.counters.snapshots_received), {{"direction", "received"}});
+  out.counter("ouro_shard_catch_up_bytes",
+              "Bytes streamed to this node's shard replicas, by source.");
+  out.sample(number(report.counters.log_bytes_received), {{"source", "log"}});
+  out.sample(number(report.counters.snapshot_bytes_received), {{"source", "snapshot"}});
 }
 
 }  // namespace ouro::api

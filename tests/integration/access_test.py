@@ -76,6 +76,10 @@ class Roles(Users, ClusterTest):
                     if path in OPEN:
                         self.assertLess(answer.status, 400, answer)
                         continue
+                    if "dynamodb" in methods[method]["tags"]:
+                        self.assertIn(b"#UnrecognizedClientException", answer.body)
+                        self.assertIn(b"#AccessDeniedException", nobody.ask("POST", target).body)
+                        continue
                     self.assert_problem(answer, 401, "unauthenticated")
                     self.assertIn("Bearer", answer.headers["www-authenticate"])
                     if path.startswith(("/v1/", "/metrics")) and path not in ("/v1/auth/whoami", "/v1/auth/can"):

@@ -21,6 +21,9 @@ from jwt_issuer import Key, key_set
 # Every other operation but GET must leave a record.
 CHANGES_NOTHING = {("post", "/v1/cluster/plan"), ("post", "/v1/ring/what-if"), ("post", "/v1/query/{bucket}"),
                    ("post", "/v1/query/{bucket}/{name}")}
+NEW_TABLE = {"TableName": "audited", "BillingMode": "PAY_PER_REQUEST",
+             "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+             "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]}
 
 
 def hashed(key):
@@ -116,7 +119,11 @@ class Records(Audited):
             query, body = samples.get((method, path), ("", None))
             bucket = "plain" if "/buckets" in path else "strong"
             target = path.replace("{bucket}", bucket).replace("{", "").replace("}", "")
-            sent[method, path], _ = self.ask(method.upper(), target + query, body)
+            headers = None
+            if "dynamodb" in paths[path][method]["tags"]:
+                target, body = target.replace("strong", "tables"), NEW_TABLE
+                headers = {"X-Amz-Target": "DynamoDB_20120810.CreateTable"}
+            sent[method, path], _ = self.ask(method.upper(), target + query, body, headers)
         records = self.final_records()
         for (method, path), request_id in sent.items():
             with self.subTest(method=method, path=path):

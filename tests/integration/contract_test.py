@@ -37,7 +37,9 @@ class Contract(ClusterTest):
                 if path.startswith("/ui"):  # its page has parameters of its own
                     continue
                 self.assertEqual(answer.status, 400, answer)
-                if method != "HEAD":
+                if "dynamodb" in operation["tags"]:
+                    self.assertIn("unknown parameter", answer.json()["message"])
+                elif method != "HEAD":
                     self.assertEqual(answer.json()["code"], "bad_parameter")
 
     def test_buckets_are_configured_changed_and_dropped(self):

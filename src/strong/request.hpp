@@ -101,6 +101,8 @@ struct Failure {
   /// means that it is not applied.
   bool indeterminate = false;
   Revision etag = 0;  ///< With precondition_failed: the current ETag, or 0 if the key is absent.
+  /// With no_leader, unless 0: the request was routed without the split that created this shard.
+  std::uint32_t moved = 0;
   std::uint32_t operation = 0;  ///< With invalid_item: the index in its branch.
 
   /// Whether the same request may succeed later.

@@ -33,7 +33,7 @@ std::size_t FakeBucket::count(unsigned shard, RowKind kind) const {
 }
 
 bool FakeBucket::quiescent() const {
-  for (unsigned shard = 0; shard < layout_.shards; ++shard)
+  for (unsigned shard = 0; shard < layout_.first_shards; ++shard)
     if (count(shard, RowKind::hold) + count(shard, RowKind::decision) > 0) return false;
   return true;
 }
@@ -138,8 +138,9 @@ void FakeBucket::replace(unsigned shard, RowMap rows, bool followed) {
   stop_deposed(shard);
   deposed_[shard] = leaders_[shard];
   if (deposed_[shard] != nullptr) deposed_[shard]->depose(0);
-  const TermFacts facts{layout_.bucket,    1,    shard,          layout_.shards, layout_.hash_seed,
-                        terms_.size() + 1, era_, recovered_era_, around.boot,    since_write};
+  const TermFacts facts{
+      layout_.bucket,    1,    shard,          layout_.first_shards, layout_.hash_seed,
+      terms_.size() + 1, era_, recovered_era_, around.boot,          since_write};
   const auto send = [this](const FakeTerm& from, unsigned to, SharedBytes bytes, Instant deadline,
                            Respond done) {
     open(&from, to, std::move(bytes), deadline, std::move(done));
@@ -151,7 +152,7 @@ void FakeBucket::replace(unsigned shard, RowMap rows, bool followed) {
 
 void FakeBucket::recover(std::optional<unsigned> lost) {
   recovered_era_ = ++era_;
-  for (unsigned shard = 0; shard < layout_.shards; ++shard) {
+  for (unsigned shard = 0; shard < layout_.first_shards; ++shard) {
     replace(shard, shard == lost ? RowMap() : leaders_[shard]->depose(0));
     stop_deposed(shard);
   }

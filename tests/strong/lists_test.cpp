@@ -224,13 +224,15 @@ TEST_CASE("a cursor is valid for one request on one bucket") {
   Cursor cursor = fresh;
   cursor.positions = {{0, 5}, {0, 9}};
   const std::string text = format_cursor(cursor, {});
-  CHECK(parse_cursor(text, fresh, 2, {})->positions.at(1).count == 9);
+  CHECK(parse_cursor(text, fresh, {.first_shards = 2}, "", {})->positions.at(1).count == 9);
   const auto failure = [](const Outcome<Cursor>& parsed) { return name(parsed.error().code); };
-  CHECK(failure(parse_cursor(text, fresh, 4, {})) == "invalid_argument");
-  CHECK(failure(parse_cursor(text.substr(4), fresh, 2, {})) == "invalid_argument");
-  CHECK(failure(parse_cursor(text, {.first_era = 3, .scope = 1}, 2, {})) == "invalid_argument");
-  CHECK(failure(parse_cursor(text, {.first_era = 4, .scope = fresh.scope}, 2, {})) ==
-        "cursor_too_old");
+  CHECK(failure(parse_cursor(text, fresh, {.first_shards = 4}, "", {})) == "invalid_argument");
+  CHECK(failure(parse_cursor(text.substr(4), fresh, {.first_shards = 2}, "", {})) ==
+        "invalid_argument");
+  CHECK(failure(parse_cursor(text, {.first_era = 3, .scope = 1}, {.first_shards = 2}, "", {})) ==
+        "invalid_argument");
+  CHECK(failure(parse_cursor(text, {.first_era = 4, .scope = fresh.scope}, {.first_shards = 2}, "",
+                             {})) == "cursor_too_old");
 }
 
 }  // namespace ouro::strong::lists_test

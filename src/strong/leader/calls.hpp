@@ -14,6 +14,7 @@ struct CallHandle {
   Instant deadline{};    ///< Somewhat before the caller's, so that a refusal still reaches it.
   /// The call must not see a key that expires by this key time. 0: it may.
   ShardTime arrived = 0;
+  unsigned depth = 0;  ///< Of this shard in the caller's layout.
 };
 
 /// Sends each response once it is safe to, and settles the remaining calls when the term ends.

@@ -16,6 +16,8 @@ constexpr Duration abort_timeout = std::chrono::seconds(2);
 }  // namespace
 
 void Coordinator::execute(CallHandle call, TxnCall request, TxnPlan plan) {
+  if (auto failure = term_.ownership.check(call, plan.shards[0].reads))
+    return term_.calls.respond(call, *failure);
   if (plan.traits.writes)
     if (auto failure = term_.journal.check_writable(plan.traits.grows))
       return term_.calls.respond(call, *failure);
@@ -57,6 +59,12 @@ void Coordinator::inquire(CallHandle call, const InquireCall& inquiry) {
 }
 
 void Coordinator::start(Attempt attempt) {
+  attempt.call.depth = attempt.plan.splits.depth_of(term_.shard(), term_.layout.first_shards);
+  if (auto failure = term_.ownership.check(attempt.call, attempt.plan.shards[0].reads)) {
+    return term_.effects.defer([this, refused = std::move(attempt), why = *failure]() mutable {
+      fail(std::move(refused), why);
+    });
+  }
   const UniqueId id = attempt.id = term_.next_id();
   attempt.hold = term_.holds.acquire(claims_of(attempt.plan.shards[0].reads), attempt.call.deadline,
                                      [this, id](bool granted) {
@@ -112,7 +120,8 @@ void Coordinator::prepare_next(Attempt& attempt) {
     if (read != nullptr && read->keys.size() == keys) return gathered(id, std::move(*read));
     fail(take(id), participant_failure(shard, std::move(response)));
   };
-  term_.effects.send(next.shard, PrepareCall{attempt.id, next.reads, attempt.plan.traits.grows},
+  const ShardRequest request = PrepareCall{attempt.id, next.reads, attempt.plan.traits.grows};
+  term_.effects.send(next.shard, encode_shard_request(request, attempt.plan.splits),
                      attempt.call.deadline, std::move(prepared));
 }
 

@@ -19,11 +19,26 @@ void Effects::confirm(Continuation done) {
   });
 }
 
+void Effects::pace(std::size_t bytes, Continuation done) {
+  host_.pace(bytes, [this, done = std::move(done)]() mutable {
+    done();
+    drain();
+  });
+}
+
 void Effects::send(std::uint32_t shard, const ShardRequest& request, Instant deadline,
                    UniqueFunction<void(ShardResponse)> done) {
-  host_.send(shard, encode_shard_request(request), deadline,
+  send(shard, encode_shard_request(request, layout_.splits), deadline, std::move(done));
+}
+
+void Effects::send(std::uint32_t shard, SharedBytes request, Instant deadline,
+                   UniqueFunction<void(ShardResponse)> done) {
+  host_.send(shard, std::move(request), deadline,
              [this, done = std::move(done)](Result<SharedBytes> result) mutable {
-               done(decode_shard_response(result));
+               ShardResponse response = decode_shard_response(result);
+               if (const auto* const failure = std::get_if<Failure>(&response))
+                 layout_.learn(failure->moved);
+               done(std::move(response));
                drain();
              });
 }

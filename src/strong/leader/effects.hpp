@@ -3,6 +3,7 @@
 
 #include "base/function.hpp"
 #include "strong/machine.hpp"
+#include "strong/model/layout.hpp"
 #include "strong/model/messages.hpp"
 
 #include <deque>
@@ -20,7 +21,8 @@ using Continuation = UniqueFunction<void()>;
 /// Every entry from the host ends with drain().
 class Effects {
  public:
-  explicit Effects(Leadership& host) : host_(host), rows_(host.rows()) {}
+  /// `layout` learns of the splits that responses reveal.
+  Effects(Leadership& host, KeyLayout& layout) : host_(host), layout_(layout), rows_(host.rows()) {}
 
   const Rows& rows() const { return *rows_; }
 
@@ -29,7 +31,13 @@ class Effects {
 
   /// As Leadership::confirm().
   void confirm(Continuation done);
+  /// As Leadership::pace().
+  void pace(std::size_t bytes, Continuation done);
+  /// For a request that is routed by the current layout.
   void send(std::uint32_t shard, const ShardRequest& request, Instant deadline,
+            UniqueFunction<void(ShardResponse)> done);
+  /// For one that was planned earlier, and is encoded with the splits of its plan.
+  void send(std::uint32_t shard, SharedBytes request, Instant deadline,
             UniqueFunction<void(ShardResponse)> done);
 
   /// Runs `job(rows)` where it may wait for the disk, then `done(result)` on this loop. The job
@@ -47,6 +55,7 @@ class Effects {
 
  private:
   Leadership& host_;
+  KeyLayout& layout_;
   std::shared_ptr<const Rows> rows_;
   std::deque<Continuation> deferred_;
 };

@@ -40,7 +40,7 @@ ShardResponse scan_events(const Rows& rows, FeedPosition after, std::string_view
   std::size_t bytes = 0, value_bytes = 0;
   Failure failure = events_gone();
   const auto needs_value = [&](const KeyEvent& event) {
-    return with_values && event.etag != 0 && event.key.starts_with(prefix);
+    return with_values && !event.is_marker() && event.etag != 0 && event.key.starts_with(prefix);
   };
   const auto visit = [&](std::string_view key, const SharedBytes& value) {
     const std::optional<NumberedKey> position = split_row_key(key);
@@ -56,8 +56,7 @@ ShardResponse scan_events(const Rows& rows, FeedPosition after, std::string_view
       value_bytes += *added;
     }
     found.position.count = position->number;
-    std::erase_if(row->events,
-                  [&](const KeyEvent& event) { return !event.key.starts_with(prefix); });
+    std::erase_if(row->events, [&](const KeyEvent& event) { return !event.concerns(prefix); });
     if (!row->events.empty()) found.groups.push_back({position->number, std::move(row->events)});
     bytes += key.size() + value.size();
     return bytes < poll_bytes_max && value_bytes < poll_value_bytes_max ? ScanStep::next

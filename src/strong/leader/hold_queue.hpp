@@ -15,6 +15,7 @@ class HoldQueue {
   explicit HoldQueue(Effects& effects) : effects_(effects) {}
 
   bool is_free(const ReadSet& reads) const { return table_.is_free(reads); }
+  const HoldTable& table() const { return table_; }
 
   /// Calls `done` later, with true once the holds are granted or with false at the deadline. In
   /// both cases the caller must release them.

@@ -27,9 +27,11 @@ KeyState key_state_of(KeyRow row, bool with_value, std::uint64_t& wanted_size) {
 using FoundKeys = std::map<std::string, KeyState, std::less<>>;
 
 /// Adds the keys that RangeDetail::existence asks for.
-Status scan_for_existence(const Rows& rows, const KeyRange& range, FoundKeys& found) {
+Status scan_for_existence(const Rows& rows, const KeyRange& range, const OwnerFilter& owned,
+                          FoundKeys& found) {
   std::set<Revision> leases;
   const auto visit = [&](std::string_view row_name, const SharedBytes& stored) {
+    if (!owned.owns(row_name.substr(1))) return ScanStep::next;
     std::optional<KeyRow> row = decode_key_row(stored);
     if (!row) return ScanStep::corrupt;
     const Revision lease = row->lease;
@@ -42,14 +44,15 @@ Status scan_for_existence(const Rows& rows, const KeyRange& range, FoundKeys& fo
 }
 
 /// Stops once the keys exceed the limits of a transaction.
-Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& reads) {
+Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& reads,
+                                           const OwnerFilter& owned) {
   FoundKeys found;
   std::uint64_t wanted_size = 0, key_bytes = 0;
   const auto visit = [&](std::string_view row_name, const SharedBytes& stored) {
     const std::string_view key = row_name.substr(1);
     if (found.size() > txn_range_keys_max || key_bytes > txn_range_key_bytes_max)
       return ScanStep::stop;
-    if (found.contains(key)) return ScanStep::next;
+    if (found.contains(key) || !owned.owns(key)) return ScanStep::next;
     std::optional<KeyRow> row = decode_key_row(stored);
     if (!row) return ScanStep::corrupt;
     KeyState state = key_state_of(std::move(*row), reads.wants_value_in_range(key), wanted_size);
@@ -70,7 +73,7 @@ Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& read
   // Last, because their keys have no values and do not count toward the limits.
   for (const NamedRange& named : reads.ranges) {
     if (named.detail != RangeDetail::existence) continue;
-    if (const Status scanned = scan_for_existence(rows, named.range, found); !scanned)
+    if (const Status scanned = scan_for_existence(rows, named.range, owned, found); !scanned)
       return scanned.error();
   }
   std::vector<RangedKey> ranged;
@@ -151,12 +154,12 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
 
 // The rows are held, so once the earlier writes are applied no pending write concerns them.
 void KeyReader::read_ranges(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done) {
-  auto job = [reads = std::move(reads),
+  auto job = [reads = std::move(reads), owned = ownership_.filter(),
               time = journal_.key_time() + journal_.lead()](const Rows& rows) -> Result<SeenRows> {
     const auto none = [](const std::string&) -> const Journal::PendingRow* { return nullptr; };
     Result<SeenRows> seen = read_through(none, rows, ReadMode::blocking, reads, time);
     if (!seen) return seen;
-    Result<std::vector<RangedKey>> ranged = scan_ranges(rows, reads);
+    Result<std::vector<RangedKey>> ranged = scan_ranges(rows, reads, owned);
     if (!ranged) return ranged.error();
     seen->read.ranged = std::move(*ranged);
     return seen;

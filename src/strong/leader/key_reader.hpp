@@ -3,6 +3,7 @@
 
 #include "strong/leader/effects.hpp"
 #include "strong/leader/journal.hpp"
+#include "strong/leader/ownership.hpp"
 #include "strong/model/messages.hpp"
 
 namespace ouro::strong {
@@ -14,7 +15,8 @@ struct SeenRows {
 
 class KeyReader {
  public:
-  KeyReader(Effects& effects, Journal& journal) : effects_(effects), journal_(journal) {}
+  KeyReader(Effects& effects, Journal& journal, const Ownership& ownership)
+      : effects_(effects), journal_(journal), ownership_(ownership) {}
 
   /// Error would_block if the disk is needed, as it is for a range.
   Result<SeenRows> try_read(const ReadSet& reads) const;
@@ -27,6 +29,7 @@ class KeyReader {
 
   Effects& effects_;
   Journal& journal_;
+  const Ownership& ownership_;
 };
 
 }  // namespace ouro::strong

@@ -5,6 +5,7 @@
 namespace ouro::strong {
 
 void KeyRemover::remove_if_due(std::string key) {
+  if (!ownership_.owns(key)) return;
   struct Removal {
     ReadSet reads;
     HoldId hold = 0;

@@ -17,8 +17,8 @@ namespace ouro::strong {
 /// it is still running.
 class KeyRemover {
  public:
-  KeyRemover(Journal& journal, HoldQueue& holds, KeyReader& reader)
-      : journal_(journal), holds_(holds), reader_(reader) {}
+  KeyRemover(Journal& journal, HoldQueue& holds, KeyReader& reader, const Ownership& ownership)
+      : journal_(journal), holds_(holds), reader_(reader), ownership_(ownership) {}
 
   /// Queues for the key's hold at once, ahead of all later requests. Then deletes the key if it is
   /// still expired, or of a lease that a recovery has ended.
@@ -39,6 +39,7 @@ class KeyRemover {
   Journal& journal_;
   HoldQueue& holds_;
   KeyReader& reader_;
+  const Ownership& ownership_;
   std::size_t pending_ = 0;
   bool failed_ = false;
 };

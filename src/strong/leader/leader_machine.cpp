@@ -14,6 +14,7 @@
 #include "strong/model/encoding.hpp"
 #include "strong/model/key_head.hpp"
 
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -30,21 +31,32 @@ constexpr ShardTime stamp_interval_min_ms = 1000;
 constexpr ShardTime stamp_interval_max_ms = 60'000;
 constexpr Duration load_retry_interval = std::chrono::seconds(1);
 
+template <class... Kinds>
+bool is_any_of(const ShardRequest& request) {
+  return (std::holds_alternative<Kinds>(request) || ...);
+}
+
 /// Requests that end work or keep leases alive are admitted even under overload. So are polls, of
 /// which one serves all watches of a loop.
 bool is_urgent(const ShardRequest& request) {
   if (const auto* const lease = std::get_if<LeaseCall>(&request))
     return lease->action != LeaseCall::Action::show;
-  return std::holds_alternative<ResolveCall>(request) ||
-         std::holds_alternative<InquireCall>(request) ||
-         std::holds_alternative<ReleaseCall>(request) ||
-         std::holds_alternative<EndedCall>(request) || std::holds_alternative<UnpinCall>(request) ||
-         std::holds_alternative<UnlockCall>(request) || std::holds_alternative<PollCall>(request);
+  return is_any_of<ResolveCall, InquireCall, ReleaseCall, EndedCall, UnpinCall, UnlockCall,
+                   PollCall>(request);
+}
+
+/// Whether the response depends on which tokens the shard owns.
+bool is_routed(const ShardRequest& request) {
+  if (const auto* const page = std::get_if<PageCall>(&request)) return !page->pin;
+  if (const auto* const poll = std::get_if<PollCall>(&request)) return !poll->after;
+  return !is_any_of<ResolveCall, InquireCall, ReleaseCall, UnpinCall, GrantCall, LeaseCall,
+                    AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall>(request);
 }
 
 KeyLayout layout_of(const Leadership& host) {
   const TermFacts& facts = host.facts();
-  return {facts.bucket, host.properties().placement, facts.hash_seed, facts.shards};
+  return {facts.bucket, host.properties().placement, facts.hash_seed, facts.shards,
+          splits_of(host.bucket())};
 }
 
 class LeaderMachine final : public ShardMachine {
@@ -55,17 +67,18 @@ class LeaderMachine final : public ShardMachine {
     const bool full = term_.calls.full();
     const CallHandle call =
         term_.calls.open(std::move(respond), bytes.size(), term_.host.now(), deadline);
-    std::optional<ShardRequest> request = decode_shard_request(bytes);
+    Splits splits;
+    std::optional<ShardRequest> request = decode_shard_request(bytes, splits);
     if (!request)
       return refuse(call, FailureCode::invalid_argument, "the shard cannot decode the request");
     if (full && !is_urgent(*request))
       return refuse(call, FailureCode::overloaded, "the shard has too many requests; retry later");
     if (load_failure_) return term_.calls.respond(call, *load_failure_);
     if (!loaded_) {
-      early_.emplace_back(call, std::move(*request));
+      early_.emplace_back(call, std::move(*request), splits);
       return;
     }
-    dispatch(call, std::move(*request));
+    dispatch(call, std::move(*request), splits);
     term_.effects.drain();
   }
 
@@ -130,9 +143,9 @@ class LeaderMachine final : public ShardMachine {
       load_failure_ = storage_failure(stored.error());
       load_at_ = term_.host.now() + load_retry_interval;
     }
-    for (auto& [call, request] : std::exchange(early_, {})) {
+    for (auto& [call, request, splits] : std::exchange(early_, {})) {
       if (loaded_)
-        dispatch(call, std::move(request));
+        dispatch(call, std::move(request), splits);
       else
         term_.calls.respond(call, *load_failure_);
     }
@@ -161,7 +174,11 @@ class LeaderMachine final : public ShardMachine {
     term_.calls.respond(call, Failure{code, detail});
   }
 
-  void dispatch(CallHandle call, ShardRequest request) {
+  void dispatch(CallHandle call, ShardRequest request, const Splits& splits) {
+    caller_layout_.splits = splits;
+    call.depth = caller_layout_.depth_of(term_.shard());
+    if (auto failure = term_.ownership.check(call); failure && is_routed(request))
+      return term_.calls.respond(call, *failure);
     leases_.expire();
     const ShardTime key_time = term_.journal.key_time();
     sweeper_.expire(key_time);
@@ -172,7 +189,7 @@ class LeaderMachine final : public ShardMachine {
   void handle(CallHandle call, TxnCall& request) {
     if (auto failure = check_txn(request.txn)) return term_.calls.respond(call, *failure);
     const bool reads_existence = supports(term_.host.feature_level(), Feature::range_existence);
-    TxnPlan plan = plan_txn(request.txn, term_.layout, reads_existence);
+    TxnPlan plan = plan_txn(request.txn, caller_layout_, reads_existence);
     if (plan.shards[0].shard != term_.shard())
       return refuse(call, FailureCode::invalid_argument, "this shard is not the request's home");
     if (plan.shards.size() > 1 && !plan.traits.writes && !plan.traits.uses_leases)
@@ -189,7 +206,9 @@ class LeaderMachine final : public ShardMachine {
     reads_.hold(call, std::move(request));
   }
   void handle(CallHandle call, ReleaseCall& it) { reads_.release(call, std::move(it)); }
-  void handle(CallHandle call, CutCall& it) { read_coordinator_.cut(call, std::move(it)); }
+  void handle(CallHandle call, CutCall& it) {
+    read_coordinator_.cut(call, std::move(it), caller_layout_);
+  }
   void handle(CallHandle call, PageCall& it) { reads_.page(call, std::move(it)); }
   void handle(CallHandle call, PollCall& it) { events_.poll(call, std::move(it)); }
   void handle(CallHandle call, GrantCall& it) { leases_.grant(call, std::move(it)); }
@@ -211,11 +230,12 @@ class LeaderMachine final : public ShardMachine {
   EventServer events_{term_};
   Sweeper sweeper_{term_};
 
+  KeyLayout caller_layout_ = term_.layout;  // of the request that is being dispatched
   bool loaded_ = false;
   ShardTime started_ = 0;  // serving time
   Instant load_at_ = Instant::max();
   std::optional<Failure> load_failure_;
-  std::vector<std::pair<CallHandle, ShardRequest>> early_;  // arrived during the load
+  std::vector<std::tuple<CallHandle, ShardRequest, Splits>> early_;  // arrived during the load
 };
 
 }  // namespace

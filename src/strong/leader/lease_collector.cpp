@@ -15,20 +15,22 @@ constexpr Duration collection_timeout = std::chrono::seconds(2);
 
 LeaseCollector::LeaseCollector(TermContext& term, Coordinator& coordinator,
                                UniqueFunction<void(Revision)> collected)
-    : term_(term),
-      coordinator_(coordinator),
-      collected_(std::move(collected)),
-      queues_(term.shard() == 0 ? term.layout.shards : 0, Queue{{}, collected_keys_max}) {}
+    : term_(term), coordinator_(coordinator), collected_(std::move(collected)) {}
 
 void LeaseCollector::add(Revision lease) {
   for (const std::string& key : term_.leases.records().at(lease).keys) {
-    std::deque<Revision>& leases = queues_[term_.layout.shard_of(key)].leases;
+    Queue& queue = queues_[term_.layout.shard_of(key)];
+    if (queue.batch == 0) queue.batch = collected_keys_max;
+    std::deque<Revision>& leases = queue.leases;
     if (leases.empty() || leases.back() != lease) leases.push_back(lease);
   }
 }
 
 void LeaseCollector::collect() {
-  for (std::uint32_t shard = 0; shard < queues_.size(); ++shard) start(shard);
+  if (std::exchange(splits_, term_.layout.splits) != term_.layout.splits)
+    for (const auto& [lease, record] : term_.leases.records())
+      if (record.row.ended) add(lease);
+  for (const auto& [shard, queue] : queues_) start(shard);
 }
 
 void LeaseCollector::start(std::uint32_t shard) {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <vector>
 
 namespace ouro::strong {
@@ -39,7 +40,8 @@ class LeaseCollector {
   TermContext& term_;
   Coordinator& coordinator_;
   UniqueFunction<void(Revision)> collected_;
-  std::vector<Queue> queues_;  // by shard
+  std::map<std::uint32_t, Queue> queues_;  // by shard
+  Splits splits_;                          // by which the leases were queued
 };
 
 }  // namespace ouro::strong

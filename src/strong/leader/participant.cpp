@@ -25,6 +25,8 @@ void Participant::prepare(CallHandle call, PrepareCall request) {
     if (found->second.row.revision == 0) return found->second.waiting.push_back(call);
     return answer(call, found->second);
   }
+  if (auto failure = term_.ownership.check(call, request.reads))
+    return term_.calls.respond(call, *failure);
   if (auto failure = term_.journal.check_writable(request.grows))
     return term_.calls.respond(call, *failure);
   const HoldId hold =

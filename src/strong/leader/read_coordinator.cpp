@@ -2,6 +2,7 @@
 
 #include "strong/leader/coordinator.hpp"
 #include "strong/leader/lease_server.hpp"
+#include "strong/model/encoding.hpp"
 #include "strong/model/evaluate.hpp"
 
 #include <algorithm>
@@ -38,10 +39,11 @@ void ReadCoordinator::read(CallHandle call, Txn txn, TxnPlan plan) {
   hold_next(std::make_shared<Reading>(Reading{call, std::move(plan), std::move(txn)}));
 }
 
-void ReadCoordinator::cut(CallHandle call, CutCall request) {
+void ReadCoordinator::cut(CallHandle call, CutCall request, const KeyLayout& layout) {
   const auto reading = std::make_shared<Reading>(
       Reading{.call = call, .range = std::move(request.range), .watched = request.watched});
-  for (std::uint32_t shard = 0; shard < term_.layout.shards; ++shard)
+  reading->plan.splits = layout.splits;
+  for (const std::uint32_t shard : layout.all())
     if (std::ranges::find(request.shards, shard) != request.shards.end())
       reading->plan.shards.push_back({shard});
   if (reading->plan.shards.empty())
@@ -62,8 +64,9 @@ void ReadCoordinator::hold_next(const Shared& reading) {
       return hold_next(reading);
     ask_for_leases(reading);
   };
-  term_.effects.send(next.shard,
-                     HoldCall{next.reads, reading->range, reading->lifetime_ms, reading->watched},
+  const ShardRequest request =
+      HoldCall{next.reads, reading->range, reading->lifetime_ms, reading->watched};
+  term_.effects.send(next.shard, encode_shard_request(request, reading->plan.splits),
                      reading->call.deadline, std::move(done));
 }
 

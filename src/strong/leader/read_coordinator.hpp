@@ -17,7 +17,7 @@ class ReadCoordinator {
 
   /// The transaction writes nothing and has no fence.
   void read(CallHandle call, Txn txn, TxnPlan plan);
-  void cut(CallHandle call, CutCall request);
+  void cut(CallHandle call, CutCall request, const KeyLayout& layout);
 
  private:
   struct Reading;

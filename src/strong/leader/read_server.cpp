@@ -32,6 +32,7 @@ struct PageSource {
   std::shared_ptr<const EndedLeases> ended;  // may be null
   ShardTime time = 0;                        // for the remaining TTLs
   ShardTime arrived = 0;                     // see CallHandle
+  OwnerFilter owned{};
 };
 
 /// As scan_rows_in_reverse(), but the bisection reads heads, so each value is read at most once.
@@ -64,6 +65,7 @@ Outcome<Page> scan_page(const Rows& rows, const PageCall& request, const PageSou
                                         bytes >= bytes_max || visited >= shard_page_visited_max);
     if (page.more) return ScanStep::stop;
     visited += stored.size();
+    if (!source.owned.owns(key.substr(1))) return ScanStep::next;
     std::optional<KeyRow> row = decode_key_row(stored);
     if (!row) return ScanStep::corrupt;
     if (source.ended && source.ended->contains(row->lease)) return ScanStep::next;
@@ -94,6 +96,8 @@ void ReadServer::hold(CallHandle call, HoldCall request) {
   const UniqueId id = term_.next_id();
   Claims claims = claims_of(request.reads);
   if (request.range) claims.ranges.push_back({rows_of(*request.range)});
+  if (auto failure = term_.ownership.check(call, claims))
+    return term_.calls.respond(call, *failure);
   if (request.watched) term_.journal.watch();
   auto done = [this, call, id, request = std::move(request)](bool held) {
     if (held) return granted(call, id, request);
@@ -158,6 +162,8 @@ void ReadServer::unpin(CallHandle call, const UnpinCall& request) {
 void ReadServer::page_now(CallHandle call, PageCall request, bool exact) {
   const UniqueId id = term_.next_id();
   Claims claims{.ranges = {{rows_of(request.range)}}};
+  if (auto failure = term_.ownership.check(call, claims))
+    return term_.calls.respond(call, *failure);
   auto done = [this, call, id, exact, request = std::move(request)](bool held) mutable {
     if (!held) {
       drop(id);
@@ -200,7 +206,7 @@ void ReadServer::tick(Instant now) {
 }
 
 ReadServer::Pin ReadServer::pin_now() const {
-  return {term_.effects.rows().snapshot(), term_.host.now()};
+  return {term_.effects.rows().snapshot(), term_.host.now(), term_.ownership.filter()};
 }
 
 void ReadServer::keep(const UniqueId& id, Pin pin) {
@@ -214,7 +220,7 @@ void ReadServer::keep(const UniqueId& id, Pin pin) {
 
 void ReadServer::scan(CallHandle call, PageCall request, const Pin& pin) {
   const PageSource source{pin.snapshot, pin.ended, term_.journal.key_time() + term_.journal.lead(),
-                          call.arrived};
+                          call.arrived, pin.owned};
   const bool checked = pin.ended != nullptr || !term_.journal.extended();
   term_.effects.offload(
       [request, source](const Rows& rows) { return scan_page(rows, request, source); },

@@ -28,6 +28,7 @@ class ReadServer {
   struct Pin {
     std::shared_ptr<const engine::Snapshot> snapshot;
     Instant used{};
+    OwnerFilter owned{};                         // at its moment
     std::shared_ptr<const EndedLeases> ended{};  // at its moment; null: not known
     bool finished = false;                       // kept only for a repeat of the last page
   };

@@ -78,6 +78,8 @@ void Sweeper::tick() {
     const auto sweep = static_cast<Sweep>(turn_++ % sweeps);
     if (is_due(sweep)) return start(sweep);
   }
+  // The purge has skipped the moved keys, so the child must inherit it.
+  if (term_.ownership.has_moved_rows()) return;
   if (term_.journal.purging() && from(Sweep::purge).empty() && term_.remover.pending() == 0)
     term_.journal.finish_purge();
 }

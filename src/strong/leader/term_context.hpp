@@ -7,6 +7,7 @@
 #include "strong/leader/journal.hpp"
 #include "strong/leader/key_reader.hpp"
 #include "strong/leader/key_remover.hpp"
+#include "strong/leader/ownership.hpp"
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
 #include "strong/model/plan.hpp"
@@ -24,13 +25,14 @@ struct TermContext {
   UniqueId next_id() { return {shard(), host.facts().era, host.facts().term, ++last_serial}; }
 
   Leadership& host;
-  const KeyLayout layout;
-  Effects effects{host};
+  KeyLayout layout;  ///< For the leader's own requests. A client's request brings its layout.
+  Ownership ownership{layout, shard()};
+  Effects effects{host, layout};
   Journal journal{host, effects};
   Calls calls{journal};
   HoldQueue holds{effects};
-  KeyReader reader{effects, journal};
-  KeyRemover remover{journal, holds, reader};
+  KeyReader reader{effects, journal, ownership};
+  KeyRemover remover{journal, holds, reader, ownership};
   LeaseTable leases;  ///< Empty except in shard 0.
   LockTable locks;    ///< Empty except in shard 0.
   std::uint64_t last_serial = 0;

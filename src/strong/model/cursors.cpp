@@ -21,8 +21,8 @@ std::string format_cursor(const Cursor& cursor, const cluster::FoundingMark& mar
   return mark.mark_cursor(encode_base64(to_bytes(cursor), Base64::url));
 }
 
-Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::size_t shards,
-                             const cluster::FoundingMark& mark) {
+Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, const KeyLayout& layout,
+                             std::string_view prefix, const cluster::FoundingMark& mark) {
   const Failure invalid{FailureCode::invalid_argument,
                         "the cursor is malformed or belongs to a request with other parameters"};
   Result<std::string> bytes = decode_base64(cluster::unmarked_cursor(text), Base64::url);
@@ -35,6 +35,7 @@ Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::si
   if (cursor->first_era != fresh.first_era)
     return Failure{FailureCode::cursor_too_old,
                    "the cursor belongs to another bucket, or to one that was dropped; start again"};
+  const std::size_t shards = layout.with(cursor->splits).shards_of(prefix).size();
   for (const std::size_t size : {cursor->pins.size(), cursor->positions.size()})
     if (size != 0 && size != shards) return invalid;
   return std::move(*cursor);

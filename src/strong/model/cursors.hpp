@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/state/founding_mark.hpp"
+#include "strong/model/layout.hpp"
 #include "strong/model/messages.hpp"
 
 #include <cstdint>
@@ -19,6 +20,7 @@ struct Cursor {
   std::string next{};            ///< The first unlisted key; in reverse, the last listed one.
   std::vector<UniqueId> pins{};  ///< Of the cut that is being listed.
   std::vector<FeedPosition> positions{};
+  Splits splits{};  ///< Of the layout whose shards the vectors refer to.
 };
 
 std::uint64_t list_scope(const List& list);
@@ -28,8 +30,8 @@ std::string format_cursor(const Cursor& cursor, const cluster::FoundingMark& mar
 
 /// Fails with invalid_argument if it is malformed or of another scope than `fresh`, and with
 /// cursor_too_old if it is of another bucket or founding.
-Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, std::size_t shards,
-                             const cluster::FoundingMark& mark);
+Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, const KeyLayout& layout,
+                             std::string_view prefix, const cluster::FoundingMark& mark);
 
 /// The failure for a position whose following events are not kept, or that does not exist.
 Failure events_gone();

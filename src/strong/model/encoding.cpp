@@ -11,6 +11,9 @@ namespace {
 /// Begins a row in format 2. A row in format 1 begins with a varint, which is never padded so.
 constexpr std::string_view extended_row_mark("\x80\x00", 2);
 
+/// In place of a request's version: Splits follow, and then the request.
+constexpr char routed_request_mark = 0x40;
+
 /// Uses format 1 if that can represent the value, so that release 0.2.0 can read it.
 template <class T>
 std::string encode_lowest_format(const T& value, std::string_view basic_mark,
@@ -102,14 +105,29 @@ std::uint64_t format_of_state_row(std::string_view bytes) {
   return Reader(bytes).varint();
 }
 
-SharedBytes encode_shard_request(const ShardRequest& request) { return encode_versioned(request); }
+SharedBytes encode_shard_request(const ShardRequest& request, const Splits& splits) {
+  SharedBytes bytes = encode_versioned(request);
+  if (splits.empty()) return bytes;
+  std::string routed = routed_request_mark + encode_fields(splits);
+  routed.append(bytes.view());
+  return SharedBytes(std::move(routed));
+}
 
 SharedBytes encode_shard_response(const ShardResponse& response) {
   return encode_versioned(response);
 }
 
 std::optional<ShardRequest> decode_shard_request(const SharedBytes& bytes) {
-  return decode_versioned<ShardRequest>(bytes);
+  Splits ignored;
+  return decode_shard_request(bytes, ignored);
+}
+
+std::optional<ShardRequest> decode_shard_request(const SharedBytes& bytes, Splits& splits) {
+  if (!bytes.view().starts_with(routed_request_mark)) return decode_versioned<ShardRequest>(bytes);
+  FieldDecoder<> decoder(bytes.view().substr(1));
+  decoder(splits);
+  if (!decoder.ok()) return std::nullopt;
+  return decode_versioned<ShardRequest>(bytes.part(bytes.size() - decoder.bytes().rest().size()));
 }
 
 ShardResponse decode_shard_response(const Result<SharedBytes>& result) {

@@ -3,6 +3,7 @@
 
 #include "base/result.hpp"
 #include "base/shared_bytes.hpp"
+#include "strong/model/layout.hpp"
 #include "strong/model/messages.hpp"
 
 #include <optional>
@@ -28,9 +29,11 @@ RowChange put_row(std::string key, const T& row) {
 }
 inline RowChange delete_row(std::string key) { return {std::move(key), std::nullopt}; }
 
-SharedBytes encode_shard_request(const ShardRequest& request);
+/// `splits`: of the layout by which the request is routed.
+SharedBytes encode_shard_request(const ShardRequest& request, const Splits& splits = {});
 SharedBytes encode_shard_response(const ShardResponse& response);
 std::optional<ShardRequest> decode_shard_request(const SharedBytes& bytes);
+std::optional<ShardRequest> decode_shard_request(const SharedBytes& bytes, Splits& splits);
 
 /// The result of a call to a shard. An error or a malformed response becomes a Failure, which is
 /// indeterminate unless the request is certainly not applied.

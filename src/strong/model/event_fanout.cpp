@@ -13,14 +13,14 @@ namespace {
 
 /// Null if the reader does not follow the shard.
 EventFanout::Place* place_in(EventFanout::Reader& reader, std::uint32_t shard) {
-  EventFanout::Place& place = reader.places.at(reader.places.size() == 1 ? 0 : shard);
-  return place.shard == shard ? &place : nullptr;
+  const auto place = std::ranges::lower_bound(reader.places, shard, {}, &EventFanout::Place::shard);
+  return place != reader.places.end() && place->shard == shard ? &*place : nullptr;
 }
 
 void append_matching(const EventGroup& group, std::string_view prefix, Events& out) {
   EventGroup matching{group.count};
   for (const KeyEvent& event : group.events)
-    if (event.key.starts_with(prefix)) matching.events.push_back(event);
+    if (event.concerns(prefix)) matching.events.push_back(event);
   if (!matching.events.empty()) out.groups.push_back(std::move(matching));
 }
 
@@ -46,9 +46,10 @@ std::size_t memory_of(const EventGroup& group) {
 }
 
 EventFanout::EventFanout(std::uint32_t shards, std::size_t buffer_bytes)
-    : shard_bytes_max_(buffer_bytes / shards), buffers_(shards) {}
+    : bytes_max_(buffer_bytes), buffers_(shards) {}
 
 void EventFanout::restart(std::uint32_t shard, FeedPosition head) {
+  if (shard >= buffers_.size()) buffers_.resize(shard + 1);
   each_place(shard, [&](Reader& reader, Place& place) {
     place.position = position(place);
     place.behind = is_before(place.position, head);
@@ -79,7 +80,12 @@ bool EventFanout::append(std::uint32_t shard, Events events) {
   };
   for (EventGroup& group : events.groups) {
     before_match.count = group.count - 1;
-    for (const KeyEvent& event : group.events) kv::find_prefix(by_prefix_, event.key, notify);
+    for (const KeyEvent& event : group.events) {
+      if (!event.is_marker())
+        kv::find_prefix(by_prefix_, event.key, notify);
+      else
+        for (auto& [prefix, readers] : by_prefix_) notify(readers);
+    }
     buffer.bytes += memory_of(group);
     buffer.groups.push_back(std::move(group));
   }
@@ -104,7 +110,7 @@ void EventFanout::backfill(std::uint32_t shard, FeedPosition after, const Events
 }
 
 void EventFanout::trim(Buffer& buffer, std::size_t kept) const {
-  while (buffer.bytes > shard_bytes_max_ && buffer.groups.size() > kept) {
+  while (buffer.bytes > bytes_max_ / buffers_.size() && buffer.groups.size() > kept) {
     buffer.bytes -= memory_of(buffer.groups.front());
     buffer.tail = buffer.groups.front().count;
     buffer.groups.pop_front();
@@ -112,7 +118,7 @@ void EventFanout::trim(Buffer& buffer, std::size_t kept) const {
 }
 
 void EventFanout::add(Reader& reader) {
-  check(reader.id == 0 && (reader.places.size() == 1 || reader.places.size() == buffers_.size()));
+  check(reader.id == 0 && std::ranges::is_sorted(reader.places, {}, &Place::shard));
   for (Place& place : reader.places) advance(place, place.position);
   reader.id = ++last_id_;
   by_prefix_[reader.prefix].by_id.emplace(reader.id, &reader);

@@ -17,7 +17,7 @@ namespace ouro::strong {
 
 /// Orders the positions of one shard: by era, then by count.
 bool is_before(FeedPosition a, FeedPosition b);
-/// The groups of `events` that have keys with `prefix`, reduced to those keys.
+/// The groups of `events` that have keys with `prefix`, reduced to those keys, and markers.
 Events filter_events(const Events& events, std::string_view prefix);
 /// An estimate in bytes.
 std::size_t memory_of(const EventGroup& group);
@@ -36,7 +36,7 @@ class EventFanout {
   };
   struct Reader {
     std::string prefix{};
-    std::vector<Place> places{};   ///< One, or one for each shard in order.
+    std::vector<Place> places{};   ///< In the order of the shards' numbers.
     std::function<void()> wake{};  ///< Must not call the fanout.
     std::uint64_t id = 0;          ///< 0 unless it is added.
   };
@@ -45,7 +45,11 @@ class EventFanout {
   EventFanout(std::uint32_t shards, std::size_t buffer_bytes);
 
   /// The end of what was received; nothing before restart() and after clear().
-  std::optional<FeedPosition> head(std::uint32_t shard) const { return buffers_.at(shard).head; }
+  std::optional<FeedPosition> head(std::uint32_t shard) const {
+    return shard < buffers_.size() ? buffers_[shard].head : std::nullopt;
+  }
+  /// Grows when a child is restarted.
+  std::uint32_t shards() const { return static_cast<std::uint32_t>(buffers_.size()); }
   /// Empties the buffer and continues at `head`. Readers before that are behind, and are woken.
   void restart(std::uint32_t shard, FeedPosition head);
   /// Requires that the shard has no readers.
@@ -87,7 +91,7 @@ class EventFanout {
   /// Drops the oldest groups while the buffer is too large and has more than `kept`.
   void trim(Buffer& buffer, std::size_t kept) const;
 
-  const std::size_t shard_bytes_max_;
+  const std::size_t bytes_max_;
   std::vector<Buffer> buffers_;
   std::map<std::string, Readers, std::less<>> by_prefix_;
   std::uint64_t last_id_ = 0;

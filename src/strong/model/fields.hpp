@@ -19,7 +19,7 @@ constexpr bool is_known(Operation::Kind kind) { return kind <= Operation::Kind::
 constexpr bool is_known(RangeDetail detail) { return detail <= RangeDetail::existence; }
 constexpr bool is_known(LeaseCall::Action action) { return action <= LeaseCall::Action::revoke; }
 
-/// An enumerator whose bit 6 says that members of Feature::strong_documents follow the others.
+/// An enumerator whose bit 6 says that members of a later feature follow the others.
 /// Earlier releases reject that bit. The encoder sets it if `present`. Returns whether it is set.
 template <class Enum>
 bool flagged_enumerator(auto& io, Enum& value, bool present) {
@@ -33,7 +33,14 @@ bool flagged_enumerator(auto& io, Enum& value, bool present) {
 
 // What clients send and receive.
 
-void fields(auto& io, Failure& v) { io(v.code, v.detail, v.indeterminate, v.etag); }
+void fields(auto& io, Failure& v) {
+  const bool flagged = flagged_enumerator(io, v.code, v.moved != 0);
+  io(v.detail, v.indeterminate, v.etag);
+  if (flagged) io(v.moved);
+}
+void fields(auto& io, Splits& v) {
+  for (std::uint64_t& word : v.bits) io(word);
+}
 void fields(auto& io, Caller& v) { io(v.user, v.administrator); }
 void fields(auto& io, Fence& v) { io(v.lock, v.token); }
 void fields(auto& io, EtagList& v) { io(v.any, v.etags); }
@@ -77,6 +84,7 @@ void fields(auto& io, HeldLocks& v) { io(v.locks, v.more); }
 void fields(auto& io, Listed& v) { io(v.key, v.value, v.size); }
 void fields(auto& io, Cursor& v) {
   io(v.version, v.first_era, v.scope, v.next, v.pins, v.positions);
+  if (io.trailing(!v.splits.empty())) io(v.splits);
 }
 
 // Rows.

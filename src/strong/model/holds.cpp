@@ -38,6 +38,11 @@ bool HoldTable::is_free(const ReadSet& reads) const {
   return requests_.empty() || !blocked(claims_of(reads), next_);
 }
 
+bool HoldTable::any_of(const std::function<bool(const Claims&)>& matches) const {
+  return std::ranges::any_of(requests_,
+                             [&](const auto& each) { return matches(each.second.claims); });
+}
+
 HoldTable::Id HoldTable::add(Claims claims) {
   const Id id = next_++;
   const bool free = !blocked(claims, id);

@@ -37,6 +37,9 @@ class HoldTable {
   /// Whether these reads would be granted at once.
   bool is_free(const ReadSet& reads) const;
 
+  /// Whether `matches` is true of any request, granted or waiting.
+  bool any_of(const std::function<bool(const Claims&)>& matches) const;
+
   Id add(Claims claims);
   /// Requires a request that was not removed.
   bool granted(Id id) const { return requests_.at(id).granted; }

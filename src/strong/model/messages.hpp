@@ -199,6 +199,12 @@ struct Events {
 using ShardResponse = std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut,
                                    Page, Events, Lease, LockGrant, HeldLocks, EndedLeases>;
 
+/// Whether the request must be routed again, because a shard has split.
+inline bool has_moved(const ShardResponse& response) {
+  const auto* const failure = std::get_if<Failure>(&response);
+  return failure != nullptr && failure->moved != 0;
+}
+
 /// The `T` in `response`, or its failure.
 template <class T>
 Outcome<T> expect_response(ShardResponse response) {

@@ -2,13 +2,11 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
-#include "ring/token.hpp"
 #include "strong/index/where.hpp"
 #include "strong/model/json_edit.hpp"
 #include "strong/model/numbers.hpp"
 
 #include <algorithm>
-#include <numeric>
 #include <utility>
 
 namespace ouro::strong {
@@ -128,18 +126,10 @@ std::vector<RangeUse> ranges_of(const Txn& txn, bool reads_existence = false) {
   return uses;
 }
 
-ReadSet& reads_in(TxnPlan& plan, std::uint32_t shard) {
-  auto at = plan.shards.begin();
-  while (at != plan.shards.end() && at->shard < shard) ++at;
-  if (at == plan.shards.end() || at->shard != shard)
-    at = plan.shards.insert(at, ShardPlan{.shard = shard});
-  return at->reads;
-}
-
 void plan_range(const RangeUse& use, const KeyLayout& layout, TxnPlan& plan) {
   const NamedRange named{keys_of(*use.range), use.exclusive, use.detail};
   for (const std::uint32_t shard : layout.shards_of(use.range->prefix)) {
-    ReadSet& reads = reads_in(plan, shard);
+    ReadSet& reads = reads_in(plan, shard, layout);
     reads.ranges.push_back(named);
     for (NamedKey& key : reads.keys)
       key.with_value =
@@ -185,23 +175,41 @@ std::string receipt_id_of(const TxnPlan& plan, std::string_view idempotency_key)
   return id.append(idempotency_key);
 }
 
+/// The plan without a receipt.
+TxnPlan divide_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence) {
+  std::vector<NamedKey> keys;
+  keys.reserve(txn.compare.size() + txn.then.size() + txn.otherwise.size());
+  for (const Compare& compare : txn.compare) {
+    const bool with_value = compare.target == Compare::Target::value ||
+                            compare.target == Compare::Target::where ||
+                            compare.target == Compare::Target::number || !compare.field.empty();
+    if (!compare.range) keys.push_back({compare.key, false, with_value});
+  }
+  for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
+    for (const Operation& operation : *branch) {
+      if (operation.range) continue;
+      const bool replaces =
+          operation.kind == Operation::Kind::put || operation.kind == Operation::Kind::remove;
+      keys.push_back({operation.key, operation.kind != Operation::Kind::get, !replaces});
+    }
+  }
+  const bool is_single_operation =
+      txn.compare.empty() && txn.then.size() == 1 && txn.otherwise.empty();
+  if (is_single_operation && !keys.empty() && !keys.front().exclusive)
+    keys.front().slice = txn.slice;
+  TxnPlan plan = plan_keys(std::move(keys), traits_of(txn), layout);
+  for (const RangeUse& use : ranges_of(txn, reads_existence)) plan_range(use, layout, plan);
+  return plan;
+}
+
 }  // namespace
 
-std::uint32_t KeyLayout::shard_of(std::string_view key) const {
-  if (shards == 1) return 0;
-  return cluster::shard_of(ring::token_of(hash_seed, bucket, ring::placement_part(key, placement)),
-                           shards);
-}
-
-bool KeyLayout::is_partition(std::string_view prefix) const {
-  return !placement.empty() && prefix.find(placement) != std::string_view::npos;
-}
-
-std::vector<std::uint32_t> KeyLayout::shards_of(std::string_view prefix) const {
-  if (is_partition(prefix)) return {shard_of(prefix)};
-  std::vector<std::uint32_t> all(shards);
-  std::iota(all.begin(), all.end(), 0);
-  return all;
+ReadSet& reads_in(TxnPlan& plan, std::uint32_t shard, const KeyLayout& layout) {
+  auto at = plan.shards.begin();
+  while (at != plan.shards.end() && layout.precedes(at->shard, shard)) ++at;
+  if (at == plan.shards.end() || at->shard != shard)
+    at = plan.shards.insert(at, ShardPlan{.shard = shard});
+  return at->reads;
 }
 
 std::optional<Failure> check_lock_name(std::string_view name) {
@@ -283,56 +291,41 @@ TxnTraits traits_of(const Txn& txn) {
 }
 
 std::uint32_t home_of(const Txn& txn, const KeyLayout& layout) {
-  if (layout.shards == 1 || traits_of(txn).uses_leases) return 0;
-  std::uint32_t home = layout.shards - 1;
-  const auto lowest = [&layout](const auto& item) {
-    return item.range ? layout.shards_of(item.range->prefix).front() : layout.shard_of(item.key);
+  if (layout.is_single() || traits_of(txn).uses_leases) return 0;
+  std::optional<std::uint32_t> home;
+  const auto include = [&](const auto& item) {
+    const std::uint32_t shard =
+        item.range ? layout.shards_of(item.range->prefix).front() : layout.shard_of(item.key);
+    if (!home || layout.precedes(shard, *home)) home = shard;
   };
-  for (const Compare& compare : txn.compare) home = std::min(home, lowest(compare));
+  for (const Compare& compare : txn.compare) include(compare);
   for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise})
-    for (const Operation& operation : *branch) home = std::min(home, lowest(operation));
-  return home;
+    for (const Operation& operation : *branch) include(operation);
+  return home.value_or(0);
 }
 
 TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence) {
-  std::vector<NamedKey> keys;
-  keys.reserve(txn.compare.size() + txn.then.size() + txn.otherwise.size());
-  for (const Compare& compare : txn.compare) {
-    const bool with_value = compare.target == Compare::Target::value ||
-                            compare.target == Compare::Target::where ||
-                            compare.target == Compare::Target::number || !compare.field.empty();
-    if (!compare.range) keys.push_back({compare.key, false, with_value});
-  }
-  for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
-    for (const Operation& operation : *branch) {
-      if (operation.range) continue;
-      const bool replaces =
-          operation.kind == Operation::Kind::put || operation.kind == Operation::Kind::remove;
-      keys.push_back({operation.key, operation.kind != Operation::Kind::get, !replaces});
-    }
-  }
-  const bool is_single_operation =
-      txn.compare.empty() && txn.then.size() == 1 && txn.otherwise.empty();
-  if (is_single_operation && !keys.empty() && !keys.front().exclusive)
-    keys.front().slice = txn.slice;
-  TxnPlan plan = plan_keys(std::move(keys), traits_of(txn), layout);
-  for (const RangeUse& use : ranges_of(txn, reads_existence)) plan_range(use, layout, plan);
+  TxnPlan plan = divide_txn(txn, layout, reads_existence);
   if (plan.traits.writes && !txn.idempotency_key.empty()) {
     // Not at home: a request with the same keys but without a fence must find the same receipt.
     const ReadSet& home = plan.shards[0].reads;
     ShardPlan& lowest = plan.shards[home.keys.empty() && home.ranges.empty() ? 1 : 0];
-    lowest.reads.receipt = receipt_id_of(plan, txn.idempotency_key);
+    // The id depends on how the keys are divided, and must outlast a split.
+    lowest.reads.receipt =
+        layout.splits.empty()
+            ? receipt_id_of(plan, txn.idempotency_key)
+            : receipt_id_of(divide_txn(txn, layout.with({}), false), txn.idempotency_key);
   }
   return plan;
 }
 
 TxnPlan plan_keys(std::vector<NamedKey> keys, TxnTraits traits, const KeyLayout& layout) {
-  TxnPlan plan{.traits = traits};
+  TxnPlan plan{.traits = traits, .splits = layout.splits};
   if (traits.uses_leases) plan.shards.emplace_back();
   std::sort(keys.begin(), keys.end(),
             [](const NamedKey& a, const NamedKey& b) { return a.key < b.key; });
   for (NamedKey& named : keys) {
-    std::vector<NamedKey>& there = reads_in(plan, layout.shard_of(named.key)).keys;
+    std::vector<NamedKey>& there = reads_in(plan, layout.shard_of(named.key), layout).keys;
     if (there.empty() || there.back().key != named.key) {
       there.push_back(std::move(named));
     } else {

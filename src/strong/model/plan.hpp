@@ -1,6 +1,7 @@
 // Validates a transaction and divides it among the shards of its bucket.
 #pragma once
 
+#include "strong/model/layout.hpp"
 #include "strong/model/rows.hpp"
 #include "strong/request.hpp"
 
@@ -13,20 +14,6 @@
 namespace ouro::strong {
 
 constexpr std::size_t strong_key_size_max = 4 * 1024;
-
-/// Maps the keys of a bucket to its shards. It never changes.
-struct KeyLayout {
-  std::string bucket{};
-  std::string placement{};
-  std::uint64_t hash_seed = 0;
-  std::uint32_t shards = 1;
-
-  std::uint32_t shard_of(std::string_view key) const;
-  /// Whether all keys with `prefix` have the same token.
-  bool is_partition(std::string_view prefix) const;
-  /// The shards that may have keys with `prefix`, ascending.
-  std::vector<std::uint32_t> shards_of(std::string_view prefix) const;
-};
 
 std::optional<Failure> check_lock_name(std::string_view name);
 
@@ -61,7 +48,11 @@ struct TxnPlan {
   /// Ascending. The first is home, which has no keys if it is needed for leases only.
   std::vector<ShardPlan> shards{};
   TxnTraits traits{};
+  Splits splits{};  ///< Of the layout that it was made for.
 };
+
+/// What the plan reads in `shard`, which is added if it is missing.
+ReadSet& reads_in(TxnPlan& plan, std::uint32_t shard, const KeyLayout& layout);
 
 /// Requires a valid transaction. `reads_existence`: the shards know RangeDetail::existence.
 TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence = false);

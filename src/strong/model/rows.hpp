@@ -38,6 +38,7 @@ enum class RowKind : char {
   attachment = 'a',   ///< Lease id, key: the key may name that lease. Empty.
   decision = 'd',     ///< Attempt: DecisionRow.
   events = 'e',       ///< Position: EventRow.
+  split = 'g',        ///< SplitRow.
   hold = 'h',         ///< Attempt: HoldRow.
   index = 'i',        ///< Index id, position, token (index_rows.hpp).
   key = 'k',          ///< Key: KeyRow.
@@ -48,6 +49,7 @@ enum class RowKind : char {
   receipt = 'r',      ///< Receipt id: ReceiptRow.
   claim = 'u',        ///< Index id, hash of a unique value, token: the key that may have the value.
   values = 'v',       ///< Position: ValueRow.
+  queue = 'w',        ///< Era, term, serial: QueueRow.
   expiry = 'x',       ///< Key time, the key of the key row or receipt that expires then. Empty.
   retention = 'y',    ///< Serving time, the key of the receipt that expires then. Empty.
 };
@@ -212,6 +214,10 @@ struct KeyEvent {
   std::string key{};
   Revision etag = 0;                  ///< 0: deleted.
   std::optional<EventValue> value{};  ///< In the response to a poll only.
+
+  /// A marker has no key. It says that the shard has split here; `etag` is the child.
+  bool is_marker() const { return key.empty(); }
+  bool concerns(std::string_view prefix) const { return is_marker() || key.starts_with(prefix); }
 };
 
 /// The changes of one Part.

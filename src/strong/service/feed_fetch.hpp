@@ -16,7 +16,6 @@ namespace ouro::strong {
 struct FeedFetch {
   /// The events that follow a place.
   struct Gap {
-    std::size_t index = 0;  ///< Among the places of the feed.
     EventFanout::Place place{};
     std::optional<Events> events{};  ///< With the feed's prefix only.
   };

@@ -39,8 +39,8 @@ std::vector<LeaderCall> page_calls(const BucketRoute& route, const List& list, c
   calls.reserve(shards.size());
   for (std::size_t at = 0; at < shards.size(); ++at) {
     if (!cursor.pins.empty()) request.pin = cursor.pins[at];
-    calls.push_back({route.address(shards[at]), encode_shard_request(request),
-                     RetryState::Kind::read, deadline});
+    calls.push_back(
+        {route.address(shards[at]), route.encode(request), RetryState::Kind::read, deadline});
   }
   return calls;
 }
@@ -66,8 +66,8 @@ Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List li
       co_return *failure;
   Cursor cursor{.first_era = route.first_era, .scope = list_scope(list)};
   if (!list.cursor.empty()) {
-    Outcome<Cursor> parsed = parse_cursor(
-        list.cursor, cursor, route.layout.shards_of(list.prefix).size(), route.founding_mark);
+    Outcome<Cursor> parsed =
+        parse_cursor(list.cursor, cursor, route.layout, list.prefix, route.founding_mark);
     if (!parsed) co_return parsed.error();
     cursor = std::move(*parsed);
   }
@@ -84,32 +84,43 @@ Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List li
   if (list.snapshot && route.watched)
     listing.since = format_cursor({.first_era = route.first_era,
                                    .scope = watch_scope(list.prefix),
-                                   .positions = cursor.positions},
+                                   .positions = cursor.positions,
+                                   .splits = cursor.splits},
                                   route.founding_mark);
   co_return listing;
 }
 
-Task<Outcome<void>> take_cut(ShardClient& client, const BucketRoute& route, const List& list,
+Task<Outcome<void>> take_cut(ShardClient& client, BucketRoute route, const List& list,
                              Cursor& cursor, Instant deadline) {
-  const std::vector<std::uint32_t> shards = route.layout.shards_of(list.prefix);
   const bool watched = route.watched && route.supports(Feature::strong_v2);
-  LeaderCall call{route.address(shards[0]),
-                  encode_shard_request(CutCall{range_of(list), shards, watched}),
-                  RetryState::Kind::read, deadline};
-  ShardResponse response = co_await client.call(std::move(call));
+  std::vector<std::uint32_t> shards;
+  ShardResponse response;
+  do {
+    shards = route.layout.shards_of(list.prefix);
+    LeaderCall call{route.address(shards[0]),
+                    route.encode(CutCall{range_of(list), shards, watched}), RetryState::Kind::read,
+                    deadline};
+    response = co_await client.call(std::move(call));
+  } while (has_moved(response) && client.refresh(route));
   Outcome<Cut> cut = expect_response<Cut>(std::move(response));
   if (!cut) co_return cut.error();
   if (cut->pins.size() != shards.size() || cut->positions.size() != shards.size())
     co_return Failure{FailureCode::timeout, "a shard's leader sent an incomplete cut"};
+  cursor.splits = route.layout.splits;
   cursor.pins = std::move(cut->pins);
   cursor.positions = std::move(cut->positions);
   co_return Outcome<void>();
 }
 
-Task<Outcome<Page>> read_page(ShardClient& client, const BucketRoute& route, const List& list,
+Task<Outcome<Page>> read_page(ShardClient& client, BucketRoute route, const List& list,
                               Cursor& cursor, Instant deadline) {
-  std::vector<LeaderCall> calls = page_calls(route, list, cursor, deadline);
-  std::vector<ShardResponse> responses = co_await client.call_all(std::move(calls));
+  if (!cursor.pins.empty()) route.layout.splits = cursor.splits;
+  std::vector<ShardResponse> responses;
+  do {
+    std::vector<LeaderCall> calls = page_calls(route, list, cursor, deadline);
+    responses = co_await client.call_all(std::move(calls));
+  } while (cursor.pins.empty() && std::ranges::any_of(responses, has_moved) &&
+           client.refresh(route));
   std::vector<Page> pages;
   pages.reserve(responses.size());
   for (ShardResponse& response : responses) {

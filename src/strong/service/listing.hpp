@@ -10,11 +10,11 @@ Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List li
                                  Instant deadline);
 
 /// Pins a cut of the list's range, and stores its pins and positions in `cursor`.
-Task<Outcome<void>> take_cut(ShardClient& client, const BucketRoute& route, const List& list,
+Task<Outcome<void>> take_cut(ShardClient& client, BucketRoute route, const List& list,
                              Cursor& cursor, Instant deadline);
 
 /// Reads the page at `cursor`, from its cut if it has one, and advances the cursor on success.
-Task<Outcome<Page>> read_page(ShardClient& client, const BucketRoute& route, const List& list,
+Task<Outcome<Page>> read_page(ShardClient& client, BucketRoute route, const List& list,
                               Cursor& cursor, Instant deadline);
 
 }  // namespace ouro::strong

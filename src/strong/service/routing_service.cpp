@@ -67,7 +67,7 @@ class RoutingService final : public LoopService {
         interceptor_->intercepts(target.bucket))
       return interceptor_->execute(std::move(target), std::move(txn));
     ShardAddress home = route->address(home_of(txn, route->layout));
-    SharedBytes request = encode_shard_request(TxnCall{std::move(txn), client_.clock().wall()});
+    SharedBytes request = route->encode(TxnCall{std::move(txn), client_.clock().wall()});
     return call<TxnResult>({std::move(home), std::move(request), kind, target.deadline});
   }
 

@@ -38,6 +38,10 @@ std::optional<Failure> failure_of_lock(const std::string& bucket,
 
 }  // namespace
 
+SharedBytes BucketRoute::encode(const ShardRequest& request) const {
+  return encode_shard_request(request, layout.splits);
+}
+
 std::optional<Failure> BucketRoute::check_restore(std::string_view key) const {
   return failure_of_lock(layout.bucket, cluster::lock_of_key(restore_locks, key));
 }
@@ -82,14 +86,53 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
   if (strong->phase == cluster::StrongPhase::creating)
     return Failure{FailureCode::no_leader, "the bucket is being created; retry shortly"};
   const cluster::BucketProperties& properties = view->bucket(bucket);
-  const auto shards = static_cast<std::uint32_t>(strong->shards.size());
-  return BucketRoute{{bucket, properties.placement, view->hash_seed(), shards},
-                     strong->first_era,
-                     properties.watch,
-                     view->feature_level(),
-                     view->has_regions(),
-                     view->founding_mark(),
-                     {locks.begin(), locks.end()}};
+  Splits splits = splits_of(*strong);
+  if (const auto learned = learned_.find(strong->first_era);
+      learned != learned_.end() && learned->second.recovered_era == strong->recovered_era)
+    splits.merge(learned->second.splits);
+  return BucketRoute{
+      {bucket, properties.placement, view->hash_seed(), strong->first_shards(), splits},
+      strong->first_era,
+      properties.watch,
+      view->feature_level(),
+      view->has_regions(),
+      view->founding_mark(),
+      {locks.begin(), locks.end()}};
+}
+
+bool ShardClient::refresh(BucketRoute& stale) const {
+  const Outcome<BucketRoute> current = route(stale.layout.bucket);
+  if (!current || current->first_era != stale.first_era) return false;
+  return std::exchange(stale.layout.splits, current->layout.splits) != current->layout.splits;
+}
+
+void ShardClient::learn(const ShardAddress& child) {
+  const std::shared_ptr<const cluster::View> view = metadata_.view();
+  const auto is_current = [&view](const std::string& bucket, Era first_era) {
+    return view->strong(bucket) != nullptr && view->strong(bucket)->first_era == first_era;
+  };
+  std::erase_if(learned_,
+                [&](const auto& each) { return !is_current(each.second.bucket, each.first); });
+  Outcome<BucketRoute> known = route(child.bucket);
+  if (!known || !is_current(child.bucket, child.first_era)) return;
+  known->layout.learn(child.shard);
+  learned_[child.first_era] = {child.bucket, view->strong(child.bucket)->recovered_era,
+                               known->layout.splits};
+}
+
+bool ShardClient::reroute(LeaderCall& call) const {
+  Splits used;
+  const std::optional<ShardRequest> request = decode_shard_request(call.request, used);
+  const Outcome<BucketRoute> current = route(call.to.bucket);
+  if (!request || !current || current->first_era != call.to.first_era ||
+      current->layout.splits == used)
+    return false;
+  if (const auto* const txn = std::get_if<TxnCall>(&*request))
+    call.to.shard = home_of(txn->txn, current->layout);
+  else if (!std::holds_alternative<PollCall>(*request))
+    return false;
+  call.request = current->encode(*request);
+  return true;
 }
 
 Task<ShardResponse> ShardClient::call(LeaderCall call) {
@@ -100,6 +143,11 @@ Task<ShardResponse> ShardClient::call(LeaderCall call) {
     ShardResponse response = decode_shard_response(result);
     Failure* const failure = std::get_if<Failure>(&response);
     if (failure == nullptr) co_return response;
+    if (failure->moved != 0) {
+      learn({call.to.bucket, call.to.first_era, failure->moved});
+      if (reroute(call)) continue;
+      co_return retry.conclude(std::move(*failure));
+    }
     const bool again = retry.may_retry(*failure);
     if (!again || closed_ || call.deadline - clock_.now() < call_retry_time_min)
       co_return retry.conclude(std::move(*failure));

@@ -11,6 +11,7 @@
 #include "strong/router.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +30,8 @@ struct BucketRoute {
   std::vector<cluster::RestoreLock> restore_locks{};
 
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
+  /// For a request that is routed by `layout`.
+  SharedBytes encode(const ShardRequest& request) const;
   bool supports(Feature feature) const { return ouro::supports(feature_level, feature); }
   /// Fails if `extension` is not empty and the cluster does not support `feature`.
   std::optional<Failure> check_level(std::string_view extension,
@@ -60,6 +63,13 @@ class ShardClient {
   /// Fails with not_strong, or with no_leader while the bucket is being created.
   Outcome<BucketRoute> route(const std::string& bucket) const;
 
+  /// Gives `stale` the splits that are known now. Returns whether they differ.
+  bool refresh(BucketRoute& stale) const;
+  /// Remembers the split that created `child`, which the metadata may not have yet.
+  void learn(const ShardAddress& child);
+
+  /// A transaction or a poll follows a split. Any other call fails with Failure::moved; refresh()
+  /// its route and divide it again.
   Task<ShardResponse> call(LeaderCall call);
   /// Makes the calls concurrently. The responses are in their order.
   Task<std::vector<ShardResponse>> call_all(std::vector<LeaderCall> calls);
@@ -70,10 +80,20 @@ class ShardClient {
   Task<void> close();
 
  private:
+  struct Learned {
+    std::string bucket{};
+    Era recovered_era = 0;  // a forced recovery can undo a split that is not reported
+    Splits splits{};
+  };
+
+  /// Returns false if the caller must do that.
+  bool reroute(LeaderCall& call) const;
+
   Router& router_;
   const cluster::Metadata& metadata_;
   Clock& clock_;
   Nursery nursery_;
+  std::map<Era, Learned> learned_;  // by first era
   bool closed_ = false;
 };
 

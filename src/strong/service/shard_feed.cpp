@@ -33,11 +33,8 @@ class ShardFeed final : public Feed {
         fanout_(subscription_->fanout()),
         clock_(subscription_->client().clock()),
         timer_(clock_.make_timer()),
-        shards_(subscription_->route().layout.shards_of(prefix)),
         cursor_{.first_era = subscription_->route().first_era, .scope = watch_scope(prefix)},
-        reader_{.prefix = std::move(prefix), .wake = [this] { timer_->wake(); }} {
-    subscription_->follow(shards_);
-  }
+        reader_{.prefix = std::move(prefix), .wake = [this] { timer_->wake(); }} {}
   ShardFeed(const ShardFeed&) = delete;
   ShardFeed& operator=(const ShardFeed&) = delete;
   ~ShardFeed() override {
@@ -47,27 +44,25 @@ class ShardFeed final : public Feed {
   }
 
   Task<Outcome<void>> open(std::string since, Instant deadline) {
+    subscription_->refresh();
+    cursor_.splits = subscription_->route().layout.splits;
     if (since != "now" && since != "0") {
-      Outcome<Cursor> parsed =
-          parse_cursor(since, cursor_, shards_.size(), subscription_->route().founding_mark);
+      Outcome<Cursor> parsed = parse_cursor(since, cursor_, subscription_->route().layout,
+                                            reader_.prefix, subscription_->route().founding_mark);
       if (!parsed) co_return parsed.error();
       if (parsed->positions.empty())
         co_return Failure{FailureCode::invalid_argument, "the cursor is not that of a watch"};
       cursor_ = std::move(*parsed);
     }
+    follow_cursor();
     if (subscription_->check_silence(shards_))
       co_await sleep_until(clock_, std::min(deadline, clock_.now() + silence_grace));
     if (auto failure = subscription_->check_silence(shards_)) co_return *failure;
-    Subscription::Shards unknown = since == "now" ? shards_ : unknown_shards();
+    if (since == "now") co_return co_await begin_now(deadline);
+    Subscription::Shards unknown = unknown_shards();
     if (!unknown.empty()) {
       const Outcome<void> confirmed = co_await subscription_->confirm(std::move(unknown), deadline);
       if (!confirmed) co_return confirmed;
-    }
-    if (since == "now") {
-      for (const std::uint32_t shard : shards_)
-        cursor_.positions.push_back(subscription_->latest(shard).value_or(FeedPosition()));
-      join();
-      co_return Outcome<void>();
     }
     if (since == "0") co_return co_await begin_with_cut(deadline);
     co_return co_await resume(deadline);
@@ -97,12 +92,27 @@ class ShardFeed final : public Feed {
   std::string cursor() const override {
     Cursor current = cursor_;
     current.positions.reserve(reader_.places.size());
-    for (const EventFanout::Place& place : reader_.places)
-      current.positions.push_back(fanout_.position(place));
+    for (const std::uint32_t shard : shards_)
+      current.positions.push_back(fanout_.position(reader_.places.at(index_of(shard))));
     return format_cursor(current, subscription_->route().founding_mark);
   }
 
  private:
+  /// Follows the shards of the cursor's layout.
+  void follow_cursor() {
+    subscription_->unfollow(shards_);
+    shards_ = subscription_->route().layout.with(cursor_.splits).shards_of(reader_.prefix);
+    subscription_->follow(shards_);
+  }
+
+  /// Among the reader's places; their number if it has none in the shard.
+  std::size_t index_of(std::uint32_t shard) const {
+    const auto& places = reader_.places;
+    const auto found = std::ranges::lower_bound(places, shard, {}, &EventFanout::Place::shard);
+    if (found == places.end() || found->shard != shard) return places.size();
+    return static_cast<std::size_t>(found - places.begin());
+  }
+
   /// Those that are not polled yet, or not known to have reached the cursor.
   Subscription::Shards unknown_shards() const {
     Subscription::Shards unknown;
@@ -118,9 +128,46 @@ class ShardFeed final : public Feed {
   void join() {
     const std::vector<FeedPosition> positions = std::exchange(cursor_.positions, {});
     reader_.places.reserve(shards_.size());
-    for (std::size_t index = 0; index < shards_.size(); ++index)
+    for (std::size_t index = 0; index < shards_.size(); ++index) {
+      subscription_->start_polls(shards_[index], positions.at(index));
       reader_.places.push_back({shards_[index], positions.at(index)});
+    }
+    std::ranges::sort(reader_.places, {}, &EventFanout::Place::shard);
     fanout_.add(reader_);
+  }
+
+  /// The feed has passed the marker of a split, so the child's events come next for its keys.
+  void enter_child(std::uint32_t child, Era recovered_era) {
+    KeyLayout layout = subscription_->route().layout.with(cursor_.splits);
+    layout.learn(child);
+    cursor_.splits = layout.splits;
+    follow_cursor();
+    for (const std::uint32_t shard : shards_) {
+      const std::size_t index = index_of(shard);
+      cursor_.positions.push_back(index < reader_.places.size()
+                                      ? fanout_.position(reader_.places[index])
+                                      : FeedPosition{recovered_era, 0});
+    }
+    fanout_.remove(reader_);
+    reader_.places.clear();
+    join();
+    synchronize_until_ = clock_.now() + short_poll_max;
+  }
+
+  /// Starts again if the positions reveal a split, because they lie behind its marker.
+  Task<Outcome<void>> begin_now(Instant deadline) {
+    const Splits& known = subscription_->route().layout.splits;
+    do {
+      cursor_.splits = known;
+      follow_cursor();
+      const Outcome<void> confirmed = co_await subscription_->confirm(shards_, deadline);
+      if (!confirmed) co_return confirmed;
+      subscription_->refresh();
+    } while (cursor_.splits != known);
+    for (const std::uint32_t shard : shards_)
+      cursor_.positions.push_back(subscription_->latest(shard).value_or(FeedPosition()));
+    join();
+    co_return Outcome<void>();
   }
 
   Task<Outcome<void>> begin_with_cut(Instant deadline) {
@@ -128,6 +175,7 @@ class ShardFeed final : public Feed {
     const Outcome<void> fetched = co_await await_fetch(deadline);
     if (!fetched) co_return fetched;
     cursor_ = fetch_->cursor;
+    follow_cursor();
     join();
     co_return fetched;
   }
@@ -156,8 +204,8 @@ class ShardFeed final : public Feed {
   void start_fetch(Instant deadline) {
     if (!cursor_.pins.empty()) return spawn_fetch({}, deadline);
     std::vector<FeedFetch::Gap> gaps;
-    for (std::size_t index = 0; index < reader_.places.size(); ++index)
-      if (fanout_.gap(reader_.places[index]) > 0) gaps.push_back({index, reader_.places[index]});
+    for (const EventFanout::Place& place : reader_.places)
+      if (fanout_.gap(place) > 0) gaps.push_back({place});
     if (!gaps.empty()) spawn_fetch(std::move(gaps), deadline);
   }
 
@@ -173,16 +221,23 @@ class ShardFeed final : public Feed {
     value_bytes_ = 0;
     if (fetch_ && fetch_->done) take_fetched(*std::exchange(fetch_, nullptr), changes);
     if (failure_) return;
+    while (take_buffered(changes)) {
+    }
+    failure_ = subscription_->failure();
+    if (!failure_) failure_ = subscription_->check_silence(shards_);
+  }
+
+  /// Returns whether it has stopped at a marker.
+  bool take_buffered(std::vector<Change>& changes) {
     const std::size_t count = reader_.places.size(), first = first_of(count);
     for (std::size_t step = 0; step < count && !is_full(); ++step) {
       EventFanout::Place& place = reader_.places[(first + step) % count];
       if (!cursor_.pins.empty() || !place.behind || fanout_.gap(place) > 0) continue;
       Events events = fanout_.read(place, reader_.prefix);
       if (!events.groups.empty()) subscription_->hurry(place.shard);
-      take_events(place, std::move(events), changes);
+      if (take_events(place, std::move(events), changes)) return true;
     }
-    failure_ = subscription_->failure();
-    if (!failure_) failure_ = subscription_->check_silence(shards_);
+    return false;
   }
 
   bool is_full() const { return value_bytes_ >= change_value_bytes_max; }
@@ -201,7 +256,9 @@ class ShardFeed final : public Feed {
     const std::size_t count = fetch.gaps.size(), first = first_of(count);
     for (std::size_t step = 0; step < count && !is_full(); ++step) {
       FeedFetch::Gap& gap = fetch.gaps[(first + step) % count];
-      EventFanout::Place& place = reader_.places[gap.index];
+      const std::size_t index = index_of(gap.place.shard);
+      if (index == reader_.places.size()) continue;
+      EventFanout::Place& place = reader_.places[index];
       // The feed may have read the same events from the buffer meanwhile.
       if (gap.events && !is_before(gap.place.position, fanout_.position(place)))
         take_events(place, std::move(*gap.events), changes);
@@ -226,9 +283,16 @@ class ShardFeed final : public Feed {
     if (taken > 0) changes.back().cursor = cursor();
   }
 
-  void take_events(EventFanout::Place& place, Events events, std::vector<Change>& changes) {
+  /// Returns whether it has stopped at a marker, which replaces the reader's places.
+  bool take_events(EventFanout::Place& place, Events events, std::vector<Change>& changes) {
     for (EventGroup& group : events.groups) {
       for (KeyEvent& event : group.events) {
+        if (event.is_marker()) {
+          const Era era = events.position.recovered_era;
+          fanout_.advance(place, {era, group.count});
+          enter_child(static_cast<std::uint32_t>(event.etag), era);
+          return true;
+        }
         if (event.value) value_bytes_ += event.value->bytes.size();
         changes.push_back(
             {std::move(event.key), event.etag != 0, event.etag, {}, std::move(event.value)});
@@ -237,14 +301,15 @@ class ShardFeed final : public Feed {
       changes.back().cursor = cursor();
     }
     fanout_.advance(place, events.position);
+    return false;
   }
 
   const std::shared_ptr<Subscription> subscription_;
   EventFanout& fanout_;
   Clock& clock_;
   const std::unique_ptr<Timer> timer_;
-  const Subscription::Shards shards_;
-  Cursor cursor_;  // once the feed is open, its positions are in reader_
+  Subscription::Shards shards_;  // of the cursor's layout, in the order of its positions
+  Cursor cursor_;                // once the feed is open, its positions are in reader_
   EventFanout::Reader reader_;
   std::shared_ptr<FeedFetch> fetch_;
   Instant synchronize_until_ = Instant::min();

@@ -1,7 +1,6 @@
 #include "strong/service/subscription.hpp"
 
 #include "runtime/coroutine.hpp"
-#include "strong/model/encoding.hpp"
 
 #include <algorithm>
 #include <string>
@@ -58,12 +57,15 @@ Subscription::Subscription(ShardClient& client, BucketRoute route, bool values)
       clock_(client.clock()),
       route_(std::move(route)),
       values_(values),
-      fanout_(route_.layout.shards, event_buffer_bytes),
+      fanout_(route_.layout.first_shards, event_buffer_bytes),
       fetches_(fetch_calls_max, waiting_fetches_max),
-      shards_(route_.layout.shards) {}
+      shards_(route_.layout.first_shards) {}
 
 void Subscription::follow(const Shards& shards) {
-  for (const std::uint32_t shard : shards) ++shards_.at(shard).followers;
+  for (const std::uint32_t shard : shards) {
+    while (shards_.size() <= shard) shards_.emplace_back();
+    ++shards_[shard].followers;
+  }
 }
 
 void Subscription::unfollow(const Shards& shards) {
@@ -79,6 +81,7 @@ Task<void> Subscription::keep_alive(std::shared_ptr<Subscription> self, Task<voi
 }
 
 Task<Outcome<void>> Subscription::confirm(Shards shards, Instant deadline) {
+  std::ranges::sort(shards);
   Confirmation waiting(shared_from_this(), std::move(shards));
   for (const std::uint32_t shard : waiting.shards)
     if (!std::exchange(shards_[shard].confirming, true))
@@ -109,15 +112,19 @@ bool Subscription::is_awaited(std::uint32_t shard) const {
                      [shard](const auto& each) { return each.second->awaits(shard); });
 }
 
+void Subscription::start_polls(std::uint32_t shard, FeedPosition position) {
+  if (fanout_.head(shard)) return;
+  fanout_.restart(shard, position);
+  Shard& state = shards_[shard];
+  state.heard_at = state.followed_at = clock_.now();
+  state.pause = clock_.make_timer();
+  client_.nursery().spawn(keep_alive(shared_from_this(), run_polls(shard)));
+}
+
 void Subscription::confirmed(std::uint32_t shard, FeedPosition position, std::uint64_t ticket) {
   Shard& state = shards_[shard];
   state.confirmed = position;
-  if (!fanout_.head(shard)) {
-    fanout_.restart(shard, position);
-    state.heard_at = state.followed_at = clock_.now();
-    state.pause = clock_.make_timer();
-    client_.nursery().spawn(keep_alive(shared_from_this(), run_polls(shard)));
-  }
+  start_polls(shard, position);
   const auto first = confirmations_.upper_bound(std::exchange(state.served_ticket, ticket));
   for (auto at = first; at != confirmations_.end() && at->first <= ticket; ++at)
     if (at->second->awaits(shard) && --at->second->missing == 0) at->second->timer->wake();
@@ -179,10 +186,14 @@ bool Subscription::renew_interest(std::uint32_t shard) {
 
 Duration Subscription::received(std::uint32_t shard, Events events) {
   std::size_t bytes = 0;
-  for (const EventGroup& group : events.groups) bytes += memory_of(group);
+  for (const EventGroup& group : events.groups) {
+    bytes += memory_of(group);
+    for (const KeyEvent& event : group.events)
+      if (event.is_marker()) client_.learn(route_.address(static_cast<std::uint32_t>(event.etag)));
+  }
   const bool awaited = fanout_.append(shard, std::move(events));
   if (awaited || bytes == 0 || bytes >= full_batch_bytes) return {};
-  return std::max<Duration>(idle_pause_per_shard * route_.layout.shards, idle_pause_min);
+  return std::max<Duration>(idle_pause_per_shard * fanout_.shards(), idle_pause_min);
 }
 
 void Subscription::hurry(std::uint32_t shard) {
@@ -190,6 +201,7 @@ void Subscription::hurry(std::uint32_t shard) {
 }
 
 Task<Outcome<Events>> Subscription::poll(std::uint32_t shard, PollCall request, Instant deadline) {
+  if (!request.after) refresh();
   ShardResponse response = co_await client_.call(poll_call(shard, std::move(request), deadline));
   Outcome<Events> events = expect_response<Events>(std::move(response));
   if (!events && events.error().code == FailureCode::not_strong) fail(events.error());
@@ -198,13 +210,13 @@ Task<Outcome<Events>> Subscription::poll(std::uint32_t shard, PollCall request, 
 
 LeaderCall Subscription::poll_call(std::uint32_t shard, PollCall request, Instant deadline) const {
   request.values = values_;
-  return {route_.address(shard), encode_shard_request(request), RetryState::Kind::read, deadline};
+  return {route_.address(shard), route_.encode(request), RetryState::Kind::read, deadline};
 }
 
 void Subscription::fail(const Failure& failure) {
   if (failure_) return;
   failure_ = failure;
-  for (std::uint32_t shard = 0; shard < route_.layout.shards; ++shard) fanout_.wake_readers(shard);
+  for (std::uint32_t shard = 0; shard < fanout_.shards(); ++shard) fanout_.wake_readers(shard);
   for (const auto& [ticket, confirmation] : confirmations_) confirmation->timer->wake();
 }
 

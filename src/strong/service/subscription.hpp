@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,12 +26,14 @@ constexpr Duration feed_retry_pause = std::chrono::milliseconds(200);
 /// Owned by its feeds and its tasks, on the client's loop. The client outlives it.
 class Subscription final : public std::enable_shared_from_this<Subscription> {
  public:
-  using Shards = std::vector<std::uint32_t>;  ///< Ascending.
+  using Shards = std::vector<std::uint32_t>;
 
   Subscription(ShardClient& client, BucketRoute route, bool values);
 
   ShardClient& client() const { return client_; }
   const BucketRoute& route() const { return route_; }
+  /// Brings the route up to date. It then has every split that lies before a latest() position.
+  void refresh() { client_.refresh(route_); }
   /// Whether its events carry values.
   bool values() const { return values_; }
   EventFanout& fanout() { return fanout_; }
@@ -43,6 +46,8 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
   /// so that a series of long polls shares one subscription.
   void follow(const Shards& shards);
   void unfollow(const Shards& shards);
+  /// Polls a followed shard from `position` on, unless it has a head already.
+  void start_polls(std::uint32_t shard, FeedPosition position);
 
   /// Asks the leaders of followed shards for their positions, with a ReadIndex that begins after
   /// this call. Concurrent callers share the calls. Afterwards the shards have heads.
@@ -89,11 +94,11 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
 
   ShardClient& client_;
   Clock& clock_;
-  const BucketRoute route_;
+  BucketRoute route_;
   const bool values_;
   EventFanout fanout_;
   LoopSemaphore fetches_;
-  std::vector<Shard> shards_;
+  std::deque<Shard> shards_;  // by number; pollers keep references while it grows
   std::map<std::uint64_t, Confirmation*> confirmations_;  // by ticket
   std::uint64_t last_ticket_ = 0;
   std::optional<Failure> failure_;

@@ -1,0 +1,45 @@
+// Which shard a row belongs to after a split. Pure.
+#pragma once
+
+#include "strong/model/layout.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+namespace ouro::strong {
+
+/// What a split does with the rows of a kind.
+enum class SplitRule : std::uint8_t {
+  stays,       ///< The child gets none.
+  by_token,    ///< Each goes with its token. Both shards keep a row that has none.
+  definition,  ///< Both shards keep them, as they were at the cutover. They must be small.
+};
+
+SplitRule split_rule_of(std::string_view row_key);
+
+/// Nothing if the row has no token.
+std::optional<ring::Token> token_of_row(const KeyLayout& layout, std::string_view row_key);
+
+/// Selects what one shard of a layout owns. Cheap to copy, and usable on any thread.
+class OwnerFilter {
+ public:
+  /// Selects everything.
+  OwnerFilter() = default;
+  OwnerFilter(KeyLayout layout, std::uint32_t shard)
+      : layout_(std::make_shared<const KeyLayout>(std::move(layout))), shard_(shard) {}
+
+  [[nodiscard]] bool owns(std::string_view key) const {
+    return !layout_ || layout_->shard_of(key) == shard_;
+  }
+  /// True for a row without a token.
+  [[nodiscard]] bool owns_row(std::string_view row_key) const;
+
+ private:
+  std::shared_ptr<const KeyLayout> layout_;
+  std::uint32_t shard_ = 0;
+};
+
+}  // namespace ouro::strong

@@ -39,13 +39,17 @@ constexpr int size_survey_duty = 20;
 constexpr Duration size_survey_burst = std::chrono::milliseconds(500);
 
 kv::BucketSize led_shards_size(const strong::Report& report, const std::string& bucket,
-                               unsigned shards) {
+                               const cluster::View& view) {
   kv::BucketSize size;
+  const cluster::StrongBucket* const sharded = view.strong(bucket);
+  if (sharded == nullptr) return size;
   for (const strong::ReplicaReport& replica : report.replicas) {
     if (replica.bucket != bucket || !replica.contents) continue;
+    // An incoming shard has copies of its parent's keys, which must not count twice toward a quota.
+    if (replica.shard >= sharded->count() || sharded->shards[replica.shard].incoming) continue;
     size.keys += static_cast<double>(replica.contents->keys);
     size.bytes += static_cast<double>(replica.contents->bytes);
-    size.share += 1.0 / shards;
+    size.share += 1.0 / (1U << sharded->depth(replica.shard));
   }
   return size;
 }
@@ -59,8 +63,7 @@ class BucketSizeCache final : public Worker {
     const std::shared_ptr<const cluster::View> view = from_.metadata.view();
     const cluster::BucketProperties& properties = view->bucket(bucket);
     if (properties.shards > 0)
-      co_return api::bucket_part_json(
-          led_shards_size(from_.shards.report(), bucket, properties.shards));
+      co_return api::bucket_part_json(led_shards_size(from_.shards.report(), bucket, *view));
     const Entry* cached = find(bucket, *view);
     const bool due = cached == nullptr || !cached->requested || cached->is_old(time_.now());
     if (due && measuring_.size() < bucket_measurements_max && measuring_.insert(bucket).second) {
@@ -144,7 +147,7 @@ class BucketSizeCache final : public Worker {
     for (const strong::ReplicaReport& replica : shards.replicas) {
       const cluster::BucketProperties& bucket = view.bucket(replica.bucket);
       if (!replica.contents || bucket.shards == 0 || !led.insert(replica.bucket).second) continue;
-      const kv::BucketSize size = led_shards_size(shards, replica.bucket, bucket.shards);
+      const kv::BucketSize size = led_shards_size(shards, replica.bucket, view);
       parts.push_back({replica.bucket, bucket.generation, size.bytes, size.share});
     }
     return parts;

@@ -38,6 +38,7 @@ node_units = {
     'scrub/scrub_record.cpp',
     'strong/disk_trust.cpp',
     'strong/shard_faults.cpp',
+    'strong/shard_grower.cpp',
     'strong/startup_wait.cpp',
     'strong/strong_database.cpp',
     'strong/former_key_guard.cpp',

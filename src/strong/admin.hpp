@@ -32,6 +32,8 @@ struct ShardStatus {
   std::optional<std::uint64_t> bytes{};  ///< An estimate of the size of its rows.
   std::optional<std::uint64_t> prepared{};
   std::vector<NodeId> lagging{};  ///< The voters that do not respond, or are behind the leader.
+  ring::Token first_token = 0;
+  bool incoming = false;  ///< As in cluster::ShardPlacement, also without a leader.
   SplitStage split = SplitStage::none;
   /// Of the keys and their values alone. Needs Feature::shard_growth.
   std::optional<std::uint64_t> client_bytes{};

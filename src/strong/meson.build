@@ -1,6 +1,7 @@
 strong_units = {
   # Hosting: Raft groups, their storage, routing and administration.
   'strong_host': files(
+    'growth_status.cpp',
     'host/host.cpp',
     'host/leader_term.cpp',
     'host/log_retention.cpp',

@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "runtime/clock.hpp"
+#include "strong/split_stage.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -50,6 +51,7 @@ struct ReplicaReport {
   std::vector<std::string> missing_names{};  ///< Of the missing voters.
   std::optional<StreamProgress> incoming{};
   std::optional<ShardContents> contents{};        ///< On the leader, once it has measured them.
+  SplitStage split = SplitStage::none;            ///< On the leader.
   std::map<std::string, ShardContents> tables{};  ///< Likewise, by name.
 };
 

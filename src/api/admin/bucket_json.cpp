@@ -103,11 +103,17 @@ void read_type(JsonReader& reader, BucketProperties& properties) {
   if (!reader.has("type")) return;
   using enum cluster::BucketType;
   const std::string word = reader.text("type");
-  for (const cluster::BucketType type : {value, document, counter, set})
+  for (const cluster::BucketType type : {value, document, counter, set, dynamodb})
     if (word == cluster::name(type)) properties.type = type;
   if (word != cluster::name(properties.type))
-    reader.fail("\"type\" must be value, document, counter or set");
+    reader.fail("\"type\" must be value, document, counter, set or dynamodb");
   if (properties.type == value) return;
+  if (properties.type == dynamodb) {
+    properties.conflicts = cluster::Conflicts::strong;
+    properties.ttl_seconds = 0;
+    properties.placement.clear();
+    return;
+  }
   properties.conflicts = cluster::Conflicts::siblings;
   properties.require_context = false;
 }
@@ -123,6 +129,25 @@ BucketProperties strong_defaults(const BucketProperties& defaults) {
   properties.placement = defaults.placement;
   properties.shards = 1;
   return properties;
+}
+
+/// Call it after `conflict`, `type` and `watch` are read. The defaults apply only at the creation.
+void read_shards(JsonReader& reader, const cluster::State& state, const BucketProperties& present,
+                 BucketProperties& properties) {
+  if (properties.conflicts == cluster::Conflicts::strong &&
+      supports(state.feature_level, Feature::shard_growth)) {
+    // Watches have a total order only in one shard.
+    const bool grows = properties.type == cluster::BucketType::dynamodb ||
+                       (!reader.has("shards") && !properties.watch);
+    if (present.conflicts == cluster::Conflicts::strong) {
+      properties.shards = present.shards;
+      properties.shard_mib = present.shard_mib;
+    } else if (grows) {
+      properties.shard_mib = cluster::shard_mib_default;
+    }
+  }
+  read_count(reader, "shards", properties.shards);
+  read_count(reader, "shard_mib", properties.shard_mib);
 }
 
 /// Null counts as the empty string.
@@ -176,9 +201,9 @@ Checked<BucketProperties> read_properties(JsonReader& reader, const cluster::Sta
   properties.n = properties.configured_n();
   properties.regions.clear();
   properties.layout_family = 0;
-  if (reader.is_text("conflict", "strong")) properties = strong_defaults(properties);
+  if (reader.is_text("conflict", "strong") || reader.is_text("type", "dynamodb"))
+    properties = strong_defaults(properties);
   read_type(reader, properties);
-  read_count(reader, "shards", properties.shards);
   read_count(reader, "n", properties.n);
   read_quorum(reader, "r", properties.r);
   read_quorum(reader, "w", properties.w);
@@ -192,6 +217,7 @@ Checked<BucketProperties> read_properties(JsonReader& reader, const cluster::Sta
   if (reader.has("value_max")) properties.value_max = reader.number("value_max");
   if (reader.has("quota")) properties.quota = reader.number("quota");
   read_words(reader, properties);
+  read_shards(reader, state, present, properties);
   const bool has_default_n = properties.n == state.defaults.configured_n();
   read_layout(reader, state, properties, of_defaults && has_default_n);
   const bool names_regions = reader.has("regions");
@@ -258,6 +284,19 @@ void add_warnings(Json& object, const cluster::State& state, const BucketPropert
                    ": keys have at most that many replicas until more nodes join"});
 }
 
+/// Call it after add_warnings().
+void add_shard_warnings(Json& object, const cluster::StrongBucket& bucket,
+                        const BucketProperties& properties) {
+  if (properties.shard_mib == 0 && bucket.count() > properties.shards)
+    object["warnings"].push_back(
+        fmt::format("the bucket keeps its {} shards: shards is a minimum, and shards never merge",
+                    bucket.count()));
+  if (properties.shard_mib != 0 && properties.watch && bucket.count() == 1)
+    object["warnings"].push_back(
+        "the bucket grows by size, after which watches are ordered only per shard: set shard_mib=0 "
+        "if they need a total order");
+}
+
 /// `name` is empty for the defaults. A bucket that follows them shows no `regions`, so that it
 /// still follows them after a client has sent its properties back.
 void add_regions(Json& object, const cluster::State& state, std::string_view name,
@@ -280,8 +319,12 @@ void add_bucket(Json& object, const cluster::State& state, std::string_view name
   if (supports(state.feature_level, Feature::bucket_types))
     object["type"] = cluster::name(properties.type);
   if (properties.quota != 0 || state.defaults.quota != 0) object["quota"] = properties.quota;
+  if (properties.shards != 0 && supports(state.feature_level, Feature::shard_growth))
+    object["shard_mib"] = properties.shard_mib;
   add_regions(object, state, name, properties);
   add_warnings(object, state, properties);
+  if (const auto strong = state.strong.find(name); strong != state.strong.end())
+    add_shard_warnings(object, strong->second, properties);
   add_change(object, state, name);
 }
 

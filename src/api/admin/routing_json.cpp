@@ -27,9 +27,9 @@ std::string routing_table_json(const cluster::View& view, std::string_view bucke
   const bool has_shards = sharded != nullptr && !sharded->shards.empty();
   Json ranges = Json::array();
   if (has_shards) {
-    const auto count = static_cast<unsigned>(sharded->shards.size());
+    const unsigned count = sharded->count();
     for (unsigned range = 0; range < count; ++range) {
-      const unsigned shard = cluster::shard_of(ring::first_token(range, count), count);
+      const unsigned shard = sharded->shard_of(ring::first_token(range, count));
       ranges.push_back(member_indexes(view, sharded->shards[shard].wanted));
     }
   } else {

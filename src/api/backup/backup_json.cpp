@@ -103,6 +103,12 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
   }
   if (!names_regions && bucket.scope == cluster::Scope::local) properties.erase("scope");
   if (!bucket.home) properties.erase("home");
+  // A restored bucket need not grow again.
+  if (bucket.shards != 0)
+    properties["shards"] = std::max(bucket.shards, state.strong.at(name).count());
+  // Release 0.4.0 rejects the property, and 0 is the default beside `shards`.
+  if (bucket.shard_mib == 0 && bucket.type == cluster::BucketType::value)
+    properties.erase("shard_mib");
   document["properties"] = std::move(properties);
   if (const auto indexes = cluster::indexes_of(state, name); !indexes.empty())
     document["indexes"] = Json::parse(index_definitions_json(indexes));

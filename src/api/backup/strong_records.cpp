@@ -25,13 +25,16 @@ std::vector<strong::Txn> restoring_transactions(const cluster::View& view,
     std::size_t size = 0;
   };
   const cluster::BucketProperties& bucket = view.bucket(batch.bucket);
+  // A bucket that was dropped meanwhile rejects the transactions.
+  const cluster::StrongBucket* const sharded =
+      bucket.shards != 0 ? view.strong(batch.bucket) : nullptr;
   std::vector<strong::Txn> transactions;
   std::map<unsigned, Open> shards;
   for (const BackupRecord& record : batch.records) {
     const RecordValue& value = record.values.front();
     const ring::Token token = ring::token_of(view.hash_seed(), batch.bucket,
                                              ring::placement_part(record.key, bucket.placement));
-    Open& open = shards[cluster::shard_of(token, bucket.shards)];
+    Open& open = shards[sharded != nullptr ? sharded->shard_of(token) : 0];
     const std::size_t size =
         record.key.size() + value.bytes.size() + value.meta.size() + value.content_type.size();
     if (open.txn.then.size() == strong::txn_items_max ||

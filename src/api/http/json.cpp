@@ -196,7 +196,7 @@ std::string locate_json(const cluster::View& view, const kv::KeyName& name, Wall
   const ring::Arc arc = view.ring().arc_of(token);
   const cluster::StrongBucket* const sharded =
       bucket.conflicts == cluster::Conflicts::strong ? view.strong(name.bucket) : nullptr;
-  const unsigned shard = cluster::shard_of(token, bucket.shards);
+  const unsigned shard = sharded != nullptr ? sharded->shard_of(token) : 0;
   const std::vector<NodeId>* const voters =
       sharded != nullptr ? &sharded->shards.at(shard).wanted : nullptr;
   std::vector<NodeId> list;

@@ -40,7 +40,10 @@ Task<HttpResponse> get_strong_key_report(Call call) {
   if (!shards) co_return problem_response(problem_of(shards.error(), false), call.asked);
   const auto view = with.metadata.view();
   report.token = kv::token_of_key(view->hash_seed(), bucket, view->bucket(bucket), call.name.key);
-  report.shard = shards->at(cluster::shard_of(report.token, static_cast<unsigned>(shards->size())));
+  for (const strong::ShardStatus& shard : *shards)
+    if (!shard.incoming && report.shard.first_token <= shard.first_token &&
+        shard.first_token <= report.token)
+      report.shard = shard;
   for (const NodeId node : report.shard.lagging)
     if (node != with.self && !with.reachable(node)) report.unreachable.push_back(node);
   co_return json_response(call.asked, strong_key_report_json(report, *view));

@@ -6,6 +6,7 @@
 #include "api/http/value_meta.hpp"
 #include "api/strong/strong_call.hpp"
 #include "base/base64.hpp"
+#include "strong/growth_status.hpp"
 
 #include <algorithm>
 #include <array>
@@ -96,7 +97,7 @@ Json node_name_or_null(const cluster::View& view, NodeId id) {
 }
 
 Json shard_json(const strong::ShardStatus& status, const cluster::View& view) {
-  constexpr std::array<const char*, 3> states{"ok", "moving", "unavailable"};
+  constexpr std::array<const char*, 4> states{"ok", "moving", "unavailable", "incoming"};
   const auto count = [](const std::optional<std::uint64_t>& number) {
     return number ? Json(*number) : Json();
   };
@@ -113,7 +114,8 @@ Json shard_json(const strong::ShardStatus& status, const cluster::View& view) {
           {"learners", names(status.learners)},
           {"bytes", count(status.bytes)},
           {"prepared", count(status.prepared)},
-          {"lagging", names(status.lagging)}};
+          {"lagging", names(status.lagging)},
+          {"first_token", hex16(status.first_token)}};
 }
 
 }  // namespace
@@ -207,10 +209,17 @@ std::string strong_listing_lines(const strong::Listing& listing, const strong::L
   return lines;
 }
 
-std::string shards_json(const std::vector<strong::ShardStatus>& shards, const cluster::View& view) {
+std::string shards_json(const std::vector<strong::ShardStatus>& shards, const cluster::View& view,
+                        std::string_view bucket) {
   Json list = Json::array();
   for (const strong::ShardStatus& status : shards) list.push_back(shard_json(status, view));
-  return dump_json(Json{{"shards", std::move(list)}});
+  Json document{{"shards", std::move(list)}};
+  if (const auto growth = strong::growth_status(shards, view.bucket(bucket).shards))
+    document["growth"] = {
+        {"to", growth->to},
+        {"percent", growth->percent},
+        {"waiting_for", growth->waiting_for.empty() ? Json() : Json(growth->waiting_for)}};
+  return dump_json(document);
 }
 
 std::string recovered_json(const std::vector<unsigned>& shards) {

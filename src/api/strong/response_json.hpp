@@ -32,7 +32,8 @@ std::string strong_listing_json(const strong::Listing& listing, const strong::Li
 std::string strong_listing_lines(const strong::Listing& listing, const strong::List& list,
                                  WallTime now);
 
-std::string shards_json(const std::vector<strong::ShardStatus>& shards, const cluster::View& view);
+std::string shards_json(const std::vector<strong::ShardStatus>& shards, const cluster::View& view,
+                        std::string_view bucket);
 /// {"recovered"}
 std::string recovered_json(const std::vector<unsigned>& shards);
 

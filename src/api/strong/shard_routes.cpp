@@ -28,7 +28,8 @@ Task<HttpResponse> get_shards(Call call) {
   const Result<std::vector<strong::ShardStatus>> shards =
       co_await call.services.strong_admin->status(std::move(request));
   if (!shards) co_return shard_error_response(call, shards.error(), false);
-  co_return json_response(call.asked, shards_json(*shards, *call.services.metadata.view()));
+  co_return json_response(call.asked,
+                          shards_json(*shards, *call.services.metadata.view(), target->bucket));
 }
 
 Task<HttpResponse> recover_shards(Call call) {

@@ -242,7 +242,7 @@ int set_bucket(const BucketArguments& arguments) {
   for (const char* const told :
        {"name", "configured", "change", "warnings", "default_regions", "as_of", "epoch"})
     properties.erase(told);
-  if (changes.contains("conflict") && changes.at("conflict") == "strong")
+  if (changes.value("conflict", Json()) == "strong" || changes.value("type", Json()) == "dynamodb")
     for (const char* const eventual :
          {"r", "w", "pr", "pw", "durability", "sloppy", "require_context", "siblings_max", "scope"})
       properties.erase(eventual);
@@ -355,11 +355,12 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
       "  ouro bucket set sessions n=5                add replicas; bucket show reports progress\n"
       "  ouro bucket set photos quota=20GiB\n"
       "  ouro bucket set bank conflict=strong shards=8\n"
+      "  ouro bucket set bank shards=16              grow; bucket shards reports progress\n"
       "  ouro bucket set profiles type=document      only while the bucket is empty\n"
       "  ouro bucket set users regions=eu:3,us:3     replicas in each region\n"
       "Properties: n r w pr pw conflict (siblings, lww, strong) durability (disk, os, memory)\n"
-      "  sloppy require_context watch ttl siblings_max value_max quota placement shards\n"
-      "  type (value, document, counter, set) regions scope (local, global, each) home");
+      "  sloppy require_context watch ttl siblings_max value_max quota placement shards shard_mib\n"
+      "  type (value, document, counter, set, dynamodb) regions scope (local, global, each) home");
   set.add_option("PROPERTY", arguments->properties, "NAME=VALUE")->required();
   set.add_flag("--dry-run", arguments->dry_run, "Show the result without applying it");
   set.add_flag("--yes", arguments->yes, "Do not prompt if the change puts data at risk");

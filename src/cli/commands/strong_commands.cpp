@@ -89,7 +89,12 @@ std::string shards_text(const Json& document) {
                     cell(shard.at("prepared"))});
     if (any_lags) rows.back().push_back(names(lagging(shard)));
   }
-  return aligned(rows);
+  if (!document.contains("growth")) return aligned(rows);
+  const Json& growth = document.at("growth");
+  const Json& obstacle = growth.at("waiting_for");
+  return fmt::format("{}growing to {} shards: this doubling is {}% done{}\n", aligned(rows),
+                     cell(growth.at("to")), cell(growth.at("percent")),
+                     obstacle.is_null() ? "" : ", and waits for " + cell(obstacle));
 }
 
 int send_recover(const StrongArguments& arguments) {

@@ -90,7 +90,7 @@ Result<Applied> carry_out(State& state, const ReportSplit& report, const Origin&
   if (known == nullptr || report.shard >= known->count())
     return refuse(ErrorCode::not_found, "there is no " + title);
   // A forced recovery may have undone what a leader of an earlier era reports.
-  if (report.era != known->era || report.depth > depth_for(known->count()))
+  if (report.era < known->era || report.depth > depth_for(known->count()))
     return refuse(ErrorCode::stale_epoch, "the report about " + title + " is out of date");
   const unsigned depth = known->depth(report.shard);
   if (report.depth <= depth) return already(state, title + " has split");

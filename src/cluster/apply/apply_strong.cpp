@@ -31,6 +31,10 @@ Error strong_bucket_busy(const std::string& name, const StrongBucket& bucket) {
 
 BucketProperties within_strong_limits(BucketProperties properties) {
   properties.value_max = std::min(properties.value_max, StateLimits::strong_value_bytes);
+  if (properties.type == BucketType::dynamodb) {
+    properties.value_max = StateLimits::table_item_bytes;
+    properties.placement = ":";
+  }
   return properties;
 }
 

@@ -115,8 +115,12 @@ Status check_quorums(const BucketProperties& properties) {
 Status check_type(const BucketProperties& properties) {
   if (properties.type == BucketType::value) return {};
   if (properties.type == BucketType::dynamodb) {
-    if (properties.conflicts == Conflicts::strong) return {};
-    return invalid("type=dynamodb needs conflict=strong");
+    if (properties.conflicts != Conflicts::strong)
+      return invalid("type=dynamodb needs conflict=strong");
+    if (properties.ttl_seconds != 0)
+      return invalid("type=dynamodb needs ttl=0: each table has its own time to live");
+    if (properties.placement.empty() || properties.placement == ":") return {};
+    return invalid("type=dynamodb places items by their partition key: leave placement out");
   }
   const std::string type = "type=" + std::string(name(properties.type));
   if (properties.conflicts != Conflicts::siblings)

@@ -1,6 +1,7 @@
 #include "node/strong/shard_faults.hpp"
 
 #include "api/monitoring/overview/reported_fault.hpp"
+#include "base/feature.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 
@@ -9,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <utility>
 
 namespace ouro::node {
 namespace {
@@ -20,7 +22,7 @@ struct ShardFaultKind {
   bool transient;
 };
 
-constexpr std::array<ShardFaultKind, 4> shard_fault_kinds{{
+constexpr std::array<ShardFaultKind, 3> shard_fault_kinds{{
     {"shard_stopped", "cannot run its replica of",
      [](const strong::ReplicaReport& replica) { return !replica.problem.empty(); }, false},
     {"shard_unavailable", "knows no leader of",
@@ -28,15 +30,33 @@ constexpr std::array<ShardFaultKind, 4> shard_fault_kinds{{
      false},
     {"shard_forgot", "waits for a leader to admit its new or reset replica of",
      [](const strong::ReplicaReport& replica) { return replica.forgot; }, true},
-    {"shard_large", "has more than 4 GiB in",
-     [](const strong::ReplicaReport& replica) {
-       return replica.bytes > strong::shard_bytes_warning;
-     },
-     false},
 }};
 
 std::string shards_command(const strong::ReplicaReport& replica) {
   return shell_command(with_operands({"ouro", "bucket", "shards"}, {replica.bucket}));
+}
+
+// Recommends a doubling, unless one is running.
+void add_large_shards(const strong::Report& report, const cluster::View& view,
+                      std::vector<api::NodeFault>& faults) {
+  const auto is_large = [&view](const strong::ReplicaReport& replica) {
+    if (replica.bytes <= strong::shard_bytes_warning) return false;
+    const cluster::StrongBucket* const bucket = view.strong(replica.bucket);
+    return bucket != nullptr && !bucket->is_growing();
+  };
+  const auto first = std::ranges::find_if(report.replicas, is_large);
+  if (first == report.replicas.end()) return;
+  api::NodeFault fault{
+      "shard_large",
+      fmt::format("has more than 4 GiB in shard {} of bucket {}", first->shard, first->bucket),
+      shards_command(*first)};
+  if (const auto count = std::ranges::count_if(report.replicas, is_large); count > 1)
+    fault.text += fmt::format(" (and {} more)", count - 1);
+  const unsigned doubled = 2 * view.strong(first->bucket)->count();
+  if (doubled <= cluster::shards_max && view.supports(Feature::shard_growth))
+    fault.fix = shell_command(with_operands({"ouro", "bucket", "set"},
+                                            {first->bucket, fmt::format("shards={}", doubled)}));
+  faults.push_back(std::move(fault));
 }
 
 // One fault for each voter, so that the reports of all leaders about it can be merged.
@@ -59,7 +79,8 @@ void add_missing_voters(const strong::Report& report, std::vector<api::NodeFault
 
 }  // namespace
 
-std::vector<api::NodeFault> shard_faults(const strong::Report& report, const std::string& problem) {
+std::vector<api::NodeFault> shard_faults(const strong::Report& report, const cluster::View& view,
+                                         const std::string& problem) {
   std::vector<api::NodeFault> faults;
   if (!problem.empty())
     faults.push_back({"shard_storage", "has trouble with its strong buckets: " + problem,
@@ -74,6 +95,7 @@ std::vector<api::NodeFault> shard_faults(const strong::Report& report, const std
     if (!first->problem.empty()) text.append(": ").append(first->problem);
     faults.push_back({kind.code, text, shards_command(*first), false, kind.transient});
   }
+  add_large_shards(report, view, faults);
   add_missing_voters(report, faults);
   return faults;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/http/node_fault.hpp"
+#include "cluster/state/view.hpp"
 #include "strong/report.hpp"
 
 #include <string>
@@ -11,6 +12,7 @@ namespace ouro::node {
 
 /// At most one fault of each kind, which names one shard and counts the others. `problem` says why
 /// the `strong` database is not in order, if it is not.
-std::vector<api::NodeFault> shard_faults(const strong::Report& report, const std::string& problem);
+std::vector<api::NodeFault> shard_faults(const strong::Report& report, const cluster::View& view,
+                                         const std::string& problem);
 
 }  // namespace ouro::node

@@ -38,6 +38,8 @@ StrongSupervisor::StrongSupervisor(Parts parts)
               [this] { return on_executor(parts_.world.control().executor(), quiesce()); },
               [this] { post_to(parts_.world.control().executor(), [this] { note_rollback(); }); },
               parts.time, parts.config.machine_boot, parts.config.retained_log_bytes}),
+      grower_({parts.world, parts.administration, loops_.admin(0),
+               [this] { return parts_.metadata.group().status().role == raft::Role::leader; }}),
       worker_("strong_supervisor", parts.world.control(), [this] { return step(); }) {
   parts_.storage.strong_database = [this] { return database_.db(); };
   parts_.storage.strong_commit_lane = [this]() -> Lane& { return database_.commit_lane(); };
@@ -92,6 +94,7 @@ bool StrongSupervisor::has_work() const {
 
 void StrongSupervisor::wake() {
   if (!started_ || worker_.closing()) return;
+  grower_.refresh();
   const unsigned rollbacks = parts_.metadata.group().status().rollbacks;
   if (std::exchange(rollbacks_, rollbacks) != rollbacks) return note_rollback();
   if (attached_) return loops_.refresh();
@@ -287,6 +290,7 @@ Task<void> StrongSupervisor::close() {
   worker_.stop();
   stop_.request_stop();
   if (engine::Db* const db = database_.db()) engine::maintenance(*db).stop_resuming();
+  co_await grower_.close();
   co_await worker_.close();
   if (reclaimer_) co_await reclaimer_->close();
   co_await loops_.close();
@@ -299,10 +303,11 @@ strong::Report StrongSupervisor::report() const {
 }
 
 std::vector<api::NodeFault> StrongSupervisor::faults() const {
-  if (!has_directory_ && problem_.empty() && !catching_up_) return {};
-  std::vector<api::NodeFault> faults =
-      shard_faults(loops_.report(), needs_database() ? problem_ : std::string());
+  if (!has_directory_ && problem_.empty() && !catching_up_ && !grower_.fault()) return {};
+  std::vector<api::NodeFault> faults = shard_faults(loops_.report(), *parts_.metadata.view(),
+                                                    needs_database() ? problem_ : std::string());
   if (catching_up_ && problem_.empty()) faults.push_back(*catching_up_);
+  if (const auto& blocked = grower_.fault()) faults.push_back(*blocked);
   return faults;
 }
 

@@ -7,6 +7,7 @@
 #include "cluster/replicated_metadata.hpp"
 #include "node/storage.hpp"
 #include "node/strong/disk_trust.hpp"
+#include "node/strong/shard_grower.hpp"
 #include "node/strong/strong_database.hpp"
 #include "node/strong/strong_loops.hpp"
 #include "node/upkeep/space_reclaimer.hpp"
@@ -82,6 +83,7 @@ class StrongSupervisor {
   std::stop_source stop_;
   bool has_directory_ = false;
   bool started_ = false, attached_ = false, woken_ = false;
+  ShardGrower grower_;
   FunctionWorker worker_;
 };
 

@@ -364,6 +364,12 @@ ReplicaSurvey Replica::survey() const {
   survey.configuration = log.configuration();
   survey.bytes = bytes_;
   if (term != nullptr) survey.prepared = term->machine().prepared();
+  if (term != nullptr && assignment_.view->supports(Feature::shard_growth)) {
+    survey.split = term->machine().split_stage();
+    // During a recount, the last size may include rows that a split has moved away.
+    if (const auto& counter = row_counter(); counter && counter->count().complete)
+      survey.client_bytes = counter->count().totals.contents.bytes;
+  }
   return survey;
 }
 
@@ -383,7 +389,10 @@ ReplicaReport Replica::report() const {
     report.bytes = bytes_.value_or(0);
     if (bytes_) report.contents = contents_;
   }
-  if (LeaderTerm* const term = serving_term()) report.prepared = term->machine().prepared();
+  if (LeaderTerm* const term = serving_term()) {
+    report.prepared = term->machine().prepared();
+    report.split = term->machine().split_stage();
+  }
   return report;
 }
 

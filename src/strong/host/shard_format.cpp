@@ -75,12 +75,14 @@ std::string replica_prefix(ShardId id) {
 
 std::optional<ShardId> replica_of_key(std::string_view key) {
   if (key.size() < replica_prefix_size) return std::nullopt;
-  const ShardId id{load_big32(key.data()), static_cast<unsigned char>(key[4])};
-  return id.shard < cluster::shards_max ? std::optional(id) : std::nullopt;
+  static_assert(cluster::shards_max == 256, "a shard's number is one byte");
+  return ShardId{load_big32(key.data()), static_cast<unsigned char>(key[4])};
 }
 
 engine::Range replica_range(ShardId id) {
-  return {replica_prefix(id), replica_prefix({id.bucket, id.shard + 1})};
+  const bool is_last = id.shard + 1 == cluster::shards_max;
+  const ShardId next = is_last ? ShardId{id.bucket + 1, 0} : ShardId{id.bucket, id.shard + 1};
+  return {replica_prefix(id), replica_prefix(next)};
 }
 
 std::string slot_prefix(ShardId id, RowSlot slot) {

@@ -74,8 +74,17 @@ void fields(auto& io, StreamChunk& v) {
 }
 
 void fields(auto& io, ReplicaSurvey& v) {
-  io(at_most(v.shard, cluster::shards_max - 1), at_most(v.group, cluster::era_max), v.serves,
-     v.forgot, v.intact, v.term, v.last_term, v.last, v.prepared);
+  constexpr unsigned serves = 1, has_growth = 2;
+  unsigned flags =
+      (v.serves ? serves : 0) | (v.split != SplitStage::none || v.client_bytes ? has_growth : 0);
+  io(at_most(v.shard, cluster::shards_max - 1), at_most(v.group, cluster::era_max),
+     at_most(flags, serves | has_growth), v.forgot, v.intact, v.term, v.last_term, v.last,
+     v.prepared);
+  if (io.decoding) v.serves = (flags & serves) != 0;
+  if ((flags & has_growth) != 0) {
+    io(at_most(v.split, SplitStage::cleanup));
+    size_field(io, v.client_bytes);
+  }
   size_field(io, v.bytes);
   std::string encoded = raft::encode_configuration(v.configuration);
   io(encoded);

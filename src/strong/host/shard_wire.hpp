@@ -6,6 +6,7 @@
 #include "runtime/message_kinds.hpp"
 #include "strong/host/log_retention.hpp"
 #include "strong/host/shard_format.hpp"
+#include "strong/split_stage.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -91,6 +92,9 @@ struct ReplicaSurvey {
   raft::Configuration configuration{};
   std::optional<std::uint64_t> bytes{};
   std::uint64_t prepared = 0;
+  // These two are the leader's, and need Feature::shard_growth.
+  SplitStage split = SplitStage::none;
+  std::optional<std::uint64_t> client_bytes{};
 };
 
 struct ShardReply {

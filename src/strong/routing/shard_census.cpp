@@ -67,8 +67,13 @@ ShardStatus shard_status(const cluster::StrongBucket& bucket, unsigned shard, co
               node,           survey->term,
               members.voters, members.learners,
               survey->bytes,  survey->prepared};
+    if (placement.incoming) status.state = ShardState::incoming;
+    status.split = survey->split;
+    status.client_bytes = survey->client_bytes;
     goal = position_of(*survey);
   }
+  status.first_token = cluster::first_token_of(shard, bucket.first_shards());
+  status.incoming = placement.incoming;
   for (const NodeId node : status.voters)
     if (!has_reached(survey_of(census, node, shard), goal) &&
         !has_reached(survey_of(later, node, shard), goal))

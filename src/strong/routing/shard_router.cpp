@@ -39,8 +39,10 @@ Result<NodeId> ShardRouter::next_node(const ShardAddress& to, NodeId hint,
   if (const NodeId known = endpoint_.host_of(id).known_leader(id); may_try(known)) return known;
   const std::shared_ptr<const cluster::View> view = parts.metadata.view();
   const cluster::StrongBucket* const bucket = view->strong(to.bucket);
-  if (bucket == nullptr || bucket->first_era != to.first_era || to.shard >= bucket->shards.size())
+  if (bucket == nullptr || bucket->first_era != to.first_era)
     return Error{ErrorCode::not_found, "strong bucket " + to.bucket + " was dropped"};
+  // A parent can name its child before this node has heard of the doubling.
+  if (to.shard >= bucket->count()) return no_shard_leader(to);
   if (const auto last = last_leaders_.find(id);
       last != last_leaders_.end() && may_try(last->second))
     return last->second;

@@ -8,7 +8,7 @@ namespace {
 
 struct ShardTotals {
   std::uint64_t leaders = 0, followers = 0, leaderless = 0, forgot = 0, stopped = 0;
-  std::uint64_t degraded = 0, largest = 0, prepared = 0;
+  std::uint64_t degraded = 0, largest = 0, prepared = 0, splitting = 0;
 };
 
 ShardTotals total_shards(const strong::Report& report) {
@@ -24,6 +24,7 @@ ShardTotals total_shards(const strong::Report& report) {
       ++(replica.leads ? totals.leaders : totals.followers);
     totals.degraded += replica.missing_voters > 0 ? 1 : 0;
     totals.largest = std::max(totals.largest, replica.bytes);
+    totals.splitting += replica.split != strong::SplitStage::none ? 1 : 0;
     totals.prepared += replica.prepared;
   }
   return totals;
@@ -42,6 +43,8 @@ void write_shards(Exposition& out, const strong::Report& report) {
   out.sample(number(totals.stopped), {{"state", "stopped"}});
   out.gauge("ouro_shards_degraded", "Shards led by this node that lack a voter.");
   out.sample(number(totals.degraded));
+  out.gauge("ouro_shards_splitting", "Shards led by this node that are being split.");
+  out.sample(number(totals.splitting));
   out.gauge("ouro_shard_largest_bytes", "Estimated size of the largest shard led by this node.");
   out.sample(number(totals.largest));
   out.gauge("ouro_shard_prepared_transactions",

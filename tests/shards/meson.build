@@ -1,6 +1,7 @@
 # The hosting of strong buckets: everything beneath their state machine.
 suites += {'shards': [
   files(
+    'catch_up_test.cpp',
     'census_test.cpp',
     'members_test.cpp',
     'replica_store_test.cpp',

@@ -83,6 +83,46 @@ TEST_CASE("a founder founds once: after its replica is gone it starts as one tha
   CHECK(node.open().raft.snapshot.index == 0);
 }
 
+DiskPosition write_turn(Disk& node, const DiskPosition& position, const TurnWrites& writes) {
+  engine::Batch batch;
+  DiskPosition next = must(stage_turn(batch, shard, position, writes));
+  must(node.disk.db->commit_sync(std::move(batch), engine::Durability::disk));
+  return next;
+}
+
+TEST_CASE("a long retained log is neither loaded nor deleted at once", "[catch-up]") {
+  constexpr raft::Index last = trimmed_entries_max + 100;
+  Disk node;
+  raft::Ready ready;
+  for (raft::Index index = 2; index <= last; ++index)
+    ready.entries.push_back({index, 1, raft::EntryKind::empty, {}});
+  ready.first = 2;
+  ready.last = last;
+  const DiskPosition logged = write_turn(node, node.open().position, {ready.entries, &ready});
+  ready.entries.clear();
+  ready.first = last - 9;
+  ready.snapshot = raft::Snapshot{last, 1, logged.applied.configuration, {}};
+  write_turn(node, logged, {{}, &ready, 2, 12345});
+
+  const StoredReplica loaded = node.open();
+  CHECK(loaded.raft.entries.size() == 10);
+  CHECK(loaded.position.first == 2);
+  CHECK(loaded.retained_bytes == 12345);
+  SECTION("it is trimmed in steps") {
+    const DiskPosition trimmed = write_turn(node, loaded.position, {.retained_bytes = 1});
+    CHECK(node.open().position.first == 2 + trimmed_entries_max);
+    write_turn(node, trimmed, {.retained_bytes = 1});
+    CHECK(node.open().position.first == ready.first);
+  }
+  SECTION("a recovery leaves none of it") {
+    ++node.order.group;
+    CHECK(node.open().raft.snapshot.index == last + 1);
+    CHECK(read_log(*node.disk.db, shard, 2, last, 1).has_error());
+  }
+  CHECK(node.open().raft.hard.forgot == 0);
+  CHECK(node.open().position.recorded == RetainedLog());
+}
+
 TEST_CASE("a node does not found a group whose mark it may have lost, nor one of others") {
   Disk node;
   SECTION("the marks are in doubt") { node.disk.founded_up_to = 7; }

@@ -41,6 +41,26 @@ TEST_CASE("a bundle carries a full disk, and advice for single packets") {
   CHECK(read.packets.at(0).packet.entries.at(0).data.view() == "rows of 0");
 }
 
+TEST_CASE("a bundle carries retention advice for single packets") {
+  PacketBundle bundle = two_appends();
+  bundle.packets[0].advice = {true, 0};
+  bundle.packets[0].retention = {7, 1 << 30};
+  const PacketBundle read =
+      read_bundle(sender, receiver, to_message(bundle)).value_or(PacketBundle());
+  CHECK(read.packets.at(0).retention == RetentionAdvice{7, 1 << 30});
+  CHECK(read.packets.at(1).retention == RetentionAdvice());
+}
+
+TEST_CASE("missed entries are read back, unless their message is cut short") {
+  Message message = to_message(MissedEntries{{9, 1}, two_appends().packets[0].packet});
+  const MissedEntries read =
+      read_missed_entries(sender, receiver, message).value_or(MissedEntries());
+  CHECK(read.id == ShardId{9, 1});
+  CHECK(read.append.entries.at(0).data.view() == "rows of 0");
+  message.attachment.clear();
+  CHECK_FALSE(read_missed_entries(sender, receiver, message).has_value());
+}
+
 TEST_CASE("a bundle that is cut short, of a later version or has a snapshot is dropped") {
   Message message = to_message(two_appends());
   SECTION("its attachment is short") { message.attachment.pop_back(); }

@@ -365,7 +365,7 @@ paths:
       operationId: put_index
       tags: [indexes]
       summary: Declare an index
-      description: Configures the bucket if necessary. The nodes build the index in the background. Returns 200 if the same index exists, and 409 exists if it has another definition. Needs feature level 4.
+      description: Configures the bucket if necessary. The nodes build the index in the background. Returns 200 if the same index exists, and 409 exists if it has another definition. Needs feature level 4, or 5 for a strong bucket.
       requestBody: &index_definition
         required: true
         content:
@@ -393,6 +393,7 @@ paths:
       summary: Find keys through an index
       description: Lists the matches in the order of the index, and then by key. Needs the verbs list and read on the prefix, or on the whole bucket.
       parameters: &query_parameters
+        - { name: snapshot, in: query, schema: { enum: ["0", "1"] }, description: "Strong buckets: all pages show one moment." }
         - { $ref: "#/components/parameters/r" }
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/scope" }
@@ -497,6 +498,31 @@ paths:
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
+  /v1/update/{bucket}/{name}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }, { $ref: "#/components/parameters/index" }]
+    post:
+      operationId: run_update
+      tags: [indexes]
+      summary: Patch or delete the first keys that match a query
+      description: |
+        For strong buckets. Each key is changed atomically, and only if it still matches. An error response means that nothing was changed.
+        Takes no Idempotency-Key, because a retry could pick other keys. Needs the verbs of the query, and write or delete on the same keys.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/QueryUpdate" }
+            example: { where: { state: new }, patch: { state: running, claim: w7-1 } }
+      responses:
+        "200":
+          description: The keys that were changed, if any.
+          content:
+            application/json:
+              schema: { $ref: "#/components/schemas/QueryUpdateResult" }
+              example: { items: [{ key: job/1, etag: "0000100000000007", document: { claim: w7-1, state: running } }], unknown: [], more: true }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/txn/{bucket}:
     parameters: [{ $ref: "#/components/parameters/bucket" }]
     post:
@@ -2022,6 +2048,8 @@ components:
         fields: &index_fields { type: array, minItems: 1, maxItems: 4, items: { type: string }, description: "Dotted paths; a backslash escapes. A leading - makes a field descending." }
         delimiter: &index_delimiter { type: string, description: "Each key prefix up to its first occurrence is indexed separately. Keys without it are omitted." }
         ignore_case: &index_ignore_case { type: array, items: { type: string }, description: The fields whose letter case is ignored. Needs feature level 5. }
+        unique: &index_unique { type: boolean, description: "Strong buckets: a write that gives two keys the same values fails with 409 unique_violation." }
+        prefix: &index_prefix { type: string, description: "Strong buckets: only the keys with this prefix are indexed." }
     SecondaryIndex:
       type: object
       required: [name, fields, state, percent, waiting_for]
@@ -2030,17 +2058,20 @@ components:
         fields: *index_fields
         delimiter: *index_delimiter
         ignore_case: *index_ignore_case
+        unique: *index_unique
+        prefix: *index_prefix
+        duplicates: { type: array, items: { type: string }, description: "If it has failed: two keys with the same value, or one with too many values, written as in oversized. Empty unless the user may list and read the bucket." }
         bucket: { type: string, description: Only in the list of all buckets' indexes. }
         version: { type: integer, description: "1 if it was created below feature level 5, otherwise 2." }
         oversized: { type: array, items: { type: string }, description: "Present if keys exceed the limits of the index. The first 10, or none if the user may not list the bucket. A key that is not UTF-8 is written as base64: and its encoding." }
-        state: { enum: [building, ready], description: "ready: all reachable replicas have built it." }
+        state: { enum: [building, ready, failed], description: "ready: all reachable replicas, or all shards, have built it. Only a unique index can fail." }
         percent: { type: integer, minimum: 0, maximum: 100 }
-        waiting_for: { type: array, items: { type: string }, description: The nodes that must still build it. }
+        waiting_for: { type: array, items: { type: string }, description: "The nodes that must still build it or, in a strong bucket, shards such as \"shard 3\"." }
     Scalar: { type: [string, number, boolean, "null"] }
     Query:
       type: object
       properties:
-        where:
+        where: &where
           type: object
           description: For each dotted path, a value or operators. All must hold, and one element of an array must satisfy all of a path's comparisons.
           additionalProperties:
@@ -2069,6 +2100,38 @@ components:
         min: { type: string, description: A path whose lowest value other than null is returned. Implies count. }
         max: { type: string, description: The same for the highest value. }
         group_by: { type: string, description: "A path. The totals are also returned for each of its values, up to 1,000. Implies count." }
+    QueryUpdate:
+      type: object
+      description: Has either patch or delete.
+      properties:
+        where: *where
+        prefix: { type: string, description: As in a query. }
+        reverse: { type: boolean }
+        limit: { type: integer, minimum: 1, maximum: 128, default: 1 }
+        patch: { type: object, additionalProperties: true, description: A JSON merge patch. }
+        delete: { type: boolean }
+    QueryUpdateResult:
+      type: object
+      required: [items, unknown, more]
+      properties:
+        items:
+          type: array
+          description: The keys after the patch, or before the delete.
+          items:
+            type: object
+            required: [etag, document]
+            properties:
+              key: { type: string }
+              key_base64: { type: string }
+              etag: { type: string }
+              document: { type: object, additionalProperties: true }
+        unknown: { type: array, items: { type: string }, description: "Keys that may have been changed. A key that is not UTF-8 is written as base64: and its encoding." }
+        more: { type: boolean, description: Further keys may match. }
+        stopped:
+          type: object
+          description: The error that ended the update after it had changed items.
+          required: [status, code, detail]
+          properties: { status: { type: integer }, code: { type: string }, detail: { type: string } }
     QueryPage:
       type: object
       required: [more, examined]
@@ -2112,7 +2175,7 @@ components:
           maxItems: 128
           items:
             type: object
-            description: "A key and exactly one of etag, value, exists and number, or a range and exactly one of etag, exists and count."
+            description: "A key and exactly one of etag, value, exists, number, decimal and where, or a range and exactly one of etag, exists and count."
             properties:
               key: { type: string }
               key_base64: { type: string }
@@ -2132,6 +2195,7 @@ components:
               number: { type: integer }
               decimal: { type: [number, string], description: "Like number, but exact for any stored number." }
               count: { type: integer, description: The number of keys in the range. }
+              where: *where
         then: &operations
           type: array
           maxItems: 128

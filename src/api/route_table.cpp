@@ -26,7 +26,7 @@ constexpr std::string_view listing =
     "prefix start end limit cursor values reverse order partial r consistency scope timeout "
     "snapshot";
 
-constexpr std::string_view querying = "r consistency scope timeout";
+constexpr std::string_view querying = "r consistency scope timeout snapshot";
 constexpr std::string_view value_headers =
     "Ouro-Context Idempotency-Key Ouro-TTL Ouro-Meta-* If-Match If-None-Match If-Fence Ouro-Lease";
 // A delete has no value for Ouro-TTL and Ouro-Meta-* to describe, so they change nothing.
@@ -88,6 +88,9 @@ constexpr std::array table{
     Route{post, "/v1/txn/{bucket}",
           allow::checked_by_handler({Verb::read, Verb::write, Verb::remove, Verb::list}), run_txn,
           "timeout", txn_body_max, "Idempotency-Key"},
+    Route{post, "/v1/update/{bucket}/{name}",
+          allow::checked_by_handler({Verb::write, Verb::remove}), run_update, "timeout",
+          kv::query_size_max},
     Route{post, "/v1/leases/{bucket}", allow::checked_by_handler(Verb::lock), grant_lease,
           "timeout", coordination_body_max},
     Route{put, "/v1/leases/{bucket}/{key}", lease_users.unmetered(), renew_lease, "timeout", 0,

@@ -151,9 +151,11 @@ class Cluster {
   /// drop() and configure() in one step, of a bucket that `restore` has locked as a whole.
   virtual Status replace(std::uint64_t restore, const std::string& bucket,
                          const std::string& properties) = 0;
-  /// This and the next need feature level 4. `definition` is JSON.
+  /// This and the next two need feature level 4. `definition` is JSON.
   virtual Status create_index(const std::string& bucket, const std::string& name,
                               const std::string& definition) = 0;
+  /// "building", "ready" or "failed".
+  virtual Result<std::string> index_state(const std::string& bucket, const std::string& name) = 0;
   /// Succeeds if there is no such index.
   virtual Status drop_index(const std::string& bucket, const std::string& name) = 0;
   /// Returns how many of the keys were left out because they have expired.

@@ -238,6 +238,14 @@ class HttpCluster final : public Cluster {
     return status_of(send("PUT", index_path(bucket, name), definition));
   }
 
+  Result<std::string> index_state(const std::string& bucket, const std::string& name) override {
+    const std::string target = fmt::format("/v1/indexes/{}/{}", percent_encode(bucket, false),
+                                           percent_encode(name, false));
+    return parse_response<std::string>(send("GET", target), [](const nlohmann::json& json) {
+      return json.at("state").get<std::string>();
+    });
+  }
+
   Status drop_index(const std::string& bucket, const std::string& name) override {
     const Status dropped = status_of(send("DELETE", index_path(bucket, name)));
     return !dropped && dropped.error().code == ErrorCode::not_found ? Status() : dropped;
@@ -288,9 +296,10 @@ class NodeSender {
       : in_flight_(client.transport().nodes().size()), transport_(client.transport()) {}
 
   // A node reports the generation that a drop or a creation through it has produced. Another
-  // node might still report the previous one. The same holds for locks.
+  // node might still report the previous one. The same holds for indexes and locks.
   Result<client::Answer> send(const sdk::Request& request) {
     const bool in_order = request.target.starts_with("/v1/backup/buckets/") ||
+                          request.target.starts_with("/v1/backup/indexes/") ||
                           request.target.starts_with(restores_path);
     return in_order ? transport_.try_nodes(request) : try_least_busy(request);
   }

@@ -280,6 +280,10 @@ struct MemoryCluster final : Cluster {
       return same ? Status() : Error{ErrorCode::exists, "another definition"};
     });
   }
+  Result<std::string> index_state(const std::string& bucket, const std::string& name) override {
+    check(indexes.at(bucket).contains(name));
+    return next_index_state();
+  }
   Status drop_index(const std::string& bucket, const std::string& name) override {
     return environment.step("drop index " + name, [&] {
       indexes[bucket].erase(name);
@@ -356,6 +360,7 @@ struct MemoryCluster final : Cluster {
   std::uint64_t founding = 1000 * id;
   bool reports_founding = true;  ///< Release 0.2.0 does not.
   unsigned level = 3;
+  std::function<std::string()> next_index_state = [] { return "ready"; };
   TimeState time_state = TimeState::steady;
   WallTime clock_ahead = 0;
   std::size_t page_keys = 5;

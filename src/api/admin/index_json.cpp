@@ -1,9 +1,8 @@
 #include "api/admin/index_json.hpp"
 
+#include "api/data/query_json.hpp"
 #include "api/http/json_parts.hpp"
 #include "api/http/json_reader.hpp"
-#include "base/base64.hpp"
-#include "base/text.hpp"
 #include "kv/model/index/index_schema.hpp"
 
 #include <algorithm>
@@ -15,6 +14,8 @@ namespace {
 Json definition_object(const cluster::IndexDefinition& index) {
   Json object{{"name", index.name}, {"fields", index.fields}};
   if (!index.delimiter.empty()) object["delimiter"] = index.delimiter;
+  if (index.unique) object["unique"] = true;
+  if (!index.prefix.empty()) object["prefix"] = index.prefix;
   for (std::size_t i = 0; i < index.fields.size(); ++i)
     if (index.ignores_case(i)) object["ignore_case"].push_back(kv::path_of_field(index.fields[i]));
   return object;
@@ -22,14 +23,15 @@ Json definition_object(const cluster::IndexDefinition& index) {
 
 Json status_object(const IndexStatus& index) {
   Json object = definition_object(index.definition);
-  object["state"] = index.ready ? "ready" : "building";
+  object["state"] = index.failed ? "failed" : index.ready ? "ready" : "building";
   object["percent"] = index.percent;
   object["waiting_for"] = index.waiting_for;
   object["version"] = index.definition.version;
   if (index.oversized) object["oversized"] = Json::array();
   for (const std::string& key : index.oversized_keys)
-    object["oversized"].push_back(is_utf8(key) ? key
-                                               : "base64:" + encode_base64(key, Base64::standard));
+    object["oversized"].push_back(key_in_list(key));
+  if (index.failed) object["duplicates"] = Json::array();
+  for (const std::string& key : index.duplicates) object["duplicates"].push_back(key_in_list(key));
   if (!index.bucket.empty()) object["bucket"] = index.bucket;
   return object;
 }
@@ -52,10 +54,12 @@ Checked<cluster::IndexDefinition> parse_index(std::string_view name, std::string
   JsonReader reader(body);
   // So that the response to a GET can be sent back.
   for (const char* const shown :
-       {"name", "state", "percent", "waiting_for", "version", "oversized", "bucket"})
+       {"name", "state", "percent", "waiting_for", "version", "oversized", "duplicates", "bucket"})
     reader.ignore(shown);
   cluster::IndexDefinition index{std::string(name), reader.texts("fields")};
   if (reader.has("delimiter")) index.delimiter = reader.text("delimiter");
+  if (reader.has("prefix")) index.prefix = reader.text("prefix");
+  index.unique = reader.flag("unique");
   if (index.fields.empty())
     reader.fail(R"(fields must be an array of paths, such as ["customer","-at"])");
   if (const Status valid = kv::check_index_fields(index.fields); !valid)

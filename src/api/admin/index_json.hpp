@@ -15,10 +15,12 @@ struct IndexStatus {
   cluster::IndexDefinition definition;
   bool ready = false;
   unsigned percent = 0;
-  std::vector<std::string> waiting_for{};     ///< Names of nodes.
+  std::vector<std::string> waiting_for{};     ///< Names of nodes, or such as "shard 3".
   bool oversized = false;                     ///< Some keys exceed the limits of the index.
   std::vector<std::string> oversized_keys{};  ///< The first of them, if the caller may list keys.
   std::string bucket{};                       ///< Only in the list of all buckets' indexes.
+  bool failed = false;                        ///< A unique index could not be built.
+  std::vector<std::string> duplicates{};      ///< The keys that made it fail.
 };
 
 /// The body of a PUT. Problem: bad_body.

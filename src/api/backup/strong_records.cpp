@@ -57,8 +57,19 @@ Task<void> execute_restoring(const Services& with, const RestoreBatch& batch, st
                              std::optional<Problem>& problem) {
   if (!problem) problem = problem_with_locks(with, batch);
   if (problem) co_return;
-  strong::Target target{batch.bucket, batch.deadline, batch.lock != 0};
-  const auto result = co_await with.strong->execute(std::move(target), std::move(txn));
+  const strong::Target target{batch.bucket, batch.deadline, batch.lock != 0};
+  auto result = co_await with.strong->execute(target, txn);
+  // The index rows and unique values of so many keys can exceed the limits of one transaction.
+  if (!result && result.error().code == strong::FailureCode::txn_too_large) {
+    for (strong::Operation& operation : txn.then) {
+      if (!problem) problem = problem_with_locks(with, batch);
+      if (problem) co_return;
+      strong::Txn single;
+      single.then.push_back(std::move(operation));
+      result = co_await with.strong->execute(target, std::move(single));
+      if (!result) break;
+    }
+  }
   if (!result) problem = transfer_problem(result.error());
 }
 

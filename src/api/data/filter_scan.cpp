@@ -46,21 +46,30 @@ Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv
   list.reverse = query.reverse;
   list.values = true;
   list.order = kv::ListOrder::key;
-  (query.reverse ? list.end : list.start) = cursor->position;
+  // A snapshot continues only from a cursor of its scan, so its first page must be used up.
+  if (!scan.snapshot)
+    (query.reverse ? list.end : list.start) = cursor->position;
+  else if (cursor->scan.empty())
+    list.limit = 1;
   if (query.aggregation) list.limit = kv::list_limit_default;
 
   kv::QueryPage page;
   std::size_t bytes = 0;
   do {
     list.cursor = cursor->scan;
-    Checked<kv::Listing> keys = co_await scan(list);
+    Checked<kv::Listing> keys = co_await scan.read(list);
     if (!keys) co_return keys.error();
     if (!keys->missed.empty()) page.missed = std::move(keys->missed);
+    if (scan.snapshot && !cursor->position.empty())
+      std::erase_if(keys->items, [&](const kv::Listed& listed) {
+        return (listed.key < cursor->position) != query.reverse;
+      });
     const Result<std::size_t> examined = add_matches(keys->items, query, limit, page, bytes);
     if (!examined) co_return problem_of(kv::query_failure(examined.error()));
     if (*examined < keys->items.size()) {
       const std::string& next = keys->items[*examined].key;
-      *cursor = kv::QueryCursor{query.reverse ? next + '\0' : next, {}};
+      cursor->position = query.reverse ? next + '\0' : next;
+      if (!scan.snapshot) cursor->scan.clear();
       break;
     }
     if (!keys->more) co_return page;

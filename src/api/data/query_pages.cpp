@@ -1,7 +1,8 @@
 // Runs the pages of a query, and writes them as JSON.
+#include "api/data/query_json.hpp"
 #include "api/data/query_source.hpp"
-#include "api/http/json_text.hpp"
 #include "api/http/routes.hpp"
+#include "api/strong/shard_query.hpp"
 #include "kv/scan/querier.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -9,41 +10,6 @@
 
 namespace ouro::api {
 namespace {
-
-void put_match(std::string& out, const kv::QueryMatch& match) {
-  const std::size_t begin = out.size();
-  put_json_bytes(out, "key", match.key);
-  out[begin] = '{';  // instead of the comma
-  put_json_name(out, "etag");
-  put_json_text(out, match.etag);
-  if (match.siblings > 1) out.append(R"(,"siblings":)").append(std::to_string(match.siblings));
-  out.append(R"(,"document":)").append(match.document).append("}");
-}
-
-std::string match_lines(const kv::QueryPage& page) {
-  std::string lines;
-  for (const kv::QueryMatch& match : page.items) {
-    put_match(lines, match);
-    lines += '\n';
-  }
-  return lines;
-}
-
-std::string query_page_json(const kv::QueryPage& page, const kv::QueryBody& query) {
-  std::string out = query.aggregation ? query.aggregation->json(page.totals) : R"({"items":[)";
-  for (const kv::QueryMatch& match : page.items) {
-    if (&match != page.items.data()) out += ',';
-    put_match(out, match);
-  }
-  if (query.aggregation)
-    out.pop_back();  // more members follow
-  else
-    out += ']';
-  out += page.cursor.empty() ? R"(,"more":false)" : R"(,"more":true)";
-  if (!page.cursor.empty()) put_json_bytes(out, "cursor", page.cursor);
-  out.append(R"(,"examined":)").append(std::to_string(page.examined)).append("}\n");
-  return out;
-}
 
 Task<Checked<kv::Listing>> replica_values(kv::Lister& lister, kv::List list) {
   kv::Outcome<kv::Listing> listing = co_await lister.list(std::move(list));
@@ -53,8 +19,12 @@ Task<Checked<kv::Listing>> replica_values(kv::Lister& lister, kv::List list) {
 
 class QueryPages final : public PageSource {
  public:
-  QueryPages(const Services& services, kv::IndexQuery query)
-      : services_(services), query_(std::move(query)) {}
+  QueryPages(const Services& services, kv::IndexQuery query, bool snapshot)
+      : services_(services),
+        query_(std::move(query)),
+        snapshot_(snapshot),
+        strong_(is_strong_bucket(services, query_.list.bucket)),
+        index_(services, {query_.list.bucket, query_.index}) {}
 
   Task<Checked<EncodedPage>> read(PageRequest request) override {
     kv::IndexQuery query = query_;
@@ -72,8 +42,12 @@ class QueryPages final : public PageSource {
  private:
   Task<Checked<kv::QueryPage>> run(kv::IndexQuery query) const {
     const bool may_scan = query.index.empty();
-    if (!may_scan ||
-        (services_.querier != nullptr && !is_strong_bucket(services_, query.list.bucket))) {
+    if (strong_ && !may_scan) {
+      strong::IndexQuery page{std::move(query.index), std::move(query.body), query.list.limit,
+                              std::move(query.list.cursor), snapshot_};
+      co_return co_await index_.read(std::move(page), query.list.deadline);
+    }
+    if (!strong_ && services_.querier != nullptr) {
       kv::Outcome<kv::QueryPage> page = co_await services_.querier->query(query);
       if (page) co_return *std::move(page);
       if (!may_scan || page.error().code != kv::FailureCode::index_building)
@@ -85,23 +59,24 @@ class QueryPages final : public PageSource {
   Task<Checked<kv::QueryPage>> by_scan(kv::List list) const {
     const std::shared_ptr<const cluster::View> view = services_.metadata.view();
     if (const auto wrong = kv::check_queryable(*view, list.bucket)) co_return problem_of(*wrong);
-    ValueScan scan = std::bind_front(replica_values, std::ref(services_.lister));
-    if (is_strong_bucket(services_, list.bucket)) scan = shard_values(services_);
+    ValueScan scan{std::bind_front(replica_values, std::ref(services_.lister))};
+    if (strong_) scan = shard_values(services_, snapshot_);
     co_return co_await filter_scan(std::move(scan), std::move(list), *query_.body, *view,
                                    services_.clock);
   }
 
   const Services& services_;
   const kv::IndexQuery query_;
+  const bool snapshot_;
+  const bool strong_;
+  const ShardQuery index_;
 };
 
 }  // namespace
 
-std::unique_ptr<PageSource> query_pages(const Services& services, kv::List list, std::string index,
-                                        kv::QueryBody query) {
-  auto body = std::make_shared<const kv::QueryBody>(std::move(query));
-  return std::make_unique<QueryPages>(
-      services, kv::IndexQuery{std::move(list), std::move(index), std::move(body)});
+std::unique_ptr<PageSource> query_pages(const Services& services, kv::IndexQuery query,
+                                        bool snapshot) {
+  return std::make_unique<QueryPages>(services, std::move(query), snapshot);
 }
 
 }  // namespace ouro::api

@@ -7,6 +7,7 @@
 #include "base/decimal.hpp"
 #include "kv/model/object.hpp"
 #include "runtime/header_text.hpp"
+#include "strong/index/where.hpp"
 #include "strong/model/json_edit.hpp"
 
 #include <algorithm>
@@ -142,6 +143,28 @@ std::string scalar_as_written(const nlohmann::json& scalar) {
   return {scalar.get_binary().begin(), scalar.get_binary().end()};
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): the depth is limited to json_depth_max.
+void append_as_written(std::string& out, const nlohmann::json& value) {
+  if (value.is_primitive()) {
+    out += scalar_as_written(value);
+    return;
+  }
+  out += value.is_object() ? '{' : '[';
+  for (auto each = value.begin(); each != value.end(); ++each) {
+    if (each != value.begin()) out += ',';
+    if (value.is_object()) out.append(nlohmann::json(each.key()).dump()).append(":");
+    append_as_written(out, *each);
+  }
+  out += value.is_object() ? '}' : ']';
+}
+
+void read_txn_where(JsonReader& reader, strong::Compare& compare) {
+  std::string conditions;
+  append_as_written(conditions, reader.object("where"));
+  compare.value = SharedBytes(std::move(conditions));
+  if (auto failure = strong::check_where(compare)) reader.fail(std::move(failure->detail));
+}
+
 /// A number, or a string that holds one, because many JSON libraries can only write doubles.
 SharedBytes read_decimal(JsonReader& reader, const char* name) {
   std::string text;
@@ -210,16 +233,19 @@ Checked<strong::Compare> read_txn_compare(nlohmann::json item) {
   const bool is_decimal = reader.has("decimal");
   if (is_decimal && reader.has("number"))
     reader.fail(R"("number" and "decimal" exclude each other)");
-  const std::array given{reader.has("etag"), reader.has("value") || reader.has("value_base64"),
+  constexpr std::array targets{CompareOn::etag,   CompareOn::value, CompareOn::exists,
+                               CompareOn::number, CompareOn::count, CompareOn::where};
+  const std::array given{reader.has("etag"),   reader.has("value") || reader.has("value_base64"),
                          reader.has("exists"), reader.has("number") || is_decimal,
-                         reader.has("count")};
+                         reader.has("count"),  reader.has("where")};
   if (std::ranges::count(given, true) == 1)
-    compare.target = static_cast<CompareOn>(std::ranges::find(given, true) - given.begin());
+    compare.target =
+        targets.at(static_cast<std::size_t>(std::ranges::find(given, true) - given.begin()));
   else if (compare.range)
     reader.fail(R"(a compare of a range needs exactly one of "etag", "exists" and "count")");
   else
-    reader.fail(
-        R"(a compare needs exactly one of "etag", "value", "exists", "number" and "decimal")");
+    reader.fail(R"(a compare needs exactly one of "etag", "value", "exists", "number", )"
+                R"("decimal" and "where")");
   if (compare.target == CompareOn::etag) compare.etag = revision_or_zero(reader.text("etag"));
   if (compare.target == CompareOn::value)
     compare.value = SharedBytes(compare.field.empty() ? read_bytes(reader, "value", "value_base64")
@@ -230,8 +256,10 @@ Checked<strong::Compare> read_txn_compare(nlohmann::json item) {
   else if (compare.target == CompareOn::number)
     compare.number = require_int64(reader, "number", number);
   if (compare.target == CompareOn::count) compare.number = require_int64(reader, "count", count);
+  if (compare.target == CompareOn::where) read_txn_where(reader, compare);
   const auto op = std::ranges::find(operators, reader.has("op") ? reader.text("op") : "==");
-  const std::ptrdiff_t allowed = compare.target >= CompareOn::number ? 6 : 2;
+  const std::ptrdiff_t allowed =
+      compare.target == CompareOn::number || compare.target == CompareOn::count ? 6 : 2;
   if (op - operators.begin() < allowed)
     compare.op = static_cast<strong::Compare::Op>(op - operators.begin());
   else

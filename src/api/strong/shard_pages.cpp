@@ -38,10 +38,11 @@ class ShardPages final : public PageSource {
   strong::List list_;
 };
 
-Task<Checked<kv::Listing>> read_shard_values(strong::Service& service, kv::List list) {
+Task<Checked<kv::Listing>> read_shard_values(strong::Service& service, bool snapshot,
+                                             kv::List list) {
   strong::Target target{list.bucket, list.deadline};
   strong::List range{list.prefix, list.start, list.end,    list.limit,
-                     true,        false,      list.cursor, list.reverse};
+                     true,        snapshot,   list.cursor, list.reverse};
   strong::Outcome<strong::Listing> page =
       co_await service.list(std::move(target), std::move(range));
   if (!page) co_return problem_of(page.error());
@@ -55,8 +56,8 @@ Task<Checked<kv::Listing>> read_shard_values(strong::Service& service, kv::List 
 
 }  // namespace
 
-ValueScan shard_values(const Services& services) {
-  return std::bind_front(read_shard_values, std::ref(*services.strong));
+ValueScan shard_values(const Services& services, bool snapshot) {
+  return {std::bind_front(read_shard_values, std::ref(*services.strong), snapshot), snapshot};
 }
 
 std::optional<Problem> problem_with_shard_list(const Call& call) {

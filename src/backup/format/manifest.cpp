@@ -19,8 +19,8 @@ Error malformed_manifest() { return {ErrorCode::corruption, "it does not decode"
 constexpr std::size_t manifest_name_max = 255;  // of a backup, a bucket or a node
 constexpr std::size_t manifest_missed_max = 65'536;
 /// Of one bucket, and of all: the limits of a cluster, with every character escaped.
-constexpr std::size_t manifest_indexes_max = std::size_t{64} << 10;
-constexpr std::size_t manifest_all_indexes_max = std::size_t{8} << 20;
+constexpr std::size_t manifest_indexes_max = std::size_t{1} << 20;
+constexpr std::size_t manifest_all_indexes_max = std::size_t{16} << 20;
 /// Only a configured bucket can be without a chunk, and a cluster has at most this many.
 constexpr std::size_t manifest_empty_buckets_max = 100'000;
 

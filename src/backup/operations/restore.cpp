@@ -449,11 +449,12 @@ class RestoreRun {
       if (!set) return cannot_restore(bucket.info.name, set.error());
     }
     // Before the users are imported, which may take the permission away.
-    if (Status unlocked = guard_.unlock(); !unlocked) return unlocked;
+    const auto unlock = [this] { return guard_.unlock(); };
     const bool partial = !options_.prefix.empty();  // replacing a prefix leaves the indexes alone
-    Status indexed;
-    if (!partial || journal_.into_empty)
-      indexed = restore_indexes(cluster_, environment_, info_, manifest_.buckets, *states, partial);
+    const IndexRestore indexes{info_, manifest_.buckets, *states, partial};
+    Status indexed = partial && !journal_.into_empty
+                         ? unlock()
+                         : restore_indexes(cluster_, environment_, indexes, unlock);
     if (!indexed) return indexed;
     if (options_.access)
       if (Status set = retried([&] { return cluster_.import_access(access_.json); }); !set)

@@ -34,9 +34,11 @@ Status restore_indexes_of(Cluster& cluster, Environment& environment, const Clus
   const Result<NamedIndexes> present = indexes_by_name(target);
   if (!present) return present.error();
   if (keeps_others && !present->empty()) return {};
-  if (!wanted->empty() && !supports(info.feature_level, Feature::indexes)) {
+  const Status able = require(info.feature_level,
+                              source.strong ? Feature::strong_indexes : Feature::indexes, "each");
+  if (!wanted->empty() && !able) {
     environment.notify("warning: the indexes of bucket " + source.name +
-                       " were not restored, because they need feature level 4");
+                       " were not restored, because " + able.error().message);
     return {};
   }
   for (const auto& index : *present) {
@@ -59,18 +61,62 @@ Status restore_indexes_of(Cluster& cluster, Environment& environment, const Clus
   return {};
 }
 
-}  // namespace
+/// An index that had failed, or was not built yet, at the time of the backup can fail here.
+Status await_build(Cluster& cluster, Environment& environment, const std::string& bucket,
+                   const std::string& name) {
+  constexpr Duration poll_interval = std::chrono::milliseconds(200);
+  const std::string title = "unique index " + name + " of bucket " + bucket;
+  const auto read_state = [&]() -> Result<std::string> {
+    Result<std::string> state = cluster.index_state(bucket, name);
+    if (state || state.error().code != ErrorCode::not_found) return state;
+    return Error{ErrorCode::busy, state.error().message};  // the node may not know it yet
+  };
+  environment.notify("waiting until " + title + " is built");
+  for (; !environment.interrupted(); environment.wait(poll_interval)) {
+    const Result<std::string> state = with_retries(environment, read_state);
+    if (!state) return state.error();
+    if (*state == "failed")
+      environment.notify("warning: " + title +
+                         " has failed and enforces nothing, because the keys have duplicates; see "
+                         "ouro index show");
+    if (*state != "building") return {};
+  }
+  return interruption();
+}
 
-Status restore_indexes(Cluster& cluster, Environment& environment, const ClusterInfo& info,
-                       const std::vector<BucketBackup>& sources,
-                       const std::vector<BucketState>& targets, bool keeps_others) {
-  for (std::size_t i = 0; i < sources.size(); ++i) {
-    const BucketInfo& source = sources[i].info;
-    const Status restored =
-        restore_indexes_of(cluster, environment, info, source, targets[i].info, keeps_others);
-    if (!restored) return cannot_restore(source.name, restored.error());
+Status await_unique_indexes(Cluster& cluster, Environment& environment, const std::string& bucket) {
+  const auto target = with_retries(environment, [&] { return cluster.bucket(bucket, false); });
+  if (!target) return target.error();
+  const Result<NamedIndexes> indexes = indexes_by_name(target->info);
+  if (!indexes) return indexes.error();
+  for (const auto& [name, definition] : *indexes)
+    if (nlohmann::json::parse(definition).contains("unique"))
+      if (Status built = await_build(cluster, environment, bucket, name); !built) return built;
+  return {};
+}
+
+/// Of the strong buckets, or of the others.
+Status restore_indexes_by_kind(Cluster& cluster, Environment& environment,
+                               const IndexRestore& restore, bool strong) {
+  for (std::size_t i = 0; i < restore.sources.size(); ++i) {
+    const BucketInfo& source = restore.sources[i].info;
+    if (source.strong != strong) continue;
+    Status status = restore_indexes_of(cluster, environment, restore.info, source,
+                                       restore.targets[i].info, restore.keeps_others);
+    if (status && strong && !source.indexes.empty())
+      status = await_unique_indexes(cluster, environment, source.name);
+    if (!status) return cannot_restore(source.name, status.error());
   }
   return {};
+}
+
+}  // namespace
+
+Status restore_indexes(Cluster& cluster, Environment& environment, const IndexRestore& restore,
+                       const std::function<Status()>& unlock) {
+  Status status = restore_indexes_by_kind(cluster, environment, restore, true);
+  if (status) status = unlock();
+  return status ? restore_indexes_by_kind(cluster, environment, restore, false) : status;
 }
 
 }  // namespace ouro::backup

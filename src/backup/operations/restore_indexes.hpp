@@ -4,14 +4,22 @@
 #include "backup/cluster.hpp"
 #include "backup/environment.hpp"
 
+#include <functional>
 #include <vector>
 
 namespace ouro::backup {
 
-/// Gives each of `targets` the indexes of its source. With `keeps_others`, those that it has stay
-/// as they are, whatever their definition. Below feature level 4 it only warns. May be repeated.
-Status restore_indexes(Cluster& cluster, Environment& environment, const ClusterInfo& info,
-                       const std::vector<BucketBackup>& sources,
-                       const std::vector<BucketState>& targets, bool keeps_others);
+struct IndexRestore {
+  const ClusterInfo& info;
+  const std::vector<BucketBackup>& sources;
+  const std::vector<BucketState>& targets;  ///< One for each source.
+  bool keeps_others = false;  ///< A target's own indexes stay, whatever their definition.
+};
+
+/// Gives each target the indexes of its source, or warns if the feature level is too low for them.
+/// Calls `unlock` once the unique indexes are built, so that no client can write a duplicate
+/// before. May be repeated.
+Status restore_indexes(Cluster& cluster, Environment& environment, const IndexRestore& restore,
+                       const std::function<Status()>& unlock);
 
 }  // namespace ouro::backup

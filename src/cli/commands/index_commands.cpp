@@ -49,10 +49,11 @@ std::string such_as_keys(const Json& keys) {
 }
 
 IndexFinding failed_finding(const std::string& bucket, const Json& index) {
+  const Json keys = index.value("duplicates", Json::array());
   return {escaped("unique index " + index.value("name", "") + " of " + bucket +
-                  " has failed and enforces nothing, because keys have the same value" +
-                  such_as_keys(index.value("duplicates", Json::array()))),
-          "change or delete the duplicates, then drop the index and create it again"};
+                  " has failed and enforces nothing, because keys have " +
+                  (keys.size() == 1 ? "too many values" : "the same value") + such_as_keys(keys)),
+          "change or delete those keys, then drop the index and create it again"};
 }
 
 std::string index_warning(const std::string& bucket, const Json& index) {

@@ -210,10 +210,11 @@ int print_updated(const std::string& body, bool json) {
 }
 
 int run_update(const QueryArguments& arguments) {
+  constexpr unsigned node_timeout_ms_max = 60'000;
   Request request{"POST",
                   "/v1/update/" + percent_encode(arguments.bucket, false) + "/" +
-                      percent_encode(arguments.index, false) +
-                      "?timeout=" + std::to_string(arguments.reach.timeout_ms),
+                      percent_encode(arguments.index, false) + "?timeout=" +
+                      std::to_string(std::min(arguments.reach.timeout_ms, node_timeout_ms_max)),
                   arguments.query};
   request.fields.emplace_back("Content-Type", "application/json");
   return with_client(arguments.reach, request, [&](client::Client& client) {

@@ -1,4 +1,4 @@
-// /v1/indexes: declaring and dropping indexes, and the progress of their builds on all nodes.
+// /v1/indexes: declaring and dropping indexes, and the progress of their builds.
 #include "api/admin/cluster_problem.hpp"
 #include "api/admin/index_json.hpp"
 #include "api/admin/metadata_change.hpp"
@@ -6,6 +6,8 @@
 #include "api/monitoring/documents/index_builds.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/when_all.hpp"
+#include "strong/service.hpp"
 
 #include <chrono>
 #include <map>
@@ -16,31 +18,95 @@ namespace ouro::api {
 namespace {
 
 constexpr Duration index_announcing_time = std::chrono::seconds(1);
+constexpr Duration shard_progress_time = std::chrono::seconds(2);
+
+void set_progress(IndexStatus& status, strong::IndexProgress progress) {
+  status.ready = progress.state == strong::IndexProgress::State::ready;
+  status.failed = progress.state == strong::IndexProgress::State::failed;
+  status.percent = progress.percent;
+  if (!status.failed)
+    for (const std::uint32_t shard : progress.waiting_for)
+      status.waiting_for.push_back("shard " + std::to_string(shard));
+  status.oversized = !progress.oversized.empty();
+  status.oversized_keys = std::move(progress.oversized);
+  status.duplicates = std::move(progress.duplicates);
+}
+
+/// Fills in the `statuses` of a strong bucket. While it is being dropped, none is ready.
+Task<void> read_shard_progress(const Services& with, std::string bucket,
+                               std::vector<IndexStatus>& statuses) {
+  std::vector<std::uint64_t> ids;
+  ids.reserve(statuses.size());
+  for (const IndexStatus& status : statuses) ids.push_back(status.definition.id);
+  strong::Target target{std::move(bucket), with.clock.now() + shard_progress_time};
+  auto progress = co_await with.strong->index_progress(std::move(target), std::move(ids));
+  for (std::size_t i = 0; progress && i < statuses.size(); ++i)
+    set_progress(statuses[i], std::move(progress->at(i)));
+}
+
+using StatusesByBucket = std::map<std::string, std::vector<IndexStatus>>;
+
+/// Fills in the statuses of all eventual buckets, with one request to each node.
+Task<void> read_node_progress(const Call& call, const cluster::View& view, StatusesByBucket& all) {
+  const Services& with = call.services;
+  std::vector<NodeDocument> nodes;
+  if (with.documents != nullptr) {
+    DocumentRequest request{index_builds_document, {{"bucket", call.name.bucket}}};
+    nodes = co_await with.documents->of_all(std::move(request));
+  }
+  const std::map<NodeId, IndexReports> reports = parse_index_builds(view, nodes);
+  const auto reachable = [&with](NodeId node) { return with.reachable(node); };
+  for (auto& [bucket, statuses] : all)
+    if (view.strong(bucket) == nullptr)
+      for (IndexStatus& status : statuses)
+        status = index_status(view, bucket, status.definition, reports, reachable);
+}
 
 /// Of the index that the path names, or else of all indexes of its bucket, or else of all buckets.
 Task<std::vector<IndexStatus>> statuses_of(const Call& call) {
-  const Services& with = call.services;
   const kv::KeyName& wanted = call.name;
-  const std::shared_ptr<const cluster::View> view = with.metadata.view();
-  std::vector<std::string> buckets;
+  const std::shared_ptr<const cluster::View> view = call.services.metadata.view();
+  StatusesByBucket all;
   for (const auto& [bucket, indexes] : view->parts().indexes)
-    if (wanted.bucket.empty() || bucket == wanted.bucket) buckets.push_back(bucket);
-  std::vector<NodeDocument> nodes;
-  if (with.documents != nullptr && !buckets.empty()) {
-    DocumentRequest request{index_builds_document, {{"bucket", wanted.bucket}}};
-    nodes = co_await with.documents->of_all(std::move(request));
-  }
-  const std::map<NodeId, IndexReports> reports = parse_index_builds(*view, nodes);
-  const auto reachable = [&with](NodeId node) { return with.reachable(node); };
-  std::vector<IndexStatus> statuses;
-  for (const std::string& bucket : buckets)
-    for (const cluster::IndexDefinition& index : view->indexes(bucket)) {
-      if (!wanted.key.empty() && index.name != wanted.key) continue;
-      statuses.push_back(index_status(*view, bucket, index, reports, reachable));
-      if (wanted.bucket.empty()) statuses.back().bucket = bucket;
-      if (!call.caller.may_bucket(Verb::list, bucket)) statuses.back().oversized_keys.clear();
+    if (wanted.bucket.empty() || bucket == wanted.bucket)
+      for (const cluster::IndexDefinition& index : view->indexes(bucket))
+        if (wanted.key.empty() || index.name == wanted.key) all[bucket].push_back({index});
+  std::vector<Task<void>> reads;
+  for (auto& [bucket, statuses] : all)
+    if (view->strong(bucket) != nullptr)
+      reads.push_back(read_shard_progress(call.services, bucket, statuses));
+  if (reads.size() < all.size()) reads.push_back(read_node_progress(call, *view, all));
+  co_await when_all(call.services.clock, std::move(reads));
+
+  std::vector<IndexStatus> listed;
+  for (auto& [bucket, statuses] : all)
+    for (IndexStatus& status : statuses) {
+      const bool may_list = call.caller.may_bucket(Verb::list, bucket);
+      if (wanted.bucket.empty()) status.bucket = bucket;
+      if (!may_list) status.oversized_keys.clear();
+      if (!may_list || !call.caller.may_bucket(Verb::read, bucket)) status.duplicates.clear();
+      listed.push_back(std::move(status));
     }
-  co_return statuses;
+  co_return listed;
+}
+
+/// Why the bucket cannot have this index.
+std::optional<Problem> problem_with_index(const cluster::View& view, const std::string& bucket,
+                                          const cluster::IndexDefinition& index) {
+  const cluster::BucketProperties& properties = view.bucket(bucket);
+  if (!cluster::is_indexable(properties))
+    return Problem(
+        409, "wrong_type",
+        "a bucket of type " + std::string(cluster::name(properties.type)) + " cannot have indexes");
+  const bool is_strong = properties.conflicts == cluster::Conflicts::strong;
+  if (!is_strong && (index.unique || !index.prefix.empty()))
+    return Problem(409, "wrong_type",
+                   needs_strong_bucket("an index with unique or prefix", bucket).detail);
+  if (is_strong && !view.supports(Feature::strong_indexes))
+    return problem_of(feature_error(Feature::strong_indexes, "an index on a strong bucket"), false);
+  if (index.ignore_case != 0 && !view.supports(Feature::index_v2))
+    return problem_of(feature_error(Feature::index_v2, "an index with ignore_case"), false);
+  return std::nullopt;
 }
 
 Task<HttpResponse> index_response(const Call& call, unsigned status) {
@@ -85,18 +151,10 @@ Task<HttpResponse> put_index(Call call) {
   const std::string& bucket = call.name.bucket;
   Checked<cluster::IndexDefinition> index = parse_index(call.name.key, call.request.body.view());
   if (!index) co_return problem_response(index.error(), call.asked);
-  if (!cluster::is_indexable(with.metadata.view()->bucket(bucket))) {
-    const Problem wrong(409, "wrong_type",
-                        "counters, sets and strong buckets cannot have indexes; a strong bucket "
-                        "can be queried without one");
-    co_return problem_response(wrong, call.asked);
-  }
-  if (with.metadata.view()->supports(Feature::index_v2)) {
+  if (const auto problem = problem_with_index(*with.metadata.view(), bucket, *index))
+    co_return problem_response(*problem, call.asked);
+  if (with.metadata.view()->supports(Feature::index_v2))
     index->version = cluster::index_version_max;
-  } else if (index->ignore_case != 0) {
-    const Error early = feature_error(Feature::index_v2, "an index with ignore_case");
-    co_return problem_response(problem_of(early, false), call.asked);
-  }
   if (const Status valid = cluster::check_index(*index); !valid)
     co_return problem_response(problem_of(valid.error(), false), call.asked);
   index->id = with.random.next() | 1;

@@ -1,0 +1,60 @@
+#include "api/data/query_json.hpp"
+
+#include "api/http/json_reader.hpp"
+#include "api/http/json_text.hpp"
+#include "base/base64.hpp"
+#include "base/json_numbers.hpp"
+#include "base/text.hpp"
+
+namespace ouro::api {
+
+std::optional<Problem> problem_with_query_json(std::string_view body,
+                                               std::initializer_list<const char*> members) {
+  constexpr std::size_t values_max = 2'000 + kv::query_in_values_max;
+  if (body.empty()) return std::nullopt;
+  const std::string json = extract_numbers(body).json;  // the reader rejects 1e999
+  JsonReader reader(json, JsonLimits{values_max});
+  for (const char* const name : members) reader.has(name);
+  return reader.problem();
+}
+
+void put_match(std::string& out, const kv::QueryMatch& match) {
+  const std::size_t begin = out.size();
+  put_json_bytes(out, "key", match.key);
+  out[begin] = '{';  // instead of the comma
+  put_json_name(out, "etag");
+  put_json_text(out, match.etag);
+  if (match.siblings > 1) out.append(R"(,"siblings":)").append(std::to_string(match.siblings));
+  out.append(R"(,"document":)").append(match.document).append("}");
+}
+
+std::string match_lines(const kv::QueryPage& page) {
+  std::string lines;
+  for (const kv::QueryMatch& match : page.items) {
+    put_match(lines, match);
+    lines += '\n';
+  }
+  return lines;
+}
+
+std::string query_page_json(const kv::QueryPage& page, const kv::QueryBody& query) {
+  std::string out = query.aggregation ? query.aggregation->json(page.totals) : R"({"items":[)";
+  for (const kv::QueryMatch& match : page.items) {
+    if (&match != page.items.data()) out += ',';
+    put_match(out, match);
+  }
+  if (query.aggregation)
+    out.pop_back();  // more members follow
+  else
+    out += ']';
+  out += page.cursor.empty() ? R"(,"more":false)" : R"(,"more":true)";
+  if (!page.cursor.empty()) put_json_bytes(out, "cursor", page.cursor);
+  out.append(R"(,"examined":)").append(std::to_string(page.examined)).append("}\n");
+  return out;
+}
+
+std::string key_in_list(const std::string& key) {
+  return is_utf8(key) ? key : "base64:" + encode_base64(key, Base64::standard);
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,144 @@
+// POST /v1/update: patches or deletes the first keys that match a query.
+//
+// The query only proposes candidates. Each is changed by a transaction of its own, which tests the
+// conditions again, so concurrent updates never both take a key that the first makes mismatch.
+#include "api/http/authorize.hpp"
+#include "api/http/request_recorder.hpp"
+#include "api/http/routes.hpp"
+#include "api/strong/shard_query.hpp"
+#include "api/strong/strong_call.hpp"
+#include "api/strong/update_json.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+/// Candidates that a page has beyond the limit, for those that concurrent updates take first.
+constexpr std::size_t spare_candidates = 16;
+
+/// One request. Borrows its call.
+class UpdateRun {
+ public:
+  UpdateRun(const Call& call, strong::Target target, UpdateRequest request)
+      : call_(call),
+        target_(std::move(target)),
+        request_(std::move(request)),
+        index_(call.services, call.name),
+        last_start_(target_.deadline - (target_.deadline - call.request.received) / 3) {}
+
+  std::optional<Problem> authorize() const {
+    const std::string prefix = index_.key_prefix(request_.candidates->prefix);
+    for (const Verb needed : {Verb::list, Verb::read, verb()})
+      if (auto denied = check_range(call_, needed, target_.bucket, prefix)) return denied;
+    return std::nullopt;
+  }
+
+  Task<UpdateResult> run() {
+    strong::IndexQuery query{call_.name.key, request_.candidates,
+                             request_.limit + spare_candidates};
+    do {
+      const OperationTimer timer(call_.services);
+      Checked<kv::QueryPage> page = co_await index_.read(query, target_.deadline);
+      timer.record(kv::Operation::scan, {target_.bucket, ""}, operation_status(page));
+      if (!page) {
+        result_.stopped = page.error();
+        break;
+      }
+      std::size_t tried = 0;
+      while (tried < page->items.size() && may_continue())
+        co_await change(std::move(page->items[tried++].key));
+      query.cursor = std::move(page->cursor);
+      result_.more = has_failed() || tried < page->items.size() || !query.cursor.empty();
+    } while (result_.more && may_continue());
+    co_return std::move(result_);
+  }
+
+ private:
+  Verb verb() const { return request_.patch ? Verb::write : Verb::remove; }
+  bool has_failed() const { return result_.stopped || !result_.unknown.empty(); }
+
+  bool may_continue() const {
+    return !has_failed() && result_.items.size() < request_.limit &&
+           bytes_ < kv::query_page_bytes_max && call_.services.clock.now() < last_start_;
+  }
+
+  /// Its get follows the patch, or precedes the delete.
+  strong::Txn transaction_for(const std::string& key) const {
+    using Kind = strong::Operation::Kind;
+    strong::Txn txn;
+    txn.caller = strong_caller(call_);
+    txn.compare.push_back({.key = key,
+                           .target = strong::Compare::Target::where,
+                           .value = request_.where,
+                           .ignore_case = index_.caseless_paths()});
+    if (request_.patch) txn.then.push_back({Kind::patch, key, *request_.patch});
+    txn.then.push_back({Kind::get, key});
+    if (!request_.patch) txn.then.push_back({Kind::remove, key});
+    return txn;
+  }
+
+  Task<void> change(std::string key) {
+    // A patch can move its key to a later page.
+    if (std::ranges::count(result_.items, key, &kv::QueryMatch::key) > 0) co_return;
+    const OperationTimer timer(call_.services);
+    strong::Txn txn = transaction_for(key);
+    const strong::Outcome<strong::TxnResult> outcome =
+        co_await call_.services.strong->execute(target_, std::move(txn));
+    timer.record(request_.patch ? kv::Operation::put : kv::Operation::remove, {target_.bucket, key},
+                 operation_status(outcome));
+    if (outcome && !outcome->succeeded) co_return;
+    audit_key(call_, verb(), key);
+    if (outcome) {
+      const strong::Value& value = outcome->results.at(request_.patch ? 1 : 0).value;
+      std::string document(value.bytes.view());
+      std::erase_if(document, [](char c) { return c == '\n' || c == '\r'; });  // as a query does
+      bytes_ += document.size();
+      result_.items.push_back(
+          {std::move(key), strong::format_revision(value.etag), std::move(document)});
+    } else if (outcome.error().indeterminate) {
+      result_.unknown.push_back(std::move(key));
+    } else {
+      result_.stopped = problem_of(outcome.error());
+    }
+  }
+
+  const Call& call_;
+  const strong::Target target_;
+  const UpdateRequest request_;
+  const ShardQuery index_;
+  const Instant last_start_;  // a write that began just before the deadline would end as unknown
+  UpdateResult result_;
+  std::size_t bytes_ = 0;  // of its documents
+};
+
+Checked<strong::Target> update_target(const Call& call) {
+  if (is_strong_bucket(call.services, call.name.bucket)) return strong_target(call);
+  return Problem(409, "wrong_type",
+                 needs_strong_bucket("an update by query", call.name.bucket).detail);
+}
+
+}  // namespace
+
+Task<HttpResponse> run_update(Call call) {
+  Checked<UpdateRequest> request = parse_update(call.request.body.view());
+  if (!request) co_return problem_response(request.error(), call.asked);
+  Checked<strong::Target> target = update_target(call);
+  if (!target) co_return problem_response(target.error(), call.asked);
+  UpdateRun update(call, *std::move(target), *std::move(request));
+  if (const auto denied = update.authorize()) co_return problem_response(*denied, call.asked);
+  // Once keys have changed, the response can no longer be refused.
+  if (call.unsent.full()) co_return problem_response(problem_of(too_much_unsent()), call.asked);
+  const UpdateResult result = co_await update.run();
+  if (result.stopped && result.items.empty())
+    co_return problem_response(*result.stopped, call.asked);
+  charge_operations(call, result.items.size());
+  HttpResponse response = json_response(call.asked, update_result_json(result));
+  response.body = call.unsent.count(std::move(response.body));
+  co_return response;
+}
+
+}  // namespace ouro::api

@@ -74,6 +74,9 @@ strong_units = {
     'service/shard_client.cpp',
     'service/shard_feed.cpp',
     'service/subscription.cpp',
+    'split/batches.cpp',
+    'split/intake.cpp',
+    'split/mover.cpp',
   ),
 }
 

@@ -72,6 +72,10 @@ ShardResponse scan_events(const Rows& rows, FeedPosition after, std::string_view
 }  // namespace
 
 void EventServer::poll(CallHandle call, PollCall request) {
+  // A position stands for all of the shard's keys, as a range does.
+  if (!request.after)
+    if (auto failure = term_.ownership.check(call, Claims{.ranges = {{rows_of(RowKind::key)}}}))
+      return term_.calls.respond(call, *failure);
   term_.journal.watch();
   const FeedPosition current = term_.journal.position();
   if (!request.after)

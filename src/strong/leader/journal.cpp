@@ -33,6 +33,26 @@ void Journal::start(StateRow stored) {
   }
 }
 
+void Journal::inherit(const StateRow& parent) {
+  check(state_.position == 0);
+  state_ = parent;
+  state_.position = state_.value_bytes = 0;
+  state_.revision = std::max(parent.revision, first_revision(host_.facts().era));
+  clock_.inherit(parent, host_.facts(), host_.now(), host_.served());
+}
+
+StateRow Journal::current_state() const {
+  StateRow state = state_;
+  clock_.stamp(state, host_.now(), host_.served());
+  return state;
+}
+
+RowChange Journal::next_marker(std::uint32_t child) {
+  const EventRow marker{time(), {KeyEvent{"", child}}};
+  alarms_.events = std::min(alarms_.events, marker.time + event_retention_ms);
+  return put_row(row_key(RowKind::events, ++state_.position), marker);
+}
+
 void Journal::observe_time() {
   if (extended() && clock_.observe(host_.now(), host_.served(), host_.wall())) anchor_moved_ = true;
 }
@@ -102,6 +122,7 @@ Ticket Journal::write(Part part, RowChanges changes) {
 }
 
 Ticket Journal::log(RowChanges changes) {
+  if (amend_) amend_(changes);
   changes.push_back(put_row(row_key(RowKind::state), state_));
   PendingWrite pending{.ticket = ++last_, .position = state_.position};
   for (const RowChange& change : changes) {

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ouro::strong {
@@ -29,6 +30,13 @@ class Journal {
 
   /// Resumes from the stored state. Required before any other call.
   void start(StateRow stored);
+  /// In a child: continues the revisions, times and flags of its parent's current_state().
+  void inherit(const StateRow& parent);
+  StateRow current_state() const;
+  /// `amend` may add changes to every write, unless it is empty.
+  void set_amender(std::function<void(RowChanges&)> amend) { amend_ = std::move(amend); }
+  /// The event that leads watches to `child`. It must be in the next write.
+  RowChange next_marker(std::uint32_t child);
 
   /// Whether the formats and calls of feature level 3 may be used.
   bool extended() const {
@@ -107,6 +115,7 @@ class Journal {
   ShardClock clock_;
   bool anchor_moved_ = false;
   Alarms alarms_;
+  std::function<void(RowChanges&)> amend_;
 
   Ticket last_ = 0;
   Ticket committed_ = 0;

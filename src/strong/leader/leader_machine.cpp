@@ -13,6 +13,8 @@
 #include "strong/leader/term_context.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/key_head.hpp"
+#include "strong/split/intake.hpp"
+#include "strong/split/mover.hpp"
 
 #include <tuple>
 #include <utility>
@@ -41,16 +43,16 @@ bool is_any_of(const ShardRequest& request) {
 bool is_urgent(const ShardRequest& request) {
   if (const auto* const lease = std::get_if<LeaseCall>(&request))
     return lease->action != LeaseCall::Action::show;
-  return is_any_of<ResolveCall, InquireCall, ReleaseCall, EndedCall, UnpinCall, UnlockCall,
-                   PollCall>(request);
+  return is_any_of<IntakeCall, ResolveCall, InquireCall, ReleaseCall, EndedCall, UnpinCall,
+                   UnlockCall, PollCall>(request);
 }
 
 /// Whether the response depends on which tokens the shard owns.
 bool is_routed(const ShardRequest& request) {
   if (const auto* const page = std::get_if<PageCall>(&request)) return !page->pin;
   if (const auto* const poll = std::get_if<PollCall>(&request)) return !poll->after;
-  return !is_any_of<ResolveCall, InquireCall, ReleaseCall, UnpinCall, GrantCall, LeaseCall,
-                    AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall>(request);
+  return !is_any_of<IntakeCall, ResolveCall, InquireCall, ReleaseCall, UnpinCall, GrantCall,
+                    LeaseCall, AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall>(request);
 }
 
 KeyLayout layout_of(const Leadership& host) {
@@ -74,12 +76,12 @@ class LeaderMachine final : public ShardMachine {
     if (full && !is_urgent(*request))
       return refuse(call, FailureCode::overloaded, "the shard has too many requests; retry later");
     if (load_failure_) return term_.calls.respond(call, *load_failure_);
-    if (!loaded_) {
+    if (!loaded_ && !intake_.is_incoming()) {
       early_.emplace_back(call, std::move(*request), splits);
       return;
     }
     dispatch(call, std::move(*request), splits);
-    term_.effects.drain();
+    settle();
   }
 
   void committed(Ticket ticket) override {
@@ -91,16 +93,17 @@ class LeaderMachine final : public ShardMachine {
     const std::uint64_t position = term_.journal.applied_position();
     term_.journal.applied(ticket);
     if (term_.journal.applied_position() != position) events_.update(term_.host.now());
-    term_.effects.drain();
+    settle();
   }
 
   void tick() override {
     const Instant now = term_.host.now();
     if (!loaded_) {
       if (now >= load_at_) load();
-      return;
+      return intake_.tick();
     }
     term_.journal.observe_time();
+    mover_.tick();
     leases_.tick(now);
     term_.holds.tick(now);
     delivery_.tick();
@@ -119,8 +122,15 @@ class LeaderMachine final : public ShardMachine {
   void stop() override { term_.calls.stop(term_.host.proposed()); }
 
   std::uint64_t prepared() const override { return participant_.prepared(); }
+  SplitStage split_stage() const override { return mover_.stage(); }
 
  private:
+  void settle() {
+    term_.effects.drain();
+    mover_.update_gate();
+    term_.effects.drain();
+  }
+
   void load() {
     load_at_ = Instant::max();
     term_.effects.offload([](const Rows& rows) { return load_stored_state(rows); },
@@ -130,25 +140,32 @@ class LeaderMachine final : public ShardMachine {
   void finish_load(Result<StoredState> stored) {
     if (stored) {
       load_failure_.reset();
-      loaded_ = true;
-      term_.journal.start(stored->state);
-      term_.leases = std::move(stored->leases);
-      term_.locks = std::move(stored->locks);
-      for (HoldRow& hold : stored->holds) participant_.restore(std::move(hold));
-      for (DecisionRow& decision : stored->decisions) delivery_.add(std::move(decision), 0);
-      started_ = term_.journal.time();
-      leases_.start();
-      sweeper_.tick();
+      // A child loads again once it is active, and its journal goes on.
+      if (term_.journal.last() == 0) term_.journal.start(stored->state);
+      intake_.start(stored->split);
+      if (!intake_.is_incoming()) start_serving(std::move(*stored));
     } else {
       load_failure_ = storage_failure(stored.error());
       load_at_ = term_.host.now() + load_retry_interval;
     }
     for (auto& [call, request, splits] : std::exchange(early_, {})) {
-      if (loaded_)
+      if (!load_failure_)
         dispatch(call, std::move(request), splits);
       else
         term_.calls.respond(call, *load_failure_);
     }
+  }
+
+  void start_serving(StoredState stored) {
+    loaded_ = true;
+    mover_.start(stored.split, stored.state.recovered_era < term_.host.facts().recovered_era);
+    term_.leases = std::move(stored.leases);
+    term_.locks = std::move(stored.locks);
+    for (HoldRow& hold : stored.holds) participant_.restore(std::move(hold));
+    for (DecisionRow& decision : stored.decisions) delivery_.add(std::move(decision), 0);
+    started_ = term_.journal.time();
+    leases_.start();
+    sweeper_.tick();
   }
 
   bool needs_time() const { return term_.leases.any_live() || sweeper_.has_work(); }
@@ -175,6 +192,10 @@ class LeaderMachine final : public ShardMachine {
   }
 
   void dispatch(CallHandle call, ShardRequest request, const Splits& splits) {
+    if (!loaded_) {
+      if (auto* const batch = std::get_if<IntakeCall>(&request)) return handle(call, *batch);
+      return term_.calls.respond(call, shard_splitting());
+    }
     caller_layout_.splits = splits;
     call.depth = caller_layout_.depth_of(term_.shard());
     if (auto failure = term_.ownership.check(call); failure && is_routed(request))
@@ -219,6 +240,7 @@ class LeaderMachine final : public ShardMachine {
   void handle(CallHandle call, LocksCall& it) { leases_.list(call, it); }
   void handle(CallHandle call, EndedCall& it) { leases_.ended(call, std::move(it)); }
   void handle(CallHandle call, UnpinCall& it) { reads_.unpin(call, it); }
+  void handle(CallHandle call, IntakeCall& it) { intake_.receive(call, std::move(it)); }
 
   TermContext term_;
   Delivery delivery_{term_};
@@ -229,6 +251,8 @@ class LeaderMachine final : public ShardMachine {
   LeaseServer leases_{term_, coordinator_};
   EventServer events_{term_};
   Sweeper sweeper_{term_};
+  Mover mover_{term_};
+  Intake intake_{term_, [this] { load(); }};
 
   KeyLayout caller_layout_ = term_.layout;  // of the request that is being dispatched
   bool loaded_ = false;

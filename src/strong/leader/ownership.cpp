@@ -55,7 +55,7 @@ std::optional<Failure> Ownership::check(const CallHandle& call, const Claims& cl
     return row.exclusive && (!staying_.owns_row(row.key) ||
                              row.key.starts_with(static_cast<char>(RowKind::receipt)));
   };
-  if (gated() ? moves(claims) : std::ranges::any_of(claims.rows, is_queued))
+  if (gate_ == Gate::closed ? moves(claims) : std::ranges::any_of(claims.rows, is_queued))
     return shard_splitting();
   return std::nullopt;
 }

@@ -4,6 +4,7 @@
 #include "strong/model/holds.hpp"
 #include "strong/model/row_owner.hpp"
 #include "strong/request.hpp"
+#include "strong/split/records.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -36,16 +37,19 @@ class Ownership {
   }
   [[nodiscard]] bool owns(std::string_view key) const { return owned_.owns(key); }
   /// For scans of a snapshot that is taken now, which may contain rows that have moved.
-  [[nodiscard]] OwnerFilter filter() const { return has_moved_rows_ ? owned_ : OwnerFilter(); }
+  [[nodiscard]] OwnerFilter filter() const {
+    return is_handing_over() || phase_ == SplitPhase::cleanup ? owned_ : OwnerFilter();
+  }
   /// The rows that `child` gets from this shard.
   [[nodiscard]] OwnerFilter filter_of(std::uint32_t child) const;
-  /// Background work should take no further holds.
-  [[nodiscard]] bool gated() const { return gate_ == Gate::closed; }
-  [[nodiscard]] bool has_moved_rows() const { return has_moved_rows_; }
+  /// Background work should take no further step.
+  [[nodiscard]] bool gated() const { return gate_ == Gate::closed || is_handing_over(); }
+  /// The child may still be sent rows and the state row.
+  [[nodiscard]] bool is_handing_over() const { return phase_ == SplitPhase::cutover; }
   /// Whether these holds prevent the next split.
   [[nodiscard]] bool moves(const Claims& claims) const;
 
-  /// These fail with no_leader if the caller assumes another depth. Failure::moved is set if it can
+  /// Fails with no_leader if the caller assumes another depth. Failure::moved is set if it can
   /// learn of a split.
   [[nodiscard]] std::optional<Failure> check(const CallHandle& call) const;
   /// These also fail if the gate refuses the holds.
@@ -57,7 +61,7 @@ class Ownership {
   /// The depth is committed.
   void publish();
   void set_gate(Gate gate) { gate_ = gate; }
-  void set_moved_rows(bool present) { has_moved_rows_ = present; }
+  void set_phase(SplitPhase phase) { phase_ = phase; }
 
  private:
   [[nodiscard]] KeyLayout layout_after(std::uint32_t child) const;
@@ -67,7 +71,7 @@ class Ownership {
   std::uint32_t shard_;
   unsigned depth_ = 0;
   bool published_ = false;
-  bool has_moved_rows_ = false;
+  SplitPhase phase_ = SplitPhase::idle;
   Gate gate_ = Gate::open;
   OwnerFilter owned_;
   OwnerFilter staying_;  // after the next split

@@ -11,6 +11,10 @@ namespace {
 /// False if the row is malformed, or refers to a lease that does not exist.
 bool restore_row(StoredState& stored, std::string_view key, const SharedBytes& value) {
   const auto kind = static_cast<RowKind>(key.front());
+  if (kind == RowKind::split) {
+    stored.split = from_bytes<SplitRow>(value);
+    return stored.split.has_value();
+  }
   if (kind == RowKind::hold) {
     std::optional<HoldRow> row = from_bytes<HoldRow>(value);
     if (row) stored.holds.push_back(std::move(*row));
@@ -55,8 +59,8 @@ Result<StoredState> load_stored_state(const Rows& rows) {
   const auto visit = [&stored](std::string_view key, const SharedBytes& value) {
     return restore_row(stored, key, value) ? ScanStep::next : ScanStep::corrupt;
   };
-  for (const RowKind kind :
-       {RowKind::hold, RowKind::decision, RowKind::lease, RowKind::attachment, RowKind::place}) {
+  for (const RowKind kind : {RowKind::split, RowKind::hold, RowKind::decision, RowKind::lease,
+                             RowKind::attachment, RowKind::place}) {
     const Status scanned = scan_rows(rows, rows_of(kind), nullptr, visit);
     if (!scanned) return scanned.error();
   }

@@ -4,13 +4,16 @@
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
 #include "strong/model/rows.hpp"
+#include "strong/split/records.hpp"
 
+#include <optional>
 #include <vector>
 
 namespace ouro::strong {
 
 struct StoredState {
   StateRow state{};
+  std::optional<SplitRow> split{};
   std::vector<HoldRow> holds{};
   std::vector<DecisionRow> decisions{};
   LeaseTable leases{};

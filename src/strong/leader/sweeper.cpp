@@ -79,7 +79,7 @@ void Sweeper::tick() {
     if (is_due(sweep)) return start(sweep);
   }
   // The purge has skipped the moved keys, so the child must inherit it.
-  if (term_.ownership.has_moved_rows()) return;
+  if (term_.ownership.is_handing_over()) return;
   if (term_.journal.purging() && from(Sweep::purge).empty() && term_.remover.pending() == 0)
     term_.journal.finish_purge();
 }

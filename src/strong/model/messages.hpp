@@ -4,6 +4,7 @@
 
 #include "strong/model/rows.hpp"
 #include "strong/request.hpp"
+#include "strong/split/records.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -140,7 +141,7 @@ struct UnpinCall {
 using ShardRequest =
     std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall, ReleaseCall, CutCall,
                  PageCall, PollCall, GrantCall, LeaseCall, AcquireCall, AwaitCall, UnlockCall,
-                 LocksCall, EndedCall, UnpinCall>;
+                 LocksCall, EndedCall, UnpinCall, IntakeCall>;
 
 struct Acknowledged {};
 
@@ -196,8 +197,9 @@ struct Events {
   FeedPosition position{};           ///< How far the shard's events were examined.
 };
 
-using ShardResponse = std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut,
-                                   Page, Events, Lease, LockGrant, HeldLocks, EndedLeases>;
+using ShardResponse =
+    std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut, Page, Events,
+                 Lease, LockGrant, HeldLocks, EndedLeases, IntakeResult>;
 
 /// Whether the request must be routed again, because a shard has split.
 inline bool has_moved(const ShardResponse& response) {

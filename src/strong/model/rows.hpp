@@ -49,7 +49,7 @@ enum class RowKind : char {
   receipt = 'r',      ///< Receipt id: ReceiptRow.
   claim = 'u',        ///< Index id, hash of a unique value, token: the key that may have the value.
   values = 'v',       ///< Position: ValueRow.
-  queue = 'w',        ///< Era, term, serial: QueueRow.
+  queue = 'w',        ///< Era, term, serial, piece: QueueRow.
   expiry = 'x',       ///< Key time, the key of the key row or receipt that expires then. Empty.
   retention = 'y',    ///< Serving time, the key of the receipt that expires then. Empty.
 };

@@ -34,6 +34,13 @@ void ShardClock::start(const StateRow& stored, const TermFacts& facts, Instant n
   anchor_.boot = facts.boot;
 }
 
+void ShardClock::inherit(const StateRow& parent, const TermFacts& facts, Instant now,
+                         Duration served) {
+  *this = {};
+  served_before_ = served;
+  start(parent, {.boot = facts.boot}, now);
+}
+
 bool ShardClock::observe(Instant now, Duration served, WallReading wall) {
   const std::int64_t monotonic = whole_ms(now.time_since_epoch());
   if (!anchored())
@@ -66,7 +73,7 @@ bool ShardClock::follow_wall(Instant now, std::int64_t origin) {
 ShardTime ShardClock::doubt() const { return lead_ > wall_tolerance_ms ? lead_ : 0; }
 
 ShardTime ShardClock::serving_time(Duration served) const {
-  return serving_base_ + static_cast<ShardTime>(whole_ms(served));
+  return serving_base_ + static_cast<ShardTime>(whole_ms(served - served_before_));
 }
 
 ShardTime ShardClock::key_time(Instant now, Duration served) const {

@@ -20,6 +20,8 @@ class ShardClock {
  public:
   /// Resumes from the last write of an earlier term.
   void start(const StateRow& stored, const TermFacts& facts, Instant now);
+  /// Continues the times of another shard, in a term that has `served` already.
+  void inherit(const StateRow& parent, const TermFacts& facts, Instant now, Duration served);
 
   /// Takes in the wall time. Until the first call for a shard, key time equals serving time, as in
   /// release 0.2.0. Returns whether the next write should not wait, because the anchor has changed.
@@ -43,6 +45,7 @@ class ShardClock {
  private:
   bool follow_wall(Instant now, std::int64_t origin);
 
+  Duration served_before_{};  // when serving time was serving_base_
   ShardTime serving_base_ = 0;
   TimeAnchor anchor_;  // `boot` and `boot_origin` are this term's; `downtime` is unused
   ShardTime lead_ = 0;

@@ -1,0 +1,68 @@
+// The parent's side of a split: copies half of its tokens to the child, hands them over, and
+// deletes their rows (docs/internals/shard-splits.md).
+#pragma once
+
+#include "strong/leader/term_context.hpp"
+#include "strong/split/batches.hpp"
+#include "strong/split_stage.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+namespace ouro::strong {
+
+/// Takes one step at a time, each after the earlier ones are applied. So it acts on committed state
+/// only, and a successor continues from the SplitRow.
+class Mover {
+ public:
+  explicit Mover(TermContext& term) : term_(term) {}
+
+  /// Before any other write of an active shard. `recovered`: a forced recovery has happened since
+  /// the last write.
+  void start(const std::optional<SplitRow>& stored, bool recovered);
+  void tick();
+  /// Call it when writes were made or holds may have ended.
+  void update_gate();
+
+  [[nodiscard]] SplitStage stage() const { return stage_; }
+
+ private:
+  void recover();
+  /// Makes the journal and the ownership agree with the row.
+  void configure();
+  void enter(SplitPhase phase);
+  Ticket save(RowChanges changes = {});
+
+  void proceed();
+  void pause(Duration time);
+  void step();
+  bool acquire_slot();
+  void verify();
+  void begin_copy();
+  void copy_rows();
+  void copy_queue();
+  void close_gate();
+  void cut_over(SplitPhase next);
+  void clean_up();
+  /// Calls `done` with whether the child is active, or else pauses.
+  void send(IntakeCall::Kind kind, RowChanges changes, UniqueFunction<void(bool)> done);
+
+  [[nodiscard]] bool has_next_child() const;
+  [[nodiscard]] bool is_cut_over() const { return row_.phase == SplitPhase::cutover; }
+  [[nodiscard]] std::uint32_t child() const;
+  [[nodiscard]] Duration gate_time() const;
+
+  TermContext& term_;
+  SplitRow row_;
+  SplitStage stage_ = SplitStage::none;
+  std::optional<Instant> paused_until_ = Instant::min();  // nothing while a step runs
+  QueuePosition queue_;
+  std::size_t queued_bytes_ = 0;             // since the child's last response
+  Instant throttle_until_ = Instant::min();  // set while the queue exceeds a batch
+  std::optional<Instant> gate_until_;        // set while the gate is closed
+  Instant next_gate_ = Instant::min();
+  Duration round_trip_ = Duration::max();  // the shortest of any batch
+};
+
+}  // namespace ouro::strong

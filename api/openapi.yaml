@@ -673,7 +673,19 @@ paths:
           description: The shards. Unknown values are null.
           content:
             application/json:
-              schema: { type: object, required: [shards], properties: { shards: { type: array, items: { $ref: "#/components/schemas/Shard" } } } }
+              schema:
+                type: object
+                required: [shards]
+                properties:
+                  shards: { type: array, items: { $ref: "#/components/schemas/Shard" } }
+                  growth:
+                    type: object
+                    description: Present while the bucket grows.
+                    required: [to, percent, waiting_for]
+                    properties:
+                      to: { $ref: "#/components/schemas/Count", description: The number of shards after the last doubling that is due. }
+                      percent: { type: integer, minimum: 0, maximum: 100, description: An estimate for the running doubling. }
+                      waiting_for: { type: [string, "null"], description: "What delays a shard, in words." }
               example: { shards: [{ shard: 0, state: ok, leader: n1, term: 2, voters: [n1, n2, n3], learners: [], bytes: 0, prepared: 0 }] }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
@@ -2266,7 +2278,8 @@ components:
       required: [shard, state, leader, term, voters, learners, bytes, prepared]
       properties:
         shard: { $ref: "#/components/schemas/Count" }
-        state: { enum: [ok, moving, unavailable] }
+        state: { enum: [ok, moving, unavailable, incoming], description: "An incoming shard is taking over half of another one's keys." }
+        first_token: { $ref: "#/components/schemas/Hex16", description: "The lowest of its tokens. After growth, shard numbers are not in token order." }
         leader: { type: [string, "null"] }
         term: { type: [integer, "null"] }
         voters: { $ref: "#/components/schemas/Names" }
@@ -2328,8 +2341,9 @@ components:
         pr: { type: integer, minimum: 0 }
         pw: { type: integer, minimum: 0 }
         conflict: { enum: [siblings, lww, strong], description: "siblings returns all concurrent values; lww returns only the latest; strong orders all writes by Raft." }
-        type: { enum: [value, document, counter, set], description: "What the keys hold. All but value need feature level 3, cannot be a default, and exclude lww, strong and require_context. Can change only while the bucket is empty. Responses omit it below feature level 3." }
-        shards: { enum: [1, 2, 4, 8, 16, 32, 64], description: "The Raft groups of a strong bucket; default 1. Absent for other buckets." }
+        type: { enum: [value, document, counter, set, dynamodb], description: "What the keys hold. dynamodb implies conflict strong and needs feature level 5. Documents, counters and sets need feature level 3, cannot be a default, and exclude lww, strong and require_context. Can change only while the bucket is empty. Responses omit it below feature level 3." }
+        shards: { enum: [1, 2, 4, 8, 16, 32, 64, 128, 256], description: "The minimum number of Raft groups of a strong bucket; default 1. From feature level 5, raising it makes the bucket grow, and omitting it keeps it. Absent for other buckets." }
+        shard_mib: { type: integer, minimum: 0, maximum: 1048576, description: "A strong bucket doubles its shards when most are larger. 0: never. Default 2048 for type dynamodb and for a new bucket without shards and watch, otherwise 0. Omitting it later keeps it. Needs feature level 5." }
         durability: { enum: [disk, os, memory] }
         sloppy: { type: boolean }
         require_context: { type: boolean, description: A write to an existing key must have an Ouro-Context. }

@@ -251,7 +251,7 @@ tests:
           - exp_labels: {severity: warning, instance: n1}
             exp_annotations:
               summary: A shard led by n1 has more than 4 GiB
-              fix: Delete keys, or copy the bucket into one with more shards
+              fix: Double the shards of the bucket that ouro doctor names
   - name: a region that lags for five minutes alerts once, whichever node is furthest behind
     interval: 1m
     input_series:

@@ -251,7 +251,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A shard led by {{ $labels.instance }} has more than 4 GiB"
-          fix: "Delete keys, or copy the bucket into one with more shards"
+          fix: "Double the shards of the bucket that ouro doctor names"
 
   - name: ouro-backups
     rules:

@@ -1,7 +1,7 @@
 // Strong buckets in the metadata: creation, placement, recovery and the drop.
 #include "cluster/state/shard_placement.hpp"
 #include "cluster/state/state_view.hpp"
-#include "tests/cluster/state_fixture.hpp"
+#include "tests/cluster/strong_fixture.hpp"
 
 #include <algorithm>
 #include <map>
@@ -10,26 +10,6 @@
 namespace ouro::cluster::apply_strong_test {
 
 using namespace testing;
-
-BucketProperties strong_properties(unsigned shards, unsigned n = 3) {
-  BucketProperties properties;
-  properties.conflicts = Conflicts::strong;
-  properties.shards = shards;
-  properties.n = n;
-  return properties;
-}
-
-void create(State& state, const std::string& name, const BucketProperties& properties) {
-  const Epoch since = done(state, CreateStrong{name, CreateStep::suspend, 0, properties}).epoch;
-  done(state, CreateStrong{name, CreateStep::confirm, since, properties});
-  done(state, CreateStrong{name, CreateStep::activate, since, properties});
-}
-
-void report_all(State& state, const std::string& name, bool sealed = false) {
-  const std::vector<ShardPlacement> shards = state.strong.at(name).shards;
-  for (unsigned shard = 0; shard < shards.size(); ++shard)
-    done(state, ReportShard{name, shard, shards[shard].group, shards[shard].wanted_at, sealed});
-}
 
 /// The most replicas and the most preferred leaders on one node.
 std::pair<unsigned, unsigned> busiest(const StrongBucket& bucket) {
@@ -59,7 +39,7 @@ TEST_CASE("a name is suspended until its strong bucket is active or the creation
   CHECK(refused(state, CreateStrong{"b", CreateStep::activate, since, strong_properties(4)}).code ==
         ErrorCode::busy);
 
-  create(state, "b", strong_properties(4));
+  create_strong_bucket(state, "b", strong_properties(4));
   unchanged(state, CreateStrong{"b", CreateStep::cancel, since});
   CHECK(bucket(state, "b").generation > 1);
   CHECK(bucket(state, "b").value_max == StateLimits::strong_value_bytes);
@@ -73,13 +53,13 @@ TEST_CASE("properties that break a rule of strong buckets are refused") {
   BucketProperties with_quorum = strong_properties(1);
   with_quorum.w = 3;
   for (const BucketProperties& wrong :
-       {strong_properties(0), strong_properties(3), strong_properties(128), strong_properties(1, 2),
+       {strong_properties(0), strong_properties(3), strong_properties(512), strong_properties(1, 2),
         with_quorum})
     CHECK(refused(state, CreateStrong{"b", CreateStep::suspend, 0, wrong}).code ==
           ErrorCode::invalid_argument);
   CHECK(refused(state, SetDefaults{strong_properties(1)}).code == ErrorCode::invalid_argument);
 
-  create(state, "b", strong_properties(2));
+  create_strong_bucket(state, "b", strong_properties(2));
   CHECK(refused(state, SetBucket{"b", strong_properties(4)}).code == ErrorCode::invalid_argument);
   CHECK(refused(state, SetBucket{"b", {}}).code == ErrorCode::invalid_argument);
   CHECK(refused(state, TruncateBucket{"b"}).code == ErrorCode::invalid_argument);
@@ -90,14 +70,15 @@ TEST_CASE("properties that break a rule of strong buckets are refused") {
 
 TEST_CASE("no node gets more than 256 shard replicas") {
   State state = founded(3);
-  for (const char* name : {"a", "b", "c", "d"}) create(state, name, strong_properties(64));
+  for (const char* name : {"a", "b", "c", "d"})
+    create_strong_bucket(state, name, strong_properties(64));
   CHECK(refused(state, CreateStrong{"e", CreateStep::suspend, 0, strong_properties(1)}).code ==
         ErrorCode::invalid_argument);
 }
 
 TEST_CASE("three more nodes halve the load of the busiest, and the change waits for the shards") {
   State state = founded(3);
-  create(state, "b", strong_properties(32));
+  create_strong_bucket(state, "b", strong_properties(32));
   CHECK(busiest(state.strong.at("b")) == std::pair(32u, 11u));
   for (const std::uint64_t instance : {4u, 5u, 6u})
     done(state, join(instance, "n" + std::to_string(instance)));
@@ -122,7 +103,7 @@ TEST_CASE("the voters of a shard are in different zones") {
   for (Founder& founder : six.founders)
     founder.seat.zone = std::to_string((to_integer(founder.id) - 1) / 2);
   State state = *found(six);
-  create(state, "b", strong_properties(16));
+  create_strong_bucket(state, "b", strong_properties(16));
   for (const ShardPlacement& shard : state.strong.at("b").shards) {
     std::set<std::string> zones;
     for (const NodeId node : shard.wanted) zones.insert(seat(state, node)->zone);
@@ -132,7 +113,7 @@ TEST_CASE("the voters of a shard are in different zones") {
 
 TEST_CASE("a drop completes once every shard is sealed, and the next bucket has a higher era") {
   State state = founded(3);
-  create(state, "b", strong_properties(2));
+  create_strong_bucket(state, "b", strong_properties(2));
   const Era first = state.era;
   CHECK(refused(state, ReportShard{"b", 0, first, 0, true}).code == ErrorCode::stale_epoch);
   done(state, DropBucket{"b"});
@@ -145,7 +126,7 @@ TEST_CASE("a drop completes once every shard is sealed, and the next bucket has 
   done(state, RaiseEra{500});
   unchanged(state, RaiseEra{400});
   CHECK(refused(state, RaiseEra{era_max}).code == ErrorCode::invalid_argument);
-  create(state, "b", strong_properties(2));
+  create_strong_bucket(state, "b", strong_properties(2));
   CHECK(state.strong.at("b").first_era == 501);
   done(state, RaiseEra{501, "b"});
   unchanged(state, RaiseEra{501, "b"});
@@ -154,7 +135,7 @@ TEST_CASE("a drop completes once every shard is sealed, and the next bucket has 
 
 TEST_CASE("a drop does not wait for a shard whose majority is declared lost") {
   State state = founded(3);
-  create(state, "b", strong_properties(1));
+  create_strong_bucket(state, "b", strong_properties(1));
   done(state, DropBucket{"b"});
   done(state, ForgetLost{{NodeId(2), NodeId(3)}, true});
   CHECK(state.strong.empty());
@@ -162,7 +143,7 @@ TEST_CASE("a drop does not wait for a shard whose majority is declared lost") {
 
 TEST_CASE("a forced recovery begins a new group and era, once") {
   State state = founded(3);
-  create(state, "b", strong_properties(1));
+  create_strong_bucket(state, "b", strong_properties(1));
   const Era first = state.era;
   done(state, ForgetLost{{NodeId(2), NodeId(3)}, true});
   CHECK(has_lost_majority(state, state.strong.at("b").shards[0]));

@@ -34,6 +34,7 @@ suites += {'cluster': [
     'apply_node_keys_test.cpp',
     'apply_access_test.cpp',
     'chunked_map_test.cpp',
+    'apply_growth_test.cpp',
     'apply_strong_test.cpp',
     'apply_backup_test.cpp',
     'zone_round_trips_test.cpp',

@@ -78,7 +78,9 @@ std::vector<CommandBody> every_command() {
           MarkSingleCopy{NodeId(2), true},
           SuspendMark{},
           AdmitMember{"n2"},
-          RetireMembers{{NodeId(2)}}};
+          RetireMembers{{NodeId(2)}},
+          GrowShards{"b", 3, 2},
+          ReportSplit{"b", 1, 3, 2}};
 }
 
 State busy_state() {

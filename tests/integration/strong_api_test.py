@@ -62,7 +62,7 @@ class Rest(StrongTest):
         self.assertGreater(self.put("k").headers["etag"], before)
 
     def test_what_cannot_be_strong_is_refused(self):
-        for body in ({"conflict": "strong", "shards": 3}, {"conflict": "strong", "shards": 128}, {"shards": 2}):
+        for body in ({"conflict": "strong", "shards": 3}, {"conflict": "strong", "shards": 512}, {"shards": 2}):
             self.assert_problem(self.node.ask("PUT", "/v1/buckets/odd", json.dumps(body)), 422, "refused")
         defaults = json.dumps({"defaults": {"conflict": "strong"}})
         self.assert_problem(self.node.ask("PUT", "/v1/buckets", defaults), 422, "refused")

@@ -95,6 +95,8 @@ TEST_CASE("later commands and optional fields keep their bytes") {
   command(MarkSingleCopy{NodeId(2), true}, "142 2e01016f630201/ 0 1");
   command(AdmitMember{"a"}, "142 3001016f630161/ 0 1");
   command(RetireMembers{{NodeId(2)}}, "142 3101016f630102/ 0 1");
+  command(GrowShards{"b", 3, 2}, "142 3201016f6301620302/ 0 1");
+  command(ReportSplit{"b", 1, 3, 2}, "142 3301016f630162010302/ 0 1");
   command(Settled{NodeId(2), 300}, "142 2901016f6302ac02/ 0 1");
   command(SetFallbackNodes{FallbackNodes::n}, "142 2a01016f6301/ 0 1");
   command(ReplaceBucket{"b", 7, properties()},

@@ -9,6 +9,7 @@ suites += {'shards': [
     'shard_cluster.cpp',
     'lifecycle_test.cpp',
     'faults_test.cpp',
+    'doubling_test.cpp',
     'moves_test.cpp',
     'operations_test.cpp',
     'waiters_test.cpp',

@@ -401,9 +401,16 @@ export interface Sibling {
   lease?: string;
 }
 
+export interface ShardGrowth {
+  to: number;
+  percent: number;
+  waiting_for: string | null;
+}
+
 export interface Shard {
   shard: number;
-  state: 'ok' | 'moving' | 'unavailable';
+  state: 'ok' | 'moving' | 'unavailable' | 'incoming';
+  first_token?: string;
   leader: string | null;
   term: number | null;
   voters: string[] | null;

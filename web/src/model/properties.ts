@@ -20,7 +20,8 @@ const flag = ['false', 'true'];
 const properties: Property[] = [
   { name: 'type', help: 'What a key holds. Needs an empty bucket', choices: bucketTypes },
   { name: 'conflict', help: 'Concurrent writes: keep all, keep the last, or order by Raft', choices: ['siblings', 'lww', 'strong'], only: ['values'] },
-  { name: 'shards', help: 'Raft groups: a power of two up to 64', only: ['strong'] },
+  { name: 'shards', help: 'Raft groups: a power of two up to 256. Raising it makes the bucket grow', only: ['strong'] },
+  { name: 'shard_mib', help: 'Double the shards when most exceed this many MiB; 0 for never', only: ['strong'] },
   { name: 'n', help: 'Replicas of each key' },
   { name: 'regions', help: 'Replicas by region, such as eu:3,us:3', text: true, only: ['regions'] },
   { name: 'scope', help: 'Where quorums are counted', choices: ['local', 'global', 'each'], only: ['regions', 'eventual'] },
@@ -45,7 +46,7 @@ export const fieldText = (bucket: Bucket, name: string): string => String(bucket
 /** The properties that the bucket has once the edits are applied. */
 export function propertiesOf(bucket: Bucket, edits: Edits = {}): Property[] {
   const values = (edits.type ?? fieldText(bucket, 'type')) === 'value';
-  const strong = values && (edits.conflict ?? bucket.conflict) === 'strong';
+  const strong = fieldText(bucket, 'type') === 'dynamodb' || (values && (edits.conflict ?? bucket.conflict) === 'strong');
   const has = { values, strong, eventual: !strong, regions: bucket.regions !== undefined };
   return properties.filter(({ only = [] }) => only.every((kind) => has[kind]));
 }

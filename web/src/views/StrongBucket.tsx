@@ -2,8 +2,9 @@
 
 import { useState } from 'preact/hooks';
 import { bucketPath } from '../api/client';
-import type { Locks as LockList, Shard } from '../api/types';
+import type { Locks as LockList, Shard, ShardGrowth } from '../api/types';
 import { bytes, plural, unknown } from '../model/format';
+import { growthText } from '../model/shards';
 import { useAsked } from '../parts/asked';
 import { Panel, Refusal, Sign, Table, type Mood } from '../parts/basic';
 import { href } from '../router';
@@ -11,16 +12,17 @@ import { may } from '../session';
 
 const refresh_ms = 2000;
 const locks_shown = 100;
-const moods: Record<Shard['state'], Mood> = { ok: 'good', moving: 'info', unavailable: 'bad' };
+const moods: Record<Shard['state'], Mood> = { ok: 'good', moving: 'info', incoming: 'info', unavailable: 'bad' };
 
 const stateOf = ({ state, lagging }: Shard) =>
   state === 'ok' && lagging?.length ? <Sign mood="warning">ok without {lagging.join(', ')}</Sign> : <Sign mood={moods[state] ?? 'info'}>{state}</Sign>;
 
 function Shards({ bucket }: { bucket: string }) {
-  const { data, problem } = useAsked<{ shards: Shard[] }>(bucketPath('/v1/shards', bucket), refresh_ms);
+  const { data, problem } = useAsked<{ shards: Shard[]; growth?: ShardGrowth }>(bucketPath('/v1/shards', bucket), refresh_ms);
   return (
     <Panel title="Shards" aside={data && <>{plural(data.shards.length, 'shard')} {may('monitor') && <a href={href('ring', { bucket })}>on the ring</a>}</>}>
       {(problem || !data) && <Refusal problem={problem} what="strong buckets" />}
+      {data?.growth && <p role="status"><Sign mood="info">{growthText(data.growth)}</Sign></p>}
       {data && (
         <Table
           label={`Shards of ${bucket}`}

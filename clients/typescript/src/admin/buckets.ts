@@ -13,7 +13,10 @@ export interface BucketProperties {
   conflict?: 'siblings' | 'lww' | 'strong';
   watch?: boolean;
   n?: number;
+  /** A minimum: the bucket can grow. */
   shards?: number;
+  /** The size of a shard at which the bucket doubles its shards; 0 for never. */
+  shard_mib?: number;
   /** In seconds. */
   ttl?: number;
   /** In bytes. */

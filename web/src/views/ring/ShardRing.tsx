@@ -9,6 +9,7 @@ import { bytes } from '../../model/format';
 import { classesOf, defaultMode, paintNodes, type Classes } from '../../model/paint';
 import { ringPieces } from '../../model/pieces';
 import { ringOf, tokens, turn, type Ring as Model } from '../../model/ring';
+import { inTokenOrder } from '../../model/shards';
 import { useAsked, type Asked } from '../../parts/asked';
 import { Panel, Refusal, Sign } from '../../parts/basic';
 import { Ring } from '../../ring/Ring';
@@ -21,15 +22,15 @@ import { Legend } from './Legend';
 
 const refresh_ms = 2000;
 
-function ShardDetail({ shard, total, model, paint, down }: { shard: Shard; total: number; model: Model; paint: Classes; down: string[] }) {
-  const [first, last] = tokens(shard.shard, total);
+function ShardDetail({ shard, position, total, model, paint, down }: { shard: Shard; position: number; total: number; model: Model; paint: Classes; down: string[] }) {
+  const [first, last] = tokens(position, total);
   const state = (name: string) => (down.includes(name) ? <Sign mood="bad">down</Sign> : shard.lagging?.includes(name) ? <Sign mood="warning">behind</Sign> : <Sign mood="good">alive</Sign>);
   return (
     <Panel title={`Shard ${shard.shard}`} aside={<code title="tokens">{first.slice(0, 6)}…{last.slice(0, 6)}</code>}>
       <ol class="replicas">
         {shardVoters(shard, model.nodes).filter((node) => node >= 0).map((node) => (
           <li key={node}>
-            <i class={`swatch ${paint(shard.shard, node)}`} /><b>{model.nodes[node]}</b>
+            <i class={`swatch ${paint(position, node)}`} /><b>{model.nodes[node]}</b>
             <span>{model.nodes[node] === shard.leader ? 'leader' : 'follower'}{model.zones[node] && `, zone ${model.zones[node]}`}</span>
             {state(model.nodes[node])}
           </li>
@@ -57,7 +58,7 @@ export function ShardRing({ document, bucket, located, tools }: { document: Ring
   const toolbar = <div key="tools" class="tools">{tools}<a href={href('data', { bucket })}>Open bucket</a>{(problem || !data) && <Refusal problem={problem} what="strong buckets" />}</div>;
   if (!data || problem) return <div class="ring-view">{toolbar}</div>;
 
-  const { shards } = data;
+  const shards = inTokenOrder(data.shards);
   const model = clusterModel(document);
   const failed = (overview.value?.nodes ?? []).filter(isDown).map(({ name }) => name);
   const down = [...failed, ...pretended];
@@ -68,8 +69,9 @@ export function ShardRing({ document, bucket, located, tools }: { document: Ring
   const paint = paintNodes(defaultMode(model.nodes.length), model);
   const classes: Classes = (shard, node) => (node < 0 || down.includes(model.nodes[node]) ? 'p-down' : classesOf(paint)(shard, node));
   const pieces = ringPieces(voters, (shard, node) => (only < 0 || paint.entry(shard, node) === only ? classes(shard, node) : 'p-dim'), n);
-  const selected = shards[hovered ?? Number(query.shard ?? located.data?.shard)]?.shard ?? null;
-  const describe = (shard: number) => `shard ${shard}: ${voters[shard].map((node) => model.nodes[node]).join(', ')}`;
+  const position = hovered ?? shards.findIndex(({ shard }) => shard === Number(query.shard ?? located.data?.shard));
+  const selected = shards[position] ? position : null;
+  const describe = (at: number) => `shard ${shards[at].shard}: ${voters[at].map((node) => model.nodes[node]).join(', ')}`;
   return (
     <div class="ring-view">
       <Headline model={model} down={failed} counts={countStates(statesWith(failed))} unit="shard" />
@@ -78,16 +80,16 @@ export function ShardRing({ document, bucket, located, tools }: { document: Ring
         <Ring
           pieces={pieces} arcs={shards.length} n={n} states={states} label={`Shards of ${bucket}`} describe={describe}
           arc={selected} paints={selected === null ? [] : voters[selected].map((node) => classes(selected, node))}
-          hand={located.data && turn(located.data.token)} marked={shards.map(({ state }) => state === 'moving')}
-          onHover={setHovered} onPick={(shard) => adjust({ bucket, shard, key: undefined })}
+          hand={located.data && turn(located.data.token)} marked={shards.map(({ state }) => state === 'moving' || state === 'incoming')}
+          onHover={setHovered} onPick={(at) => adjust({ bucket, shard: shards[at].shard, key: undefined })}
         >
-          <Center counts={countStates(states)} unit="shard" selected={selected} simulated={pretended.length > 0} />
+          <Center counts={countStates(states)} unit="shard" selected={selected === null ? null : shards[selected].shard} simulated={pretended.length > 0} />
         </Ring>
         <Legend paint={paint} only={only} onOnly={setOnly} down={down} />
       </div>
       <div class="side">
         {query.key && <LocatedKey name={query.key} located={located} />}
-        {selected !== null ? <ShardDetail shard={shards[selected]} total={shards.length} model={model} paint={classes} down={down} /> : (
+        {selected !== null ? <ShardDetail shard={shards[selected]} position={selected} total={shards.length} model={model} paint={classes} down={down} /> : (
           <Panel title="Reading the ring"><p>Each shard of {bucket} is a Raft group for one range of tokens. The outer band shows its leader, and the inner bands its followers.</p></Panel>
         )}
         <FailureLens names={model.nodes} zones={model.zones} unit="shard" really={failed} pretended={pretended} onChange={setPretended} counts={countStates(states)} />

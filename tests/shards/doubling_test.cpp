@@ -1,0 +1,132 @@
+// When a bucket doubles its shards, what it reports meanwhile, and what may happen beside it.
+#include "strong/growth_status.hpp"
+#include "strong/host/shard_format.hpp"
+#include "tests/shards/shard_cluster.hpp"
+#include "tests/support/catch.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::strong::doubling_test {
+
+using namespace std::chrono_literals;
+
+std::vector<ShardStatus> shards_of_mib(const std::vector<std::uint64_t>& sizes) {
+  std::vector<ShardStatus> shards;
+  shards.reserve(sizes.size());
+  for (unsigned shard = 0; shard < sizes.size(); ++shard)
+    shards.push_back({.shard = shard, .leader = NodeId{1}, .client_bytes = sizes[shard] << 20});
+  return shards;
+}
+
+void propose(ShardCluster& cluster, cluster::CommandBody command) {
+  const auto applied = cluster.sim.carry_out(cluster.any(), std::move(command), 10s);
+  INFO((applied ? "" : applied.error().message));
+  REQUIRE(applied.has_value());
+}
+
+void set_growth(ShardCluster& cluster, unsigned shards, std::uint32_t shard_mib = 0) {
+  cluster::SetBucket set{"s", {}};
+  set.properties.conflicts = cluster::Conflicts::strong;
+  set.properties.shards = shards;
+  set.properties.shard_mib = shard_mib;
+  propose(cluster, set);
+}
+
+bool grows_to(ShardCluster& cluster, unsigned count) {
+  for (int second = 0; second < 90; ++second) {
+    cluster.work(1s);
+    if (const auto shards = cluster.shards(); !growth_status(shards, count))
+      return shards.size() == count;
+  }
+  return false;
+}
+
+TEST_CASE("a bucket has outgrown its shards only if most are known to be too large") {
+  CHECK_FALSE(has_outgrown(shards_of_mib({900, 900, 2, 1}), 2));
+  std::vector<ShardStatus> shards = shards_of_mib({3, 3, 3, 0});
+  CHECK(has_outgrown(shards, 2));
+  CHECK_FALSE(has_outgrown(shards, 0));
+  SECTION("unmeasured") { shards[0].client_bytes.reset(); }
+  SECTION("leaderless") { shards[3].leader.reset(); }
+  SECTION("incoming") { shards[3].incoming = true; }
+  CHECK_FALSE(has_outgrown(shards, 2));
+}
+
+TEST_CASE("the progress of a doubling is the mean of its splits") {
+  std::vector<ShardStatus> shards = shards_of_mib({4, 8, 4, 2});
+  CHECK_FALSE(growth_status(shards, 2).has_value());
+  shards[3].incoming = true;
+  shards[3].leader.reset();
+  const GrowthStatus growth = growth_status(shards, 16).value_or(GrowthStatus());
+  CHECK(growth.to == 16);
+  CHECK(growth.percent == 70);
+  CHECK(growth.waiting_for == "a leader of shard 3");
+}
+
+TEST_CASE("the stored range of shard 255 ends where the next bucket begins") {
+  CHECK(replica_range({7, 255}).end == replica_range({8, 0}).start);
+}
+
+TEST_CASE("a bucket doubles by size until most shards are small enough, and no further") {
+  ShardCluster cluster(1);
+  REQUIRE(cluster.create(1).has_value());
+  const std::string value(std::size_t{16} << 10, 'v');
+  for (int key = 0; key < 96; ++key) cluster.put("key" + std::to_string(key), value);
+  set_growth(cluster, 1, 1);
+  REQUIRE(grows_to(cluster, 2));
+  cluster.sim.scheduler().run_for(35s);
+  CHECK(cluster.shards().size() == 2);
+  for (int key = 0; key < 96; ++key) CHECK(cluster.get("key" + std::to_string(key)) == value);
+  cluster.check_counters();
+}
+
+TEST_CASE("a node leaves while a bucket grows") {
+  ShardCluster cluster(2, {.nodes = 4});
+  REQUIRE(cluster.create(1).has_value());
+  cluster.work(1s);
+  const NodeId leaving = cluster.sim.id_of(cluster.leader());
+  propose(cluster, cluster::StageLeave{leaving});
+  set_growth(cluster, 4);
+  cluster.commit_plan();
+  REQUIRE(grows_to(cluster, 4));
+  REQUIRE(cluster.settle());
+  for (const ShardStatus& shard : cluster.shards())
+    CHECK(std::ranges::count(shard.voters, leaving) == 0);
+  cluster.check_counters();
+}
+
+TEST_CASE("a bucket is dropped while it grows") {
+  ShardCluster cluster(3);
+  REQUIRE(cluster.create(1).has_value());
+  cluster.put("key", "old");
+  set_growth(cluster, 8);
+  REQUIRE(cluster.drop().has_value());
+  REQUIRE(cluster.create(1).has_value());
+  set_growth(cluster, 2);
+  REQUIRE(grows_to(cluster, 2));
+  CHECK_FALSE(cluster.get("key").has_value());
+}
+
+TEST_CASE("a doubling ends after its parent was recovered by force") {
+  for (const Duration delay : {0ms, 150ms, 400ms}) {
+    ShardCluster cluster(4, {.nodes = 5});
+    REQUIRE(cluster.create(1).has_value());
+    for (int key = 0; key < 16; ++key) cluster.put("key" + std::to_string(key), "kept");
+    std::vector<NodeId> lost = cluster.shards().at(0).voters;
+    lost.pop_back();
+    set_growth(cluster, 2);
+    cluster.sim.scheduler().run_for(delay);
+    for (const NodeId node : lost) cluster.sim.kill(node);
+    cluster.sim.scheduler().run_for(10s);
+    propose(cluster, cluster::ForgetLost{lost, true});
+    cluster.sim.scheduler().run_for(1s);
+    REQUIRE(cluster.recover().has_value());
+    REQUIRE(grows_to(cluster, 2));
+    for (int key = 0; key < 16; ++key) CHECK(cluster.get("key" + std::to_string(key)) == "kept");
+  }
+}
+
+}  // namespace ouro::strong::doubling_test

@@ -49,6 +49,8 @@ struct Predicate {
 /// As an expression spells it.
 std::string_view name(Predicate::Op op);
 bool takes_operands(Predicate::Op op, std::size_t count);
+/// Whether a constant operand may have that type.
+bool takes_constant(Predicate::Op op, Type type);
 
 struct Condition {
   std::vector<Predicate> predicates{};  ///< In postfix order. Not empty.

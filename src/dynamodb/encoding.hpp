@@ -13,7 +13,7 @@ namespace ouro::dynamodb {
 
 struct KeyedUpdate {
   Update update{};
-  Item key{};  ///< A missing item begins with these attributes.
+  std::string key{};  ///< The stored item that stands for a missing one.
 };
 
 std::string encode_condition(const Condition& condition);

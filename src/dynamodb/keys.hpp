@@ -6,6 +6,7 @@
 // No term is a prefix of another. A position in an index is a term followed by the item's key.
 #pragma once
 
+#include "cluster/state/tables.hpp"
 #include "dynamodb/json.hpp"
 #include "dynamodb/value.hpp"
 
@@ -20,20 +21,13 @@ namespace ouro::dynamodb {
 constexpr std::size_t partition_key_size_max = 2048;
 constexpr std::size_t sort_key_size_max = 1024;
 
-struct KeyAttribute {
-  std::string name{};
-  Type type = Type::string;  ///< An ordered type.
-};
+using cluster::KeyAttribute;
+using cluster::KeySchema;
 
-/// Of a table or an index.
-struct KeySchema {
-  KeyAttribute partition{};
-  std::optional<KeyAttribute> sort{};
-
-  bool has(std::string_view attribute) const {
-    return attribute == partition.name || (sort && attribute == sort->name);
-  }
-};
+Type type_of(const KeyAttribute& attribute);
+inline bool is_key(const KeySchema& schema, std::string_view attribute) {
+  return attribute == schema.partition.name || (schema.sort && attribute == schema.sort->name);
+}
 
 /// "TABLE/", with which all keys of the table begin.
 std::string table_prefix(std::string_view table);

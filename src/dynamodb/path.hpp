@@ -19,13 +19,16 @@ using Path = std::vector<PathStep>;
 /// The top-level attribute.
 inline const std::string& root_of(const Path& path) { return std::get<std::string>(path.front()); }
 
+/// "[a, b, [2]]", for messages.
+std::string describe(const Path& path);
+
 /// Null if the item has nothing there.
 const Value* resolve(const Item& item, const Path& path);
 /// The value that contains the last step, of a path with several steps.
 Value* resolve_parent(Item& item, const Path& path);
 
 /// The reason, if one path contains another, or two treat one value as both a list and a map.
-std::optional<std::string> find_collision(std::vector<const Path*> paths);
+std::optional<std::string> find_collision(const std::vector<Path>& paths);
 
 struct Projection {
   std::vector<Path> paths{};  ///< Sorted, and without collisions.

@@ -24,7 +24,7 @@ std::optional<Value> value_from_stored(Json json);
 std::optional<Value> stored_attribute(const kv::JsonTree& item, std::string_view attribute);
 
 /// Like append_wire() of from_stored(), without building the item. False if `stored` is not a JSON
-/// object; `out` is then unspecified.
-bool append_stored_as_wire(std::string& out, std::string_view stored);
+/// object; `out` is then unspecified. `size` receives size_of() the item.
+bool append_stored_as_wire(std::string& out, std::string_view stored, std::size_t* size = nullptr);
 
 }  // namespace ouro::dynamodb

@@ -37,10 +37,10 @@ Status check_update(const Update& update, const KeySchema& schema);
 
 /// Every operand and list index refers to the item as it was. Checks the size and the nesting of
 /// the result. For a missing item, pass its key.
-Result<Item> apply_update(const Update& update, Item item);
+/// `written` receives what the ReturnValues UPDATED_NEW selects.
+Result<Item> apply_update(const Update& update, Item item, Item* written = nullptr);
 
-/// What the ReturnValues UPDATED_OLD and UPDATED_NEW select. `old` is the item before the update.
-Projection updated_paths_before(const Update& update);
-Projection updated_paths_after(const Update& update, const Item& old);
+/// What UPDATED_OLD selects.
+Projection updated_paths(const Update& update);
 
 }  // namespace ouro::dynamodb

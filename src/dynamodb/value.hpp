@@ -76,6 +76,11 @@ Value* find(Item& item, std::string_view attribute);
 /// Adds or replaces an attribute.
 void assign(Item& item, std::string_view attribute, Value value);
 void erase(Item& item, std::string_view attribute);
+Status check_attribute_name(std::string_view attribute);
+
+void sort_attributes(Item& item);
+/// False if an element repeats.
+bool sort_set(Value& set);
 
 /// Unordered unless both have the same ordered type.
 std::partial_ordering compare(const Value& a, const Value& b);
@@ -87,6 +92,7 @@ std::size_t size_of(const Item& item);
 /// The same without the elements or attributes, and what each of those adds in a list or a map.
 std::size_t own_size_of(const Value& value);
 constexpr std::size_t element_overhead = 1;
+constexpr std::size_t document_overhead = 3;  ///< The size of an empty list or map.
 
 /// 1, unless the value is a list or a map with contents.
 std::size_t levels_of(const Value& value);

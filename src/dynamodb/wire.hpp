@@ -15,4 +15,7 @@ Result<Item> parse_item(Json json);
 void append_wire(std::string& out, const Value& value);
 void append_wire(std::string& out, const Item& item);
 
+/// The bytes of a scalar as text: a binary is in base64, and a number has no exponent.
+std::string text_of(const Value& scalar);
+
 }  // namespace ouro::dynamodb

@@ -120,10 +120,15 @@ void append_json(std::string& out, const JsonValue& value) {
 
 void append_json_string(std::string& out, std::string_view text) {
   out += '"';
-  for (const char c : text) {
-    if (static_cast<unsigned char>(c) >= 0x20 && c != '"' && c != '\\')
-      out += c;
-    else if (const std::size_t index = escapable.find(c); index != std::string_view::npos)
+  while (true) {
+    const auto* const special = std::find_if(text.begin(), text.end(), [](unsigned char byte) {
+      return byte < 0x20 || byte == '"' || byte == '\\';
+    });
+    out.append(text.data(), static_cast<std::size_t>(special - text.begin()));
+    if (special == text.end()) break;
+    const char c = *special;
+    text = {special + 1, text.end()};
+    if (const std::size_t index = escapable.find(c); index != std::string_view::npos)
       out.append(1, '\\').append(1, escape_letters[index]);
     else
       out.append("\\u00").append(to_hex(std::string_view(&c, 1)));

@@ -1,0 +1,234 @@
+#include "dynamodb/keys.hpp"
+
+#include "base/check.hpp"
+#include "base/hash.hpp"
+#include "dynamodb/number.hpp"
+#include "dynamodb/stored.hpp"
+
+#include <fmt/core.h>
+
+#include <array>
+#include <utility>
+
+namespace ouro::dynamodb {
+namespace {
+
+/// Sorts before every escaped byte.
+constexpr std::string_view term_terminator("\0\1", 2);
+
+/// The second is null without a sort key.
+std::array<const KeyAttribute*, 2> key_attributes(const KeySchema& schema) {
+  return {&schema.partition, schema.sort ? &*schema.sort : nullptr};
+}
+
+std::string sortable(const Value& value) {
+  return value.type == Type::number ? sortable_number(value.bytes) : value.bytes;
+}
+
+std::string escaped_sortable(const Value& value) {
+  std::string escaped;
+  for (const char byte : sortable(value)) {
+    escaped += byte;
+    if (byte == '\0') escaped += '\xff';
+  }
+  return escaped;
+}
+
+void append_hash(std::string& out, std::uint64_t hash) {
+  for (int shift = 28; shift >= 0; shift -= 4) out += "0123456789abcdef"[hash >> shift & 15];
+}
+
+std::string with_partition(std::string out, const Value& partition) {
+  const std::string bytes = sortable(partition);
+  out.reserve(out.size() + bytes.size() + 48);
+  append_hash(out, hash64(bytes) >> 32);
+  out.append(1, ':')
+      .append(std::to_string(bytes.size()))
+      .append(1, ':')
+      .append(bytes)
+      .push_back('/');
+  return out;
+}
+
+/// The first string after all that begin with `prefix`, which has a byte other than 0xff.
+std::string after_prefix(std::string prefix) {
+  while (prefix.back() == '\xff') prefix.pop_back();
+  prefix.back() = static_cast<char>(prefix.back() + 1);
+  return prefix;
+}
+
+std::size_t size_limit(const KeySchema& schema, std::string_view attribute) {
+  return attribute == schema.partition.name ? partition_key_size_max : sort_key_size_max;
+}
+
+std::string empty_key_text(const Value& value) {
+  return fmt::format("The AttributeValue for a key attribute cannot contain an empty {} value.",
+                     value.type == Type::string ? "string" : "binary");
+}
+
+/// The attributes of a stored item that the schema names.
+Item stored_key(const KeySchema& schema, const kv::JsonTree& item) {
+  Item key;
+  for (const KeyAttribute* attribute : key_attributes(schema)) {
+    if (attribute == nullptr) break;
+    if (std::optional<Value> value = stored_attribute(item, attribute->name))
+      assign(key, attribute->name, std::move(*value));
+  }
+  return key;
+}
+
+KeySpan span_of(const std::string& prefix, const KeyCondition& condition, bool in_index) {
+  const auto first = [&](const Value& sort) {
+    return prefix + (in_index ? escaped_sortable(sort) : sortable(sort));
+  };
+  const auto after = [&](const Value& sort) {
+    return in_index ? after_prefix(first(sort).append(term_terminator)) : first(sort) + '\0';
+  };
+  const Value& operand = condition.operand;
+  switch (condition.op) {
+    case KeyCondition::Op::any:
+      break;
+    case KeyCondition::Op::equal:
+      return {prefix, first(operand), after(operand)};
+    case KeyCondition::Op::less:
+      return {prefix, prefix, first(operand)};
+    case KeyCondition::Op::less_equal:
+      return {prefix, prefix, after(operand)};
+    case KeyCondition::Op::greater:
+      return {prefix, after(operand), after_prefix(prefix)};
+    case KeyCondition::Op::greater_equal:
+      return {prefix, first(operand), after_prefix(prefix)};
+    case KeyCondition::Op::between:
+      return {prefix, first(operand), after(condition.upper)};
+    case KeyCondition::Op::begins_with:
+      return {prefix, first(operand), after_prefix(first(operand))};
+  }
+  return {prefix, prefix, after_prefix(prefix)};
+}
+
+}  // namespace
+
+Type type_of(const KeyAttribute& attribute) {
+  if (attribute.type == cluster::KeyType::string) return Type::string;
+  return attribute.type == cluster::KeyType::number ? Type::number : Type::binary;
+}
+
+std::string table_prefix(std::string_view table) { return std::string(table) + '/'; }
+
+std::string partition_prefix(std::string_view table, const Value& partition) {
+  return with_partition(table_prefix(table), partition);
+}
+
+Status check_key_value(const KeySchema& schema, std::string_view attribute, const Value& value) {
+  if (value.bytes.empty())
+    return validation_error(fmt::format("One or more parameter values are not valid. {} Key: {}",
+                                        empty_key_text(value), attribute));
+  if (value.bytes.size() <= size_limit(schema, attribute)) return {};
+  return invalid_parameter(
+      attribute == schema.partition.name
+          ? "Size of hashkey has exceeded the maximum size limit of2048 bytes"
+          : "Aggregated size of all range keys has exceeded the size limit of 1024 bytes");
+}
+
+Result<std::string> encode_key(std::string_view table, const KeySchema& schema, const Item& key) {
+  const auto has = [&key](const KeyAttribute& attribute) {
+    const Value* const value = find(key, attribute.name);
+    return value != nullptr && value->type == type_of(attribute);
+  };
+  if (key.size() != (schema.sort ? 2U : 1U) || !has(schema.partition) ||
+      (schema.sort && !has(*schema.sort)))
+    return validation_error("The provided key element does not match the schema");
+  return key_of_item(table, schema, key);
+}
+
+Result<std::string> key_of_item(std::string_view table, const KeySchema& schema, const Item& item) {
+  std::string key;
+  for (const KeyAttribute* attribute : key_attributes(schema)) {
+    if (attribute == nullptr) break;
+    const Value* const value = find(item, attribute->name);
+    if (value == nullptr)
+      return invalid_parameter(fmt::format("Missing the key {} in the item", attribute->name));
+    if (value->type != type_of(*attribute))
+      return invalid_parameter(fmt::format("Type mismatch for key {} expected: {} actual: {}",
+                                           attribute->name, name(type_of(*attribute)),
+                                           name(value->type)));
+    if (const Status valid = check_key_value(schema, attribute->name, *value); !valid)
+      return valid.error();
+    if (key.empty())
+      key = partition_prefix(table, *value);
+    else
+      key += sortable(*value);
+  }
+  return key;
+}
+
+void copy_key_attributes(const KeySchema& schema, const Item& item, Item& key) {
+  for (const KeyAttribute* attribute : key_attributes(schema)) {
+    if (attribute == nullptr) break;
+    if (const Value* const value = find(item, attribute->name))
+      assign(key, attribute->name, *value);
+  }
+}
+
+std::optional<std::string> index_term(const KeySchema& index, const Item& item) {
+  const Value* const partition = find(item, index.partition.name);
+  const Value* const sort = index.sort ? find(item, index.sort->name) : nullptr;
+  if (partition == nullptr || (index.sort && sort == nullptr) || !check_index_key("", index, item))
+    return std::nullopt;
+  std::string term = with_partition({}, *partition);
+  if (sort != nullptr) term += escaped_sortable(*sort);
+  term += term_terminator;
+  return term;
+}
+
+std::optional<std::string> index_term(const KeySchema& index, const kv::JsonTree& item) {
+  return index_term(index, stored_key(index, item));
+}
+
+Status check_index_key(std::string_view index_name, const KeySchema& index, const Item& item) {
+  for (const KeyAttribute* attribute : key_attributes(index)) {
+    const Value* const value = attribute != nullptr ? find(item, attribute->name) : nullptr;
+    if (value == nullptr) continue;
+    if (value->type != type_of(*attribute))
+      return invalid_parameter(
+          fmt::format("Type mismatch for Index Key {} Expected: {} Actual: {} IndexName: {}",
+                      attribute->name, name(type_of(*attribute)), name(value->type), index_name));
+    if (value->bytes.empty())
+      return validation_error(fmt::format(
+          "One or more parameter values are not valid. A value specified for a secondary index key "
+          "is not supported. {} IndexName: {}, IndexKey: {}",
+          empty_key_text(*value), index_name, attribute->name));
+    if (const std::size_t limit = size_limit(index, attribute->name); value->bytes.size() > limit)
+      return invalid_parameter(
+          fmt::format("Size limit exceeded for Index Key {} Actual Size: {} bytes Max Size: {} "
+                      "bytes IndexName: {}",
+                      attribute->name, value->bytes.size(), limit, index_name));
+  }
+  return {};
+}
+
+Status check_index_key(std::string_view index_name, const KeySchema& index,
+                       const kv::JsonTree& item) {
+  return check_index_key(index_name, index, stored_key(index, item));
+}
+
+KeySpan table_span(std::string_view table, const KeyCondition& condition) {
+  return span_of(partition_prefix(table, condition.partition), condition, false);
+}
+
+KeySpan index_span(const KeyCondition& condition) {
+  return span_of(with_partition({}, condition.partition), condition, true);
+}
+
+KeySpan segment_span(std::string_view prefix, std::uint32_t segment, std::uint32_t total) {
+  check(segment < total);
+  const auto start_of = [prefix, total](std::uint64_t index) {
+    std::string start(prefix);
+    if (index == total) return start + 'g';  // after every hexadecimal digit
+    append_hash(start, (index << 32) / total);
+    return start;
+  };
+  return {std::string(prefix), start_of(segment), start_of(segment + 1)};
+}
+
+}  // namespace ouro::dynamodb

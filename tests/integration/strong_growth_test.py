@@ -26,7 +26,7 @@ class StrongGrowthTest(BackupTest):
         since = request(node, "GET", "/v1/kv/b?prefix=counter/&snapshot=1")["since"]
         with shard_load.Writers(demo.others(leader), "b", 0.02) as writers:
             configure(node, "b", watch=True, shards=8)
-            cluster.wait_until(lambda: len(request(node, "GET", "/v1/routing/b")["ranges"]) > 2, 60, "a doubling")
+            cluster.wait_until(lambda: len(request(node, "GET", "/v1/ring/routes/b")["ranges"]) > 2, 60, "a doubling")
             demo.kill(leader)
             await_shards(node, "b", 8)
         demo.start_node(leader)
@@ -47,7 +47,7 @@ class StrongGrowthTest(BackupTest):
             since = page["cursor"]
 
     def assert_routes_match_shards(self, node):
-        table = request(node, "GET", "/v1/routing/b")
+        table = request(node, "GET", "/v1/ring/routes/b")
         shards = sorted(request(node, "GET", "/v1/shards/b")["shards"], key=lambda shard: shard["first_token"])
         self.assertEqual([shard["shard"] for shard in shards], [0, 4, 2, 6, 1, 5, 3, 7])
         for key in range(32):

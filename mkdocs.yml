@@ -24,6 +24,7 @@ nav:
       - using/consistency.md
       - using/types.md
       - using/strong-buckets.md
+      - using/dynamodb.md
       - using/buckets.md
       - using/scans.md
       - using/indexes.md

@@ -137,8 +137,17 @@ api_units = {
     'usage/usage_table.cpp',
   ),
   'api_dynamodb': files(
+    'dynamodb/capacity.cpp',
     'dynamodb/context.cpp',
+    'dynamodb/dispatch.cpp',
     'dynamodb/error.cpp',
+    'dynamodb/item_operations.cpp',
+    'dynamodb/item_request.cpp',
+    'dynamodb/item_response.cpp',
+    'dynamodb/item_txn.cpp',
+    'dynamodb/page_builder.cpp',
+    'dynamodb/page_operations.cpp',
+    'dynamodb/page_request.cpp',
     'dynamodb/parameters.cpp',
   ),
   'api_monitoring': files(

@@ -1,5 +1,6 @@
 // The route of the DynamoDB API: runs the operation that X-Amz-Target names.
 #include "api/dynamodb/context.hpp"
+#include "api/dynamodb/data_operations.hpp"
 #include "api/http/aws_response.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
@@ -7,7 +8,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 namespace ouro::api {
 namespace ddb {
@@ -16,10 +16,20 @@ namespace {
 struct NamedOperation {
   std::string_view name;
   OperationHandler run;
-  bool writes = false;
 };
 
-const std::vector<NamedOperation> named_operations{};
+constexpr NamedOperation named_operations[]{
+    {"GetItem", get_item},
+    {"PutItem", put_item},
+    {"UpdateItem", update_item},
+    {"DeleteItem", delete_item},
+    {"Query", query_items},
+    {"Scan", scan_items},
+    {"BatchGetItem", batch_get_item},
+    {"BatchWriteItem", batch_write_item},
+    {"TransactGetItems", transact_get_items},
+    {"TransactWriteItems", transact_write_items},
+};
 
 /// A feature of DynamoDB that is left out, and a word in the targets of its operations.
 struct OmittedFeature {
@@ -79,7 +89,7 @@ Task<HttpResponse> serve_dynamodb(Call call) {
   ddb::Context context{call, body.root()};
   ddb::Expected<std::string> json = co_await (*operation)->run(context);
   if (!json) co_return ddb::error_response(call, json.error());
-  if (!(*operation)->writes && call.unsent.refuses(*json))
+  if (call.unsent.refuses(*json) && is_aws_read(call.request.head))
     co_return problem_response(problem_of(too_much_unsent()), call.asked);
   co_return ddb::counted_response(call, *std::move(json), 200);
 }

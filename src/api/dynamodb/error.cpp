@@ -19,7 +19,7 @@ std::string_view namespace_of(std::string_view type) {
 ApiError invalid(std::string message) { return {"ValidationException", std::move(message)}; }
 
 ApiError invalid_parameter(std::string_view message) {
-  return invalid("One or more parameter values were invalid: " + std::string(message));
+  return error_of(dynamodb::invalid_parameter(message));
 }
 
 ApiError malformed(std::string message) { return {"SerializationException", std::move(message)}; }
@@ -37,10 +37,23 @@ ApiError unknown_outcome(std::string message) {
       problem_of(strong::Failure{strong::FailureCode::timeout, std::move(message), true}));
 }
 
+ApiError corrupt_item() {
+  return error_of(
+      strong::Failure{strong::FailureCode::storage, "A stored value is not a valid item"});
+}
+
+ApiError error_of(const dynamodb::Error& error) { return {error.type, error.message}; }
+
+bool is_outdated(const strong::Failure& failure) {
+  using Code = strong::FailureCode;
+  return failure.code == Code::no_table || failure.code == Code::index_building;
+}
+
 ApiError error_of(const strong::Failure& failure) {
   if (failure.indeterminate) return unknown_outcome(failure.detail);
   if (failure.code == strong::FailureCode::not_strong) return not_found();
-  if (failure.code == strong::FailureCode::timeout) return unavailable(failure.detail);
+  if (failure.code == strong::FailureCode::timeout || is_outdated(failure))
+    return unavailable(failure.detail);
   Problem problem = problem_of(failure);
   if (problem.status >= 500) return ApiError(std::move(problem));
   return invalid(failure.detail);

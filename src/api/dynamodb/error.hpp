@@ -3,6 +3,7 @@
 
 #include "api/http/problem.hpp"
 #include "base/result.hpp"
+#include "dynamodb/error.hpp"
 
 #include <boost/system/result.hpp>
 
@@ -17,6 +18,7 @@ struct Failure;
 namespace ouro::api::ddb {
 
 struct ApiError {
+  ApiError() = default;
   /// A 400 of DynamoDB's own. `name`, such as "ResourceInUseException", has static storage.
   ApiError(std::string_view name, std::string message)
       : type(name), problem(400, {}, std::move(message)) {}
@@ -44,8 +46,14 @@ ApiError unavailable(std::string message);
 /// 500: the request may or may not take effect. SDKs retry.
 ApiError unknown_outcome(std::string message);
 
+/// 500: a stored value is not an item.
+ApiError corrupt_item();
+
+ApiError error_of(const dynamodb::Error& error);
 /// An unknown outcome is never a 4xx.
 ApiError error_of(const strong::Failure& failure);
+/// Whether a shard did nothing because it has another definition of a table than this node.
+bool is_outdated(const strong::Failure& failure);
 
 /// The body of an error that has a `type`.
 std::string error_json(const ApiError& error);

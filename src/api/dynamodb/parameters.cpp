@@ -41,8 +41,8 @@ bool is_resource_name(std::string_view name) {
 }
 
 std::optional<ApiError> RequestBody::parse(std::string_view text) {
-  if (!kv::JsonTree::begins_object(text)) return malformed("The body must be a JSON object");
-  if (!tree_.parse(text)) return malformed(tree_.problem());
+  if (const auto parsed = dynamodb::parse_request(text, tree_); !parsed)
+    return error_of(parsed.error());
   return std::nullopt;
 }
 
@@ -161,11 +161,7 @@ std::vector<Parameter> Parameter::children(std::size_t least, std::size_t most) 
   return all;
 }
 
-std::size_t Parameter::size() const {
-  std::size_t count = 0;
-  if (present_) tree().for_each_child(node_, [&count](kv::JsonTree::Node) { ++count; });
-  return count;
-}
+std::size_t Parameter::size() const { return json().size(); }
 
 std::string Parameter::name() const { return tree().name(node_); }
 

@@ -10,6 +10,7 @@
 #pragma once
 
 #include "api/dynamodb/error.hpp"
+#include "dynamodb/json.hpp"
 #include "kv/model/index/json_tree.hpp"
 
 #include <cstddef>
@@ -65,15 +66,15 @@ class Parameter {
   /// What has been noted anywhere in the request.
   std::optional<ApiError> error() const;
 
-  const kv::JsonTree& tree() const;
-  std::optional<kv::JsonTree::Node> node() const {
-    return present_ ? std::optional(node_) : std::nullopt;
+  dynamodb::Json json() const {
+    return present_ ? dynamodb::Json(tree(), node_) : dynamodb::Json();
   }
 
  private:
   friend class RequestBody;
   Parameter(RequestBody& body, kv::JsonTree::Node node);
 
+  const kv::JsonTree& tree() const;
   /// Whether it is present and begins with `first`. Notes another type.
   bool is(char first, std::string_view type) const;
   void note_type(std::string_view type) const;

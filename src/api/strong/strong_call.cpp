@@ -3,6 +3,7 @@
 #include "api/data/kv_terms.hpp"
 #include "api/http/access_gate.hpp"
 #include "api/http/routes.hpp"
+#include "runtime/coroutine.hpp"
 
 #include <algorithm>
 #include <array>
@@ -88,7 +89,50 @@ Problem problem_for(strong::FailureCode code, const std::string& detail) {
   return {500, "storage", detail};
 }
 
+/// A transaction counts as one operation: a get if it cannot write, a delete if it can only delete,
+/// and otherwise a put.
+kv::Operation operation_of(const strong::Txn& txn) {
+  kv::Operation counted = kv::Operation::get;
+  for (const auto* const branch : {&txn.then, &txn.otherwise})
+    for (const strong::Operation& operation : *branch) {
+      if (operation.kind == strong::Operation::Kind::remove)
+        counted = kv::Operation::remove;
+      else if (operation.kind != strong::Operation::Kind::get)
+        return kv::Operation::put;
+    }
+  return counted;
+}
+
+/// The distinct keys that a transaction names, in order. Ranges name none.
+std::vector<std::string> keys_of(const strong::Txn& txn) {
+  std::vector<std::string> keys;
+  for (const strong::Compare& compare : txn.compare)
+    if (!compare.range) keys.push_back(compare.key);
+  for (const auto* const branch : {&txn.then, &txn.otherwise})
+    for (const strong::Operation& operation : *branch)
+      if (!operation.range) keys.push_back(operation.key);
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
 }  // namespace
+
+Task<strong::Outcome<strong::TxnResult>> execute_recorded(const Call& call, strong::Target target,
+                                                          strong::Txn txn) {
+  const OperationTimer timer(call.services, call.request.received);
+  const kv::Operation operation = operation_of(txn);
+  std::vector<std::string> keys = keys_of(txn);
+  strong::Outcome<strong::TxnResult> outcome =
+      co_await call.services.strong->execute(std::move(target), std::move(txn));
+  kv::KeyName name{call.name.bucket, keys.empty() ? std::string() : std::move(keys.front())};
+  timer.record(operation, name, operation_status(outcome));
+  for (std::size_t i = 1; i < keys.size() && call.services.recorder != nullptr; ++i) {
+    name.key = std::move(keys[i]);
+    call.services.recorder->note_key(name);
+  }
+  co_return outcome;
+}
 
 bool is_strong_bucket(const Services& services, std::string_view bucket) {
   return services.metadata.view()->bucket(bucket).conflicts == cluster::Conflicts::strong;

@@ -15,6 +15,10 @@ Checked<strong::Target> strong_target(const Call& call);
 
 strong::Caller strong_caller(const Call& call);
 
+/// Executes a transaction, and records it under its first key.
+Task<strong::Outcome<strong::TxnResult>> execute_recorded(const Call& call, strong::Target target,
+                                                          strong::Txn txn);
+
 Problem problem_of(const strong::Failure& failure);
 
 template <class Value>

@@ -1,0 +1,184 @@
+// Runs the requests that name their items: single ones, batches and transactions.
+#include "api/dynamodb/data_operations.hpp"
+#include "api/dynamodb/item_response.hpp"
+#include "api/dynamodb/item_txn.hpp"
+#include "api/dynamodb/table_lookup.hpp"
+#include "api/http/authorize.hpp"
+#include "api/strong/strong_call.hpp"
+#include "base/coding.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/when_all.hpp"
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace ouro::api::ddb {
+namespace {
+
+/// Actions of a batch that run at once. It bounds what is read beyond batch_read_size_max.
+constexpr std::size_t batch_wave_size = 25;
+/// The size of a larger item collection is not reported.
+constexpr std::size_t measured_items_max = 1000;
+
+std::optional<ApiError> authorize_actions(const Context& context, const ItemRequest& request) {
+  const ItemAction* previous = nullptr;
+  for (const ItemAction& action : request.actions) {
+    const bool repeats = previous != nullptr && previous->table_name == action.table_name &&
+                         previous->verbs() == action.verbs();
+    previous = &action;
+    if (repeats) continue;
+    if (auto denial = context.authorize(action.verbs(), action.table_name)) return denial;
+  }
+  return std::nullopt;
+}
+
+/// False if an action does not fit the tables that this node knows, which may be outdated.
+bool bind_known(const Context& context, std::span<ItemAction> actions) {
+  for (ItemAction& action : actions) {
+    cluster::SharedTable table = known_table(context, action.table_name);
+    if (!table || !bind_table(action, std::move(table))) return false;
+  }
+  return true;
+}
+
+Task<std::optional<ApiError>> bind_consulted(const Context& context, const ItemRequest& request,
+                                             std::span<ItemAction> actions) {
+  std::map<std::string_view, cluster::SharedTable> tables;
+  for (std::size_t index = 0; index < actions.size(); ++index) {
+    cluster::SharedTable& table = tables[actions[index].table_name];
+    if (!table) {
+      const auto found = co_await consult_table(context, actions[index].table_name);
+      if (!found) co_return found.error();
+      table = *found;
+    }
+    if (const dynamodb::Status bound = bind_table(actions[index], table); !bound)
+      co_return invalid_action(request, index, bound.error().message);
+  }
+  co_return std::nullopt;
+}
+
+strong::Target target_for(const Context& context, std::span<const ItemAction> actions) {
+  strong::Target target = context.target();
+  for (const ItemAction& action : actions)
+    if (std::ranges::find(target.tables, action.table->id) == target.tables.end())
+      target.tables.push_back(action.table->id);
+  return target;
+}
+
+/// Runs bound actions as one transaction.
+Task<std::optional<ApiError>> run_actions(const Context& context, ItemRequest& request,
+                                          std::span<ItemAction> actions) {
+  std::string_view invocation = context.invocation_id();
+  std::string invented;  // it lets this node resend the write to a new leader
+  if (invocation.empty() && !request.reads()) {
+    put_big64(invented, context.services().random.next());
+    invocation = invented;
+  }
+  for (std::size_t attempt = 1;; ++attempt) {
+    strong::Outcome<strong::TxnResult> outcome =
+        co_await execute_recorded(context.call, target_for(context, actions),
+                                  txn_of(request, actions, context.call.caller.user(), invocation));
+    if (outcome || !is_outdated(outcome.error()) || attempt == table_attempts_max)
+      co_return settle_actions(request, actions, std::move(outcome));
+    std::optional<ApiError> error = co_await bind_consulted(context, request, actions);
+    if (!error) error = check_distinct(request);
+    if (error) co_return error;
+  }
+}
+
+Task<void> run_batch_action(const Context& context, ItemRequest& request, ItemAction& action) {
+  action.failure = co_await run_actions(context, request, std::span(&action, 1));
+}
+
+Task<std::optional<ApiError>> run_batch(const Context& context, ItemRequest& request) {
+  std::span<ItemAction> rest = request.actions;
+  for (std::size_t bytes = 0; !rest.empty() && bytes <= batch_read_size_max;) {
+    const std::span<ItemAction> wave = rest.first(std::min(rest.size(), batch_wave_size));
+    rest = rest.subspan(wave.size());
+    std::vector<Task<void>> tasks;
+    tasks.reserve(wave.size());
+    for (ItemAction& action : wave) tasks.push_back(run_batch_action(context, request, action));
+    co_await when_all(context.services().clock, std::move(tasks));
+    for (const ItemAction& action : wave) bytes += action.result.value.bytes.size();
+  }
+  for (ItemAction& action : rest) action.failure = unavailable("The response is full");
+  co_return batch_error(request, context.call.asked.retried);
+}
+
+/// The writes are done, so a failure here only leaves out an estimate.
+Task<void> measure_collections(const Context& context, ItemRequest& request) {
+  std::map<std::string, std::optional<std::uint64_t>> sizes;
+  for (ItemAction& action : request.actions) {
+    if (!reports_collection(request, action)) continue;
+    const dynamodb::Value& partition =
+        *dynamodb::find(action.item, action.table->key.partition.name);
+    const strong::List list{.prefix = dynamodb::partition_prefix(action.table_name, partition),
+                            .limit = measured_items_max};
+    if (sizes.try_emplace(list.prefix).second) {
+      const strong::Outcome<strong::Listing> listing = co_await context.services().strong->list(
+          target_for(context, std::span(&action, 1)), list);
+      if (!listing || listing->more) continue;
+      std::uint64_t& size = sizes[list.prefix].emplace();
+      for (const strong::Listed& item : listing->items) size += item.key.size() + item.size;
+    }
+    action.collection_bytes = sizes[list.prefix];
+  }
+}
+
+Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemRequest> decoded) {
+  if (!decoded) co_return decoded.error();
+  ItemRequest& request = *decoded;
+  std::optional<ApiError> error = authorize_actions(context, request);
+  if (!error && !bind_known(context, request.actions))
+    error = co_await bind_consulted(context, request, request.actions);
+  if (!error) error = check_distinct(request);
+  if (error) co_return *error;
+  if (request.form != ItemRequest::Form::single)
+    charge_operations(context.call, request.actions.size());
+  if (request.form == ItemRequest::Form::batch)
+    error = co_await run_batch(context, request);
+  else
+    error = co_await run_actions(context, request, request.actions);
+  if (error) co_return *error;
+  if (request.collection_metrics) co_await measure_collections(context, request);
+  co_return item_response(request);
+}
+
+}  // namespace
+
+Task<Expected<std::string>> get_item(Context& context) {
+  return serve_items(context, decode_single(context.body, ItemAction::Kind::get));
+}
+
+Task<Expected<std::string>> put_item(Context& context) {
+  return serve_items(context, decode_single(context.body, ItemAction::Kind::put));
+}
+
+Task<Expected<std::string>> update_item(Context& context) {
+  return serve_items(context, decode_single(context.body, ItemAction::Kind::update));
+}
+
+Task<Expected<std::string>> delete_item(Context& context) {
+  return serve_items(context, decode_single(context.body, ItemAction::Kind::remove));
+}
+
+Task<Expected<std::string>> batch_get_item(Context& context) {
+  return serve_items(context, decode_batch_get(context.body));
+}
+
+Task<Expected<std::string>> batch_write_item(Context& context) {
+  return serve_items(context, decode_batch_write(context.body));
+}
+
+Task<Expected<std::string>> transact_get_items(Context& context) {
+  return serve_items(context, decode_transact_get(context.body));
+}
+
+Task<Expected<std::string>> transact_write_items(Context& context) {
+  return serve_items(context, decode_transact_write(context.body));
+}
+
+}  // namespace ouro::api::ddb

@@ -1,0 +1,73 @@
+#include "api/dynamodb/page_builder.hpp"
+
+#include "api/dynamodb/index_projection.hpp"
+#include "api/dynamodb/json_output.hpp"
+#include "base/check.hpp"
+#include "dynamodb/stored.hpp"
+#include "dynamodb/wire.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::api::ddb {
+namespace {
+
+constexpr std::size_t first_read_items = 256;
+constexpr std::size_t read_items_max = 1000;
+
+}  // namespace
+
+PageBuilder::PageBuilder(const PageRequest& request, const PagePlan& plan)
+    : request_(request), plan_(plan) {
+  if (request.select != PageRequest::Select::count) begin_member(out_, "Items") += '[';
+}
+
+std::size_t PageBuilder::wanted() const {
+  const std::size_t fitting =
+      size_ == 0 ? first_read_items : (page_size_max - size_) * examined_ / size_ + 1;
+  return std::min({request_.limit - examined_, fitting, read_items_max});
+}
+
+bool PageBuilder::add(std::string_view stored) {
+  check(!full());
+  std::optional<dynamodb::Item> item = dynamodb::from_stored(stored);
+  if (!item) return false;
+  if (plan_.index != nullptr && !plan_.fetches)
+    item = index_entry(*plan_.table, *plan_.index, *std::move(item));
+  ++examined_;
+  size_ += dynamodb::size_of(*item);
+  stored_size_ += stored.size();
+  if (examined_ == request_.limit || size_ >= page_size_max || stored_size_ >= page_stored_size_max)
+    last_key_ = position_key(plan_, *item);
+  const std::optional<dynamodb::Condition>& filter = request_.expressions.filter;
+  if (!filter || dynamodb::matches(*filter, *item)) append_item(*item);
+  return true;
+}
+
+void PageBuilder::append_item(const dynamodb::Item& item) {
+  ++matched_;
+  if (request_.select == PageRequest::Select::count) return;
+  begin_element(out_);
+  if (request_.expressions.projection)
+    dynamodb::append_wire(out_, dynamodb::project(*request_.expressions.projection, item));
+  else if (request_.select == PageRequest::Select::projected && plan_.fetches)
+    dynamodb::append_wire(out_, index_entry(*plan_.table, *plan_.index, item));
+  else
+    dynamodb::append_wire(out_, item);
+}
+
+std::string PageBuilder::finish() && {
+  if (request_.select != PageRequest::Select::count) out_ += ']';
+  begin_member(out_, "Count") += std::to_string(matched_);
+  begin_member(out_, "ScannedCount") += std::to_string(examined_);
+  if (last_key_) dynamodb::append_wire(begin_member(out_, "LastEvaluatedKey"), *last_key_);
+  if (request_.capacity != CapacityDetail::none) {
+    ConsumedCapacity capacity;
+    capacity.add(read_units(size_, request_.consistent), plan_.index);
+    capacity.append(begin_member(out_, "ConsumedCapacity"), request_.table_name, request_.capacity);
+  }
+  out_ += '}';
+  return std::move(out_);
+}
+
+}  // namespace ouro::api::ddb

@@ -1,0 +1,44 @@
+// Filters and projects the items that a Query or a Scan examines, and writes its response. Pure.
+#pragma once
+
+#include "api/dynamodb/page_request.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::api::ddb {
+
+/// A page ends with the item that reaches this size, by DynamoDB's rules and before filtering.
+constexpr std::size_t page_size_max = std::size_t{1} << 20;
+/// Or this many stored bytes: an index with a small projection still reads whole items.
+constexpr std::size_t page_stored_size_max = std::size_t{16} << 20;
+
+/// Borrows its arguments.
+class PageBuilder {
+ public:
+  PageBuilder(const PageRequest& request, const PagePlan& plan);
+
+  bool full() const { return last_key_.has_value(); }
+  /// How many items to read next, judging by the sizes so far. The page must not be full.
+  std::size_t wanted() const;
+  /// Examines the next item. False if `stored` is not an item. The page must not be full.
+  [[nodiscard]] bool add(std::string_view stored);
+  /// The body. A page that is not full is the last.
+  std::string finish() &&;
+
+ private:
+  void append_item(const dynamodb::Item& item);
+
+  const PageRequest& request_;
+  const PagePlan& plan_;
+  std::string out_ = "{";
+  std::size_t examined_ = 0;
+  std::size_t matched_ = 0;
+  std::size_t size_ = 0;
+  std::size_t stored_size_ = 0;
+  std::optional<dynamodb::Item> last_key_;
+};
+
+}  // namespace ouro::api::ddb

@@ -28,6 +28,7 @@ nav:
       - using/buckets.md
       - using/scans.md
       - using/indexes.md
+      - using/strong-indexes.md
       - using/watches.md
       - using/batches.md
       - using/command-line.md

@@ -121,6 +121,7 @@ Users expected_users(const Route& route, const Users& everybody) {
     return {"admin", reads ? "reader" : route.method == HttpMethod::put ? "writer" : "deleter"};
   if (path == "/v1/kv/{bucket}") return reads ? Users{"admin", "lister"} : Users{"admin"};
   if (path.starts_with("/v1/query/")) return {"admin", "lister"};  // the handler demands read too
+  if (path.starts_with("/v1/update/")) return {"admin", "writer", "deleter"};  // and list and read
   if (path == "/v1/batch") return {"admin", "reader", "writer", "deleter", "neighbour"};
   if (path.starts_with("/v1/watch")) return {"admin", "watcher"};
   if (path == "/v1/buckets") return reads ? granted : Users{"admin", "operator"};

@@ -56,6 +56,7 @@ TEST_CASE("questions with a body are answered by a node that is read-only") {
   CHECK(refusal(HttpMethod::post, "/v1/ring/what-if?x=1") == 0);
   CHECK(refusal(HttpMethod::post, "/v1/query/b") == 0);
   CHECK(refusal(HttpMethod::post, "/v1/query/b/index") == 0);
+  CHECK(refusal(HttpMethod::post, "/v1/update/b/index") == 403);
   CHECK(refusal(HttpMethod::post, "/v1/backup/scan?limit=1") == 0);
   CHECK(refusal(HttpMethod::post, "/v1/backup/check") == 0);
   CHECK(refusal(HttpMethod::post, "/v1/backup/records/b") == 403);

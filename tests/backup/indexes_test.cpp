@@ -47,5 +47,26 @@ TEST_CASE("a cluster below feature level 4 gets the keys without the indexes") {
   CHECK(world.target.indexes["small"].empty());
 }
 
+TEST_CASE("a restore keeps a strong bucket locked until its unique indexes are built") {
+  for (const std::string end : {"ready", "failed"}) {
+    BackupWorld world;
+    world.source.level = world.target.level = 5;
+    world.add_strong_bucket();
+    world.source.indexes["ledger"] = {{"age", by_age},
+                                      {"id", R"({"fields":["id"],"name":"id","unique":true})"}};
+    REQUIRE(world.create().has_value());
+    int polls = 0;
+    world.target.next_index_state = [&] {
+      CHECK(world.target.locks.contains("ledger"));
+      return ++polls < 3 ? "building" : end;
+    };
+    REQUIRE(world.restore().has_value());
+    CHECK(polls == 3);
+    CHECK(world.target.locks.empty());
+    CHECK(world.target.indexes["ledger"] == world.source.indexes["ledger"]);
+    CHECK((world.environment.notices.find("has failed") != std::string::npos) == (end == "failed"));
+  }
+}
+
 }  // namespace
 }  // namespace ouro::backup::indexes_test

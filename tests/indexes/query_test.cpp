@@ -340,7 +340,6 @@ TEST_CASE("a strong bucket is queried without an index", "[query]") {
   CHECK(t.keys("b", R"({"where":{"n":{"gt":1,"lt":5}},"limit":2,"reverse":true})") ==
         Keys{"k4", "k3", "k2"});
   CHECK(t.ok("POST", "/v1/query/b", R"({"count":true})").at("count") == 6);
-  CHECK(t.problem("PUT", "/v1/indexes/b/n", R"({"fields":["n"]})") == "409 wrong_type");
 }
 
 TEST_CASE("a build waits for no dead node, which builds when it returns", "[query][unbuilt]") {

@@ -111,6 +111,7 @@ class Records(Audited):
             ("post", "/v1/kv/{bucket}/{key}"): ("?add=1", None),
             ("post", "/v1/batch"): ("", {"ops": [{"op": "delete", "bucket": "plain", "key": "k"}]}),
             ("post", "/v1/txn/{bucket}"): ("", {"then": [{"op": "delete", "key": "k"}]}),
+            ("post", "/v1/update/{bucket}/{name}"): ("", {"delete": True}),
             ("post", "/v1/leases/{bucket}"): ("", {"ttl": 60}),
             ("post", "/v1/cluster/double"): ("", {"dry_run": True}),
         }

@@ -328,9 +328,8 @@ class Indexes(ClusterTest):
         for method in ("GET", "DELETE"):
             self.assert_problem(self.node.ask(method, "/v1/indexes/defined/i8"), 404, "unknown_index")
 
-    def test_counters_sets_and_strong_buckets_have_no_indexes(self):
-        for bucket, properties in {"counter": {"type": "counter"}, "set": {"type": "set"},
-                                   "strong": {"conflict": "strong"}}.items():
+    def test_counters_and_sets_have_no_indexes(self):
+        for bucket, properties in {"counter": {"type": "counter"}, "set": {"type": "set"}}.items():
             ok(self.node, "PUT", f"/v1/buckets/{bucket}", properties)
             self.assert_problem(self.put_index(f"{bucket}/i"), 409, "wrong_type")
         for bucket in ("counter", "set"):

@@ -58,6 +58,13 @@ class Requests(unittest.TestCase):
         self.assertRaisesRegex(ouro.NotApplied, "too_many", next, query)
         self.assertEqual(([match.key for match in query], self.bodies()[-1]["cursor"]), ([b"b"], "1"))
 
+    def test_an_update_is_retried_after_a_refusal_but_not_after_an_unknown_outcome(self):
+        self.responses += [problem(429, "rate_limited"), problem(504, "timeout", retryable=True)]
+        self.assertRaises(ouro.OutcomeUnknown, self.bucket.update_where, "i", {}, {"a": 1})
+        self.assertRaises(ValueError, self.bucket.update_where, "i", {}, '{},"limit":9')
+        self.assertRaises(TypeError, self.bucket.delete_where, "i", None)
+        self.assertEqual([each.headers["Idempotency-Key"] for each in self.seen], [None, None])
+
     def test_a_count_adds_its_pages(self):
         self.responses += [ok(count=5, more=True, cursor="1"), ok(count=2, more=False)]
         self.assertEqual(self.bucket.count("i"), 7)

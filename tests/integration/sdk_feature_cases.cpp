@@ -97,6 +97,31 @@ TEST_CASE("an index is created, queried and dropped") {
   CHECK(bucket.index("by-n").error().code == "unknown_index");
 }
 
+TEST_CASE("a strong bucket has unique values, and updates by query that are sent once") {
+  const Bucket bucket = direct("strong");
+  const Index index{.name = "seat", .fields = {"n"}, .unique = true, .prefix = "seat/"};
+  CHECK(bucket.create_index(index).value().index.unique);
+  CHECK(bucket.count({.index = "seat", .snapshot = true}).value() == 0);  // waits for the build
+  const std::string exact = R"({"n":0.10000000000000000001})";
+  bucket.put("seat/a", exact).value();
+  bucket.put("seat/b", R"({"n":0.1})").value();
+  CHECK(bucket.put("seat/c", exact).error().code == "unique_violation");
+  CHECK(bucket.transact({{Compare::where("seat/a", exact), Compare::where("seat/b", exact)}})
+            .value()
+            .compared == std::vector{true, false});
+
+  const Selection vacant{"seat", R"({"by":null})"};
+  const Bucket lossy = proxied("strong");
+  script("refuse drop");
+  CHECK(lossy.update_where(vacant, R"({"by":"ann"})").error().outcome_unknown());
+  CHECK(bucket.count({"seat", vacant.where}).value() == 1);
+  CHECK(bucket.update_where(vacant, R"({},"limit":2)").error().code == "invalid_argument");
+  const Updated partial = bucket.update_where({.index = "seat", .limit = 2}, R"({"n":7})").value();
+  CHECK((partial.items.size() == 1 && partial.stopped && partial.stopped->status == 409));
+  CHECK(bucket.remove_where(vacant).value().items.at(0).document == exact);
+  bucket.drop_index("seat").value();
+}
+
 TEST_CASE("a transaction compares, reads and removes ranges") {
   const Bucket bucket = direct("strong");
   const KeyRange keys{.prefix = "r\xff/"};

@@ -49,8 +49,8 @@ class UpdateRun {
         break;
       }
       std::size_t tried = 0;
-      while (tried < page->items.size() && may_continue())
-        co_await change(std::move(page->items[tried++].key));
+      for (; tried < page->items.size() && may_continue(); ++tried)
+        co_await change(std::move(page->items[tried].key));
       query.cursor = std::move(page->cursor);
       result_.more = has_failed() || tried < page->items.size() || !query.cursor.empty();
     } while (result_.more && may_continue());

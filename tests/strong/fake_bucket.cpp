@@ -33,15 +33,45 @@ std::size_t FakeBucket::count(unsigned shard, RowKind kind) const {
 }
 
 bool FakeBucket::quiescent() const {
-  for (unsigned shard = 0; shard < layout_.first_shards; ++shard)
+  for (unsigned shard = 0; shard < leaders_.size(); ++shard)
     if (count(shard, RowKind::hold) + count(shard, RowKind::decision) > 0) return false;
   return true;
 }
 
+void FakeBucket::grow() {
+  const unsigned count = 2 * around.bucket.count();
+  around.bucket.shards.resize(count);
+  ++around.bucket.doublings;
+  faults_.resize(count);
+  leaders_.resize(count);
+  deposed_.resize(count);
+  for (unsigned child = count / 2; child < count; ++child)
+    around.bucket.shards[child].incoming = true;
+  for (unsigned child = count / 2; child < count; ++child) replace(child, {});
+}
+
+bool FakeBucket::grown() {
+  for (int ticks = 0; ticks < 1200 && around.bucket.is_growing(); ++ticks)
+    advance(std::chrono::milliseconds(50));
+  return !around.bucket.is_growing();
+}
+
+Awaited FakeBucket::run(const Txn& txn) {
+  Awaited awaited = start(txn);
+  for (int ticks = 0; ticks < 100 && state_of(awaited) == "no_leader"; ++ticks) {
+    advance(std::chrono::milliseconds(50));
+    awaited = start(txn);
+  }
+  return awaited;
+}
+
 Awaited FakeBucket::post(unsigned shard, const ShardRequest& request, Duration timeout) {
   auto awaited = std::make_shared<std::optional<ShardResponse>>();
-  open(nullptr, shard, encode_shard_request(request), around.now + timeout,
-       [awaited](const Result<SharedBytes>& result) { *awaited = decode_shard_response(result); });
+  open(nullptr, shard, encode_shard_request(request, layout_.splits), around.now + timeout,
+       [this, awaited](const Result<SharedBytes>& result) {
+         *awaited = decode_shard_response(result);
+         if (has_moved(**awaited)) layout_.learn(std::get<Failure>(**awaited).moved);
+       });
   return awaited;
 }
 
@@ -99,6 +129,12 @@ void FakeBucket::tick() {
   for (const std::vector<FakeTerm*>* terms : {&leaders_, &deposed_})
     for (FakeTerm* term : *terms)
       if (term != nullptr) term->tick();
+  for (unsigned shard = 0; shard < leaders_.size(); ++shard) {
+    const unsigned depth = around.bucket.depth(shard);
+    if (leaders_[shard]->reported_depth > depth)
+      around.bucket.shards.at(cluster::child_shard(shard, depth)).incoming = false;
+  }
+  layout_.splits.merge(splits_of(around.bucket));
   std::erase_if(open_, [](const auto& exchange) { return !exchange->done; });
   const std::vector<std::shared_ptr<Exchange>> waiting = open_;  // callbacks open more
   for (const auto& exchange : waiting)
@@ -151,9 +187,16 @@ void FakeBucket::replace(unsigned shard, RowMap rows, bool followed) {
 }
 
 void FakeBucket::recover(std::optional<unsigned> lost) {
+  std::map<unsigned, RowMap> survivors;
+  if (lost) survivors.try_emplace(*lost);
+  recover_from(survivors);
+}
+
+void FakeBucket::recover_from(const std::map<unsigned, RowMap>& survivors) {
+  layout_.splits = splits_of(around.bucket);
   recovered_era_ = ++era_;
-  for (unsigned shard = 0; shard < layout_.first_shards; ++shard) {
-    replace(shard, shard == lost ? RowMap() : leaders_[shard]->depose(0));
+  for (unsigned shard = 0; shard < leaders_.size(); ++shard) {
+    replace(shard, survivors.contains(shard) ? survivors.at(shard) : leaders_[shard]->depose(0));
     stop_deposed(shard);
   }
 }

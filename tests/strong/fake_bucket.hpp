@@ -9,6 +9,7 @@
 #include <chrono>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -39,6 +40,13 @@ class FakeBucket {
   /// Whether no shard has a prepare or a decision.
   bool quiescent() const;
 
+  /// Places a child for every shard. Ticks record the splits that leaders report.
+  void grow();
+  /// Advances until all splits are reported. False if that takes a minute.
+  bool grown();
+  /// By which requests are routed. It learns from responses and reports.
+  const KeyLayout& layout() const { return layout_; }
+
   /// Queues a request without taking a step.
   Awaited post(unsigned shard, const ShardRequest& request,
                Duration timeout = std::chrono::seconds(5));
@@ -46,6 +54,8 @@ class FakeBucket {
   /// The same, followed by settle().
   Awaited start(unsigned shard, const ShardRequest& request);
   Awaited start(Txn txn);
+  /// Like a client, repeats it for up to five seconds while it fails with no_leader.
+  Awaited run(const Txn& txn);
   Awaited start_at_deposed(unsigned shard, const ShardRequest& request);
   /// The value of a key, "absent", the name of a failure, or "waiting".
   std::string read(const std::string& key);
@@ -72,6 +82,8 @@ class FakeBucket {
   void replace(unsigned shard, RowMap rows, bool followed = false);
   /// A forced recovery, in which shard `lost` starts empty.
   void recover(std::optional<unsigned> lost);
+  /// One in which these shards start from the given rows.
+  void recover_from(const std::map<unsigned, RowMap>& survivors);
   /// Loses a message, if there is one in the network.
   void lose(Random& random);
 
@@ -104,7 +116,7 @@ class FakeBucket {
   KeyLayout layout_;
   Era era_ = 1;
   Era recovered_era_ = 0;
-  std::vector<ShardFaults> faults_;
+  std::deque<ShardFaults> faults_;
   std::vector<std::unique_ptr<FakeTerm>> terms_;
   std::vector<FakeTerm*> leaders_;
   std::vector<FakeTerm*> deposed_;

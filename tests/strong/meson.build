@@ -14,4 +14,5 @@ suites += {'strong': [
     'protocol_faults_test.cpp',
     'protocol_test.cpp',
     'ranges_test.cpp',
+    'split_test.cpp',
   ), [strong]]}

@@ -25,7 +25,7 @@ if get_option('b_sanitize').contains('address')
       'strong/index/index_rows', 'strong/index/where',
       'strong/model/commit', 'strong/model/cursors', 'strong/model/encoding', 'strong/model/evaluate',
       'strong/model/json_edit', 'strong/model/leases', 'strong/model/locks', 'strong/model/plan',
-      'strong/model/layout', 'strong/model/numbers', 'strong/model/rows', 'strong/request'],
+      'strong/model/layout', 'strong/model/numbers', 'strong/model/rows', 'strong/request', 'strong/model/items'],
     'kv_decoders': [
       'kv/feed/cursor_arcs', 'kv/feed/feed_cursor', 'kv/feed/feed_messages', 'kv/hints/hint', 'kv/hints/hint_wire',
       'kv/model/context', 'kv/model/dot', 'kv/model/dot_set', 'kv/model/dot_set_coding', 'kv/model/failure',
@@ -40,7 +40,7 @@ if get_option('b_sanitize').contains('address')
       'kv/model/types/typed_write', 'kv/model/archived_request', 'kv/model/types/document_history',
       'kv/model/types/document_fields', 'kv/model/types/replaced_fields', 'kv/model/corrections'],
   }
-  decoder_libraries = []
+  decoder_libraries = [static_library('dynamodb_decoders', dynamodb_sources, dependencies: [cluster, fmt])]
   foreach unit, names : decoder_units
     sources = []
     foreach name : names

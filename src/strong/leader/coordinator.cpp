@@ -152,7 +152,8 @@ void Coordinator::decide(Attempt attempt) {
                                 bucket.ttl_seconds,
                                 attempt.request.wall,
                                 std::move(attempt.ended),
-                                term_.host.is_over_quota()};
+                                term_.host.is_over_quota(),
+                                limits_of(bucket)};
   Evaluation evaluation =
       attempt.done ? evaluate_lease_keys(attempt.listed, attempt.plan, attempt.reads)
                    : evaluate(attempt.request.txn, attempt.plan, attempt.reads, environment);

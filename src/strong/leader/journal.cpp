@@ -115,7 +115,8 @@ Ticket Journal::write(Part part, RowChanges changes) {
   stamp_state();
   check(part.revision <= state_.revision);
   const CommitTerms terms{state_.watched || host_.properties().watch, clock_.anchored(),
-                          state_.time + state_.anchor.downtime + clock_.lead()};
+                          state_.time + state_.anchor.downtime + clock_.lead(),
+                          limits().receipt_ms};
   changes.reserve(changes.size() + part.writes.size() + 2);
   append_part(std::move(part), terms, state_, alarms_, changes);
   return log(std::move(changes));

@@ -6,6 +6,7 @@
 #include "strong/model/commit.hpp"
 #include "strong/model/rows.hpp"
 #include "strong/model/shard_clock.hpp"
+#include "strong/model/txn_limits.hpp"
 
 #include <deque>
 #include <functional>
@@ -75,6 +76,7 @@ class Journal {
   /// more than delete.
   std::optional<Failure> check_writable(bool grows) const;
   bool congested() const;
+  const TxnLimits& limits() const { return limits_of(host_.properties()); }
 
   Ticket write(RowChanges changes);
   /// Logs the part atomically with `changes`.

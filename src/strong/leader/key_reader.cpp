@@ -13,10 +13,11 @@ namespace ouro::strong {
 namespace {
 
 /// `wanted_size` sums the values that were wanted so far.
-KeyState key_state_of(KeyRow row, bool with_value, std::uint64_t& wanted_size) {
+KeyState key_state_of(KeyRow row, bool with_value, std::uint64_t& wanted_size,
+                      std::uint64_t size_max = txn_read_size_max) {
   const std::uint64_t size = row.value_size() + row.meta.size();
   if (with_value) wanted_size += size;
-  if (!with_value || wanted_size > txn_read_size_max) {
+  if (!with_value || wanted_size > size_max) {
     row.value = {};
     row.partial_size = 0;
     row.meta.clear();
@@ -82,10 +83,19 @@ Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& read
   return ranged;
 }
 
+/// What a read needs to know of the journal, copied for another thread.
+struct ReadTerms {
+  explicit ReadTerms(const Journal& journal)
+      : time(journal.key_time() + journal.lead()), size_max(journal.limits().read_size) {}
+
+  ShardTime time;
+  std::uint64_t size_max;
+};
+
 /// `pending(key)` returns the overlay's row, or null.
 template <class Overlay>
 Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode mode,
-                              const ReadSet& reads, ShardTime time) {
+                              const ReadSet& reads, ReadTerms terms) {
   SeenRows seen;
   const auto get = [&](const std::string& key,
                        ByteSlice slice) -> Result<std::optional<SharedBytes>> {
@@ -94,7 +104,7 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
     seen.ticket = std::max(seen.ticket, row->ticket);
     return row->value;
   };
-  seen.read.time = time;
+  seen.read.time = terms.time;
   seen.read.keys.reserve(reads.keys.size());
   std::uint64_t wanted_size = 0;
   for (const NamedKey& named : reads.keys) {
@@ -106,7 +116,7 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
     if (!*stored) continue;
     std::optional<KeyRow> row = decode_key_row(**stored);
     if (!row) return corrupt_row(key);
-    state = key_state_of(std::move(*row), named.with_value, wanted_size);
+    state = key_state_of(std::move(*row), named.with_value, wanted_size, terms.size_max);
   }
   if (!reads.receipt.empty()) {
     Result<std::optional<SharedBytes>> stored = get(row_key(RowKind::receipt, reads.receipt), {});
@@ -121,8 +131,7 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
 Result<SeenRows> KeyReader::try_read(const ReadSet& reads) const {
   if (!reads.ranges.empty()) return Error{ErrorCode::would_block, "a range needs a scan"};
   const auto pending = [this](const std::string& key) { return journal_.pending(key); };
-  return read_through(pending, effects_.rows(), ReadMode::cached, reads,
-                      journal_.key_time() + journal_.lead());
+  return read_through(pending, effects_.rows(), ReadMode::cached, reads, ReadTerms(journal_));
 }
 
 void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done) {
@@ -141,13 +150,12 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
   for (const NamedKey& named : reads.keys) copy(row_key(RowKind::key, named.key));
   copy(row_key(RowKind::receipt, reads.receipt));
   effects_.offload(
-      [reads, copies = std::move(copies),
-       time = journal_.key_time() + journal_.lead()](const Rows& rows) {
+      [reads, copies = std::move(copies), terms = ReadTerms(journal_)](const Rows& rows) {
         const auto pending = [&copies](const std::string& key) {
           const auto found = copies.find(key);
           return found == copies.end() ? nullptr : &found->second;
         };
-        return read_through(pending, rows, ReadMode::blocking, reads, time);
+        return read_through(pending, rows, ReadMode::blocking, reads, terms);
       },
       std::move(done));
 }
@@ -155,9 +163,9 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
 // The rows are held, so once the earlier writes are applied no pending write concerns them.
 void KeyReader::read_ranges(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done) {
   auto job = [reads = std::move(reads), owned = ownership_.filter(),
-              time = journal_.key_time() + journal_.lead()](const Rows& rows) -> Result<SeenRows> {
+              terms = ReadTerms(journal_)](const Rows& rows) -> Result<SeenRows> {
     const auto none = [](const std::string&) -> const Journal::PendingRow* { return nullptr; };
-    Result<SeenRows> seen = read_through(none, rows, ReadMode::blocking, reads, time);
+    Result<SeenRows> seen = read_through(none, rows, ReadMode::blocking, reads, terms);
     if (!seen) return seen;
     Result<std::vector<RangedKey>> ranged = scan_ranges(rows, reads, owned);
     if (!ranged) return ranged.error();

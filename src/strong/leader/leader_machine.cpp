@@ -208,7 +208,8 @@ class LeaderMachine final : public ShardMachine {
   }
 
   void handle(CallHandle call, TxnCall& request) {
-    if (auto failure = check_txn(request.txn)) return term_.calls.respond(call, *failure);
+    if (auto failure = check_txn(request.txn, term_.journal.limits()))
+      return term_.calls.respond(call, *failure);
     const bool reads_existence = supports(term_.host.feature_level(), Feature::range_existence);
     TxnPlan plan = plan_txn(request.txn, caller_layout_, reads_existence);
     if (plan.shards[0].shard != term_.shard())

@@ -134,7 +134,8 @@ void ReadCoordinator::finish(const Shared& reading) {
   if (reading->range) return term_.calls.respond(reading->call, std::move(cut));
   const Environment environment{.leases = term_.leases,
                                 .locks = term_.locks,
-                                .ended = reading->ended.value_or(EndedLeases())};
+                                .ended = reading->ended.value_or(EndedLeases()),
+                                .limits = term_.journal.limits()};
   Evaluation evaluation = evaluate(reading->txn, reading->plan, reading->reads, environment);
   term_.calls.respond(reading->call, response_of(std::move(evaluation.outcome)));
 }

@@ -12,6 +12,16 @@ namespace {
 /// should learn of a longer wait.
 constexpr unsigned overdue_attempts_max = 40;
 
+/// Whether the entry has room for a second copy of the values. Without it, a watch that asks for
+/// values finds them gone, as after a full disk.
+bool fits_entry(const ValueRow& values, const RowChanges& changes, std::size_t receipt_size) {
+  std::size_t size = receipt_size;
+  for (const EventValue& value : values.values) size += value.bytes.size();
+  for (const RowChange& change : changes)
+    size += change.key.size() + (change.value ? change.value->size() : 0);
+  return size <= txn_logged_size_max;
+}
+
 void append_events(const EventRow& events, const ValueRow& values, StateRow& state, Alarms& alarms,
                    RowChanges& changes) {
   changes.push_back(put_row(row_key(RowKind::events, ++state.position), events));
@@ -51,11 +61,13 @@ void append_part(Part part, const CommitTerms& terms, StateRow& state, Alarms& a
     if (terms.extended && row.etag != 0)
       values.values.push_back({std::move(row.content_type), std::move(row.value)});
   }
+  if (!values.values.empty() && !fits_entry(values, changes, part.receipt.size()))
+    values.values.clear();
   if (!events.events.empty()) append_events(events, values, state, alarms, changes);
   if (!part.receipt_id.empty()) {
     std::string key = row_key(RowKind::receipt, part.receipt_id);
-    expire_at(terms.extended ? RowKind::retention : RowKind::expiry,
-              state.time + receipt_retention_ms, key);
+    expire_at(terms.extended ? RowKind::retention : RowKind::expiry, state.time + terms.receipt_ms,
+              key);
     changes.push_back({std::move(key), std::move(part.receipt)});
   }
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "strong/model/messages.hpp"
+#include "strong/model/txn_limits.hpp"
 
 #include <optional>
 
@@ -20,6 +21,7 @@ struct CommitTerms {
   bool watched = false;
   bool extended = false;    ///< The cluster is at feature level 3.
   ShardTime ttl_start = 0;  ///< Key time.
+  ShardTime receipt_ms = receipt_retention_ms;
 };
 
 /// Appends the key, receipt and expiry rows of `part` to `changes`, as of `state.time`, and lowers

@@ -7,6 +7,7 @@
 #include "cluster/state/quotas.hpp"
 #include "strong/index/where.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/items.hpp"
 #include "strong/model/json_edit.hpp"
 #include "strong/model/numbers.hpp"
 
@@ -161,7 +162,10 @@ Failure txn_exceeds(std::string_view verb, std::size_t limit) {
 
 /// Names the item of a transaction's list that failed. `index` counts from 0.
 Failure located(Failure failure, std::string_view item, std::size_t index) {
-  failure.detail = std::string(item) + " " + std::to_string(index + 1) + ": " + failure.detail;
+  if (failure.code == FailureCode::invalid_item)
+    failure.operation = static_cast<std::uint32_t>(index);
+  else
+    failure.detail = std::string(item) + " " + std::to_string(index + 1) + ": " + failure.detail;
   return failure;
 }
 
@@ -192,14 +196,14 @@ class TxnRun {
     }
     const std::vector<Operation>& branch = result.succeeded ? txn.then : txn.otherwise;
     result.results.reserve(branch.size());
-    std::size_t returned = 0;
     for (const Operation& operation : branch) {
       Outcome<OperationResult> done =
           operation.range ? apply_to_range(operation) : apply(operation, txn.caller);
       if (!done && branch.size() == 1) return done.error();
       if (!done) return located(done.error(), "operation", result.results.size());
-      returned += returned_size(*done);
-      if (returned > txn_read_size_max) return txn_exceeds("returns", txn_read_size_max);
+      returned_size_ += returned_size(*done);
+      if (returned_size_ > environment_.limits.read_size)
+        return txn_exceeds("returns", environment_.limits.read_size);
       result.results.push_back(std::move(*done));
     }
     if (auto failure = check_writes(evaluation.full_lease)) return std::move(*failure);
@@ -229,7 +233,7 @@ class TxnRun {
     read_size_ += state.size;
     // The shard counts the rows of ended leases too, and omits the values beyond the limit.
     if (state.row.value_size() + state.row.meta.size() < state.size)
-      read_size_ += txn_read_size_max;
+      read_size_ += environment_.limits.read_size;
   }
 
   /// Visits the keys that exist in the range, in order.
@@ -254,12 +258,16 @@ class TxnRun {
   /// Bounds the time for which a transaction occupies its leader's loop.
   std::optional<Failure> charge_json(std::size_t bytes) {
     json_size_ += bytes;
-    if (json_size_ <= txn_json_size_max) return std::nullopt;
-    return txn_exceeds("parses JSON of", txn_json_size_max);
+    if (json_size_ <= environment_.limits.json_size) return std::nullopt;
+    return txn_exceeds("parses JSON of", environment_.limits.json_size);
   }
 
   Outcome<bool> compare_key(const Compare& compare) {
     const KeyRow& row = slots_.at(compare.key).row;
+    if (compare.target == Compare::Target::condition) {
+      if (auto failure = charge_json(row.value.size())) return *failure;
+      return condition_passes(compare, row.value.view());
+    }
     const bool filters = compare.target == Compare::Target::where;
     if (filters || !compare.field.empty() || is_decimal(compare))
       if (auto failure = charge_json(row.value.size() + compare.value.size())) return *failure;
@@ -337,7 +345,8 @@ class TxnRun {
                            : "If-None-Match failed: the key has one of the ETags",
                        false, etag};
     }
-    if (read_size_ > txn_read_size_max) return txn_exceeds("reads", txn_read_size_max);
+    if (read_size_ > environment_.limits.read_size)
+      return txn_exceeds("reads", environment_.limits.read_size);
     return std::nullopt;
   }
 
@@ -348,12 +357,13 @@ class TxnRun {
       result.value = value_in(slot);
       return result;
     }
-    if (operation.kind == Operation::Kind::remove) {
+    if (operation.kind == Operation::Kind::remove && !reads_item(operation)) {
       remove(slot);
       return result;
     }
     if (operation.lease)
       if (auto failure = environment_.leases.check_use(*operation.lease, caller)) return *failure;
+    if (reads_item(operation)) return apply_to_item(operation, slot, std::move(result));
     if (edits_document(operation))
       if (auto failure = charge_json(slot.row.value.size() + operation.value.size()))
         return *failure;
@@ -367,9 +377,23 @@ class TxnRun {
     return result;
   }
 
+  Outcome<OperationResult> apply_to_item(const Operation& operation, Slot& slot,
+                                         OperationResult result) {
+    if (auto failure = charge_json(slot.row.value.size())) return *failure;
+    Outcome<SharedBytes> item = write_item(operation, slot.row.value, result);
+    if (!item) return item.error();
+    if (auto failure = check_value_size(item->size())) return *failure;
+    if (item->view().empty())
+      remove(slot);
+    else
+      store(operation, std::move(*item), slot);
+    result.value.etag = slot.row.etag;
+    return result;
+  }
+
   std::optional<Failure> check_value_size(std::size_t size) const {
     const std::uint64_t limit =
-        std::min<std::uint64_t>(environment_.value_max, strong_value_size_max);
+        std::min<std::uint64_t>(environment_.value_max, environment_.limits.value_size);
     if (size <= limit) return std::nullopt;
     // The size of a patched value would tell a writer about fields that it may not read.
     return Failure{FailureCode::value_too_large,
@@ -414,7 +438,10 @@ class TxnRun {
     for (const auto& [key, slot] : slots_) {
       if (!slot.written) continue;
       size += key.size() + slot.row.value.size() + slot.row.meta.size();
-      if (size > txn_write_size_max) return txn_exceeds("writes", txn_write_size_max);
+      if (size > environment_.limits.write_size)
+        return txn_exceeds("writes", environment_.limits.write_size);
+      if (size + returned_size_ > txn_logged_size_max)
+        return txn_exceeds("writes and returns", txn_logged_size_max);
       if (!slot.attaches) continue;
       const auto& listed = environment_.leases.live(slot.row.lease)->keys;
       if (listed.contains(key)) continue;
@@ -446,6 +473,7 @@ class TxnRun {
   const Environment& environment_;
   Slots slots_;
   std::uint64_t read_size_ = 0;
+  std::uint64_t returned_size_ = 0;
   std::uint64_t json_size_ = 0;
 };
 

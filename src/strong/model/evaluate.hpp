@@ -24,6 +24,7 @@ struct Environment {
   /// Of leases_named_by() the reads, at a moment when all rows were held.
   EndedLeases ended{};
   bool over_quota = false;  ///< A transaction must not add more bytes than it removes.
+  TxnLimits limits{};
 };
 
 struct Attachment {

@@ -11,11 +11,15 @@ constexpr bool is_known(FailureCode code) {
   return (code >= FailureCode::invalid_argument && code <= FailureCode::storage) ||
          code == FailureCode::expiry_unconfirmed || code == FailureCode::no_table ||
          code == FailureCode::not_a_document || code == FailureCode::quota_exceeded ||
+         code == FailureCode::invalid_item ||
          (code >= FailureCode::unique_violation && code <= FailureCode::bad_query);
 }
 constexpr bool is_known(Compare::Target target) { return target <= Compare::Target::where; }
 constexpr bool is_known(Compare::Op op) { return op <= Compare::Op::greater_equal; }
-constexpr bool is_known(Operation::Kind kind) { return kind <= Operation::Kind::patch; }
+constexpr bool is_known(Operation::Kind kind) { return kind <= Operation::Kind::update; }
+constexpr bool is_known(Operation::Returns returns) {
+  return returns <= Operation::Returns::updated_new;
+}
 constexpr bool is_known(RangeDetail detail) { return detail <= RangeDetail::existence; }
 constexpr bool is_known(LeaseCall::Action action) { return action <= LeaseCall::Action::revoke; }
 
@@ -37,6 +41,7 @@ void fields(auto& io, Failure& v) {
   const bool flagged = flagged_enumerator(io, v.code, v.moved != 0);
   io(v.detail, v.indeterminate, v.etag);
   if (flagged) io(v.moved);
+  if (v.code == FailureCode::invalid_item) io(v.operation);
 }
 void fields(auto& io, Splits& v) {
   for (std::uint64_t& word : v.bits) io(word);
@@ -54,10 +59,15 @@ void fields(auto& io, Compare& v) {
   if (v.target == Compare::Target::where) io(v.ignore_case);
 }
 void fields(auto& io, Operation& v) {
-  const bool flagged = flagged_enumerator(io, v.kind, !v.field.empty() || v.renew);
+  const bool flagged = flagged_enumerator(
+      io, v.kind, !v.field.empty() || v.renew || v.returns != Operation::Returns::nothing);
   io(v.key, v.value, v.content_type, v.meta, v.ttl_seconds, v.lease, v.by);
   io.added(v.range, v.keys_only, v.keep_ttl);
-  if (flagged) io(v.field, v.renew);
+  if (!flagged) return;
+  if (v.kind == Operation::Kind::add || v.kind == Operation::Kind::patch)
+    io(v.field, v.renew);
+  else
+    io(v.field, v.renew, v.returns);
 }
 void fields(auto& io, Txn& v) {
   io(v.fence, v.if_match, v.if_none_match, v.compare, v.then, v.otherwise, v.idempotency_key,
@@ -68,8 +78,10 @@ void fields(auto& io, Value& v) {
 }
 void fields(auto& io, RangeResult& v) { io(v.count, v.etag, v.items, v.keys_only); }
 void fields(auto& io, OperationResult& v) {
-  io(v.kind, v.existed, v.value);
+  const bool flagged = flagged_enumerator(io, v.kind, v.size_before != 0 || v.size_after != 0);
+  io(v.existed, v.value);
   io.added(v.range);
+  if (flagged) io(v.size_before, v.size_after);
 }
 void fields(auto& io, TxnResult& v) {
   io(v.succeeded, v.compared, v.results);

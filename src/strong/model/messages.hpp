@@ -146,7 +146,7 @@ using ShardRequest =
 struct Acknowledged {};
 
 struct KeyState {
-  /// Value and metadata are empty unless they were wanted and fit into txn_read_size_max.
+  /// Value and metadata are empty unless they were wanted and fit into TxnLimits::read_size.
   KeyRow row{};
   std::uint64_t size = 0;  ///< Of the stored value and metadata.
 };

@@ -3,6 +3,7 @@
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "strong/index/where.hpp"
+#include "strong/model/items.hpp"
 #include "strong/model/json_edit.hpp"
 #include "strong/model/numbers.hpp"
 
@@ -23,14 +24,15 @@ Failure exceeds(FailureCode code, std::string_view what, std::uint64_t size, std
                     std::to_string(limit)};
 }
 
-std::optional<Failure> check_key_and_value(std::string_view key, std::string_view value) {
+std::optional<Failure> check_key_and_value(std::string_view key, std::string_view value,
+                                           const TxnLimits& limits) {
   if (key.empty()) return Failure{FailureCode::invalid_argument, "a key must not be empty"};
   if (key.size() > strong_key_size_max)
     return exceeds(FailureCode::invalid_argument, "the size of a key in bytes", key.size(),
                    strong_key_size_max);
-  if (value.size() > strong_value_size_max)
+  if (value.size() > limits.value_size)
     return exceeds(FailureCode::value_too_large, "the size of a value in bytes", value.size(),
-                   strong_value_size_max);
+                   limits.value_size);
   return std::nullopt;
 }
 
@@ -57,11 +59,12 @@ std::optional<Failure> check_field(std::string_view field, bool allowed) {
   return names.error();
 }
 
-std::optional<Failure> check_compare(const Compare& compare) {
+std::optional<Failure> check_compare(const Compare& compare, const TxnLimits& limits) {
   using On = Compare::Target;
   if (auto failure = check_decimal(compare)) return failure;
   if (auto failure = check_where(compare)) return failure;
-  if (auto failure = check_field(compare.field, !compare.range && compare.target != On::etag))
+  if (auto failure = check_field(compare.field, !compare.range && compare.target != On::etag &&
+                                                    compare.target != On::condition))
     return failure;
   if (compare.target != On::number && compare.target != On::count &&
       compare.op > Compare::Op::not_equal)
@@ -69,14 +72,15 @@ std::optional<Failure> check_compare(const Compare& compare) {
                    "only numbers and counts can be compared by order"};
   if (!compare.range && compare.target == On::count)
     return Failure{FailureCode::invalid_argument, "only a range has a count"};
-  if (!compare.range) return check_key_and_value(compare.key, compare.value);
-  if (compare.target == On::value || compare.target == On::number)
+  if (!compare.range) return check_key_and_value(compare.key, compare.value, limits);
+  if (compare.target == On::value || compare.target == On::number ||
+      compare.target == On::condition)
     return Failure{FailureCode::invalid_argument,
                    "a range can be compared by its count, its ETag or whether a key exists"};
   return check_range(*compare.range, compare.key);
 }
 
-std::optional<Failure> check_operation(const Operation& operation) {
+std::optional<Failure> check_operation(const Operation& operation, const TxnLimits& limits) {
   if (operation.content_type.size() > txn_content_type_size_max)
     return exceeds(FailureCode::invalid_argument, "the size of a content type in bytes",
                    operation.content_type.size(), txn_content_type_size_max);
@@ -93,10 +97,11 @@ std::optional<Failure> check_operation(const Operation& operation) {
   if (operation.kind != Kind::patch && operation.renew)
     return Failure{FailureCode::invalid_argument, "only a patch can renew a TTL"};
   if (auto failure = check_field(operation.field, operation.kind == Kind::add)) return failure;
+  if (auto failure = check_returns(operation)) return failure;
   if (auto failure = check_decimal(operation)) return failure;
   if (!stores && operation.ttl_seconds)
     return Failure{FailureCode::invalid_argument, "a get or a delete takes no TTL"};
-  if (!operation.range) return check_key_and_value(operation.key, operation.value);
+  if (!operation.range) return check_key_and_value(operation.key, operation.value, limits);
   if (stores) return Failure{FailureCode::invalid_argument, "only a get or a delete takes a range"};
   return check_range(*operation.range, operation.key);
 }
@@ -181,6 +186,7 @@ TxnPlan divide_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence
   keys.reserve(txn.compare.size() + txn.then.size() + txn.otherwise.size());
   for (const Compare& compare : txn.compare) {
     const bool with_value = compare.target == Compare::Target::value ||
+                            compare.target == Compare::Target::condition ||
                             compare.target == Compare::Target::where ||
                             compare.target == Compare::Target::number || !compare.field.empty();
     if (!compare.range) keys.push_back({compare.key, false, with_value});
@@ -190,7 +196,8 @@ TxnPlan divide_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence
       if (operation.range) continue;
       const bool replaces =
           operation.kind == Operation::Kind::put || operation.kind == Operation::Kind::remove;
-      keys.push_back({operation.key, operation.kind != Operation::Kind::get, !replaces});
+      keys.push_back({operation.key, operation.kind != Operation::Kind::get,
+                      !replaces || reads_item(operation)});
     }
   }
   const bool is_single_operation =
@@ -258,22 +265,22 @@ std::string_view decimal_use_of(const Txn& txn) {
   return uses(txn.compare) || uses(txn.then) || uses(txn.otherwise) ? "a decimal number" : "";
 }
 
-std::optional<Failure> check_txn(const Txn& txn) {
+std::optional<Failure> check_txn(const Txn& txn, const TxnLimits& limits) {
   if (auto failure = check_txn_shape(txn)) return failure;
   std::size_t size = 0;
   for (const Compare& compare : txn.compare) {
-    if (auto failure = check_compare(compare)) return failure;
+    if (auto failure = check_compare(compare, limits)) return failure;
     size += compare.key.size() + compare.value.size();
   }
   for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
     for (const Operation& operation : *branch) {
-      if (auto failure = check_operation(operation)) return failure;
+      if (auto failure = check_operation(operation, limits)) return failure;
       size += operation.key.size() + operation.value.size() + operation.meta.size();
     }
   }
-  if (size > txn_request_size_max)
+  if (size > limits.request_size)
     return exceeds(FailureCode::txn_too_large, "the size of the transaction in bytes", size,
-                   txn_request_size_max);
+                   limits.request_size);
   return std::nullopt;
 }
 

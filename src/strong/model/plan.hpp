@@ -3,6 +3,7 @@
 
 #include "strong/model/layout.hpp"
 #include "strong/model/rows.hpp"
+#include "strong/model/txn_limits.hpp"
 #include "strong/request.hpp"
 
 #include <cstdint>
@@ -25,8 +26,8 @@ std::string_view document_use_of(const Txn& txn);
 /// The same for Feature::decimals.
 std::string_view decimal_use_of(const Txn& txn);
 
-/// Checks all that does not depend on the bucket's contents or properties.
-std::optional<Failure> check_txn(const Txn& txn);
+/// Checks all that does not depend on the bucket's contents.
+std::optional<Failure> check_txn(const Txn& txn, const TxnLimits& limits = {});
 
 /// What a transaction may do, in either branch.
 struct TxnTraits {

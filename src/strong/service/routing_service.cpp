@@ -48,8 +48,9 @@ class RoutingService final : public LoopService {
   void set_interceptor(WriteInterceptor& interceptor) override { interceptor_ = &interceptor; }
 
   Task<Outcome<TxnResult>> execute(Target target, Txn txn) override {
-    if (auto failure = check_txn(txn)) return failed<TxnResult>(std::move(*failure));
     const Outcome<BucketRoute> route = client_.route(target.bucket);
+    if (auto failure = check_txn(txn, route ? route->limits : TxnLimits()))
+      return failed<TxnResult>(std::move(*failure));
     if (!route) return failed<TxnResult>(route.error());
     if (auto failure = route->check_level(where_use_of(txn), Feature::strong_indexes))
       return failed<TxnResult>(std::move(*failure));

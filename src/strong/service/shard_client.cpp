@@ -97,7 +97,8 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
       view->feature_level(),
       view->has_regions(),
       view->founding_mark(),
-      {locks.begin(), locks.end()}};
+      {locks.begin(), locks.end()},
+      limits_of(properties)};
 }
 
 bool ShardClient::refresh(BucketRoute& stale) const {

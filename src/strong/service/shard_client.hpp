@@ -28,6 +28,7 @@ struct BucketRoute {
   bool has_regions = false;  ///< A leader or its majority may be in another region.
   cluster::FoundingMark founding_mark{};
   std::vector<cluster::RestoreLock> restore_locks{};
+  TxnLimits limits{};
 
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
   /// For a request that is routed by `layout`.

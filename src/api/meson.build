@@ -150,6 +150,15 @@ api_units = {
     'dynamodb/page_request.cpp',
     'dynamodb/parameters.cpp',
   ),
+  'api_tables': files(
+    'dynamodb/table_lookup.cpp',
+    'dynamodb/tables/schema_parameters.cpp',
+    'dynamodb/tables/table_catalog.cpp',
+    'dynamodb/tables/table_json.cpp',
+    'dynamodb/tables/table_lifecycle.cpp',
+    'dynamodb/tables/table_operations.cpp',
+    'dynamodb/tables/table_requests.cpp',
+  ),
   'api_monitoring': files(
     'monitoring/documents/arcs_json.cpp',
     'monitoring/documents/bucket_size_json.cpp',

@@ -30,6 +30,12 @@ strong_units = {
     'index/index_rows.cpp',
     'index/where.cpp',
   ),
+  # The tables of the DynamoDB API.
+  'strong_tables': files(
+    'index/table_schema.cpp',
+    'model/logged_tables.cpp',
+    'model/size_groups.cpp',
+  ),
   # The state machine and the service above it.
   'strong_machine': files(
     'request.cpp',

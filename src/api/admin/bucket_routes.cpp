@@ -5,6 +5,7 @@
 #include "api/admin/region_plan_json.hpp"
 #include "api/admin/risks_json.hpp"
 #include "api/admin/shard_sizes.hpp"
+#include "api/admin/strong_creation.hpp"
 #include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/restore_id.hpp"
@@ -117,18 +118,6 @@ strong::AdminRequest strong_admin_request(const Call& call) {
 Error strong_change_error(Error error) {
   if (error.code == ErrorCode::timeout) error.code = ErrorCode::connection_lost;
   return error;
-}
-
-Task<Status> create_strong_bucket(const Call& call, cluster::BucketProperties properties) {
-  const Services& with = call.services;
-  strong::KeyCheck has_keys = [&with, bucket = call.name.bucket, properties] {
-    return has_eventual_keys(with, bucket, properties);
-  };
-  const Status created = co_await with.strong_admin->create(
-      strong_admin_request(call), std::move(properties), std::move(has_keys));
-  if (!created) co_return strong_change_error(created.error());
-  call.caller.describe_change("strong bucket " + call.name.bucket + " was created");
-  co_return Status();
 }
 
 Task<Status> drop_strong_bucket(const Call& call) {
@@ -261,6 +250,18 @@ Checked<bool> wants_plan(const Call& call) {
 }
 
 }  // namespace
+
+Task<Status> create_strong_bucket(const Call& call, cluster::BucketProperties properties) {
+  const Services& with = call.services;
+  strong::KeyCheck has_keys = [&with, bucket = call.name.bucket, properties] {
+    return has_eventual_keys(with, bucket, properties);
+  };
+  const Status created = co_await with.strong_admin->create(
+      strong_admin_request(call), std::move(properties), std::move(has_keys));
+  if (!created) co_return strong_change_error(created.error());
+  call.caller.describe_change("strong bucket " + call.name.bucket + " was created");
+  co_return Status();
+}
 
 HttpResponse get_buckets(const Call& call) {
   const auto state = call.services.administration.state();

@@ -1,6 +1,7 @@
 // The route of the DynamoDB API: runs the operation that X-Amz-Target names.
 #include "api/dynamodb/context.hpp"
 #include "api/dynamodb/data_operations.hpp"
+#include "api/dynamodb/tables/table_operations.hpp"
 #include "api/http/aws_response.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
@@ -29,6 +30,19 @@ constexpr NamedOperation named_operations[]{
     {"BatchWriteItem", batch_write_item},
     {"TransactGetItems", transact_get_items},
     {"TransactWriteItems", transact_write_items},
+    {"CreateTable", create_table},
+    {"DescribeTable", describe_table},
+    {"UpdateTable", update_table},
+    {"DeleteTable", delete_table},
+    {"ListTables", list_tables},
+    {"TagResource", tag_resource},
+    {"UntagResource", untag_resource},
+    {"ListTagsOfResource", list_tags_of_resource},
+    {"UpdateTimeToLive", update_time_to_live},
+    {"DescribeTimeToLive", describe_time_to_live},
+    {"DescribeContinuousBackups", describe_continuous_backups},
+    {"DescribeLimits", describe_limits},
+    {"DescribeEndpoints", describe_endpoints},
 };
 
 /// A feature of DynamoDB that is left out, and a word in the targets of its operations.

@@ -127,6 +127,8 @@ void LeaderTerm::notify(raft::Core& core, raft::Index visible) {
 
 Duration LeaderTerm::served() const { return serving_clock_.served(now()) - served_before_; }
 
+const GroupSizes* LeaderTerm::group_sizes() const { return replica_.group_sizes(); }
+
 Status LeaderTerm::writable() const { return replica_.writable(); }
 
 void LeaderTerm::confirm(UniqueFunction<void()> done) {

@@ -45,6 +45,7 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   const cluster::TableSet* tables() const override {
     return assignment_.view->tables(*assignment_.name);
   }
+  const GroupSizes* group_sizes() const override;
   /// A restore stores what the bucket has accepted before.
   bool is_over_quota() const override {
     return host_.parts.metadata.is_over_quota(*assignment_.name, properties()) &&

@@ -9,6 +9,7 @@
 #include "strong/host/row_counter.hpp"
 #include "strong/host/shard_leader.hpp"
 #include "strong/host/snapshot_receiver.hpp"
+#include "strong/size_groups.hpp"
 
 #include <fmt/format.h>
 
@@ -173,7 +174,8 @@ Status Replica::accepts_stream(raft::GroupId sender_group, raft::Term sender_ter
 void Replica::keep_row_counter() {
   if (stopped_ || (!leader_ && !host_.is_full())) return discard_row_counter();
   if (row_counter_ || (!leader_ && !advice_.leader_bytes)) return;
-  const RowCounter::Parts parts{&host_.db(), id_, position_.applied.slot, host_.parts.client_bytes};
+  const RowCounter::Parts parts{&host_.db(), id_, position_.applied.slot, host_.parts.client_bytes,
+                                assignment_.properties->type == cluster::BucketType::dynamodb};
   row_counter_ = std::make_shared<RowCounter>(parts, position_.applied.index);
 }
 
@@ -348,6 +350,10 @@ void Replica::set_size(std::uint64_t bytes, ShardContents contents, raft::Index 
   measured_at_ = index;
 }
 
+const GroupSizes* Replica::group_sizes() const {
+  return row_counter_ && row_counter_->count().complete ? &row_counter_->count().groups : nullptr;
+}
+
 ReplicaSurvey Replica::survey() const {
   const raft::Log& log = core_.log();
   LeaderTerm* const term = serving_term();
@@ -388,6 +394,10 @@ ReplicaReport Replica::report() const {
     report.missing_voters = static_cast<unsigned>(report.missing_names.size());
     report.bytes = bytes_.value_or(0);
     if (bytes_) report.contents = contents_;
+    if (const GroupSizes* const groups = group_sizes())
+      for (const auto& [group, size] : *groups)
+        if (const auto table = table_of_size_group(group); !table.empty())
+          report.tables.emplace(table, size);
   }
   if (LeaderTerm* const term = serving_term()) {
     report.prepared = term->machine().prepared();

@@ -102,6 +102,8 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   void set_size(std::uint64_t bytes, ShardContents contents, raft::Index index);
   /// Null unless it leads or may have to be evicted.
   const std::shared_ptr<RowCounter>& row_counter() const { return row_counter_; }
+  /// See Leadership::group_sizes().
+  const GroupSizes* group_sizes() const;
   /// The next tick starts a new count.
   void discard_row_counter() { row_counter_.reset(); }
 

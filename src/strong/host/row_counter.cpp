@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "strong/host/shard_rows.hpp"
 #include "strong/row_heads.hpp"
+#include "strong/size_groups.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -19,10 +20,14 @@ RowTotals size_of_row(const RowCounter::Parts& parts, std::string_view key,
   return {row_change_size(key, whole_row_size(key, value)), {stored ? 1U : 0U, stored.value_or(0)}};
 }
 
-void replace_row(RowTotals& totals, const RowTotals& before, const RowTotals& after) {
-  totals.bytes += after.bytes - before.bytes;
-  totals.contents.keys += after.contents.keys - before.contents.keys;
-  totals.contents.bytes += after.contents.bytes - before.contents.bytes;
+void replace_contents(ShardContents& total, const ShardContents& before,
+                      const ShardContents& after) {
+  total.keys += after.keys - before.keys;
+  total.bytes += after.bytes - before.bytes;
+}
+
+ShardContents share_of_group(const RowTotals& row) {
+  return row.contents.keys != 0 || row.bytes == 0 ? row.contents : ShardContents{1, row.bytes};
 }
 
 }  // namespace
@@ -75,12 +80,24 @@ Result<bool> RowCounter::Update::run() {
     const auto read = rows->get(change.key, {.snapshot = before_.get(), .body = no_bytes});
     if (!read) return read.error();
     const std::optional<SharedBytes>& old = *read;
-    replace_row(count_.totals, old ? size_of_row(parts_, change.key, old->view()) : RowTotals(),
+    replace_row(change.key, old ? size_of_row(parts_, change.key, old->view()) : RowTotals(),
                 change.size);
   }
   if (scans_)
     if (const Status scanned = scan_chunk(*rows); !scanned) return scanned.error();
   return true;
+}
+
+void RowCounter::Update::replace_row(std::string_view key, const RowTotals& before,
+                                     const RowTotals& after) {
+  count_.totals.bytes += after.bytes - before.bytes;
+  replace_contents(count_.totals.contents, before.contents, after.contents);
+  const std::string_view name = parts_.has_tables ? size_group_of(key) : std::string_view();
+  if (name.empty()) return;
+  auto group = count_.groups.find(name);
+  if (group == count_.groups.end()) group = count_.groups.emplace(name, ShardContents()).first;
+  replace_contents(group->second, share_of_group(before), share_of_group(after));
+  if (group->second.keys == 0) count_.groups.erase(group);
 }
 
 // Keeps the last change that `after_` includes, of each row that was counted.
@@ -109,7 +126,7 @@ Status RowCounter::Update::scan_chunk(const Rows& rows) {
   std::size_t visited = 0;
   for (row->seek_to_first(); row->valid() && visited < chunk_bytes; row->next()) {
     visited += row_change_size(row->key(), row->value().size());
-    replace_row(count_.totals, {}, size_of_row(parts_, row->key(), row->value()));
+    replace_row(row->key(), {}, size_of_row(parts_, row->key(), row->value()));
   }
   if (Status read = row->status(); !read) return read;
   count_.next = row->valid() ? row->key() : std::string_view();

@@ -40,6 +40,7 @@ class RowCounter {
     RowSlot slot = 0;
     /// See client_bytes() in strong/factory.hpp.
     std::optional<std::uint64_t> (*client_bytes)(std::string_view, std::string_view) = nullptr;
+    bool has_tables = false;  ///< Count::groups is wanted.
   };
   /// The totals of the rows before `next`, or of all if `complete`, after entry `index`.
   struct Count {
@@ -47,6 +48,7 @@ class RowCounter {
     raft::Index index = 0;
     std::string next{};
     bool complete = false;
+    GroupSizes groups{};  ///< None is empty. The bytes of an index are those of its rows.
   };
 
  private:
@@ -66,6 +68,7 @@ class RowCounter {
    private:
     friend class RowCounter;
     Status select_changes();
+    void replace_row(std::string_view key, const RowTotals& before, const RowTotals& after);
     Status scan_chunk(const Rows& rows);
 
     Parts parts_;

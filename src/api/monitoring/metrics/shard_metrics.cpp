@@ -2,6 +2,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
 
 namespace ouro::api {
 namespace {
@@ -28,6 +33,31 @@ ShardTotals total_shards(const strong::Report& report) {
     totals.prepared += replica.prepared;
   }
   return totals;
+}
+
+/// The largest tables only, so that the number of series is bounded.
+void write_table_sizes(Exposition& out, const strong::Report& report) {
+  constexpr std::size_t tables_max = 100;
+  using Name = std::pair<std::string, std::string>;  // bucket and table
+  std::map<Name, strong::ShardContents> sums;
+  for (const strong::ReplicaReport& replica : report.replicas)
+    for (const auto& [table, size] : replica.tables) {
+      strong::ShardContents& sum = sums[{replica.bucket, table}];
+      sum.keys += size.keys;
+      sum.bytes += size.bytes;
+    }
+  std::vector<std::pair<Name, strong::ShardContents>> largest(sums.begin(), sums.end());
+  std::ranges::stable_sort(largest, std::greater(),
+                           [](const auto& each) { return each.second.bytes; });
+  largest.resize(std::min(largest.size(), tables_max));
+  out.gauge("ouro_dynamodb_table_items",
+            "Items in the shards led by this node, for its 100 largest tables.");
+  for (const auto& [name, size] : largest)
+    out.sample(number(size.keys), {{"bucket", name.first}, {"table", name.second}});
+  out.gauge("ouro_dynamodb_table_bytes",
+            "Bytes of items in the shards led by this node, for its 100 largest tables.");
+  for (const auto& [name, size] : largest)
+    out.sample(number(size.bytes), {{"bucket", name.first}, {"table", name.second}});
 }
 
 }  // namespace
@@ -68,6 +98,7 @@ void write_shards(Exposition& out, const strong::Report& report) {
               "Bytes streamed to this node's shard replicas, by source.");
   out.sample(number(report.counters.log_bytes_received), {{"source", "log"}});
   out.sample(number(report.counters.snapshot_bytes_received), {{"source", "snapshot"}});
+  write_table_sizes(out, report);
 }
 
 }  // namespace ouro::api

@@ -1,0 +1,27 @@
+// The response bodies of the operations on tables. Pure.
+#pragma once
+
+#include "cluster/state/tables.hpp"
+#include "strong/table_survey.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::api::ddb {
+
+/// DynamoDB's TableDescription, as the only member `member` of an object.
+[[nodiscard]] std::string table_description_json(std::string_view member, std::string_view bucket,
+                                                 const cluster::TableDefinition& table,
+                                                 const strong::TableSurvey& sizes);
+[[nodiscard]] std::string table_names_json(const std::vector<std::string>& names, bool more);
+[[nodiscard]] std::string table_tags_json(const cluster::TableDefinition& table);
+[[nodiscard]] std::string ttl_description_json(const cluster::TableDefinition& table);
+[[nodiscard]] std::string ttl_specification_json(std::string_view attribute, bool enabled);
+[[nodiscard]] std::string endpoints_json(std::string_view address);
+
+/// The body of GET /v1/tables/{bucket}.
+[[nodiscard]] std::string table_list_json(const std::vector<cluster::SharedTable>& tables,
+                                          const strong::TableSurvey& sizes);
+
+}  // namespace ouro::api::ddb

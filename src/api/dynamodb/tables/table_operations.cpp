@@ -1,0 +1,192 @@
+#include "api/dynamodb/tables/table_operations.hpp"
+
+#include "api/dynamodb/tables/table_catalog.hpp"
+#include "api/dynamodb/tables/table_json.hpp"
+#include "api/dynamodb/tables/table_requests.hpp"
+#include "base/hash.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <utility>
+#include <vector>
+
+namespace ouro::api::ddb {
+namespace {
+
+using cluster::SharedTable;
+
+/// For the changes that destroy items.
+constexpr Verbs destructive_verbs{Verb::bucket_admin, Verb::remove};
+
+/// See TableDefinition::request.
+std::uint64_t table_request_id(const Context& context) {
+  if (context.invocation_id().empty()) return context.services().random.next();
+  return hash64(context.call.request.body.view(),
+                hash64(context.invocation_id(), hash64(context.call.caller.user())));
+}
+
+std::optional<ApiError> admit_table_change(const Context& context, Verbs verbs,
+                                           const std::string& name) {
+  if (auto denial = context.authorize(verbs, name)) return denial;
+  return check_not_restoring(context.call, name);
+}
+
+/// Never null.
+Task<Expected<SharedTable>> read_definition(const Context& context, Expected<std::string> name) {
+  if (!name) co_return name.error();
+  if (!may_see_table(context.call, *name))
+    if (auto denial = context.authorize(Verb::read, *name)) co_return *std::move(denial);
+  TableCatalog catalog(context.call, context.deadline());
+  Expected<SharedTable> table = co_await catalog.find_recent(*name);
+  if (!table || *table) co_return table;
+  co_return check_not_restoring(context.call, *name).value_or(table_not_found(*name));
+}
+
+/// For a request whose only parameter is TableName.
+Task<Expected<SharedTable>> read_definition(const Context& context) {
+  context.body.allow({"TableName"});
+  return read_definition(context, named_table(context.body));
+}
+
+Task<Expected<SharedTable>> edit_definition(const Context& context, Verbs verbs,
+                                            Expected<TableEdit> edit) {
+  if (!edit) co_return edit.error();
+  if (auto error = admit_table_change(context, verbs, edit->table)) co_return *std::move(error);
+  TableCatalog catalog(context.call, context.deadline());
+  co_return co_await catalog.change(*std::move(edit), table_request_id(context));
+}
+
+/// Waiters of SDKs poll every 20 seconds, so it pays to let a quick change finish first.
+Task<Expected<std::string>> describe_changed_table(const Context& context,
+                                                   Expected<SharedTable> changed) {
+  if (!changed) co_return changed.error();
+  TableCatalog catalog(context.call, context.deadline());
+  const strong::TableSurvey sizes = co_await catalog.survey((*changed)->id);
+  const SharedTable latest = co_await catalog.await_shards(*changed);
+  co_return table_description_json("TableDescription", context.bucket(),
+                                   latest ? *latest : **changed, sizes);
+}
+
+Task<Expected<std::string>> edit_tags(const Context& context, Expected<TableEdit> edit) {
+  const auto changed = co_await edit_definition(context, Verb::bucket_admin, std::move(edit));
+  if (!changed) co_return changed.error();
+  co_return std::string("{}");
+}
+
+}  // namespace
+
+Task<Expected<std::string>> create_table(Context& context) {
+  Expected<cluster::TableDefinition> table = parse_create_table(context.body);
+  if (!table) co_return table.error();
+  if (auto error = admit_table_change(context, Verb::bucket_admin, table->name))
+    co_return *std::move(error);
+  table->created_us = context.services().clock.wall();
+  table->request = table_request_id(context);
+  TableCatalog catalog(context.call, context.deadline());
+  auto created = co_await catalog.create(*std::move(table));
+  co_return co_await describe_changed_table(context, std::move(created));
+}
+
+Task<Expected<std::string>> describe_table(Context& context) {
+  const auto table = co_await read_definition(context);
+  if (!table) co_return table.error();
+  TableCatalog catalog(context.call, context.deadline());
+  const strong::TableSurvey sizes = co_await catalog.survey((*table)->id);
+  co_return table_description_json("Table", context.bucket(), **table, sizes);
+}
+
+Task<Expected<std::string>> update_table(Context& context) {
+  auto changed =
+      co_await edit_definition(context, Verb::bucket_admin, parse_update_table(context.body));
+  co_return co_await describe_changed_table(context, std::move(changed));
+}
+
+Task<Expected<std::string>> delete_table(Context& context) {
+  auto changed =
+      co_await edit_definition(context, destructive_verbs, parse_delete_table(context.body));
+  co_return co_await describe_changed_table(context, std::move(changed));
+}
+
+Task<Expected<std::string>> list_tables(Context& context) {
+  constexpr std::int64_t page_max = 100;
+  const Parameter in = context.body;
+  in.allow({"ExclusiveStartTableName", "Limit"});
+  const std::string after = in["ExclusiveStartTableName"].resource_name();
+  const auto limit = static_cast<std::size_t>(in["Limit"].integer(1, page_max).value_or(page_max));
+  if (auto error = in.error()) co_return *std::move(error);
+  TableCatalog catalog(context.call, context.deadline());
+  const Expected<void> current = co_await catalog.catch_up();
+  if (!current) co_return current.error();
+  const std::vector<SharedTable> tables = co_await catalog.list();
+  std::vector<std::string> names;
+  for (const SharedTable& table : tables) {
+    if (table->name <= after || !may_see_table(context.call, table->name)) continue;
+    if (names.size() == limit) co_return table_names_json(names, true);
+    names.push_back(table->name);
+  }
+  co_return table_names_json(names, false);
+}
+
+Task<Expected<std::string>> tag_resource(Context& context) {
+  return edit_tags(context, parse_tag_resource(context.body, context.bucket()));
+}
+
+Task<Expected<std::string>> untag_resource(Context& context) {
+  return edit_tags(context, parse_untag_resource(context.body, context.bucket()));
+}
+
+Task<Expected<std::string>> list_tags_of_resource(Context& context) {
+  context.body.allow({"ResourceArn"});  // all tags fit one page, so no NextToken is valid
+  const auto table =
+      co_await read_definition(context, tagged_table(context.body, context.bucket()));
+  if (!table) co_return table.error();
+  co_return table_tags_json(**table);
+}
+
+Task<Expected<std::string>> update_time_to_live(Context& context) {
+  const auto changed =
+      co_await edit_definition(context, destructive_verbs, parse_update_ttl(context.body));
+  if (!changed) co_return changed.error();
+  // Whoever has turned it off relies on no further item being deleted.
+  TableCatalog catalog(context.call, context.deadline());
+  const Expected<void> logged = co_await catalog.await_logged(*changed);
+  if (!logged) co_return logged.error();
+  co_return ttl_specification_json(context.body["TimeToLiveSpecification"]["AttributeName"].text(),
+                                   (*changed)->ttl.has_value());
+}
+
+Task<Expected<std::string>> describe_time_to_live(Context& context) {
+  const auto table = co_await read_definition(context);
+  if (!table) co_return table.error();
+  co_return ttl_description_json(**table);
+}
+
+Task<Expected<std::string>> describe_continuous_backups(Context& context) {
+  const auto table = co_await read_definition(context);
+  if (!table && table.error().type == not_found().type)
+    co_return ApiError("TableNotFoundException", table.error().problem.detail);
+  if (!table) co_return table.error();
+  co_return std::string(
+      R"({"ContinuousBackupsDescription":{"ContinuousBackupsStatus":"DISABLED",)"
+      R"("PointInTimeRecoveryDescription":{"PointInTimeRecoveryStatus":"DISABLED"}}})");
+}
+
+// Capacity limits nothing, so these are the default quotas of an AWS account.
+Task<Expected<std::string>> describe_limits(Context& context) {
+  context.body.allow({});
+  if (auto error = context.body.error()) co_return *std::move(error);
+  co_return std::string(
+      R"({"AccountMaxReadCapacityUnits":80000,"AccountMaxWriteCapacityUnits":80000,)"
+      R"("TableMaxReadCapacityUnits":40000,"TableMaxWriteCapacityUnits":40000})");
+}
+
+// The address that the client has used, which may be a balancer's.
+Task<Expected<std::string>> describe_endpoints(Context& context) {
+  context.body.allow({});
+  if (auto error = context.body.error()) co_return *std::move(error);
+  const HttpHead& head = context.call.request.head;
+  std::string address(head.field("Host"));
+  if (head.target != "/") address += head.target;
+  co_return endpoints_json(address);
+}
+
+}  // namespace ouro::api::ddb

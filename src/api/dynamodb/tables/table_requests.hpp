@@ -1,0 +1,38 @@
+// Turns the requests that create or change a table into definitions. Pure.
+#pragma once
+
+#include "api/dynamodb/parameters.hpp"
+#include "cluster/state/tables.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::api::ddb {
+
+/// A valid request to change a table.
+struct TableEdit {
+  std::string table{};
+  /// Changes the present definition, and leaves the ids of new indexes 0. It is called again if
+  /// another request has changed the table first.
+  std::function<std::optional<ApiError>(cluster::TableDefinition&)> apply{};
+};
+
+/// Without ids and without the time of creation.
+[[nodiscard]] Expected<cluster::TableDefinition> parse_create_table(Parameter in);
+[[nodiscard]] Expected<TableEdit> parse_update_table(Parameter in);
+[[nodiscard]] Expected<TableEdit> parse_delete_table(Parameter in);
+[[nodiscard]] Expected<TableEdit> parse_update_ttl(Parameter in);
+[[nodiscard]] Expected<TableEdit> parse_tag_resource(Parameter in, std::string_view bucket);
+[[nodiscard]] Expected<TableEdit> parse_untag_resource(Parameter in, std::string_view bucket);
+
+/// The parameter TableName. Fails with any error that was noted before.
+[[nodiscard]] Expected<std::string> named_table(Parameter in);
+/// Likewise, the table of `bucket` that the parameter ResourceArn names.
+[[nodiscard]] Expected<std::string> tagged_table(Parameter in, std::string_view bucket);
+
+/// A bucket is an account, whose number is derived from its name.
+[[nodiscard]] std::string table_arn(std::string_view bucket, std::string_view table);
+
+}  // namespace ouro::api::ddb

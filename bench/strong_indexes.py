@@ -46,7 +46,7 @@ def measure_writes(keys: int, connections: int) -> bool:
 
 def load_orders(cluster: Cluster, keys: int) -> None:
     operations = [{"op": "put", "bucket": "orders", "key": f"o{at}",
-                   "value": encoded({**record(200), "customer": at % CUSTOMERS, "at": at})} for at in range(keys)]
+                   "value": encoded(dict(record(200), customer=at % CUSTOMERS, at=at))} for at in range(keys)]
     for first in range(0, keys, 50):
         for result in call(cluster, "POST", "/v1/batch", {"ops": operations[first:first + 50]})["results"]:
             if result["status"] >= 300:

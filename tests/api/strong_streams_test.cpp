@@ -1,4 +1,4 @@
-// Lists and watches of a strong bucket, over a service of literals.
+// Lists, watches and updates by query of a strong bucket, over a service of literals.
 #include "kv/model/index/query.hpp"
 #include "strong/service.hpp"
 #include "tests/api/bench.hpp"
@@ -48,11 +48,15 @@ class LiteralService final : public strong::Service {
     co_return std::unique_ptr<strong::Feed>(std::make_unique<LiteralStrongFeed>(batches));
   }
 
-  Task<Outcome<strong::TxnResult>> execute(Target, strong::Txn) override {
-    return unexpected<strong::TxnResult>();
+  Task<Outcome<strong::TxnResult>> execute(Target, strong::Txn txn) override {
+    tried += txn.compare.at(0).key;
+    co_return outcomes.at(tried.size() - 1);
   }
-  Task<Outcome<kv::QueryPage>> query(Target, strong::IndexQuery) override {
-    return unexpected<kv::QueryPage>();
+  Task<Outcome<kv::QueryPage>> query(Target, strong::IndexQuery query) override {
+    kv::QueryPage page;
+    for (const char key : candidates.at(query.cursor.size())) page.items.push_back({{key}, "", ""});
+    if (query.cursor.size() + 1 < candidates.size()) page.cursor = query.cursor + "+";
+    co_return page;
   }
   Task<Outcome<strong::IndexListing>> scan_index(Target, strong::IndexScan) override {
     return unexpected<strong::IndexListing>();
@@ -89,12 +93,20 @@ class LiteralService final : public strong::Service {
   std::vector<strong::List> asked;
   std::vector<Outcome<strong::Listing>> pages;
   Batches batches;
+  std::vector<std::string> candidates;  ///< The pages of a query, with a letter for each key.
+  std::vector<Outcome<strong::TxnResult>> outcomes;
+  std::string tried;  ///< The keys of the transactions.
 };
+
+strong::TxnResult patched() {
+  return {true, {true}, {{}, {.value = {1, SharedBytes(std::string("{}"))}}}};
+}
 
 struct StrongBench {
   StrongBench() {
     cluster::ViewParts parts = three_nodes().parts();
     parts.defaults.conflicts = cluster::Conflicts::strong;
+    parts.indexes["b"] = {{.name = "i", .fields = {"n"}, .id = 1}};
     bench.metadata.set(cluster::View(std::move(parts)));
   }
 
@@ -105,6 +117,9 @@ struct StrongBench {
   }
   HttpResponse get(std::string_view target, std::string_view accept = "*/*") {
     return bench.ask(handler, HttpMethod::get, target, {}, {{"Accept", accept}});
+  }
+  HttpResponse update() {
+    return bench.ask(handler, HttpMethod::post, "/v1/update/b/i", R"({"patch":{},"limit":2})", {});
   }
   std::string next(const HttpResponse& response) {
     const auto piece = sim::run(bench.scheduler, bench.life, response.stream->next(), 1min);
@@ -185,6 +200,31 @@ TEST_CASE("a streamed list of a strong bucket waits out overload after its first
   CHECK(strong.next(response).empty());
   CHECK(strong.service.asked.back().cursor == "after-a");
   CHECK(strong.service.asked.back().limit == 1);
+}
+
+TEST_CASE("an update skips keys that no longer match, and changes none twice") {
+  StrongBench strong;
+  strong.service.candidates = {"ab", "", "bcd"};
+  strong.service.outcomes = {strong::TxnResult{false}, patched(), patched()};
+  const HttpResponse response = strong.update();
+  CHECK(strong.service.tried == "abc");
+  CHECK(response.body.view().starts_with(R"({"items":[{"key":"b",)"));
+  CHECK(response.body.view().ends_with("\"unknown\":[],\"more\":true}\n"));
+}
+
+TEST_CASE("an update ends at a failure, which is its response only if it has changed nothing") {
+  StrongBench strong;
+  strong.service.candidates = {"abc"};
+  const strong::Failure refused{FailureCode::no_leader, "why"};
+  strong.service.outcomes = {refused, patched(), refused,
+                             strong::Failure{FailureCode::timeout, "why", true}};
+  CHECK(strong.update().status == 503);
+  CHECK(strong.update().body.view() ==
+        R"({"items":[{"key":"a","etag":"0000000000000001","document":{}}],"unknown":[],)"
+        R"("more":true,"stopped":{"status":503,"code":"no_leader","detail":"why"}})"
+        "\n");
+  CHECK(strong.update().body.view() == "{\"items\":[],\"unknown\":[\"a\"],\"more\":true}\n");
+  CHECK(strong.service.tried == "aaba");
 }
 
 }  // namespace ouro::api::strong_streams_test

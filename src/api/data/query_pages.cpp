@@ -1,8 +1,8 @@
 // Runs the pages of a query, and writes them as JSON.
 #include "api/data/query_json.hpp"
 #include "api/data/query_source.hpp"
+#include "api/data/shard_query.hpp"
 #include "api/http/routes.hpp"
-#include "api/strong/shard_query.hpp"
 #include "kv/scan/querier.hpp"
 #include "runtime/coroutine.hpp"
 

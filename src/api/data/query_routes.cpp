@@ -2,9 +2,9 @@
 #include "api/data/query_json.hpp"
 #include "api/data/query_source.hpp"
 #include "api/data/scan_request.hpp"
+#include "api/data/shard_query.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
-#include "api/strong/shard_query.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <memory>

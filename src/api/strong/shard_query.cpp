@@ -1,4 +1,4 @@
-#include "api/strong/shard_query.hpp"
+#include "api/data/shard_query.hpp"
 
 #include "api/strong/strong_call.hpp"
 #include "kv/model/index/index_schema.hpp"

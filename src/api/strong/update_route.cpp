@@ -2,10 +2,10 @@
 //
 // The query only proposes candidates. Each is changed by a transaction of its own, which tests the
 // conditions again, so concurrent updates never both take a key that the first makes mismatch.
+#include "api/data/shard_query.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/http/routes.hpp"
-#include "api/strong/shard_query.hpp"
 #include "api/strong/strong_call.hpp"
 #include "api/strong/update_json.hpp"
 #include "runtime/coroutine.hpp"

@@ -58,7 +58,7 @@ Outcome<const cluster::IndexDefinition*> queried_index(const IndexQuery& request
     return needs_filtered_scan();
   if (strong)
     return Failure{FailureCode::wrong_type,
-                   "bucket " + bucket + " is strong and has no indexes: query without one"};
+                   "bucket " + bucket + " has become strong: start the query again"};
   if (index == nullptr && !request.index.empty())
     return Failure{FailureCode::unknown_index,
                    cluster::unknown_index_text(bucket, request.index, indexes)};

@@ -16,7 +16,7 @@ from queries import ROUNDS, call, compare, cpu_seconds, encoded, overwrite, reco
 
 CUSTOMERS = 10
 PAGE = 20
-SETTLING_SECONDS = 1  # for the removal of the unique values that a round gave up
+SETTLING_SECONDS = 2.5  # for the removal of the unique values that a round gave up
 
 
 def create_bucket(cluster: Cluster, bucket: str, shards: int, **indexes: object) -> None:
@@ -38,7 +38,8 @@ def measure_writes(keys: int, connections: int) -> bool:
         def write(cluster: Cluster) -> None:
             overwrite(cluster, "records", keys, connections)
             time.sleep(SETTLING_SECONDS)
-        rounds = [[cpu_seconds(cluster, functools.partial(write, cluster)) / keys
+        idle = cpu_seconds(plain, lambda: time.sleep(SETTLING_SECONDS))
+        rounds = [[(cpu_seconds(cluster, functools.partial(write, cluster)) - idle) / keys
                    for cluster in (plain, indexed, unique)] for _ in range(ROUNDS + 1)]
     return all([compare(f"A PUT with {name}, connections={connections}", [(each[0], each[at]) for each in rounds], most)
                 for at, name, most in ((1, "one index", 1.35), (2, "one unique index", 1.6))])

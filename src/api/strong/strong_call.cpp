@@ -14,79 +14,54 @@ namespace {
 constexpr std::array<std::string_view, 9> eventual_parameters{
     "r", "w", "pr", "pw", "sloppy", "consistency", "scope", "durability", "partial"};
 
+struct StrongProblem {
+  strong::FailureCode failure;
+  unsigned status;
+  const char* code;
+};
+
 Problem problem_for(strong::FailureCode code, const std::string& detail) {
   using Code = strong::FailureCode;
-  switch (code) {
-    case Code::invalid_argument:
-      return {400, "invalid_argument", detail};
-    case Code::not_strong:
-      return {400, "cas_needs_strong", detail};
-    case Code::bad_ttl:
-      return {400, "bad_ttl", detail};
-    case Code::forbidden:
-      return {403, "forbidden", detail};
-    case Code::lease_not_found:
-      return {404, "lease_not_found", detail};
-    case Code::lock_not_found:
-      return {404, "not_found", detail};
-    case Code::lock_held:
-      return {409, "lock_held", detail};
-    case Code::not_a_number:
-      return {409, "not_a_number", detail};
-    case Code::quota_exceeded:
-      return {409, "quota_exceeded", detail};
-    case Code::invalid_item:
-    case Code::not_a_document:
-      return {409, "not_a_document", detail};
-    case Code::wrong_type:
-    case Code::no_table:
-      return {409, "wrong_type", detail};
-    case Code::unique_violation:
-      return {409, "unique_violation", detail};
-    case Code::index_failed:
-      return {409, "index_failed", detail};
-    case Code::index_building:
-      return {503, "index_building", detail};
-    case Code::unknown_index:
-      return {404, "unknown_index", detail};
-    case Code::bad_query:
-      return {400, "bad_body", detail};
-    case Code::overflow:
-      return {409, "overflow", detail};
-    case Code::too_many:
-      return {409, "too_many", detail};
-    case Code::cursor_too_old:
-      return {410, "cursor_too_old", detail};
-    case Code::fenced:
-      return {412, "fenced", detail};
-    case Code::precondition_failed:
-      return {412, "precondition_failed", detail};
-    case Code::value_too_large:
-      return {413, "value_too_large", detail};
-    case Code::txn_too_large:
-      return {413, "txn_too_large", detail};
-    case Code::key_reused:
-      return {422, "idempotency_key_reused", detail};
-    case Code::no_leader:
-      return {503, "no_leader", detail};
-    case Code::quorum_not_met:
-      return {503, "quorum_not_met", detail};
-    case Code::overloaded:
-      return {503, "overloaded", detail};
-    case Code::key_busy:
-      return {503, "key_busy", detail};
-    case Code::expiry_unconfirmed:
-      return {503, "expiry_unconfirmed", detail};
-    case Code::restoring:
-      return {503, "restoring", detail};
-    case Code::timeout:
-      return {504, "timeout", detail};
-    case Code::no_space:
-      return {507, "no_space", detail};
-    case Code::storage:
-      break;
-  }
-  return {500, "storage", detail};
+  static constexpr auto problems = std::to_array<StrongProblem>({
+      {Code::invalid_argument, 400, "invalid_argument"},
+      {Code::not_strong, 400, "cas_needs_strong"},
+      {Code::bad_ttl, 400, "bad_ttl"},
+      {Code::forbidden, 403, "forbidden"},
+      {Code::lease_not_found, 404, "lease_not_found"},
+      {Code::lock_not_found, 404, "not_found"},
+      {Code::lock_held, 409, "lock_held"},
+      {Code::not_a_number, 409, "not_a_number"},
+      {Code::quota_exceeded, 409, "quota_exceeded"},
+      {Code::invalid_item, 409, "not_a_document"},
+      {Code::not_a_document, 409, "not_a_document"},
+      {Code::wrong_type, 409, "wrong_type"},
+      {Code::no_table, 409, "wrong_type"},
+      {Code::unique_violation, 409, "unique_violation"},
+      {Code::index_failed, 409, "index_failed"},
+      {Code::index_building, 503, "index_building"},
+      {Code::unknown_index, 404, "unknown_index"},
+      {Code::bad_query, 400, "bad_body"},
+      {Code::overflow, 409, "overflow"},
+      {Code::too_many, 409, "too_many"},
+      {Code::cursor_too_old, 410, "cursor_too_old"},
+      {Code::fenced, 412, "fenced"},
+      {Code::precondition_failed, 412, "precondition_failed"},
+      {Code::value_too_large, 413, "value_too_large"},
+      {Code::txn_too_large, 413, "txn_too_large"},
+      {Code::key_reused, 422, "idempotency_key_reused"},
+      {Code::no_leader, 503, "no_leader"},
+      {Code::quorum_not_met, 503, "quorum_not_met"},
+      {Code::overloaded, 503, "overloaded"},
+      {Code::key_busy, 503, "key_busy"},
+      {Code::expiry_unconfirmed, 503, "expiry_unconfirmed"},
+      {Code::restoring, 503, "restoring"},
+      {Code::timeout, 504, "timeout"},
+      {Code::no_space, 507, "no_space"},
+      {Code::storage, 500, "storage"},
+  });
+  for (const StrongProblem& each : problems)
+    if (each.failure == code) return {each.status, each.code, detail};
+  return {500, "internal", detail};
 }
 
 /// A transaction counts as one operation: a get if it cannot write, a delete if it can only delete,

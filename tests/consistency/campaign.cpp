@@ -20,6 +20,12 @@ std::unique_ptr<Workload> make_workload(const std::string& name, RestClient& cli
   if (name == "ranges") return make_range_workload(client);
   if (name == "ttl") return make_ttl_workload(client);
   if (name == "documents") return make_document_workload(client);
+  if (name == "indexes") return make_index_workload(client);
+  if (name == "unique") return make_unique_workload(client);
+  if (name == "jobs") return make_job_workload(client);
+  if (name == "residents") return make_resident_workload(client, 400);
+  // A split needs several batches for them.
+  if (name == "large residents") return make_resident_workload(client, 20'000);
   check(name == "locks" || name == "unfenced");
   return make_lock_workload(client, name == "locks");
 }
@@ -41,20 +47,53 @@ const std::map<std::string, std::size_t>& Campaign::checks() const { return clie
 
 ClusterFacts& Campaign::facts() { return client_->facts(); }
 
-RestRequest Campaign::bucket_request(bool watch) const {
+RestRequest Campaign::bucket_request() const {
+  const bool watch = client_->facts().created_with_watch;
   Json properties{{"conflict", "strong"}, {"shards", options_.shards}, {"watch", watch}};
   if (!options_.regions.empty()) properties["regions"] = options_.regions;
   if (!options_.home.empty()) properties["home"] = options_.home;
   return {"PUT", "/v1/buckets/" + options_.bucket, properties.dump()};
 }
 
-Task<void> Campaign::turn_watch_on() {
-  const RestResponse response = co_await client_->send_until_answered(bucket_request(true));
+Task<void> Campaign::turn_watch_on() { return set_properties(R"({"watch":true})"); }
+
+Task<void> Campaign::set_properties(std::string properties) {
+  RestRequest request("PUT", "/v1/buckets/" + options_.bucket, std::move(properties));
+  const RestResponse response = co_await client_->send_until_answered(std::move(request));
   client_->has_status(response, {200});
 }
 
+Task<void> Campaign::double_shards() {
+  grows_ = true;
+  options_.shards *= 2;
+  return set_properties(Json{{"shards", options_.shards}}.dump());
+}
+
+Task<void> Campaign::grow(unsigned doublings, Duration time) {
+  for (unsigned done = 0; done < doublings; ++done) {
+    const auto share = static_cast<std::uint64_t>(time.count()) / doublings;
+    co_await client_->transport().delay(Duration(client_->random().below(share)));
+    co_await double_shards();
+  }
+}
+
+Task<void> Campaign::finish_growth() {
+  if (!grows_) co_return;
+  RestResponse response;
+  bool grown = false;
+  const Duration end = client_->recovery_deadline();
+  while (!grown && client_->transport().elapsed() < end) {
+    co_await client_->transport().delay(200ms);
+    response = co_await client_->send_until_answered(client_->request("GET", "shards", ""));
+    if (!client_->has_status(response, {200})) co_return;
+    const Json status = Json::parse(response.body);
+    grown = status.at("shards").size() == options_.shards && !status.contains("growth");
+  }
+  client_->expect(grown, "a bucket reaches its shard count", response.body);
+}
+
 Task<void> Campaign::prepare() {
-  RestRequest create = bucket_request(facts().created_with_watch);
+  RestRequest create = bucket_request();
   create.timeout = 1min;
   RestResponse created = co_await client_->send_until_answered(create);
   // Nodes that have just started may not have heard from each other.

@@ -19,8 +19,8 @@ class Workload;
 struct CampaignOptions {
   std::string bucket = "strong";  ///< Must not have keys.
   unsigned shards = 4;
-  /// Also "leases", "ranges", "ttl" and "documents"; and "unfenced", the lock workload without
-  /// fencing, which loses updates.
+  /// Also "leases", "ranges", "ttl", "documents", "indexes", "unique", "jobs", "residents" and
+  /// "large residents"; and "unfenced", the lock workload without fencing, which loses updates.
   std::vector<std::string> workloads{"register", "append", "bank", "cycle", "locks", "watch"};
   unsigned clients = 3;                                  ///< Of each workload.
   Duration think_time = std::chrono::milliseconds(300);  ///< The longest pause between two steps.
@@ -51,6 +51,14 @@ class Campaign {
   Task<void> run_while(std::function<bool()> goes_on);
   /// For a bucket that was created without it. May overlap run(), and retries during faults.
   Task<void> turn_watch_on();
+  /// Asks for twice as many shards. May overlap run(), and retries during faults.
+  Task<void> double_shards();
+  /// Does so `doublings` times, at random moments within `time`.
+  Task<void> grow(unsigned doublings, Duration time);
+  /// For a healthy cluster: waits until the bucket has the shards that were asked for.
+  Task<void> finish_growth();
+  /// As last asked for.
+  unsigned shards() const { return options_.shards; }
   /// Between run() and verify(), if a node was declared lost: forces the recovery of the shards
   /// whose majority needed it. A survivor of two voters has every commit, so only cursors and
   /// leases may end.
@@ -64,7 +72,8 @@ class Campaign {
   const std::map<std::string, std::size_t>& checks() const;
 
  private:
-  RestRequest bucket_request(bool watch) const;
+  RestRequest bucket_request() const;
+  Task<void> set_properties(std::string properties);
   Task<void> run_client(std::string name, unsigned client, std::function<bool()> goes_on);
 
   CampaignOptions options_;
@@ -72,6 +81,7 @@ class Campaign {
   std::map<std::string, std::unique_ptr<Workload>> workloads_;
   std::map<std::string, StepCount> steps_;
   unsigned running_ = 0;
+  bool grows_ = false;
 };
 
 }  // namespace ouro::consistency

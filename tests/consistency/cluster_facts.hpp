@@ -20,6 +20,9 @@ struct ClusterFacts {
   bool created_with_watch = true;
   /// A disk has been full, which deletes the values of events.
   bool disks_were_full = false;
+  /// A shard was recovered from a minority. Only "residents", "indexes" and "unique" allow for
+  /// that.
+  bool lost_writes = false;
   /// The true wall time at which Transport::elapsed() was 0.
   WallTime wall_origin = 0;
   /// Whether every wall clock has shown the true time so far.

@@ -4,9 +4,10 @@ history_checkers = static_library('history_checkers', 'linearizability.cpp', 'se
 
 campaign = declare_dependency(
   link_with: static_library('campaign', 'append_workload.cpp', 'bank_workload.cpp', 'campaign.cpp',
-    'cycle_workload.cpp', 'document_workload.cpp',
+    'cycle_workload.cpp', 'document_workload.cpp', 'index_workload.cpp', 'job_workload.cpp',
     'lease_workload.cpp', 'lock_workload.cpp', 'range_workload.cpp', 'register_workload.cpp',
-    'rest_client.cpp', 'ttl_workload.cpp', 'watch_workload.cpp',
+    'resident_workload.cpp', 'rest_client.cpp', 'rotating_index.cpp', 'ttl_workload.cpp',
+    'unique_workload.cpp', 'watch_workload.cpp',
     link_with: history_checkers, include_directories: here, dependencies: [runtime, json],
     override_options: ['optimization=0']),
   dependencies: runtime)

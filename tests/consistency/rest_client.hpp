@@ -59,10 +59,10 @@ class RestClient {
   void note_recovery() { recovered_ = true; }
   /// Whether a forced recovery has invalidated the cursors.
   bool recovered() const { return recovered_; }
-
- private:
+  /// By when a healthy cluster must have done what it is asked now.
   Duration recovery_deadline() const;
 
+ private:
   Transport& transport_;
   std::string bucket_;
   SeededRandom random_;
@@ -100,5 +100,9 @@ std::unique_ptr<Workload> make_lease_workload(RestClient& client);
 std::unique_ptr<Workload> make_range_workload(RestClient& client);
 std::unique_ptr<Workload> make_ttl_workload(RestClient& client);
 std::unique_ptr<Workload> make_document_workload(RestClient& client);
+std::unique_ptr<Workload> make_index_workload(RestClient& client);
+std::unique_ptr<Workload> make_unique_workload(RestClient& client);
+std::unique_ptr<Workload> make_job_workload(RestClient& client);
+std::unique_ptr<Workload> make_resident_workload(RestClient& client, std::size_t value_bytes);
 
 }  // namespace ouro::consistency

@@ -1,7 +1,8 @@
 // The workloads of tests/consistency on a strong bucket, while nodes crash and pause, disks lose
 // power, networks partition, clocks jump and the topology changes. Some runs begin with an
 // outage (tests/node/outage.hpp), on a bucket of up to 64 shards. Some end with a longer fault
-// (tests/node/strong_phases.hpp). Some begin at feature level 2, or without watch.
+// (tests/node/strong_phases.hpp). Some begin at feature level 2, or without watch. In most, the
+// bucket grows.
 #include "base/hash.hpp"
 #include "cluster/state/view.hpp"
 #include "runtime/coroutine.hpp"
@@ -76,6 +77,7 @@ struct Scenario {
   bool begins_with_watch = true;
   bool clock_faults = true;
   bool begins_steady = false;  ///< The nodes have run long enough to trust their clocks.
+  unsigned doublings = 0;      ///< A run that begins at level 2 first rises to level 5 for them.
 
   bool runs(const char* workload) const {
     return std::ranges::find(work.workloads, workload) != work.workloads.end();
@@ -94,6 +96,16 @@ std::optional<StrongPhase> draw_phase(const Scenario& scenario, Random& random) 
   return choice == 4 ? std::optional(StrongPhase::blackout) : std::nullopt;
 }
 
+unsigned draw_doublings(const Scenario& scenario, Random& random) {
+  constexpr unsigned grown_shards_max = 16;
+  // Below level 4, the documents workload checks that its requests are rejected.
+  if (scenario.begins_at_level_2 && (!scenario.raises_level || scenario.runs("documents")))
+    return 0;
+  auto doublings = static_cast<unsigned>(random.below(4));
+  while (doublings > 0 && scenario.work.shards << doublings > grown_shards_max) --doublings;
+  return doublings;
+}
+
 Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenario, Outages outages) {
   CampaignOptions& work = scenario.work;
   scenario.cluster.nodes =
@@ -110,7 +122,9 @@ Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenario, Out
   while (scenario.changing && work.workloads.size() > 5)
     work.workloads.erase(work.workloads.begin() +
                          static_cast<std::ptrdiff_t>(random.below(work.workloads.size())));
-  scenario.begins_at_level_2 = random.one_in(5);
+  const bool has_indexes =
+      scenario.runs("indexes") || scenario.runs("unique") || scenario.runs("jobs");
+  scenario.begins_at_level_2 = random.one_in(5) && !has_indexes;
   if (!scenario.changing && !scenario.has_outage) {
     scenario.phase = draw_phase(scenario, random);
     scenario.raises_level = scenario.begins_at_level_2 && !random.one_in(3);
@@ -122,6 +136,8 @@ Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenario, Out
     scenario.clock_faults = !scenario.raises_level && random.one_in(2);
     scenario.begins_steady = random.one_in(5);
   }
+  scenario.doublings = draw_doublings(scenario, random);
+  if (scenario.doublings > 0 && random.one_in(3)) work.workloads.emplace_back("residents");
   scenario.cluster.founded_at_level_1 = scenario.begins_at_level_2;
   if (scenario.phase == StrongPhase::full_disks)
     scenario.cluster.configure = configure_for_full_disks;
@@ -152,6 +168,8 @@ Task<bool> reconfigure(SimCluster& cluster, Campaign& campaign, const Scenario& 
     campaign.facts().level = FeatureLevel::three;
   }
   if (!scenario.begins_with_watch) co_await campaign.turn_watch_on();
+  if (scenario.raises_level && scenario.doublings > 0) co_await raise_level(cluster, 5);
+  co_await campaign.grow(scenario.doublings, 10s);
   co_return true;
 }
 
@@ -185,6 +203,7 @@ class Simulation {
       settled = settle();
     }
     if (!settled) log_.report("a topology change ends", "it did not");
+    transport_.complete(campaign_.finish_growth());
     transport_.complete(campaign_.verify());
     for (const std::string& failing : cluster_.failing_workers())
       log_.report("background workers recover", failing);
@@ -233,21 +252,17 @@ class Simulation {
   }
 
   void run_phase(StrongPhase phase) {
+    transport_.complete(campaign_.finish_growth());
     const CampaignOptions& work = scenario_.work;
     campaign_.facts().disks_were_full = phase == StrongPhase::full_disks;
     bool lasts = true;
-    const auto load = [](Task<void> steps) -> Task<bool> {
-      co_await std::move(steps);
-      co_return true;
-    };
-    const auto ended = sim::start(cluster_.scheduler(), sim::outside,
-                                  load(campaign_.run_while([&lasts] { return lasts; })));
+    const auto load = transport_.start(campaign_.run_while([&lasts] { return lasts; }));
     const bool at_level_3 = campaign_.facts().level == FeatureLevel::three;
-    const StrongPhaseParts parts{cluster_,    log_,       work.bucket,
-                                 work.shards, at_level_3, shape_.next()};
+    const StrongPhaseParts parts{cluster_,           log_,       work.bucket,
+                                 campaign_.shards(), at_level_3, shape_.next()};
     std::ranges::copy(run_strong_phase(phase, parts), std::back_inserter(faults_));
     lasts = false;
-    check(cluster_.wait(5min, [&] { return ended->has_value(); }));
+    transport_.await(load);
   }
 
   Findings findings() {
@@ -258,7 +273,8 @@ class Simulation {
       found.faults.push_back(shard_status(transport_, scenario_.work.bucket));
     found.faults.push_back(std::to_string(scenario_.cluster.nodes) + " founders, " +
                            std::to_string(scenario_.cluster.loops) + " loops, " +
-                           std::to_string(scenario_.work.shards) + " shards" +
+                           std::to_string(scenario_.work.shards) + " shards, " +
+                           std::to_string(scenario_.doublings) + " doublings" +
                            (scenario_.begins_at_level_2 ? ", level 2" : "") +
                            (scenario_.raises_level ? " and then 3" : ""));
     return found;
@@ -326,6 +342,8 @@ void run_seeds(const CampaignOptions& work, Topology topology, Outages outages =
   if (seeds.is_replay()) std::cout << checks.summary();
   const std::string name = "strong " + work.workloads.front();
   check_progress(name, steps);
+  if (seeds.suffice_for(name + ": a bucket grows", outages == Outages::always ? 25 : 10))
+    CHECK(checks.of("a bucket reaches its shard count") > 0);
   if (!usual.checks.empty() && seeds.first() == 1 &&
       seeds.suffice_for(name + ": every check applies", usual.seeds)) {
     const std::string missing = checks.missing(usual.checks);
@@ -406,10 +424,30 @@ TEST_CASE("patches and operations on fields are atomic under faults",
               "documents need feature level 4"}});
 }
 
+TEST_CASE("indexes that are built online agree with their keys under faults",
+          "[strong-sim][strong-indexes]") {
+  run_alone("indexes",
+            {10,
+             {"an index equals a scan", "an index has no stale rows",
+              "a query lists its matches once and in order", "a snapshot query shows one cut"}});
+}
+
+TEST_CASE("unique values stay unique under faults", "[strong-sim][strong-unique]") {
+  run_alone("unique", {10,
+                       {"no two keys have a unique value", "a taken value is refused",
+                        "a free value is accepted", "every stored value is claimed",
+                        "only the build of a unique index fails"}});
+}
+
+TEST_CASE("no two workers claim one job under faults", "[strong-sim][strong-jobs]") {
+  run_alone("jobs", {10, {"a job is claimed once", "an update reports all that it changed"}});
+}
+
 TEST_CASE("strong buckets keep every guarantee through topology changes",
           "[strong-sim][strong-mixed]") {
   CampaignOptions work;
-  work.workloads.insert(work.workloads.end(), {"leases", "ranges", "ttl", "documents"});
+  work.workloads.insert(work.workloads.end(),
+                        {"leases", "ranges", "ttl", "documents", "indexes", "unique", "jobs"});
   work.clients = 2;
   run_seeds(work, Topology::changing);
 }

@@ -75,6 +75,7 @@ suites += {'node': [
     'encryption_test.cpp',
     'consistency_scenarios_test.cpp',
     'consistency_sim_test.cpp',
+    'split_sim_test.cpp',
     'key_history_test.cpp',
     'typed_history_test.cpp',
     'types_test.cpp',

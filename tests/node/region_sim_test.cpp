@@ -249,12 +249,18 @@ class Simulation {
     work.seed = random_.next();
     work.regions = strong_layout(any_layout());
     if (random_.one_in(2)) work.home = region_counts(work.regions).back().first;
+    const auto doublings = static_cast<unsigned>(work.seed % 3);
+    work.workloads.emplace_back(
+        std::array{"residents", "indexes", "unique", "jobs"}.at(work.seed % 4));
     SimTransport transport(cluster_);
     consistency::Campaign campaign(transport, work);
     transport.complete(campaign.prepare());
     start_faults({work.bucket}, true);
+    const auto growth = transport.start(campaign.grow(doublings, fault_time));
     transport.complete(campaign.run(fault_time));
     end_faults();
+    transport.await(growth);
+    transport.complete(campaign.finish_growth());
     if (is_clean() && random_.one_in(3)) disasters_.replace_region_during_cut();
     transport.complete(campaign.verify());
     add(campaign.violations());
@@ -432,7 +438,8 @@ TEST_CASE("regions keep the guarantees of each scope through faults and changes"
     CHECK(all.acknowledged * 3 > all.operations);
   if (!seeds.suffice_for("regions: every check applies", 100)) return;
   CHECK(all.checks
-            .missing({survives_loss, region_lost_power, arc_streamed, taken_over, replaced_in_cut})
+            .missing({survives_loss, region_lost_power, arc_streamed, taken_over, replaced_in_cut,
+                      "a bucket reaches its shard count"})
             .empty());
   for (const auto& names :
        {SequentialClients::checks(), TypedClients::checks(), RegionAudit::checks(),

@@ -34,6 +34,11 @@ Task<void> serve_rest(HttpHandler& handler, const Clock& clock, RestRequest sent
   inbox->send(std::move(received));
 }
 
+Task<bool> run_to_end(Task<void> task) {
+  co_await std::move(task);
+  co_return true;
+}
+
 }  // namespace
 
 Task<HttpResponse> answer_rest(HttpHandler& handler, const Clock& clock, RestRequest sent) {
@@ -81,6 +86,14 @@ Task<RestResponse> SimTransport::send(std::uint64_t node, RestRequest request) {
 
 Task<void> SimTransport::delay(Duration time) {
   return sleep_until(cluster_.clock(), cluster_.clock().now() + time);
+}
+
+SimTransport::Running SimTransport::start(Task<void> task) {
+  return sim::start(cluster_.scheduler(), sim::outside, run_to_end(std::move(task)));
+}
+
+void SimTransport::await(const Running& running) {
+  check(cluster_.wait(std::chrono::hours(1), [&running] { return running->has_value(); }));
 }
 
 void SimTransport::complete(Task<void> task) {

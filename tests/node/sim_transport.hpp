@@ -23,6 +23,11 @@ class SimTransport final : public consistency::Transport {
 
   /// Runs the simulation until `task` has ended, which must take less than an hour.
   void complete(Task<void> task);
+  /// Has a value once its task has ended.
+  using Running = std::shared_ptr<const std::optional<bool>>;
+  /// The two halves of complete(), for a task that overlaps others.
+  Running start(Task<void> task);
+  void await(const Running& running);
   /// Requests that got no response, or one of 500 and above.
   std::size_t failures() const { return failures_; }
 

@@ -98,7 +98,9 @@ class StrongPhaseRun {
   /// One for each shard, in their order.
   std::vector<std::string> probe_keys() {
     const auto view = cluster_.node(cluster_.nodes().front()).metadata().view();
-    const strong::KeyLayout layout{parts_.bucket, "", view->hash_seed(), parts_.shards};
+    const unsigned first_shards = view->parts().strong.at(parts_.bucket).first_shards();
+    strong::KeyLayout layout{parts_.bucket, "", view->hash_seed(), first_shards};
+    for (unsigned child = first_shards; child < parts_.shards; ++child) layout.learn(child);
     std::vector<std::string> keys;
     for (unsigned number = 0; keys.size() < parts_.shards; ++number)
       if (std::string key = "probe/" + std::to_string(number); layout.shard_of(key) == keys.size())

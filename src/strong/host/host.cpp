@@ -219,6 +219,8 @@ void Host::turn() {
   send_packets(replicas);
   write(replicas);
   publish_leaders(replicas);
+  // Most stages of a split are shorter than the interval of reports.
+  if (std::ranges::count_if(replicas, &Replica::take_stage_change) > 0) publish_report();
 }
 
 // What the engine refuses stays with the replicas, and the next tick offers it again.

@@ -379,6 +379,12 @@ ReplicaSurvey Replica::survey() const {
   return survey;
 }
 
+bool Replica::take_stage_change() {
+  LeaderTerm* const term = serving_term();
+  const SplitStage stage = term != nullptr ? term->machine().split_stage() : SplitStage::none;
+  return std::exchange(split_stage_, stage) != stage;
+}
+
 ReplicaReport Replica::report() const {
   ReplicaReport report;
   report.bucket = *assignment_.name;

@@ -83,6 +83,8 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   std::string title() const;
   ReplicaSurvey survey() const;
   ReplicaReport report() const;
+  /// Whether its split is in another stage than at the last call.
+  bool take_stage_change();
 
   HostContext& host() const { return host_; }
   ShardId id() const { return id_; }
@@ -141,6 +143,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
 
   std::map<NodeId, StreamPin> pins_;
   bool throttled_ = false;
+  SplitStage split_stage_ = SplitStage::none;
   SpaceAdvice advice_;
   std::uint64_t ticks_ = 0;
   ServingClock serving_clock_;

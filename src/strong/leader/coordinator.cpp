@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "cluster/state/view.hpp"
+#include "strong/index/claims.hpp"
 #include "strong/model/commit.hpp"
 #include "strong/model/encoding.hpp"
 
@@ -12,16 +13,27 @@ namespace ouro::strong {
 namespace {
 
 constexpr Duration abort_timeout = std::chrono::seconds(2);
+/// One for the claims, and one for the keys that they name.
+constexpr unsigned replans_max = 2;
 
 }  // namespace
 
 void Coordinator::execute(CallHandle call, TxnCall request, TxnPlan plan) {
+  admit({call, std::move(request), std::move(plan)});
+}
+
+void Coordinator::execute(CallHandle call, ClaimCall request, TxnPlan plan) {
+  admit({.call = call, .plan = std::move(plan), .claims = std::move(request)});
+}
+
+void Coordinator::admit(Attempt attempt) {
+  const CallHandle call = attempt.call;
+  const TxnPlan& plan = attempt.plan;
   if (auto failure = term_.ownership.check(call, plan.shards[0].reads))
     return term_.calls.respond(call, *failure);
   if (plan.traits.writes)
     if (auto failure = term_.journal.check_writable(plan.traits.grows))
       return term_.calls.respond(call, *failure);
-  Attempt attempt{call, std::move(request), std::move(plan)};
   // The common case needs no holds: nothing can happen between its read and its write.
   const ReadSet& reads = attempt.plan.shards[0].reads;
   if (attempt.plan.shards.size() == 1 && term_.holds.is_free(reads)) {
@@ -153,24 +165,47 @@ void Coordinator::decide(Attempt attempt) {
                                 attempt.request.wall,
                                 std::move(attempt.ended),
                                 term_.host.is_over_quota(),
-                                limits_of(bucket)};
-  Evaluation evaluation =
-      attempt.done ? evaluate_lease_keys(attempt.listed, attempt.plan, attempt.reads)
-                   : evaluate(attempt.request.txn, attempt.plan, attempt.reads, environment);
+                                limits_of(bucket),
+                                &term_.layout};
+  Evaluation evaluation;
+  ShardResponse response;
+  if (attempt.claims.tasks.empty()) {
+    evaluation = attempt.done
+                     ? evaluate_lease_keys(attempt.listed, attempt.plan, attempt.reads)
+                     : evaluate(attempt.request.txn, attempt.plan, attempt.reads, environment);
+    response = response_of(std::move(evaluation.outcome));
+  } else {
+    evaluation = without_effect(attempt.plan, attempt.reads);
+    response = evaluate_claims(attempt.claims, {attempt.plan, attempt.reads, environment.ended},
+                               evaluation.parts);
+  }
+  if (!evaluation.needs.empty()) return replan(std::move(attempt), evaluation.needs);
+  if (const auto* const failure = std::get_if<Failure>(&response);
+      failure != nullptr && attempt.done)
+    return fail(std::move(attempt), *failure);
   if (evaluation.full_lease != 0 && !attempt.pruned)
     return prune_and_retry(std::move(attempt), evaluation.full_lease);
 
   if (evaluation.has_effect()) {
     const Ticket ticket = log_decision(attempt.id, evaluation);
-    term_.calls.respond_written(attempt.call, ticket, response_of(std::move(evaluation.outcome)));
+    term_.calls.respond_written(attempt.call, ticket, response);
   } else {
     abort(attempt);
-    term_.calls.respond_read(attempt.call, attempt.seen,
-                             response_of(std::move(evaluation.outcome)));
+    term_.calls.respond_read(attempt.call, attempt.seen, response);
   }
   if (attempt.done)
     term_.journal.after_commit(term_.journal.last(),
                                [done = std::move(attempt.done)]() mutable { done(true); });
+}
+
+void Coordinator::replan(Attempt attempt, const Additions& needs) {
+  abort(attempt);
+  plan_additions(needs, term_.layout.with(attempt.plan.splits), attempt.plan);
+  if (attempt.plan.shards[0].shard != term_.shard() || attempt.replans == replans_max)
+    return term_.calls.respond(attempt.call, needs);
+  Attempt again{attempt.call, std::move(attempt.request), std::move(attempt.plan), attempt.pruned};
+  again.replans = attempt.replans + 1;
+  term_.effects.defer([this, next = std::move(again)]() mutable { admit(std::move(next)); });
 }
 
 Ticket Coordinator::log_decision(const UniqueId& id, Evaluation& evaluation) {

@@ -22,6 +22,9 @@ class Coordinator {
   /// `plan` is that of the transaction, and this shard is its home.
   void execute(CallHandle call, TxnCall request, TxnPlan plan);
 
+  /// The same for a ClaimCall.
+  void execute(CallHandle call, ClaimCall request, TxnPlan plan);
+
   /// Takes keys off the lists of their leases. If the leases have `ended`, it deletes those that
   /// still name them; otherwise these stay listed. `done` runs after the commit, with whether it
   /// succeeded.
@@ -39,6 +42,8 @@ class Coordinator {
     /// Of tidy_leases(), which has no call and no request.
     std::vector<Attachment> listed{};
     UniqueFunction<void(bool)> done{};
+    ClaimCall claims{};  // if it has tasks, in place of the request
+    unsigned replans = 0;
 
     UniqueId id{};
     HoldId hold = 0;
@@ -48,6 +53,7 @@ class Coordinator {
     EndedLeases ended{};
   };
 
+  void admit(Attempt attempt);
   void start(Attempt attempt);
   void read_home(const UniqueId& id);
   void gathered(const UniqueId& id, ShardRead read);
@@ -58,6 +64,8 @@ class Coordinator {
   Attempt take(const UniqueId& id);
   void fail(Attempt attempt, const Failure& failure);
   void decide(Attempt attempt);
+  /// Tries again with more holds if this shard stays the home. Otherwise the caller must.
+  void replan(Attempt attempt, const Additions& needs);
   Ticket log_decision(const UniqueId& id, Evaluation& evaluation);
   void prune_and_retry(Attempt attempt, Revision lease);
   void abort(const Attempt& attempt);

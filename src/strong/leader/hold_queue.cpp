@@ -14,11 +14,29 @@ HoldId HoldQueue::acquire(Claims claims, Instant deadline, UniqueFunction<void(b
 void HoldQueue::release(HoldId id) {
   waiters_.erase(id);
   for (const HoldId granted : table_.remove(id)) notify(granted);
+  for (Barrier& barrier : barriers_) barrier.writers.erase(id);
+  end_barriers(Instant::min());
+}
+
+void HoldQueue::after_writers(const engine::Range& rows, Instant deadline,
+                              UniqueFunction<void(bool)> done) {
+  barriers_.push_back({table_.writers_in(rows), {deadline, std::move(done)}});
+  end_barriers(Instant::min());
+}
+
+void HoldQueue::end_barriers(Instant now) {
+  barriers_.remove_if([this, now](Barrier& barrier) {
+    const bool ended = barrier.writers.empty();
+    if (!ended && barrier.waiter.deadline > now) return false;
+    effects_.defer([ended, done = std::move(barrier.waiter.done)]() mutable { done(ended); });
+    return true;
+  });
 }
 
 void HoldQueue::tick(Instant now) {
   for (const auto& [id, waiter] : waiters_)
     if (waiter.deadline <= now) notify(id);
+  end_barriers(now);
 }
 
 void HoldQueue::notify(HoldId id) {

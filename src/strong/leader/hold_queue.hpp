@@ -4,7 +4,9 @@
 #include "strong/leader/effects.hpp"
 #include "strong/model/holds.hpp"
 
+#include <list>
 #include <map>
+#include <set>
 
 namespace ouro::strong {
 
@@ -25,6 +27,10 @@ class HoldQueue {
   /// Ends the holds, or the wait for them without calling `done`.
   void release(HoldId id);
 
+  /// Calls `done` later, with true once the exclusive holds that are granted on `rows` now have
+  /// ended, or with false at the deadline. It delays nobody.
+  void after_writers(const engine::Range& rows, Instant deadline, UniqueFunction<void(bool)> done);
+
   void tick(Instant now);
 
  private:
@@ -32,12 +38,18 @@ class HoldQueue {
     Instant deadline;
     UniqueFunction<void(bool)> done;
   };
+  struct Barrier {
+    std::set<HoldId> writers;
+    Waiter waiter;
+  };
 
   void notify(HoldId id);
+  void end_barriers(Instant now);
 
   Effects& effects_;
   HoldTable table_;
   std::map<HoldId, Waiter> waiters_;
+  std::list<Barrier> barriers_;
 };
 
 /// The failure of a request whose wait for holds has timed out.

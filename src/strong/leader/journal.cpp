@@ -117,7 +117,7 @@ Ticket Journal::write(Part part, RowChanges changes) {
   const CommitTerms terms{state_.watched || host_.properties().watch, clock_.anchored(),
                           state_.time + state_.anchor.downtime + clock_.lead(),
                           limits().receipt_ms};
-  changes.reserve(changes.size() + part.writes.size() + 2);
+  changes.reserve(changes.size() + part.writes.size() + part.rows.size() + 2);
   append_part(std::move(part), terms, state_, alarms_, changes);
   return log(std::move(changes));
 }
@@ -131,7 +131,7 @@ Ticket Journal::log(RowChanges changes) {
         pending_row_overhead + change.key.size() + (change.value ? change.value->size() : 0);
     // The other kinds are mirrored in memory, or read only once they are applied.
     const auto kind = static_cast<RowKind>(change.key.front());
-    if (kind != RowKind::key && kind != RowKind::receipt) continue;
+    if (kind != RowKind::key && kind != RowKind::receipt && kind != RowKind::claim) continue;
     const auto row = overlay_.try_emplace(change.key).first;
     if (row->second.ticket != last_) pending.rows.push_back(row);
     row->second = {change.value, last_};

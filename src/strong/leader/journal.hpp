@@ -84,7 +84,7 @@ class Journal {
   Ticket last() const { return last_; }
   bool all_committed() const { return committed_ >= last_; }
 
-  /// The latest pending change of a key row or receipt; null if there is none.
+  /// The latest pending change of a key row, receipt or claim; null if there is none.
   const PendingRow* pending(std::string_view key) const;
 
   void after_commit(Ticket ticket, Continuation next);

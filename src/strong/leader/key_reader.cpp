@@ -1,5 +1,6 @@
 #include "strong/leader/key_reader.hpp"
 
+#include "strong/index/index_reader.hpp"
 #include "strong/leader/head_rows.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/key_head.hpp"
@@ -83,13 +84,21 @@ Result<std::vector<RangedKey>> scan_ranges(const Rows& rows, const ReadSet& read
   return ranged;
 }
 
-/// What a read needs to know of the journal, copied for another thread.
+/// What a read needs to know of the leader, copied for another thread.
 struct ReadTerms {
-  explicit ReadTerms(const Journal& journal)
-      : time(journal.key_time() + journal.lead()), size_max(journal.limits().read_size) {}
+  ReadTerms(const Journal& journal, const Ownership& ownership, SharedIndexes maintained)
+      : time(journal.key_time() + journal.lead()),
+        size_max(journal.limits().read_size),
+        owned(ownership.filter()),
+        indexes(std::move(maintained)) {
+    if (!indexes.empty()) layout = ownership.layout();
+  }
 
   ShardTime time;
   std::uint64_t size_max;
+  OwnerFilter owned;
+  SharedIndexes indexes;
+  KeyLayout layout;  // only if there are indexes
 };
 
 /// `pending(key)` returns the overlay's row, or null.
@@ -123,6 +132,16 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
     if (!stored) return stored.error();
     seen.read.receipt = std::move(*stored);
   }
+  if (!reads.ranges.empty()) {
+    Result<std::vector<RangedKey>> ranged = scan_ranges(rows, reads, terms.owned);
+    if (!ranged) return ranged.error();
+    seen.read.ranged = std::move(*ranged);
+  }
+  if (terms.indexes.empty() && reads.claims.empty()) return seen;
+  const IndexSource source{terms.layout, mode,
+                           [&get](const std::string& key) { return get(key, {}); }};
+  if (const Status read = read_indexed(std::move(terms.indexes), reads, source, seen.read); !read)
+    return read.error();
   return seen;
 }
 
@@ -131,7 +150,8 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
 Result<SeenRows> KeyReader::try_read(const ReadSet& reads) const {
   if (!reads.ranges.empty()) return Error{ErrorCode::would_block, "a range needs a scan"};
   const auto pending = [this](const std::string& key) { return journal_.pending(key); };
-  return read_through(pending, effects_.rows(), ReadMode::cached, reads, ReadTerms(journal_));
+  return read_through(pending, effects_.rows(), ReadMode::cached, reads,
+                      ReadTerms(journal_, ownership_, indexes_.maintained_for(reads)));
 }
 
 void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done) {
@@ -148,9 +168,11 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
       copies.emplace(std::move(key), *row);
   };
   for (const NamedKey& named : reads.keys) copy(row_key(RowKind::key, named.key));
+  for (const std::string& claim : reads.claims) copy(claim);
   copy(row_key(RowKind::receipt, reads.receipt));
   effects_.offload(
-      [reads, copies = std::move(copies), terms = ReadTerms(journal_)](const Rows& rows) {
+      [reads, copies = std::move(copies),
+       terms = ReadTerms(journal_, ownership_, indexes_.maintained_for(reads))](const Rows& rows) {
         const auto pending = [&copies](const std::string& key) {
           const auto found = copies.find(key);
           return found == copies.end() ? nullptr : &found->second;
@@ -162,15 +184,11 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
 
 // The rows are held, so once the earlier writes are applied no pending write concerns them.
 void KeyReader::read_ranges(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done) {
-  auto job = [reads = std::move(reads), owned = ownership_.filter(),
-              terms = ReadTerms(journal_)](const Rows& rows) -> Result<SeenRows> {
+  ReadTerms taken(journal_, ownership_, indexes_.maintained_for(reads));
+  auto job = [reads = std::move(reads),
+              terms = std::move(taken)](const Rows& rows) -> Result<SeenRows> {
     const auto none = [](const std::string&) -> const Journal::PendingRow* { return nullptr; };
-    Result<SeenRows> seen = read_through(none, rows, ReadMode::blocking, reads, terms);
-    if (!seen) return seen;
-    Result<std::vector<RangedKey>> ranged = scan_ranges(rows, reads, owned);
-    if (!ranged) return ranged.error();
-    seen->read.ranged = std::move(*ranged);
-    return seen;
+    return read_through(none, rows, ReadMode::blocking, reads, terms);
   };
   journal_.after_apply([this, job = std::move(job), done = std::move(done)]() mutable {
     effects_.offload(std::move(job), std::move(done));

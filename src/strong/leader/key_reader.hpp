@@ -1,6 +1,7 @@
-// Reads key rows and receipts as pending writes leave them, without blocking the loop.
+// Reads key rows, receipts and claims as pending writes leave them, without blocking the loop.
 #pragma once
 
+#include "strong/index/index_catalog.hpp"
 #include "strong/leader/effects.hpp"
 #include "strong/leader/journal.hpp"
 #include "strong/leader/ownership.hpp"
@@ -15,8 +16,9 @@ struct SeenRows {
 
 class KeyReader {
  public:
-  KeyReader(Effects& effects, Journal& journal, const Ownership& ownership)
-      : effects_(effects), journal_(journal), ownership_(ownership) {}
+  KeyReader(Effects& effects, Journal& journal, const Ownership& ownership,
+            const IndexCatalog& indexes)
+      : effects_(effects), journal_(journal), ownership_(ownership), indexes_(indexes) {}
 
   /// Error would_block if the disk is needed, as it is for a range.
   Result<SeenRows> try_read(const ReadSet& reads) const;
@@ -30,6 +32,7 @@ class KeyReader {
   Effects& effects_;
   Journal& journal_;
   const Ownership& ownership_;
+  const IndexCatalog& indexes_;
 };
 
 }  // namespace ouro::strong

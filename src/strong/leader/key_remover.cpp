@@ -1,4 +1,5 @@
 #include "strong/leader/key_remover.hpp"
+#include "strong/index/index_changes.hpp"
 
 #include <memory>
 
@@ -18,18 +19,20 @@ void KeyRemover::remove_if_due(std::string key) {
       --pending_;
       holds_.release(removal->hold);
       if (seen)
-        finish(removal->reads.keys[0].key, seen->read.keys[0].row);
+        finish(removal->reads.keys[0].key, seen->read);
       else
         failed_ = true;
     });
   });
 }
 
-void KeyRemover::finish(const std::string& key, const KeyRow& row) {
+void KeyRemover::finish(const std::string& key, const ShardRead& read) {
+  const KeyRow& row = read.keys[0].row;
   const bool lost = row.lease != 0 && row.lease < first_revision(journal_.position().recovered_era);
   if (!lost && !is_overdue(row.expires, journal_.key_time())) return;
   Part part;
   part.writes.push_back({key, {}, 0, row.expires});
+  delete_index_rows(read, part);
   journal_.write(std::move(part));
 }
 

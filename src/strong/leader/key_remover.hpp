@@ -34,7 +34,7 @@ class KeyRemover {
                                        const ShardRead& read);
 
  private:
-  void finish(const std::string& key, const KeyRow& row);
+  void finish(const std::string& key, const ShardRead& read);
 
   Journal& journal_;
   HoldQueue& holds_;

@@ -1,6 +1,8 @@
 // The state machine of a shard's leader: loads its state, admits requests and dispatches them.
 #include "cluster/state/view.hpp"
 #include "strong/factory.hpp"
+#include "strong/index/claims.hpp"
+#include "strong/index/indexer.hpp"
 #include "strong/leader/coordinator.hpp"
 #include "strong/leader/delivery.hpp"
 #include "strong/leader/event_server.hpp"
@@ -110,6 +112,7 @@ class LeaderMachine final : public ShardMachine {
     participant_.tick(now);
     reads_.tick(now);
     events_.update(now);
+    indexer_.tick();
     log_time();
     sweeper_.tick();
     term_.effects.drain();
@@ -161,9 +164,11 @@ class LeaderMachine final : public ShardMachine {
     mover_.start(stored.split, stored.state.recovered_era < term_.host.facts().recovered_era);
     term_.leases = std::move(stored.leases);
     term_.locks = std::move(stored.locks);
+    term_.indexes = std::move(stored.indexes);
     for (HoldRow& hold : stored.holds) participant_.restore(std::move(hold));
     for (DecisionRow& decision : stored.decisions) delivery_.add(std::move(decision), 0);
     started_ = term_.journal.time();
+    indexer_.start();
     leases_.start();
     sweeper_.tick();
   }
@@ -212,12 +217,20 @@ class LeaderMachine final : public ShardMachine {
       return term_.calls.respond(call, *failure);
     const bool reads_existence = supports(term_.host.feature_level(), Feature::range_existence);
     TxnPlan plan = plan_txn(request.txn, caller_layout_, reads_existence);
+    plan_additions(request.additions, caller_layout_, plan);
     if (plan.shards[0].shard != term_.shard())
       return refuse(call, FailureCode::invalid_argument, "this shard is not the request's home");
     if (plan.shards.size() > 1 && !plan.traits.writes && !plan.traits.uses_leases)
       return read_coordinator_.read(call, std::move(request.txn), std::move(plan));
     coordinator_.execute(call, std::move(request), std::move(plan));
   }
+  void handle(CallHandle call, ClaimCall& request) {
+    TxnPlan plan = plan_claims(request, caller_layout_);
+    if (plan.shards[0].shard != term_.shard())
+      return refuse(call, FailureCode::invalid_argument, "this shard is not the request's home");
+    coordinator_.execute(call, std::move(request), std::move(plan));
+  }
+  void handle(CallHandle call, IndexStateCall& it) { indexer_.report(call, it); }
   void handle(CallHandle call, PrepareCall& it) { participant_.prepare(call, std::move(it)); }
   void handle(CallHandle call, ResolveCall& it) { participant_.resolve(call, std::move(it)); }
   void handle(CallHandle call, InquireCall& it) { coordinator_.inquire(call, it); }
@@ -252,6 +265,7 @@ class LeaderMachine final : public ShardMachine {
   LeaseServer leases_{term_, coordinator_};
   EventServer events_{term_};
   Sweeper sweeper_{term_};
+  Indexer indexer_{term_};
   Mover mover_{term_};
   Intake intake_{term_, [this] { load(); }};
 

@@ -28,6 +28,7 @@ class Ownership {
   /// `layout` outlives it, and learns of the shard's own splits.
   Ownership(KeyLayout& layout, std::uint32_t shard);
 
+  [[nodiscard]] const KeyLayout& layout() const { return layout_; }
   [[nodiscard]] unsigned depth() const { return depth_; }
   /// The shard that the next split creates.
   [[nodiscard]] std::uint32_t next_child() const { return cluster::child_shard(shard_, depth_); }

@@ -1,7 +1,9 @@
 #include "strong/leader/read_server.hpp"
 
+#include "strong/index/index_page.hpp"
 #include "strong/leader/coordinator.hpp"
 #include "strong/leader/head_rows.hpp"
+#include "strong/leader/page_source.hpp"
 #include "strong/leader/reverse_scan.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/key_head.hpp"
@@ -19,21 +21,8 @@ namespace {
 constexpr Duration pin_idle_max = std::chrono::seconds(60);
 /// Beyond it, a cut whose list is finished is lost, or else the one that was used least recently.
 constexpr std::size_t pins_max = 1024;
-constexpr std::size_t shard_page_bytes_max = std::size_t{4} << 20;
-/// Of the rows that are read for a page, whether or not it returns their values.
-constexpr std::size_t shard_page_visited_max = std::size_t{16} << 20;
-constexpr std::size_t listed_item_overhead = 64;
 
 constexpr Duration held_lease_timeout = std::chrono::seconds(1);
-
-/// What a page is read from.
-struct PageSource {
-  std::shared_ptr<const engine::Snapshot> snapshot;
-  std::shared_ptr<const EndedLeases> ended;  // may be null
-  ShardTime time = 0;                        // for the remaining TTLs
-  ShardTime arrived = 0;                     // see CallHandle
-  OwnerFilter owned{};
-};
 
 /// As scan_rows_in_reverse(), but the bisection reads heads, so each value is read at most once.
 Status scan_values_in_reverse(
@@ -56,6 +45,7 @@ Status scan_values_in_reverse(
 }
 
 Outcome<Page> scan_page(const Rows& rows, const PageCall& request, const PageSource& source) {
+  if (request.index) return scan_index_page(rows, request, *request.index, source);
   const std::size_t bytes_max = std::min<std::size_t>(request.bytes_max, shard_page_bytes_max);
   Page page;
   std::size_t bytes = 0, visited = 0;
@@ -139,6 +129,7 @@ void ReadServer::release(CallHandle call, ReleaseCall request) {
 }
 
 void ReadServer::page(CallHandle call, PageCall request) {
+  if (!request.pin && request.index) return page_unheld(call, std::move(request));
   if (!request.pin) return page_now(call, std::move(request), false);
   const auto found = pins_.find(*request.pin);
   if (found == pins_.end())
@@ -182,6 +173,20 @@ void ReadServer::page_now(CallHandle call, PageCall request, bool exact) {
                        std::move(answered));
   };
   holds_[id].hold = term_.holds.acquire(std::move(claims), call.deadline, std::move(done));
+}
+
+void ReadServer::page_unheld(CallHandle call, PageCall request) {
+  const engine::Range keys = rows_of(request.range);
+  auto read = [this, call, wanted = std::move(request)]() mutable {
+    if (auto failure = term_.ownership.check(call)) return term_.calls.respond(call, *failure);
+    scan(call, std::move(wanted), pin_now());
+  };
+  // A prepared transaction may have been acknowledged already.
+  term_.holds.after_writers(keys, call.deadline,
+                            [this, call, next = std::move(read)](bool ended) mutable {
+                              if (!ended) return term_.calls.respond(call, holds_timed_out());
+                              term_.journal.after_apply(std::move(next));
+                            });
 }
 
 void ReadServer::scan_held(CallHandle call, PageCall request, const UniqueId& hold,

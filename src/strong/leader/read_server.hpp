@@ -38,6 +38,8 @@ class ReadServer {
   void keep(const UniqueId& id, Pin pin);
   /// `exact`: asks for the ended leases while it holds the range, which delays its writers.
   void page_now(CallHandle call, PageCall request, bool exact);
+  /// For an index, whose keys are spread over the range: waits for writers, but delays none.
+  void page_unheld(CallHandle call, PageCall request);
   void scan_held(CallHandle call, PageCall request, const UniqueId& hold,
                  std::shared_ptr<const EndedLeases> ended);
   void scan(CallHandle call, PageCall request, const Pin& pin);

@@ -15,6 +15,7 @@ bool restore_row(StoredState& stored, std::string_view key, const SharedBytes& v
     stored.split = from_bytes<SplitRow>(value);
     return stored.split.has_value();
   }
+  if (kind == RowKind::index_state) return stored.indexes.restore(key, value);
   if (kind == RowKind::hold) {
     std::optional<HoldRow> row = from_bytes<HoldRow>(value);
     if (row) stored.holds.push_back(std::move(*row));
@@ -60,7 +61,7 @@ Result<StoredState> load_stored_state(const Rows& rows) {
     return restore_row(stored, key, value) ? ScanStep::next : ScanStep::corrupt;
   };
   for (const RowKind kind : {RowKind::split, RowKind::hold, RowKind::decision, RowKind::lease,
-                             RowKind::attachment, RowKind::place}) {
+                             RowKind::attachment, RowKind::index_state, RowKind::place}) {
     const Status scanned = scan_rows(rows, rows_of(kind), nullptr, visit);
     if (!scanned) return scanned.error();
   }

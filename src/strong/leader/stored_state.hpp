@@ -1,6 +1,7 @@
 // Loads what a new leader keeps in memory.
 #pragma once
 
+#include "strong/index/index_catalog.hpp"
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
 #include "strong/model/rows.hpp"
@@ -18,6 +19,7 @@ struct StoredState {
   std::vector<DecisionRow> decisions{};
   LeaseTable leases{};
   LockTable locks{};
+  IndexCatalog indexes{};
 };
 
 /// May wait for the disk. Errors: those of the engine, corruption, and unsupported for a later

@@ -1,6 +1,7 @@
 // What all parts of a leader's state machine share.
 #pragma once
 
+#include "strong/index/index_catalog.hpp"
 #include "strong/leader/calls.hpp"
 #include "strong/leader/effects.hpp"
 #include "strong/leader/hold_queue.hpp"
@@ -31,7 +32,8 @@ struct TermContext {
   Journal journal{host, effects};
   Calls calls{journal};
   HoldQueue holds{effects};
-  KeyReader reader{effects, journal, ownership};
+  IndexCatalog indexes;
+  KeyReader reader{effects, journal, ownership, indexes};
   KeyRemover remover{journal, holds, reader, ownership};
   LeaseTable leases;  ///< Empty except in shard 0.
   LockTable locks;    ///< Empty except in shard 0.

@@ -14,8 +14,8 @@ constexpr unsigned overdue_attempts_max = 40;
 
 /// Whether the entry has room for a second copy of the values. Without it, a watch that asks for
 /// values finds them gone, as after a full disk.
-bool fits_entry(const ValueRow& values, const RowChanges& changes, std::size_t receipt_size) {
-  std::size_t size = receipt_size;
+bool fits_entry(const ValueRow& values, const RowChanges& changes, std::size_t other_size) {
+  std::size_t size = other_size;
   for (const EventValue& value : values.values) size += value.bytes.size();
   for (const RowChange& change : changes)
     size += change.key.size() + (change.value ? change.value->size() : 0);
@@ -61,8 +61,13 @@ void append_part(Part part, const CommitTerms& terms, StateRow& state, Alarms& a
     if (terms.extended && row.etag != 0)
       values.values.push_back({std::move(row.content_type), std::move(row.value)});
   }
-  if (!values.values.empty() && !fits_entry(values, changes, part.receipt.size()))
+  if (!values.values.empty() &&
+      !fits_entry(values, changes, part.receipt.size() + index_entry_size(part)))
     values.values.clear();
+  for (RowChange& row : part.rows) {
+    alarms.notes = alarms.notes || row.key.starts_with(static_cast<char>(RowKind::note));
+    changes.push_back(std::move(row));
+  }
   if (!events.events.empty()) append_events(events, values, state, alarms, changes);
   if (!part.receipt_id.empty()) {
     std::string key = row_key(RowKind::receipt, part.receipt_id);

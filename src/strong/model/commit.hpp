@@ -15,6 +15,7 @@ struct Alarms {
   ShardTime receipts = 0;
   ShardTime events = 0;
   ShardTime values = 0;
+  bool notes = true;  ///< The ClaimCollector may have work.
 };
 
 struct CommitTerms {

@@ -99,6 +99,8 @@ template std::string to_bytes(const SplitRow&);
 template std::optional<SplitRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const QueueRow&);
 template std::optional<QueueRow> from_bytes(const SharedBytes&);
+template std::string to_bytes(const IndexStateRow&);
+template std::optional<IndexStateRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const Cursor&);
 template std::optional<Cursor> from_bytes(const SharedBytes&);
 template std::string to_bytes(const Txn&);

@@ -5,6 +5,7 @@
 #include "base/hash.hpp"
 #include "base/text.hpp"
 #include "cluster/state/quotas.hpp"
+#include "strong/index/index_changes.hpp"
 #include "strong/index/where.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/items.hpp"
@@ -208,6 +209,7 @@ class TxnRun {
     }
     if (auto failure = check_writes(evaluation.full_lease)) return std::move(*failure);
     move_writes_to(evaluation);
+    if (auto failure = index_writes(evaluation)) return std::move(*failure);
     return result;
   }
 
@@ -468,6 +470,29 @@ class TxnRun {
     }
   }
 
+  /// Adds the index rows and claims of the writes, or takes the writes back.
+  std::optional<Failure> index_writes(Evaluation& evaluation) const {
+    if (std::ranges::none_of(reads_,
+                             [](const ShardRead& read) { return read.indexed.has_value(); }))
+      return std::nullopt;
+    check(environment_.layout != nullptr);
+    Outcome<Additions> needs = add_index_changes({plan_, reads_, environment_.ended},
+                                                 *environment_.layout, evaluation.parts);
+    std::size_t size = returned_size_;
+    for (const Part& part : evaluation.parts) {
+      size += index_entry_size(part);
+      for (const KeyWrite& write : part.writes)
+        size += write.key.size() + write.row.value.size() + write.row.meta.size();
+    }
+    if (needs && size > txn_logged_size_max)
+      needs = txn_exceeds("writes, indexes and returns", txn_logged_size_max);
+    if (needs && needs->empty()) return std::nullopt;
+    evaluation = without_effect(plan_, reads_);
+    if (!needs) return needs.error();
+    evaluation.needs = std::move(*needs);
+    return claims_unsettled();  // which gets no receipt
+  }
+
   const TxnPlan& plan_;
   std::span<const ShardRead> reads_;
   const Environment& environment_;
@@ -490,6 +515,8 @@ std::variant<Failure, TxnResult> replay(const Txn& txn, const SharedBytes& store
                  "the idempotency key was used for a different request; use a new one"};
 }
 
+}  // namespace
+
 Evaluation without_effect(const TxnPlan& plan, std::span<const ShardRead> reads) {
   Evaluation evaluation;
   evaluation.parts.reserve(reads.size());
@@ -497,8 +524,6 @@ Evaluation without_effect(const TxnPlan& plan, std::span<const ShardRead> reads)
     evaluation.parts.push_back({plan.shards[part].shard, reads[part].revision});
   return evaluation;
 }
-
-}  // namespace
 
 bool Evaluation::has_effect() const {
   return !detached.empty() || std::ranges::any_of(parts, &Part::has_effect);
@@ -563,6 +588,12 @@ Evaluation evaluate_lease_keys(const std::vector<Attachment>& listed, const TxnP
       part->writes.push_back({attachment.key, {}, 0, row->expires});
     }
     evaluation.detached.push_back(attachment);
+  }
+  for (std::size_t at = 0; at < reads.size(); ++at) {
+    if (delete_index_rows(reads[at], evaluation.parts[at])) continue;
+    evaluation = without_effect(plan, reads);
+    evaluation.outcome = Failure{FailureCode::txn_too_large, "the keys have too many index rows"};
+    break;
   }
   return evaluation;
 }

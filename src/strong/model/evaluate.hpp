@@ -25,6 +25,7 @@ struct Environment {
   EndedLeases ended{};
   bool over_quota = false;  ///< A transaction must not add more bytes than it removes.
   TxnLimits limits{};
+  const KeyLayout* layout = nullptr;  ///< Required if a ShardRead has indexes.
 };
 
 struct Attachment {
@@ -39,9 +40,13 @@ struct Evaluation {
   std::vector<Attachment> detached{};
   /// The transaction failed because this lease lists too many keys. Pruning may make room.
   Revision full_lease = 0;
+  Additions needs{};  ///< If not empty, there is no outcome yet, and no effect.
 
   bool has_effect() const;
 };
+
+/// Has an empty part for each shard that was read.
+Evaluation without_effect(const TxnPlan& plan, std::span<const ShardRead> reads);
 
 /// Whether the outcome is known without the remaining shards: `reads` has a receipt, or its ranges
 /// have too many keys.

@@ -2,6 +2,7 @@
 // a new member goes into `added`, and may differ from its default from feature level 3 on only.
 #pragma once
 
+#include "strong/index/index_fields.hpp"
 #include "strong/model/cursors.hpp"
 #include "strong/model/messages.hpp"
 
@@ -112,15 +113,24 @@ void fields(auto& io, KeyRow& v) {
   io(v.etag, v.modified, v.expires, v.lease, v.content_type, v.meta, v.value);
 }
 void fields(auto& io, ReceiptRow& v) { io(v.fingerprint, v.outcome); }
-void fields(auto& io, NamedKey& v) { io(v.key, v.exclusive, v.with_value); }
+void fields(auto& io, NamedKey& v) { io(v.key, v.exclusive, bit_flags(v.with_value, v.owner)); }
 void fields(auto& io, NamedRange& v) { io(v.range, v.exclusive, v.detail); }
 void fields(auto& io, ReadSet& v) {
   io(v.keys, v.receipt);
   io.added(v.ranges);
 }
-void fields(auto& io, HoldRow& v) { io(v.attempt, v.revision, v.reads); }
+void fields(auto& io, HoldRow& v) {
+  io(v.attempt, v.revision, v.reads);
+  if (io.trailing(!v.reads.claims.empty())) io(v.reads.claims);
+}
 void fields(auto& io, KeyWrite& v) { io(v.key, v.row, v.ttl_ms, v.previous_expires); }
-void fields(auto& io, Part& v) { io(v.shard, v.revision, v.writes, v.receipt_id, v.receipt); }
+void fields(auto& io, Part& v) {
+  constexpr std::uint32_t has_rows = 1U << 16;  // added to the shard
+  std::uint32_t shard = v.shard | (v.rows.empty() ? 0 : has_rows);
+  io(shard, v.revision, v.writes, v.receipt_id, v.receipt);
+  if (io.decoding) v.shard = shard & ~has_rows;
+  if ((shard & has_rows) != 0) io(v.rows);
+}
 void fields(auto& io, DecisionRow& v) { io(v.attempt, v.parts); }
 void fields(auto& io, LeaseRow& v) { io(v.ttl_seconds, v.expires, v.user, v.ended); }
 void fields(auto& io, PlaceRow& v) { io(v.lock, v.lease); }
@@ -139,9 +149,14 @@ void fields(auto& io, FeedPosition& v) { io(v.recovered_era, v.count); }
 void fields(auto& io, TxnCall& v) {
   io(v.txn, v.wall);
   ByteSlice& slice = v.txn.slice;
-  if (io.trailing(!slice.is_whole())) io(slice.offset, slice.size, slice.from_end);
+  if (io.trailing(!slice.is_whole() || !v.additions.empty()))
+    io(slice.offset, slice.size, slice.from_end);
+  if (io.trailing(!v.additions.empty())) io(v.additions);
 }
-void fields(auto& io, PrepareCall& v) { io(v.attempt, v.reads, v.grows); }
+void fields(auto& io, PrepareCall& v) {
+  io(v.attempt, v.reads, v.grows);
+  if (io.trailing(!v.reads.claims.empty())) io(v.reads.claims);
+}
 void fields(auto& io, ResolveCall& v) { io(v.attempt, v.part); }
 void fields(auto& io, InquireCall& v) { io(v.attempt, v.shard, v.revision); }
 void fields(auto& io, HoldCall& v) {
@@ -158,7 +173,8 @@ void fields(auto& io, CutCall& v) {
 }
 void fields(auto& io, PageCall& v) {
   io(v.range, v.items_max, v.bytes_max, v.values, v.pin);
-  if (io.trailing(v.reverse)) io(v.reverse);
+  if (io.trailing(v.reverse || v.index)) io(v.reverse);
+  if (io.trailing(v.index.has_value())) io(v.index);
 }
 void fields(auto& io, PollCall& v) {
   io(v.after, v.prefix, v.wait_ms);
@@ -178,11 +194,15 @@ void fields(auto& io, KeyState& v) { io(v.row, v.size); }
 void fields(auto& io, ShardRead& v) {
   io(v.revision, v.time, v.keys, v.receipt);
   io.added(v.ranged);
+  if (io.trailing(v.indexed.has_value())) io(v.indexed);
 }
 void fields(auto& io, Verdict& v) { io(v.aborted); }
 void fields(auto& io, Held& v) { io(v.hold, v.position, v.read); }
 void fields(auto& io, Cut& v) { io(v.pins, v.positions); }
-void fields(auto& io, Page& v) { io(v.items, v.more); }
+void fields(auto& io, Page& v) {
+  io(v.items, v.more);
+  if (io.trailing(v.index.has_value())) io(v.index);
+}
 void fields(auto& io, EventGroup& v) { io(v.count, v.events); }
 void fields(auto& io, Events& v) { io(v.groups, v.position); }
 void fields(auto&, Acknowledged&) {}

@@ -29,6 +29,7 @@ Claims claims_of(const ReadSet& reads) {
     claims.rows.push_back({row_key(RowKind::key, named.key), named.exclusive});
   if (!reads.receipt.empty())
     claims.rows.push_back({row_key(RowKind::receipt, reads.receipt), true});
+  for (const std::string& claim : reads.claims) claims.rows.push_back({claim, true});
   for (const NamedRange& named : reads.ranges)
     claims.ranges.push_back({rows_of(named.range), named.exclusive});
   return claims;
@@ -41,6 +42,14 @@ bool HoldTable::is_free(const ReadSet& reads) const {
 bool HoldTable::any_of(const std::function<bool(const Claims&)>& matches) const {
   return std::ranges::any_of(requests_,
                              [&](const auto& each) { return matches(each.second.claims); });
+}
+
+std::set<HoldTable::Id> HoldTable::writers_in(const engine::Range& rows) const {
+  const Claims::Range reader{rows};
+  std::set<Id> writers;
+  for (const auto& [id, request] : requests_)
+    if (request.granted && conflicts(reader, request.claims)) writers.insert(writers.end(), id);
+  return writers;
 }
 
 HoldTable::Id HoldTable::add(Claims claims) {

@@ -2,6 +2,7 @@
 // alternatives is the wire format (docs/formats.md): add alternatives at the end only.
 #pragma once
 
+#include "strong/index/index_messages.hpp"
 #include "strong/model/rows.hpp"
 #include "strong/request.hpp"
 #include "strong/split/records.hpp"
@@ -20,10 +21,11 @@ struct FeedPosition {
   std::uint64_t count = 0;
 };
 
-/// To the home of the transaction. Response: TxnResult.
+/// To the home of the transaction. Response: TxnResult or Additions.
 struct TxnCall {
   Txn txn{};
   WallTime wall = 0;  ///< For Value::modified.
+  Additions additions{};
 };
 
 /// Logs the holds of an attempt. Response: ShardRead.
@@ -75,6 +77,7 @@ struct PageCall {
   bool values = false;
   std::optional<UniqueId> pin{};  ///< Default: the current state.
   bool reverse = false;           ///< From the last key of the range to its first.
+  std::optional<IndexRange> index{};
 };
 
 /// Waits for events. Without `after`, it returns the current position. Response: Events.
@@ -141,7 +144,7 @@ struct UnpinCall {
 using ShardRequest =
     std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall, ReleaseCall, CutCall,
                  PageCall, PollCall, GrantCall, LeaseCall, AcquireCall, AwaitCall, UnlockCall,
-                 LocksCall, EndedCall, UnpinCall, IntakeCall>;
+                 LocksCall, EndedCall, UnpinCall, IntakeCall, ClaimCall, IndexStateCall>;
 
 struct Acknowledged {};
 
@@ -164,6 +167,7 @@ struct ShardRead {
   std::optional<SharedBytes> receipt{};
   /// The keys in its ranges, ascending. It ends with the key that exceeds a transaction's limit.
   std::vector<RangedKey> ranged{};
+  std::optional<IndexRead> indexed{};  ///< If an index or a claim is concerned.
 };
 
 struct Verdict {
@@ -184,7 +188,8 @@ struct Cut {
 
 struct Page {
   std::vector<Listed> items{};
-  bool more = false;  ///< Implies that there are items.
+  bool more = false;  ///< In a list, implies that there are items.
+  std::optional<PagePositions> index{};
 };
 
 struct EventGroup {
@@ -197,9 +202,9 @@ struct Events {
   FeedPosition position{};           ///< How far the shard's events were examined.
 };
 
-using ShardResponse =
-    std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut, Page, Events,
-                 Lease, LockGrant, HeldLocks, EndedLeases, IntakeResult>;
+using ShardResponse = std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut,
+                                   Page, Events, Lease, LockGrant, HeldLocks, EndedLeases,
+                                   IntakeResult, Additions, Duplicates, IndexReports>;
 
 /// Whether the request must be routed again, because a shard has split.
 inline bool has_moved(const ShardResponse& response) {

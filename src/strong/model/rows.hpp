@@ -134,6 +134,7 @@ struct NamedKey {
   bool exclusive = false;   ///< Either branch writes it.
   bool with_value = false;  ///< Evaluation may need its value.
   ByteSlice slice{};        ///< As Txn::slice. Not encoded, so other shards read the whole value.
+  bool owner = false;       ///< Evaluation needs its unique values, even if it is not written.
 };
 
 /// A range that a transaction names.
@@ -156,9 +157,10 @@ struct NamedRange {
 
 /// What a transaction holds and reads in one shard.
 struct ReadSet {
-  std::vector<NamedKey> keys{};      ///< Distinct.
-  std::string receipt{};             ///< The id of its receipt, if that is in this shard.
-  std::vector<NamedRange> ranges{};  ///< They may overlap each other and the keys.
+  std::vector<NamedKey> keys{};       ///< Distinct.
+  std::string receipt{};              ///< The id of its receipt, if that is in this shard.
+  std::vector<NamedRange> ranges{};   ///< They may overlap each other and the keys.
+  std::vector<std::string> claims{};  ///< The keys of claim rows, distinct. Held exclusively.
 
   bool wants_value_in_range(std::string_view key) const;
   /// Whether the key is in a range of which all keys are read.
@@ -187,8 +189,9 @@ struct Part {
   std::vector<KeyWrite> writes{};
   std::string receipt_id{};  ///< Empty: it has no receipt.
   SharedBytes receipt{};     ///< An encoded ReceiptRow.
+  RowChanges rows{};         ///< Of indexes, claims and notes.
 
-  bool has_effect() const { return !writes.empty() || !receipt_id.empty(); }
+  bool has_effect() const { return !writes.empty() || !receipt_id.empty() || !rows.empty(); }
 };
 
 /// A committed transaction, kept at its home until all other shards have logged their parts.

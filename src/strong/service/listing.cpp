@@ -14,23 +14,9 @@ constexpr std::size_t listing_items_max = 10'000;
 constexpr std::size_t listing_bytes_max = std::size_t{4} << 20;
 constexpr Duration unpin_timeout = std::chrono::seconds(1);
 
-std::optional<Failure> check_list(const List& list) {
-  if (list.limit < 1 || list.limit > listing_items_max)
-    return Failure{FailureCode::invalid_argument, "limit is " + std::to_string(list.limit) +
-                                                      "; it must be 1 to " +
-                                                      std::to_string(listing_items_max)};
-  if (std::max({list.prefix.size(), list.start.size(), list.end.size()}) > strong_key_size_max)
-    return Failure{
-        FailureCode::invalid_argument,
-        "prefix, start and end may have up to " + std::to_string(strong_key_size_max) + " bytes"};
-  return std::nullopt;
-}
-
-std::vector<LeaderCall> page_calls(const BucketRoute& route, const List& list, const Cursor& cursor,
-                                   Instant deadline) {
+std::vector<LeaderCall> page_calls(const BucketRoute& route, const List& list, ShardPages& pages) {
   const std::vector<std::uint32_t> shards = route.layout.shards_of(list.prefix);
-  PageCall request{
-      .range = remaining_range(list, cursor), .values = list.values, .reverse = list.reverse};
+  auto& [request, cursor, deadline] = pages;
   // Twice a shard's expected share, so that pages are rarely short.
   request.items_max =
       static_cast<std::uint32_t>(std::min(list.limit, 2 * list.limit / shards.size() + 32));
@@ -45,17 +31,28 @@ std::vector<LeaderCall> page_calls(const BucketRoute& route, const List& list, c
   return calls;
 }
 
-/// Marks a finished cut to be evicted first. It is kept so that the last page can be repeated.
+}  // namespace
+
+std::optional<Failure> check_list(const List& list) {
+  if (list.limit < 1 || list.limit > listing_items_max)
+    return Failure{FailureCode::invalid_argument, "limit is " + std::to_string(list.limit) +
+                                                      "; it must be 1 to " +
+                                                      std::to_string(listing_items_max)};
+  if (std::max({list.prefix.size(), list.start.size(), list.end.size()}) > strong_key_size_max)
+    return Failure{
+        FailureCode::invalid_argument,
+        "prefix, start and end may have up to " + std::to_string(strong_key_size_max) + " bytes"};
+  return std::nullopt;
+}
+
 void release_cut(ShardClient& client, const BucketRoute& route, const List& list,
                  const Cursor& cursor) {
   if (!route.supports(Feature::strong_v2)) return;
-  const std::vector<std::uint32_t> shards = route.layout.shards_of(list.prefix);
+  const std::vector<std::uint32_t> shards = route.layout.with(cursor.splits).shards_of(list.prefix);
   for (std::size_t at = 0; at < cursor.pins.size(); ++at)
     client.notify({route.address(shards[at]), encode_shard_request(UnpinCall{cursor.pins[at]}),
                    RetryState::Kind::read, client.clock().now() + unpin_timeout});
 }
-
-}  // namespace
 
 Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List list,
                                  Instant deadline) {
@@ -112,15 +109,27 @@ Task<Outcome<void>> take_cut(ShardClient& client, BucketRoute route, const List&
   co_return Outcome<void>();
 }
 
-Task<Outcome<Page>> read_page(ShardClient& client, BucketRoute route, const List& list,
-                              Cursor& cursor, Instant deadline) {
+Task<std::vector<ShardResponse>> ask_shards(ShardClient& client, BucketRoute route,
+                                            const List& list, ShardPages pages) {
+  const Cursor& cursor = pages.cursor;
   if (!cursor.pins.empty()) route.layout.splits = cursor.splits;
   std::vector<ShardResponse> responses;
   do {
-    std::vector<LeaderCall> calls = page_calls(route, list, cursor, deadline);
+    std::vector<LeaderCall> calls = page_calls(route, list, pages);
     responses = co_await client.call_all(std::move(calls));
   } while (cursor.pins.empty() && std::ranges::any_of(responses, has_moved) &&
            client.refresh(route));
+  co_return responses;
+}
+
+Task<Outcome<Page>> read_page(ShardClient& client, BucketRoute route, const List& list,
+                              Cursor& cursor, Instant deadline) {
+  ShardPages request{
+      {.range = remaining_range(list, cursor), .values = list.values, .reverse = list.reverse},
+      cursor,
+      deadline};
+  std::vector<ShardResponse> responses =
+      co_await ask_shards(client, route, list, std::move(request));
   std::vector<Page> pages;
   pages.reserve(responses.size());
   for (ShardResponse& response : responses) {

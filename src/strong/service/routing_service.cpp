@@ -5,6 +5,7 @@
 #include "strong/factory.hpp"
 #include "strong/index/where.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/service/index_queries.hpp"
 #include "strong/service/listing.hpp"
 #include "strong/service/shard_client.hpp"
 #include "strong/service/shard_feed.hpp"
@@ -163,16 +164,17 @@ class RoutingService final : public LoopService {
     return open_feed(subscriptions_, std::move(*route), std::move(watch), target.deadline);
   }
 
-  Task<Outcome<kv::QueryPage>> query(Target, IndexQuery) override {
-    return failed<kv::QueryPage>({FailureCode::index_building, "no shard has built the index"});
+  Task<Outcome<kv::QueryPage>> query(Target target, IndexQuery query) override {
+    return query_index(client_, std::move(target), std::move(query));
   }
-  Task<Outcome<IndexListing>> scan_index(Target, IndexScan) override {
-    return failed<IndexListing>({FailureCode::index_building, "no shard has built the index"});
+
+  Task<Outcome<IndexListing>> scan_index(Target target, IndexScan scan) override {
+    return scan_index_rows(client_, std::move(target), std::move(scan));
   }
-  Task<Outcome<std::vector<IndexProgress>>> index_progress(Target,
-                                                           std::vector<std::uint64_t>) override {
-    return failed<std::vector<IndexProgress>>(
-        {FailureCode::index_building, "no shard has built the index"});
+
+  Task<Outcome<std::vector<IndexProgress>>> index_progress(
+      Target target, std::vector<std::uint64_t> indexes) override {
+    return survey_indexes(client_, std::move(target), std::move(indexes));
   }
 
   Task<TableSurvey> survey_tables(Target) override { co_return TableSurvey(); }

@@ -3,6 +3,7 @@
 #include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
+#include "strong/index/claims.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/rows.hpp"
 
@@ -129,19 +130,36 @@ bool ShardClient::reroute(LeaderCall& call) const {
       current->layout.splits == used)
     return false;
   if (const auto* const txn = std::get_if<TxnCall>(&*request))
-    call.to.shard = home_of(txn->txn, current->layout);
+    call.to.shard = home_of(*txn, current->layout);
   else if (!std::holds_alternative<PollCall>(*request))
     return false;
   call.request = current->encode(*request);
   return true;
 }
 
+bool ShardClient::extend(LeaderCall& call, Additions additions) const {
+  std::optional<ShardRequest> request = decode_shard_request(call.request);
+  const Outcome<BucketRoute> current = route(call.to.bucket);
+  if (!request || !current || current->first_era != call.to.first_era) return false;
+  auto* const txn = std::get_if<TxnCall>(&*request);
+  if (txn == nullptr) return false;
+  txn->additions = std::move(additions);
+  call.to.shard = home_of(*txn, current->layout);
+  call.request = current->encode(*request);
+  return true;
+}
+
 Task<ShardResponse> ShardClient::call(LeaderCall call) {
   RetryState retry(call.kind);
+  unsigned extensions = 0;
   while (true) {
     const Result<SharedBytes> result =
         co_await router_.call(call.to, call.request, call.deadline, call.search_pause);
     ShardResponse response = decode_shard_response(result);
+    if (auto* const additions = std::get_if<Additions>(&response)) {
+      if (extensions++ < addition_rounds_max && extend(call, std::move(*additions))) continue;
+      response = claims_unsettled();
+    }
     Failure* const failure = std::get_if<Failure>(&response);
     if (failure == nullptr) co_return response;
     if (failure->moved != 0) {

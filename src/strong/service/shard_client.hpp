@@ -57,6 +57,7 @@ class ShardClient {
   ShardClient(Router& router, const cluster::Metadata& metadata, Loop& loop);
 
   Clock& clock() { return clock_; }
+  std::shared_ptr<const cluster::View> view() const { return metadata_.view(); }
   /// For tasks that may outlive the request that started them.
   Nursery& nursery() { return nursery_; }
   bool closed() const { return closed_; }
@@ -89,6 +90,8 @@ class ShardClient {
 
   /// Returns false if the caller must do that.
   bool reroute(LeaderCall& call) const;
+  /// Gives a transaction the additions that its home has asked for. False if it cannot be sent.
+  bool extend(LeaderCall& call, Additions additions) const;
 
   Router& router_;
   const cluster::Metadata& metadata_;

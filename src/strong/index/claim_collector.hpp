@@ -1,0 +1,29 @@
+// Deletes the claims of values that this shard's keys have given up (rule U3).
+#pragma once
+
+#include "strong/index/claim_sender.hpp"
+#include "strong/index/row_keys.hpp"
+#include "strong/leader/term_context.hpp"
+
+#include <string>
+
+namespace ouro::strong {
+
+/// Works off the shard's notes in passes. It only frees space: a stale claim refuses no write.
+class ClaimCollector {
+ public:
+  explicit ClaimCollector(TermContext& term) : term_(term), claims_(term) {}
+
+  void tick();
+
+ private:
+  void read_from(std::string start);
+  void collect(RowKeys notes);
+  void end_pass(bool complete);
+
+  TermContext& term_;
+  ClaimSender claims_;
+  Instant resume_at_{};  // the maximum during a pass
+};
+
+}  // namespace ouro::strong

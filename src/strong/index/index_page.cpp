@@ -1,0 +1,259 @@
+#include "strong/index/index_page.hpp"
+
+#include "kv/model/index/query.hpp"
+#include "kv/model/index/query_plan.hpp"
+#include "kv/model/storage_key.hpp"
+#include "kv/scan/query_rows.hpp"
+#include "strong/index/index_rows.hpp"
+#include "strong/index/json_schema.hpp"
+#include "strong/leader/key_remover.hpp"
+#include "strong/leader/reverse_scan.hpp"
+#include "strong/model/encoding.hpp"
+#include "strong/model/key_head.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace ouro::strong {
+namespace {
+
+/// What an index row and a key's row count toward shard_page_visited_max, besides their bytes.
+constexpr std::size_t index_row_cost = 128, key_read_cost = 512;
+
+Outcome<IndexStateRow> queryable_state(const Rows& rows, std::uint64_t id,
+                                       const PageSource& source) {
+  const Failure building{FailureCode::index_building,
+                         "the index is still being built; retry later"};
+  const std::string key = row_key(RowKind::index_state, id);
+  const auto stored = rows.get(key, {.snapshot = source.snapshot.get()});
+  if (!stored) return storage_failure(stored.error());
+  const std::optional<SharedBytes>& bytes = *stored;
+  if (!bytes) return building;
+  std::optional<IndexStateRow> state = from_bytes<IndexStateRow>(*bytes);
+  if (!state) return storage_failure(corrupt_row(key));
+  const std::string& index = state->index->spec.name;
+  if (state->phase == IndexPhase::building) return building;
+  if (state->phase == IndexPhase::dropping)
+    return Failure{FailureCode::unknown_index, "index " + index + " was dropped"};
+  if (state->phase == IndexPhase::failed)
+    return Failure{FailureCode::index_failed, "the unique index " + index +
+                                                  " could not be built: correct the keys that its "
+                                                  "status names, drop it and create it again"};
+  return std::move(*state);
+}
+
+class IndexWalk {
+ public:
+  struct Parts {
+    const Rows& rows;
+    const PageCall& request;
+    const IndexRange& wanted;
+    const PageSource& source;
+    const IndexStateRow& state;
+  };
+
+  explicit IndexWalk(Parts parts) : with_(parts), bounds_{parts.wanted.start, parts.wanted.end} {}
+
+  Outcome<Page> run() {
+    std::vector<kv::PositionRange> ranges{bounds_};
+    if (!with_.wanted.query.empty()) ranges = plan_query();
+    if (with_.request.reverse) std::ranges::reverse(ranges);
+    for (kv::PositionRange& range : ranges) {
+      range.intersect(bounds_);
+      for_each_row(range, with_.request.reverse, [this](ParsedIndexRow row, bool owned) {
+        while (!oversized_.empty() && precedes(oversized_.back(), row)) visit_oversized();
+        visit(std::move(row), owned);
+        return true;
+      });
+    }
+    while (!oversized_.empty()) visit_oversized();
+    if (failure_) return std::move(*failure_);
+    page_.index = std::move(found_);
+    return std::move(page_);
+  }
+
+ private:
+  bool stopped() const { return page_.more || failure_.has_value(); }
+  bool precedes(const ParsedIndexRow& a, const ParsedIndexRow& b) const {
+    return with_.request.reverse ? b.entry.position < a.entry.position
+                                 : a.entry.position < b.entry.position;
+  }
+
+  /// `each` also learns whether the row's key is this shard's and in the range. False ends the
+  /// scan.
+  void for_each_row(const kv::PositionRange& range, bool reverse,
+                    const std::function<bool(ParsedIndexRow, bool)>& each) {
+    if (stopped() || range.empty()) return;
+    const auto step = [&](std::string_view key, const SharedBytes& value) {
+      std::optional<ParsedIndexRow> row = parse_index_row(key, value.view());
+      if (!row) return ScanStep::corrupt;
+      const bool owned =
+          with_.source.owned.owns_row(key) && with_.request.range.contains(row->key());
+      return each(std::move(*row), owned) && !stopped() ? ScanStep::next : ScanStep::stop;
+    };
+    const auto scan = reverse ? scan_rows_in_reverse : scan_rows;
+    const Status scanned =
+        scan(with_.rows, index_rows_between(with_.wanted.index, range.start, range.end),
+             with_.source.snapshot.get(), step);
+    if (!scanned) failure_ = storage_failure(scanned.error());
+  }
+
+  kv::PositionRange marked_with(std::string_view marker) const {
+    const std::string start = with_.wanted.partition + std::string(marker);
+    return {start, kv::prefix_end(start)};
+  }
+
+  std::vector<kv::PositionRange> plan_query() {
+    kv::Outcome<kv::QueryBody> parsed = kv::parse_query(with_.wanted.query);
+    const JsonSchema* const schema = with_.state.index->json();
+    if (!parsed || schema == nullptr) {
+      failure_ = Failure{FailureCode::bad_query, "the shard cannot apply the query to this index"};
+      return {};
+    }
+    query_ = *std::move(parsed);
+    plan_ = std::make_unique<kv::QueryPlan>(std::exchange(query_.where, {}), schema->rows(),
+                                            with_.request.reverse);
+    place_oversized();
+    bool correlated = false;
+    if (plan_->depends_on_correlation())
+      for_each_row(marked_with(kv::correlated_marker), false, [&](const ParsedIndexRow&, bool) {
+        correlated = true;
+        return false;
+      });
+    std::vector<kv::PositionRange> ranges = plan_->ranges(correlated);
+    for (kv::PositionRange& range : ranges)
+      range = {with_.wanted.partition + range.start, with_.wanted.partition + range.end};
+    return ranges;
+  }
+
+  /// Finds where the keys that have a marker instead of rows are listed.
+  void place_oversized() {
+    std::size_t keys = 0;
+    for_each_row(marked_with({&kv::oversized_marker, 1}), false,
+                 [&](const ParsedIndexRow& marker, bool owned) {
+                   if (!owned) return true;
+                   if (++keys > kv::oversized_reads_max || visited_ > kv::oversized_read_bytes_max)
+                     failure_ = Failure{FailureCode::too_many,
+                                        "too many keys are too large for index " +
+                                            with_.state.index->spec.name +
+                                            ": shrink or delete those that its status names"};
+                   const KeyRow row = read_key(marker.key());
+                   std::string position = listed_position(marker.key(), row);
+                   if (!position.empty() && bounds_.contains(position))
+                     oversized_.push_back({{std::move(position)}, marker.key_size});
+                   return true;
+                 });
+    std::ranges::sort(oversized_, [this](const ParsedIndexRow& a, const ParsedIndexRow& b) {
+      return precedes(b, a);
+    });
+    visited_ = 0;  // every page reads these keys, and must still advance
+  }
+
+  /// Its ETag is 0 if the key is absent, or cannot be read.
+  KeyRow read_key(std::string_view key) {
+    const std::string row_name = row_key(RowKind::key, key);
+    const auto stored = with_.rows.get(row_name, {.snapshot = with_.source.snapshot.get()});
+    if (!stored) failure_ = storage_failure(stored.error());
+    const std::optional<SharedBytes> bytes = stored ? *stored : std::nullopt;
+    if (!bytes) return {};
+    visited_ += key_read_cost + bytes->size();
+    std::optional<KeyRow> row = decode_key_row(*bytes);
+    if (!row) failure_ = storage_failure(corrupt_row(row_name));
+    if (!row || (with_.source.ended && with_.source.ended->contains(row->lease))) return {};
+    return std::move(*row);
+  }
+
+  /// Empty if the key does not match the query. Leaves its value in `document_`.
+  std::string listed_position(std::string_view key, const KeyRow& row) {
+    if (!document_.parse_object(row.value.view())) return {};
+    const std::optional<std::string> tuple = plan_->listed_tuple(document_);
+    return tuple ? (with_.wanted.partition + *tuple).append(key) : std::string();
+  }
+
+  bool is_listed_at(const ParsedIndexRow& at, const KeyRow& row) {
+    if (plan_) return listed_position(at.key(), row) == at.entry.position;
+    // Only a forced recovery can leave the rows of another version.
+    if (with_.state.recovered_era == 0) return true;
+    return document_.parse_object(row.value.view()) &&
+           std::ranges::count(with_.state.index->schema->entries_of(at.key(), document_),
+                              at.entry.position, &IndexEntry::position) > 0;
+  }
+
+  bool may_list(const IndexEntry& entry) const {
+    if (!plan_) return true;
+    const std::optional<kv::RowLinks> links = kv::RowLinks::decode(entry.detail);
+    return !links ||
+           plan_->may_list(std::string_view(entry.position).substr(with_.wanted.partition.size()),
+                           *links);
+  }
+
+  /// Ends the page before `row` if it is full.
+  bool admits(const ParsedIndexRow& row) {
+    if (stopped()) return false;
+    const std::size_t bytes_max =
+        std::min<std::size_t>(with_.request.bytes_max, shard_page_bytes_max);
+    page_.more = visited_ > 0 && (page_.items.size() >= with_.request.items_max ||
+                                  bytes_ >= bytes_max || visited_ >= shard_page_visited_max);
+    if (page_.more) found_.next = kv::end_before(row.entry.position, with_.request.reverse);
+    visited_ += index_row_cost + row.entry.position.size();
+    return !page_.more;
+  }
+
+  void visit(ParsedIndexRow row, bool owned) {
+    if (admits(row) && owned && may_list(row.entry)) examine(std::move(row));
+  }
+
+  void visit_oversized() {
+    if (admits(oversized_.back())) examine(std::move(oversized_.back()));
+    oversized_.pop_back();
+  }
+
+  void examine(ParsedIndexRow at) {
+    KeyRow row = read_key(at.key());
+    ++found_.examined;
+    if (row.etag == 0 || !is_listed_at(at, row)) return;
+    if (is_overdue(row.expires, with_.source.arrived)) failure_ = overdue_key();
+    const std::size_t size = row.value.size();
+    row.partial_size = 0;
+    if (plan_)
+      row = {.etag = row.etag, .lease = row.lease, .value = SharedBytes(result_of_match())};
+    bytes_ += listed_item_overhead + at.key_size + at.entry.position.size() +
+              row.content_type.size() + row.meta.size() + row.value.size();
+    page_.items.push_back(
+        {std::string(at.key()), value_of(std::move(row), with_.source.time), size});
+    found_.positions.push_back(std::move(at.entry.position));
+  }
+
+  std::string result_of_match() {
+    if (!query_.aggregation) return query_.shown_part(document_);
+    const Result<QueryTotals> totals = query_.aggregation->of(document_);
+    if (totals) return query_.aggregation->encode(*totals);
+    failure_ = Failure{FailureCode::too_many, totals.error().message};
+    return {};
+  }
+
+  const Parts with_;
+  const kv::PositionRange bounds_;
+  kv::QueryBody query_;
+  std::unique_ptr<kv::QueryPlan> plan_;    // null for a scan
+  std::vector<ParsedIndexRow> oversized_;  // matches that are still ahead, the nearest last
+  kv::JsonTree document_;
+  std::size_t bytes_ = 0, visited_ = 0;
+  Page page_;
+  PagePositions found_;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace
+
+Outcome<Page> scan_index_page(const Rows& rows, const PageCall& request, const IndexRange& wanted,
+                              const PageSource& source) {
+  const Outcome<IndexStateRow> state = queryable_state(rows, wanted.index, source);
+  if (!state) return state.error();
+  return IndexWalk({rows, request, wanted, source, *state}).run();
+}
+
+}  // namespace ouro::strong

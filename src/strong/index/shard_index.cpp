@@ -1,0 +1,72 @@
+#include "strong/index/shard_index.hpp"
+
+#include "strong/index/index_rows.hpp"
+#include "strong/index/json_schema.hpp"
+#include "strong/model/plan.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace ouro::strong {
+namespace {
+
+std::shared_ptr<const RowSchema> make_schema(const IndexSpec& spec) {
+  if (spec.kind == IndexSpec::Kind::json) return JsonSchema::decode(spec.schema);
+  return nullptr;
+}
+
+}  // namespace
+
+std::size_t KeyEntries::bytes() const {
+  std::size_t size = claims.size() * claim_row_size;
+  for (const RowChange& row : rows) size += logged_size(row);
+  return size;
+}
+
+const JsonSchema* ShardIndex::json() const {
+  return spec.kind == IndexSpec::Kind::json ? static_cast<const JsonSchema*>(schema.get())
+                                            : nullptr;
+}
+
+SharedIndex compile_index(IndexSpec spec) {
+  std::shared_ptr<const RowSchema> schema = make_schema(spec);
+  if (!schema) return nullptr;
+  return std::make_shared<const ShardIndex>(ShardIndex{std::move(spec), std::move(schema)});
+}
+
+KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
+                      const kv::JsonTree& document) {
+  KeyEntries entries;
+  const std::uint64_t token = layout.token_of(key);
+  for (const SharedIndex& index : indexes) {
+    if (!index->covers(key)) continue;
+    for (const IndexEntry& entry : index->schema->entries_of(key, document))
+      entries.rows.push_back(index_row(index->spec.id, key, token, entry));
+    const JsonSchema* const json = index->json();
+    if (json != nullptr && !json->add_claims(layout, key, document, entries.claims))
+      entries.unclaimable = true;
+  }
+  std::ranges::sort(entries.rows, {}, &RowChange::key);
+  std::ranges::sort(entries.claims);
+  return entries;
+}
+
+KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
+                      std::string_view value) {
+  kv::JsonTree document;
+  if (!document.parse_object(value)) return {};
+  return entries_in(indexes, layout, key, document);
+}
+
+std::size_t index_entry_size(const Part& part) {
+  std::size_t size = 0;
+  for (const RowChange& row : part.rows) size += logged_size(row) + row.key.size();
+  return size;
+}
+
+bool any_covers(const SharedIndexes& indexes, std::string_view key) {
+  return std::ranges::any_of(indexes,
+                             [key](const SharedIndex& index) { return index->covers(key); });
+}
+
+}  // namespace ouro::strong

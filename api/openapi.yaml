@@ -332,6 +332,21 @@ paths:
               schema: { type: object, required: [indexes], properties: { indexes: { type: array, items: { $ref: "#/components/schemas/SecondaryIndex" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
+  /v1/tables/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_tables
+      tags: [buckets]
+      summary: List the DynamoDB tables of a bucket
+      description: The tables on which the user has any grant, or all with the verb monitor. 409 wrong_type unless the bucket has type=dynamodb.
+      responses:
+        "200":
+          description: The tables, by name.
+          content:
+            application/json:
+              schema: { type: object, required: [tables], properties: { tables: { type: array, items: { $ref: "#/components/schemas/DynamoTable" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/indexes/{bucket}:
     parameters: [{ $ref: "#/components/parameters/bucket" }]
     get:
@@ -1005,6 +1020,13 @@ paths:
                   generation: { type: integer, description: Changes when the bucket is dropped or truncated. }
                   properties: { $ref: "#/components/schemas/PropertiesWanted" }
                   indexes: { type: array, items: { $ref: "#/components/schemas/IndexDefinition" } }
+                  tables:
+                    type: array
+                    description: The DynamoDB tables that are not being deleted.
+                    items:
+                      type: object
+                      required: [name, id, definition]
+                      properties: { name: { type: string }, id: { type: string }, definition: { type: string, description: Opaque. } }
                   empty: { type: boolean }
                   bytes: { type: integer, description: "Strong buckets: an estimate of the size." }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1053,6 +1075,35 @@ paths:
       description: The same as DELETE /v1/indexes/{bucket}/{name}, for a user with the verb backup.
       responses:
         "204": { description: The index is dropped. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/tables/{bucket}/{name}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }, { name: name, in: path, required: true, schema: { type: string }, description: The table. }]
+    put:
+      operationId: put_restored_table
+      tags: [backup]
+      summary: Replace a DynamoDB table for a restore
+      description: >-
+        Deletes the table with its items, and creates an empty one. With loaded, it adds the global indexes and the TTL instead.
+        Repeat the request until done is true.
+      parameters:
+        - { name: lock, in: query, required: true, schema: { type: string }, description: The id of the restore that has locked the table's keys. }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [definition]
+              properties:
+                definition: { type: string, description: "From GET /v1/backup/buckets/{bucket}." }
+                loaded: { type: boolean, description: The items are written. }
+      responses:
+        "200":
+          description: Whether all shards have finished the step.
+          content:
+            application/json:
+              schema: { type: object, required: [done], properties: { done: { type: boolean } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/records/{bucket}:
@@ -2062,6 +2113,33 @@ components:
         ignore_case: &index_ignore_case { type: array, items: { type: string }, description: The fields whose letter case is ignored. Needs feature level 5. }
         unique: &index_unique { type: boolean, description: "Strong buckets: a write that gives two keys the same values fails with 409 unique_violation." }
         prefix: &index_prefix { type: string, description: "Strong buckets: only the keys with this prefix are indexed." }
+    KeyAttribute:
+      type: object
+      required: [name, type]
+      properties: { name: { type: string }, type: { enum: ["S", "N", "B"] } }
+    DynamoTable:
+      type: object
+      required: [name, state, partition_key, indexes]
+      properties:
+        name: { type: string }
+        partition_key: { $ref: "#/components/schemas/KeyAttribute" }
+        sort_key: { $ref: "#/components/schemas/KeyAttribute" }
+        items: { type: integer, description: Absent until every shard has counted them. }
+        bytes: { type: integer, description: "As stored, in one replica." }
+        state: { enum: [creating, active, deleting] }
+        ttl_attribute: { type: string }
+        indexes: { type: array, items: { $ref: "#/components/schemas/DynamoIndex" } }
+    DynamoIndex:
+      type: object
+      required: [name, state, partition_key, local]
+      properties:
+        name: { type: string }
+        partition_key: { $ref: "#/components/schemas/KeyAttribute" }
+        sort_key: { $ref: "#/components/schemas/KeyAttribute" }
+        items: { type: integer, description: Absent until every shard has counted them. }
+        bytes: { type: integer, description: "As stored, in one replica." }
+        state: { enum: [creating, active] }
+        local: { type: boolean }
     SecondaryIndex:
       type: object
       required: [name, fields, state, percent, waiting_for]

@@ -151,6 +151,7 @@ api_units = {
     'dynamodb/parameters.cpp',
   ),
   'api_tables': files(
+    'backup/table_restore_route.cpp',
     'dynamodb/table_lookup.cpp',
     'dynamodb/tables/schema_parameters.cpp',
     'dynamodb/tables/table_catalog.cpp',
@@ -158,6 +159,7 @@ api_units = {
     'dynamodb/tables/table_lifecycle.cpp',
     'dynamodb/tables/table_operations.cpp',
     'dynamodb/tables/table_requests.cpp',
+    'dynamodb/tables/table_routes.cpp',
   ),
   'api_monitoring': files(
     'monitoring/documents/arcs_json.cpp',

@@ -2,6 +2,7 @@
 #include "api/access/access_routes.hpp"
 #include "api/admin/cluster_request_json.hpp"
 #include "api/data/batch_json.hpp"
+#include "api/dynamodb/tables/table_routes.hpp"
 #include "api/http/routes.hpp"
 #include "api/strong/request_json.hpp"
 #include "kv/model/index/query.hpp"
@@ -122,6 +123,7 @@ constexpr std::array table{
     Route{put, "/v1/indexes/{bucket}/{name}", allow::bucket(Verb::bucket_admin), put_index, "",
           operator_body_max},
     Route{del, "/v1/indexes/{bucket}/{name}", allow::bucket(Verb::bucket_admin), delete_index},
+    Route{get, "/v1/tables/{bucket}", allow::bucket_member, get_tables},
     Route{get, "/v1/backup", backup_users, get_backup_info},
     Route{get, "/v1/backup/buckets", backup_users, get_backup_buckets, "cursor scope"},
     Route{get, "/v1/backup/buckets/{bucket}", backup_users, get_backup_bucket, "empty"},
@@ -131,6 +133,8 @@ constexpr std::array table{
     Route{put, "/v1/backup/indexes/{bucket}/{name}", backup_users, put_index, "",
           operator_body_max},
     Route{del, "/v1/backup/indexes/{bucket}/{name}", backup_users, delete_index},
+    Route{put, "/v1/backup/tables/{bucket}/{name}", backup_users, put_restored_table, "lock",
+          restore_check_body_max},
     Route{get, "/v1/backup/records/{bucket}", backup_users.as_data_access(), get_backup_records,
           "generation first last limit cursor leased pending scope since"},
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,

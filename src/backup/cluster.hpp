@@ -76,7 +76,7 @@ struct NamePage {
 struct BucketState {
   BucketInfo info{};
   std::uint64_t size_estimate = 0;  ///< Bytes; known for strong buckets only.
-  bool empty = false;               ///< No keys and no locks. Known only if it was asked for.
+  bool empty = false;               ///< No keys, locks or tables. Known only if it was asked for.
 };
 
 struct PageRequest {
@@ -114,6 +114,16 @@ struct ConfigureStep {
   std::string bucket{};
   std::string properties{};
   bool drop_first = false;
+};
+
+/// One of the two steps in which a table is restored.
+struct TableRestore {
+  std::uint64_t lock = 0;  ///< The restore that has locked it.
+  /// False: replaces the table with an empty one. True: its items are written, so it gets its
+  /// global indexes and its TTL.
+  bool loaded = false;
+  std::string bucket{};
+  SavedTable table{};
 };
 
 /// Each call is one attempt, and may be repeated after a transient error (is_transient()).
@@ -158,6 +168,8 @@ class Cluster {
   virtual Result<std::string> index_state(const std::string& bucket, const std::string& name) = 0;
   /// Succeeds if there is no such index.
   virtual Status drop_index(const std::string& bucket, const std::string& name) = 0;
+  /// Repeat it until it returns true. Needs feature level 5.
+  virtual Result<bool> restore_table(const TableRestore& step) = 0;
   /// Returns how many of the keys were left out because they have expired.
   virtual Result<std::uint64_t> write(const RecordBatch& batch) = 0;
 };

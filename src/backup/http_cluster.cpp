@@ -127,6 +127,10 @@ class HttpCluster final : public Cluster {
       BucketInfo info{json.at("name"), json.at("configured"), properties.at("conflict") == "strong",
                       json.at("generation"), properties.dump()};
       if (json.contains("indexes")) info.indexes = json.at("indexes").dump();
+      for (const nlohmann::json& table : json.value("tables", nlohmann::json::array()))
+        info.tables.push_back({table.at("name"),
+                               std::stoull(table.at("id").get<std::string>(), nullptr, 16),
+                               table.at("definition")});
       return BucketState{std::move(info), json.value("bytes", std::uint64_t{0}),
                          json.value("empty", false)};
     });
@@ -249,6 +253,16 @@ class HttpCluster final : public Cluster {
   Status drop_index(const std::string& bucket, const std::string& name) override {
     const Status dropped = status_of(send("DELETE", index_path(bucket, name)));
     return !dropped && dropped.error().code == ErrorCode::not_found ? Status() : dropped;
+  }
+
+  Result<bool> restore_table(const TableRestore& step) override {
+    const std::string target = fmt::format("{}/{}?lock={:016x}", bucket_path("tables", step.bucket),
+                                           percent_encode(step.table.name, false), step.lock);
+    const nlohmann::json body{{"definition", step.table.definition}, {"loaded", step.loaded}};
+    const std::string text = body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return parse_response<bool>(send("PUT", target, text), [](const nlohmann::json& json) {
+      return json.at("done").get<bool>();
+    });
   }
 
   Result<std::uint64_t> write(const RecordBatch& batch) override {

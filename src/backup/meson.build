@@ -10,7 +10,7 @@ backup = declare_dependency(
     'operations/cluster_time.cpp', 'operations/restore_checks.cpp', 'operations/bucket_types.cpp',
     'operations/bucket_regions.cpp', 'operations/segment_plan.cpp', 'operations/pass_writer.cpp',
     'operations/small_buckets.cpp', 'operations/restore_comparison.cpp', 'operations/pass_runner.cpp',
-    'operations/restore_guard.cpp', 'operations/restore_indexes.cpp',
+    'operations/restore_guard.cpp', 'operations/restore_indexes.cpp', 'operations/restore_tables.cpp',
     override_options: light_optimization + no_unity.get('backup', []),
     dependencies: [client, json, fmt, libcrypto, zstd, expat]),
   dependencies: client)

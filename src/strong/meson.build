@@ -43,6 +43,9 @@ strong_units = {
     'index/page_merge.cpp',
     'index/shard_index.cpp',
     'index/table_schema.cpp',
+    'leader/item_expiry.cpp',
+    'leader/item_sweep.cpp',
+    'leader/table_server.cpp',
     'index/where.cpp',
   ),
   # The tables of the DynamoDB API.
@@ -50,6 +53,7 @@ strong_units = {
     'index/table_schema.cpp',
     'model/logged_tables.cpp',
     'model/size_groups.cpp',
+    'service/table_census.cpp',
   ),
   # The state machine and the service above it.
   'strong_machine': files(

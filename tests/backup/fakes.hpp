@@ -284,6 +284,9 @@ struct MemoryCluster final : Cluster {
     check(indexes.at(bucket).contains(name));
     return next_index_state();
   }
+  Result<bool> restore_table(const TableRestore&) override {
+    return Error{ErrorCode::unsupported, "no such route"};
+  }
   Status drop_index(const std::string& bucket, const std::string& name) override {
     return environment.step("drop index " + name, [&] {
       indexes[bucket].erase(name);

@@ -39,6 +39,7 @@ struct Surroundings {
   cluster::StrongBucket bucket{};
   std::vector<cluster::IndexDefinition> indexes{};
   Epoch epoch = 1;
+  std::shared_ptr<const cluster::TableSet> tables{};
 };
 
 class FakeTerm final : public Leadership {
@@ -73,6 +74,7 @@ class FakeTerm final : public Leadership {
   const cluster::StrongBucket& bucket() const override { return parts_.around.bucket; }
   cluster::IndexDefinitions indexes() const override { return parts_.around.indexes; }
   Epoch epoch() const override { return parts_.around.epoch; }
+  const cluster::TableSet* tables() const override { return parts_.around.tables.get(); }
   Instant now() const override { return parts_.around.now; }
   Duration served() const override { return parts_.served_before + (now() - started_); }
   WallReading wall() const override;

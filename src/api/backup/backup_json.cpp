@@ -112,7 +112,14 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
   document["properties"] = std::move(properties);
   if (const auto indexes = cluster::indexes_of(state, name); !indexes.empty())
     document["indexes"] = Json::parse(index_definitions_json(indexes));
-  if (contents.empty) document["empty"] = *contents.empty;
+  if (state.tables.contains(name))
+    for (const auto& [table_name, table] : state.tables.at(name)->by_name)
+      if (table->phase != cluster::TablePhase::deleting)
+        document["tables"].push_back(
+            Json{{"name", table_name},
+                 {"id", hex16(table->id)},
+                 {"definition", encode_base64(cluster::encode_table(*table), Base64::standard)}});
+  if (contents.empty) document["empty"] = *contents.empty && !document.contains("tables");
   if (contents.bytes) document["bytes"] = *contents.bytes;
   return dump_json(document);
 }
@@ -183,6 +190,18 @@ Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime
   if (backup.id.empty()) reader.fail(R"("id" must not be empty)");
   if (auto problem = reader.problem()) return *std::move(problem);
   return backup;
+}
+
+Checked<TableRestoreStep> parse_table_restore(std::string_view body, const std::string& name) {
+  JsonReader reader(body);
+  const Result<std::string> bytes = decode_base64(reader.text("definition"), Base64::standard);
+  const bool loaded = reader.flag("loaded");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  Result<cluster::TableDefinition> table = bytes ? cluster::decode_table(*bytes) : bytes.error();
+  if (table) table->name = name;
+  if (const Status valid = table ? cluster::check_table(*table) : table.error(); !valid)
+    return Problem(400, "bad_body", valid.error().message);
+  return TableRestoreStep{*std::move(table), loaded};
 }
 
 }  // namespace ouro::api

@@ -4,6 +4,7 @@
 #include "api/http/problem.hpp"
 #include "cluster/state/commands.hpp"
 #include "cluster/state/state.hpp"
+#include "cluster/state/tables.hpp"
 #include "kv/backup/backup_source.hpp"
 #include "runtime/time_state.hpp"
 
@@ -48,5 +49,12 @@ Checked<cluster::BeginRestore> parse_restore_locks(std::string_view body);
 
 /// The body of PUT /v1/backup/last. Times after `now` become `now`. Problem: bad_body.
 Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime now);
+
+struct TableRestoreStep {
+  cluster::TableDefinition table{};
+  bool loaded = false;  ///< Its items are written.
+};
+/// The table gets the name `name`.
+Checked<TableRestoreStep> parse_table_restore(std::string_view body, const std::string& name);
 
 }  // namespace ouro::api

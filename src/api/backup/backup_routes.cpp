@@ -293,6 +293,9 @@ Task<HttpResponse> get_backup_bucket(Call call) {
     contents.empty = *empty;
   }
   if (is_strong) contents.bytes = co_await strong_bucket_size(with, range.bucket, range.deadline);
+  // Without a leader of the metadata, a backup takes the tables as this node knows them.
+  if (with.metadata.view()->bucket(range.bucket).type == cluster::BucketType::dynamodb)
+    static_cast<void>(co_await with.administration.catch_up(with.clock.now() + backup_record_time));
   const auto state = with.administration.state();
   if (cluster::bucket(*state, range.bucket).generation != range.generation) {
     const kv::Failure changed{kv::FailureCode::stale_epoch,
@@ -359,7 +362,7 @@ Task<HttpResponse> post_backup_records(Call call) {
   // The body is judged by the bucket's type, which a node that is behind does not know yet.
   std::optional<Problem> problem = problem_with_transfer(with, query->range);
   if (problem) co_return problem_response(*problem, call.asked);
-  batch.type = with.metadata.view()->bucket(batch.bucket).type;
+  batch.type = bucket_kind(with, batch.bucket).type;
   batch.restore_id = query->restore_id;
   batch.lock = query->lock;
   if (with.metadata.view()->has_regions()) batch.scope = cluster::Scope::each;

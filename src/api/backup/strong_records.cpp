@@ -2,8 +2,10 @@
 #include "api/backup/record_transfer.hpp"
 #include "api/strong/response_json.hpp"
 #include "api/strong/strong_call.hpp"
+#include "cluster/state/tables.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -14,6 +16,7 @@ namespace {
 Problem transfer_problem(strong::Failure failure) {
   if (failure.code == strong::FailureCode::not_strong)
     failure = {strong::FailureCode::no_leader, "the bucket is being dropped; try again"};
+  if (failure.code == strong::FailureCode::no_table) failure.code = strong::FailureCode::no_leader;
   return problem_of(failure);
 }
 
@@ -53,11 +56,27 @@ std::vector<strong::Txn> restoring_transactions(const cluster::View& view,
   return transactions;
 }
 
+/// For Target::tables. Shards refuse the id 0, which an item without a table gets.
+std::vector<std::uint64_t> tables_written_by(const cluster::View& view, const std::string& bucket,
+                                             const strong::Txn& txn) {
+  std::vector<std::uint64_t> ids;
+  if (view.bucket(bucket).type != cluster::BucketType::dynamodb) return ids;
+  for (const strong::Operation& operation : txn.then) {
+    const std::string_view key = operation.key;
+    if (key.starts_with('!')) continue;  // a transaction's token
+    const auto table = cluster::find_table(view.tables(bucket), key.substr(0, key.find('/')));
+    const std::uint64_t id = table ? table->id : 0;
+    if (std::ranges::count(ids, id) == 0) ids.push_back(id);
+  }
+  return ids;
+}
+
 Task<void> execute_restoring(const Services& with, const RestoreBatch& batch, strong::Txn txn,
                              std::optional<Problem>& problem) {
   if (!problem) problem = problem_with_locks(with, batch);
   if (problem) co_return;
-  const strong::Target target{batch.bucket, batch.deadline, batch.lock != 0};
+  strong::Target target{batch.bucket, batch.deadline, batch.lock != 0};
+  target.tables = tables_written_by(*with.metadata.view(), batch.bucket, txn);
   auto result = co_await with.strong->execute(target, txn);
   // The index rows and unique values of so many keys can exceed the limits of one transaction.
   if (!result && result.error().code == strong::FailureCode::txn_too_large) {

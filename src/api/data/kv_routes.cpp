@@ -93,7 +93,9 @@ Task<HttpResponse> pass_on(Call&& call, BucketKind kind, Action::Waiting strong_
 BucketKind bucket_kind(const Services& services, std::string_view bucket) {
   const std::shared_ptr<const cluster::View> view = services.metadata.view();
   const cluster::BucketProperties& properties = view->bucket(bucket);
-  return {properties.conflicts == cluster::Conflicts::strong, properties.type};
+  // To the native API, the items of tables are ordinary values.
+  if (properties.conflicts == cluster::Conflicts::strong) return {true};
+  return {false, properties.type};
 }
 
 Task<void> add_digest(kv::FoundValue& value) {

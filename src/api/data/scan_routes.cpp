@@ -183,7 +183,7 @@ Task<HttpResponse> pages_response(Call call, Checked<OpenedList> list) {
 }
 
 Task<HttpResponse> list_keys(Call call) {
-  const cluster::BucketType type = call.services.metadata.view()->bucket(call.name.bucket).type;
+  const cluster::BucketType type = bucket_kind(call.services, call.name.bucket).type;
   if (type == cluster::BucketType::value) return list_response(std::move(call));
   return typed_list_response(std::move(call), type);
 }

@@ -21,6 +21,10 @@ constexpr std::size_t manifest_missed_max = 65'536;
 /// Of one bucket, and of all: the limits of a cluster, with every character escaped.
 constexpr std::size_t manifest_indexes_max = std::size_t{1} << 20;
 constexpr std::size_t manifest_all_indexes_max = std::size_t{16} << 20;
+/// The limits of a cluster's tables, with room for base64.
+constexpr std::size_t manifest_tables_max = 1000;
+constexpr std::size_t manifest_table_size_max = std::size_t{128} << 10;
+constexpr std::size_t manifest_all_tables_max = std::size_t{8} << 20;
 /// Only a configured bucket can be without a chunk, and a cluster has at most this many.
 constexpr std::size_t manifest_empty_buckets_max = 100'000;
 
@@ -38,6 +42,8 @@ std::vector<std::string> read_names(Reader& reader) {
 
 /// The lowest that can hold the manifest, so that older releases read it if they can restore it.
 std::uint8_t version_for(const Manifest& manifest) {
+  const auto has_tables = [](const BucketBackup& bucket) { return !bucket.info.tables.empty(); };
+  if (std::ranges::any_of(manifest.buckets, has_tables)) return 5;
   const auto has_indexes = [](const BucketBackup& bucket) { return !bucket.info.indexes.empty(); };
   if (manifest.has_field_expiries || std::ranges::any_of(manifest.buckets, has_indexes)) return 4;
   if (!manifest.summary.missed_regions.empty()) return 3;
@@ -61,10 +67,16 @@ void put_summary(std::string& out, const Summary& summary, std::uint8_t version)
 void put_bucket(std::string& out, std::string& ids, const BucketBackup& bucket, bool chained) {
   put_sized(out, bucket.info.name);
   put_varint(out, (bucket.info.configured ? 1 : 0) + (bucket.info.strong ? 2 : 0) +
-                      (bucket.info.indexes.empty() ? 0 : 4));
+                      (bucket.info.indexes.empty() ? 0 : 4) + (bucket.info.tables.empty() ? 0 : 8));
   put_varint(out, bucket.info.generation);
   put_sized(out, bucket.info.properties);
   if (!bucket.info.indexes.empty()) put_sized(out, bucket.info.indexes);
+  if (!bucket.info.tables.empty()) put_varint(out, bucket.info.tables.size());
+  for (const SavedTable& table : bucket.info.tables) {
+    put_sized(out, table.name);
+    put_fixed(out, table.id);
+    put_sized(out, table.definition);
+  }
   put_varint(out, bucket.segments.size());
   for (const Segment& segment : bucket.segments) {
     put_fixed(out, segment.range.first);
@@ -99,12 +111,18 @@ Chunk read_chain(Reader& reader, std::span<const Sha256Digest>& ids, bool chaine
 BucketBackup read_bucket(Reader& reader, std::span<const Sha256Digest>& ids, bool chained) {
   BucketBackup bucket;
   bucket.info.name = read_text(reader, manifest_name_max);
-  const std::uint64_t flags = reader.varint_up_to(7);
+  const std::uint64_t flags = reader.varint_up_to(15);
   bucket.info.configured = (flags & 1) != 0;
   bucket.info.strong = (flags & 2) != 0;
   bucket.info.generation = reader.varint();
   bucket.info.properties = read_text(reader, manifest_properties_max);
   if ((flags & 4) != 0) bucket.info.indexes = read_text(reader, manifest_indexes_max);
+  if ((flags & 8) != 0) bucket.info.tables.resize(reader.varint_up_to(manifest_tables_max));
+  for (SavedTable& table : bucket.info.tables) {
+    table.name = read_text(reader, manifest_name_max);
+    table.id = reader.fixed<std::uint64_t>();
+    table.definition = read_text(reader, manifest_table_size_max);
+  }
   bucket.segments.resize(reader.varint_up_to(segments_per_bucket));
   for (Segment& segment : bucket.segments) {
     segment.range.first = reader.fixed<std::uint64_t>();
@@ -120,9 +138,9 @@ BucketBackup read_bucket(Reader& reader, std::span<const Sha256Digest>& ids, boo
 /// The most bytes that the content of a manifest with this open part can have.
 std::size_t content_bound(const ManifestIndex& index) {
   constexpr std::size_t bucket_size = manifest_properties_max + 2048, chunk_size = 32;
-  return std::min(object_size_max, manifest_access_max + manifest_all_indexes_max +
-                                       (index.summary.buckets + 1) * bucket_size +
-                                       index.chunks.size() * chunk_size);
+  return std::min(object_size_max,
+                  manifest_access_max + manifest_all_indexes_max + manifest_all_tables_max +
+                      (index.summary.buckets + 1) * bucket_size + index.chunks.size() * chunk_size);
 }
 
 }  // namespace

@@ -50,13 +50,22 @@ struct Segment {
   std::vector<Chunk> chunks{};
 };
 
+/// A table in a bucket of type dynamodb.
+struct SavedTable {
+  std::string name{};
+  std::uint64_t id = 0;        ///< Tells it from other tables that had the name.
+  std::string definition{};    ///< Text that only the cluster interprets.
+  std::string renamed_from{};  ///< In a restore: the name in its saved keys. Not stored.
+};
+
 struct BucketInfo {
   std::string name{};
   bool configured = false;  ///< Otherwise `properties` were the cluster's defaults.
   bool strong = false;
   std::uint64_t generation = 0;
-  std::string properties{};  ///< A JSON object.
-  std::string indexes{};     ///< A JSON array of definitions; empty if there are none.
+  std::string properties{};          ///< A JSON object.
+  std::string indexes{};             ///< A JSON array of definitions; empty if there are none.
+  std::vector<SavedTable> tables{};  ///< In name order. They need version 5.
 };
 
 struct BucketBackup {

@@ -18,6 +18,8 @@ std::string bucket_type(const BucketInfo& bucket) {
 
 bool holds_counters(const BucketBackup& bucket) { return bucket_type(bucket.info) == "counter"; }
 
+bool holds_tables(const BucketInfo& bucket) { return bucket_type(bucket) == "dynamodb"; }
+
 std::string_view stored_prefix(const BucketInfo& bucket, const RestoreOptions& options) {
   if (options.prefix.empty() || bucket_type(bucket) != "set") return options.prefix;
   check(!options.escaped_prefix.empty());
@@ -32,7 +34,8 @@ bool has_typed_bucket(const std::vector<BucketBackup>& buckets) {
 Status check_bucket_type(const BucketInfo& source, const BucketState& target,
                          const ClusterInfo& cluster) {
   const std::string saved = bucket_type(source), present = bucket_type(target.info);
-  if (saved != "value" && !supports(cluster.feature_level, Feature::bucket_types))
+  const Feature needed = holds_tables(source) ? Feature::dynamodb : Feature::bucket_types;
+  if (saved != "value" && !supports(cluster.feature_level, needed))
     return Error{ErrorCode::unsupported,
                  fmt::format("cannot restore bucket {} with type={} at feature level {}; nothing "
                              "was changed. Finish the upgrade, or select other buckets with "

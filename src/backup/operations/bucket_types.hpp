@@ -14,6 +14,7 @@ namespace ouro::backup {
 std::string bucket_type(const BucketInfo& bucket);
 
 bool holds_counters(const BucketBackup& bucket);
+bool holds_tables(const BucketInfo& bucket);
 
 /// The prefix of the selected keys as the bucket stores them. It points into `options`.
 std::string_view stored_prefix(const BucketInfo& bucket, const RestoreOptions& options);

@@ -270,7 +270,11 @@ class BackupRun {
     const auto read = [this](PageRequest& request) {
       request.local = is_local();
       if (supports(info_.feature_level, Feature::bucket_replacement)) request.since = info_.epoch;
-      return read_patiently([&] { return cluster_.read(request); });
+      Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
+      if (!page || !request.cursor.empty()) return page;
+      if (const Status checked = omit_deleted_tables(request.bucket); !checked)
+        page = checked.error();
+      return page;
     };
     const PassContext context{repository_,
                               options_,
@@ -283,6 +287,24 @@ class BackupRun {
                               [this] { save_checkpoint_if_due(); }};
     const bool shared = supports(info_.feature_level, Feature::backup_scans);
     return run_passes(context, planned, {shared ? scan_buckets_max : 1, whole_cluster});
+  }
+
+  /// Call it after the cut, which has all items only of the tables that existed before and after
+  /// it.
+  Status omit_deleted_tables(const std::string& name) {
+    bool has_tables = false;
+    update([&] { has_tables = buckets_.contains(name) && !buckets_[name].info.tables.empty(); });
+    if (!has_tables) return {};
+    const auto now = with_retries(environment_, [&] { return cluster_.bucket(name, false); });
+    if (!now) return now.error();
+    const std::lock_guard lock(mutex_);
+    std::erase_if(buckets_[name].info.tables, [&](const SavedTable& table) {
+      if (std::ranges::count(now->info.tables, table.id, &SavedTable::id) > 0) return false;
+      environment_.notify("warning: table " + table.name + " of bucket " + name +
+                          " is left out, because it was deleted during the backup");
+      return true;
+    });
+    return {};
   }
 
   /// An empty entry in its place would make a restore delete the bucket's keys.
@@ -318,6 +340,7 @@ class BackupRun {
       if (!intact) continue;
       update([&] { report_.chunks_reused += segment.chunks.size(); });
       bucket.segments.push_back(std::move(segment));
+      bucket.info.tables = earlier.info.tables;  // those of the cut
     }
     return {};
   }

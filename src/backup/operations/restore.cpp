@@ -11,6 +11,7 @@
 #include "backup/operations/restore_guard.hpp"
 #include "backup/operations/restore_indexes.hpp"
 #include "backup/operations/restore_plan.hpp"
+#include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/verify.hpp"
 #include "base/feature.hpp"
@@ -70,7 +71,8 @@ class RestoreRun {
   }
 
   std::string journal_object() const {
-    return journal_name(info_.identity(), options_.buckets, options_.rename, options_.prefix);
+    const std::string& name = options_.table.empty() ? options_.rename : options_.table;
+    return journal_name(info_.identity(), options_.buckets, name, options_.prefix);
   }
 
   WallTime cluster_time() {
@@ -144,6 +146,7 @@ class RestoreRun {
     std::uint64_t before = 0;  // chunks of earlier buckets
     for (std::size_t i = 0; i < states.size(); ++i) {
       const BucketBackup& bucket = manifest_.buckets[i];
+      if (!has_tables_of(bucket.info, states[i].info)) return false;
       const BucketProgress progress{std::max(journal.done, before) - before,
                                     std::max(journal.started, before) - before};
       buckets.push_back(
@@ -159,6 +162,7 @@ class RestoreRun {
     Result<Manifest> manifest = repository_.read_manifest(manifest_name(id));
     if (!manifest) return manifest.error();
     auto selected = select_buckets(*manifest, options_.buckets, options_.rename);
+    if (selected) selected = select_table(*std::move(selected), options_);
     if (!selected) return selected.error();
     manifest_ = *std::move(manifest);
     manifest_.buckets = *std::move(selected);
@@ -204,7 +208,8 @@ class RestoreRun {
     if (!found) return found.error();
     survey_ = *std::move(found);
     if (ahead && survey_->next_expiry <= info_.time) return time_is_ahead(info_, now);
-    if (options_.prefix.empty() || survey_->keys > 0 || !survey_->intact) return {};
+    if (options_.prefix.empty() || !options_.table.empty() || survey_->keys > 0 || !survey_->intact)
+      return {};
     return Error{ErrorCode::not_found, "no selected key of backup " + journal_.backup +
                                            " begins with that prefix; nothing was changed"};
   }
@@ -223,12 +228,34 @@ class RestoreRun {
       if (is_kept(state)) {
         const Status fits = check_merge(manifest_.buckets[i].info, state, info_);
         if (!fits) return fits.error();
-        has_keys = keys_of(state).has_keys();
+        has_keys = options_.table.empty() ? keys_of(state).has_keys()
+                                          : has_tables_of(manifest_.buckets[i].info, state.info);
       }
       if (!has_keys) return cannot_restore(state.info.name, has_keys.error());
       if (*has_keys) occupied.push_back(state.info.name);
     }
     return occupied;
+  }
+
+  Error not_replaced(const std::vector<std::string>& occupied) const {
+    if (!options_.table.empty())
+      return {ErrorCode::exists, "table " + manifest_.buckets.front().info.tables.front().name +
+                                     " exists; nothing was changed. Pass --yes to replace it, or "
+                                     "restore it under another name with --as"};
+    return {
+        ErrorCode::exists,
+        fmt::format("not empty: {}bucket {}; nothing was changed. Pass --yes to replace "
+                    "the contents, or restore one bucket under another name with --as",
+                    options_.prefix.empty() ? "" : "that prefix in ", fmt::join(occupied, ", "))};
+  }
+
+  Status take_table_step(bool loaded) {
+    const auto has_tables = [](const BucketBackup& bucket) { return !bucket.info.tables.empty(); };
+    if (std::ranges::none_of(manifest_.buckets, has_tables)) return {};
+    changed_ = true;
+    // A resumed run must not write items again, which global indexes may then refuse.
+    if (Status saved = loaded ? save_journal() : Status(); !saved) return saved;
+    return restore_tables(cluster_, environment_, manifest_.buckets, {guard_.id(), loaded});
   }
 
   /// Nothing is deleted unless the user agrees and every chunk that replaces it is intact.
@@ -239,12 +266,7 @@ class RestoreRun {
       return Error{ErrorCode::unsupported,
                    "replacing keys by prefix needs feature level 3; nothing was changed. Finish "
                    "the upgrade, or restore under another name with --as"};
-    if (!options_.may_replace || !options_.may_replace(occupied))
-      return Error{
-          ErrorCode::exists,
-          fmt::format("not empty: {}bucket {}; nothing was changed. Pass --yes to replace "
-                      "the contents, or restore one bucket under another name with --as",
-                      options_.prefix.empty() ? "" : "that prefix in ", fmt::join(occupied, ", "))};
+    if (!options_.may_replace || !options_.may_replace(occupied)) return not_replaced(occupied);
     if (!doubt_.empty())
       return Error{ErrorCode::invalid_argument,
                    doubt_ + "; nothing was changed. Choose one with --backup"};
@@ -310,13 +332,15 @@ class RestoreRun {
       if (!is_kept(state)) {
         changed_ = changed_ || planned->setups[i].steps != Preparation();
         status = guard_.prepare(planned->setups[i], state);
-      } else if (std::ranges::binary_search(planned->occupied, state.info.name)) {
+      } else if (options_.table.empty() &&
+                 std::ranges::binary_search(planned->occupied, state.info.name)) {
         changed_ = true;
         guard_.note_emptied(state.info.name);
         status = keys_of(state).remove_keys(guard_.id());
       }
       if (!status) return cannot_restore(state.info.name, status.error());
     }
+    if (Status emptied = take_table_step(false); !emptied) return emptied;
     const Result<std::vector<BucketState>> prepared = targets(false);
     if (!prepared) return prepared.error();
     journal_.generations = generations_of(*prepared);
@@ -394,8 +418,8 @@ class RestoreRun {
       report_.problems.push_back("bucket " + bucket + ": " + chain.error().message);
       return {};
     }
-    const Result<std::string> records =
-        select_records(std::move(chain->records), stored_prefix(source.info, options_));
+    const Result<std::string> records = records_to_restore(std::move(chain->records), source.info,
+                                                           stored_prefix(source.info, options_));
     if (!records) return cannot_restore(bucket, records.error());
     const Result<std::vector<std::string_view>> batches = split_batches(*records);
     if (!batches) return cannot_restore(bucket, batches.error());
@@ -442,6 +466,7 @@ class RestoreRun {
     const Result<std::vector<BucketState>> states = targets(false);
     if (!states) return states.error();
     if (Status unchanged = check_target_unchanged(*states); !unchanged) return unchanged;
+    if (Status completed = take_table_step(true); !completed) return completed;
     for (const BucketBackup& bucket : manifest_.buckets) {
       report_.buckets.push_back(bucket.info.name);
       if (!report_.problems.empty() || !options_.prefix.empty()) continue;
@@ -492,7 +517,7 @@ class RestoreRun {
 
 Result<RestoreReport> restore_backup(Cluster& cluster, Repository& repository,
                                      const RestoreOptions& options) {
-  return RestoreRun(cluster, repository, options).run();
+  return RestoreRun(cluster, repository, with_table_prefix(options)).run();
 }
 
 }  // namespace ouro::backup

@@ -26,6 +26,8 @@ struct RestoreOptions {
   std::string escaped_prefix{};
   /// Store the buckets that name a region which the cluster lacks in its first region.
   bool first_region = false;
+  /// Only this table, with its definition, in place of `prefix`. `rename` then renames the table.
+  std::string table{};
 };
 
 struct RestoreReport {

@@ -3,6 +3,7 @@
 #include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/parallel.hpp"
+#include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "base/feature.hpp"
 #include "base/quorum_counts.hpp"
@@ -74,16 +75,17 @@ Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest&
   const Status read =
       run_parallel(chunks.size(), options.workers, [&](std::size_t i, const auto&) -> Status {
         if (repository.environment().interrupted()) return interruption();
-        const auto chain = repository.read_chain(*chunks[i].second, *key);
+        auto chain = repository.read_chain(*chunks[i].second, *key);
         if (!chain && !is_damage(chain.error())) return chain.error();
-        RecordIterator each(chain ? std::string_view(chain->records) : std::string_view());
-        const std::string_view prefix =
-            stored_prefix(manifest.buckets[chunks[i].first].info, options);
+        const BucketInfo& source = manifest.buckets[chunks[i].first].info;
+        const Result<std::string> records =
+            chain ? records_to_restore(std::move(chain->records), source,
+                                       stored_prefix(source, options))
+                  : chain.error();
+        RecordIterator each(records ? std::string_view(*records) : std::string_view());
         const std::lock_guard lock(mutex);
-        while (each.next())
-          if (each.record().key.starts_with(prefix))
-            add_to_survey(survey, chunks[i].first, each.record(), now);
-        if (!chain || !each.status()) survey.intact = false;
+        while (each.next()) add_to_survey(survey, chunks[i].first, each.record(), now);
+        if (!records || !each.status()) survey.intact = false;
         return {};
       });
   if (!read) return read.error();

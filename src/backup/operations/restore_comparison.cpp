@@ -2,6 +2,7 @@
 
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_plan.hpp"
+#include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/segment_plan.hpp"
 #include "base/feature.hpp"
@@ -115,7 +116,7 @@ class GroupComparison {
         if (!chain && done) comparable_ = false;
         if (!chain) continue;
         const Result<std::string> records =
-            select_records(std::move(chain->records), bucket.prefix);
+            records_to_restore(std::move(chain->records), bucket.source->info, bucket.prefix);
         if (!records) return records.error();
         for (const auto [hash, near_horizon] : fingerprints(*records, horizon)) {
           if (done && !near_horizon)

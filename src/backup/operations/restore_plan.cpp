@@ -33,7 +33,6 @@ Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
 }
 
 Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes) {
-  constexpr std::uint64_t strong_value_max = std::uint64_t{1} << 20;
   nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
   if (!properties.is_object())
     return Error{ErrorCode::corruption,
@@ -57,6 +56,8 @@ Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes
   }
   fitted.final = properties.dump();
   // The limit may have been lowered after larger values were written. Ordinary buckets waive it.
+  const bool has_items = properties.contains("type") && properties.at("type") == "dynamodb";
+  const std::uint64_t strong_value_max = std::uint64_t{has_items ? 3U : 1U} << 20;
   const auto limit = properties.find("value_max");
   if (bucket.strong && limit != properties.end() && *limit < strong_value_max)
     *limit = strong_value_max;

@@ -9,6 +9,7 @@
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
+#include "cluster/state/tables.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "net/os/this_process.hpp"
@@ -106,6 +107,10 @@ int run_backup_restore(BackupArguments& arguments) {
   backup::RestoreOptions& options = arguments.restore;
   if (const auto wrong = kv::check_name({options.rename, "key"}); wrong && !options.rename.empty())
     return print_backup_error({ErrorCode::invalid_argument, "--as: " + wrong->detail});
+  if (!options.table.empty() && !options.rename.empty() &&
+      !ouro::cluster::is_table_name(options.rename))
+    return print_backup_error({ErrorCode::invalid_argument,
+                               "--as: a table name has 3 to 255 letters, digits, '_', '.' or '-'"});
   const auto cluster = backup_cluster(arguments.reach);
   if (!cluster) return tell_cluster_error(cluster.error());
   options.workers = arguments.workers;
@@ -113,9 +118,11 @@ int run_backup_restore(BackupArguments& arguments) {
   return run_on_destination(
       arguments, [&](backup::Repository& repository, ProcessEnvironment& process) {
         options.may_replace = [&](const std::vector<std::string>& buckets) {
-          const std::string keys = options.prefix.empty()
-                                       ? "all keys"
-                                       : "the keys with the prefix " + escaped(options.prefix);
+          std::string keys = options.prefix.empty()
+                                 ? "all keys"
+                                 : "the keys with the prefix " + escaped(options.prefix);
+          if (!options.table.empty())
+            keys = "table " + escaped(options.rename.empty() ? options.table : options.rename);
           return arguments.yes ||
                  (is_terminal(STDIN_FILENO) &&
                   process.confirm(fmt::format("Delete {} of {} and restore the backup's?", keys,
@@ -209,21 +216,27 @@ void add_backup_restore(CLI::App& group, Chosen& chosen) {
                                           "  ouro backup restore /mnt/backups\n  ouro backup "
                                           "restore /mnt/backups --bucket carts --as carts-old"});
   backup::RestoreOptions& options = arguments->restore;
+  const auto not_empty = [](const std::string& text) {
+    return std::string(text.empty() ? "must not be empty" : "");
+  };
   command
       .add_option("--backup", options.backup, "Id or number of the backup; the latest by default")
       ->type_name("ID");
   command.add_option("--bucket", options.buckets, "Restore only this bucket; may be repeated")
       ->type_name("BUCKET")
       ->allow_extra_args(false);
-  command.add_option("--as", options.rename, "Restore the bucket under this name")
+  command.add_option("--as", options.rename, "Restore the bucket or table under this name")
       ->type_name("NAME");
   command
       .add_option("--prefix", options.prefix,
                   "Restore and replace only the keys that begin with this")
       ->type_name("PREFIX")
-      ->check([](const std::string& prefix) {
-        return std::string(prefix.empty() ? "must not be empty" : "");
-      });
+      ->check(not_empty);
+  command
+      .add_option("--table", options.table, "Restore only this DynamoDB table, with its definition")
+      ->type_name("TABLE")
+      ->check(not_empty)
+      ->excludes("--prefix");
   command.add_flag("--users", options.access,
                    "Also restore users and roles; tokens are never restored");
   command.add_flag("--first-region", options.first_region,

@@ -5,6 +5,7 @@
 #include "kv/model/storage_key.hpp"
 #include "strong/index/index_rows.hpp"
 #include "strong/index/json_schema.hpp"
+#include "strong/index/table_schema.hpp"
 
 #include <chrono>
 #include <map>
@@ -17,6 +18,7 @@ constexpr Duration index_poll_interval = std::chrono::milliseconds(250);
 constexpr Duration index_poll_timeout = std::chrono::seconds(2);
 
 std::vector<IndexSpec> declared_indexes(const Leadership& host) {
+  if (const cluster::TableSet* const tables = host.tables()) return table_indexes(*tables);
   std::vector<IndexSpec> specs;
   for (const cluster::IndexDefinition& index : host.indexes())
     specs.push_back(JsonSchema::spec_of(index));

@@ -2,6 +2,7 @@
 
 #include "strong/index/index_rows.hpp"
 #include "strong/index/json_schema.hpp"
+#include "strong/index/table_schema.hpp"
 #include "strong/model/plan.hpp"
 
 #include <algorithm>
@@ -12,7 +13,7 @@ namespace {
 
 std::shared_ptr<const RowSchema> make_schema(const IndexSpec& spec) {
   if (spec.kind == IndexSpec::Kind::json) return JsonSchema::decode(spec.schema);
-  return nullptr;
+  return make_table_schema(spec);
 }
 
 }  // namespace

@@ -132,7 +132,8 @@ void Coordinator::prepare_next(Attempt& attempt) {
     if (read != nullptr && read->keys.size() == keys) return gathered(id, std::move(*read));
     fail(take(id), participant_failure(shard, std::move(response)));
   };
-  const ShardRequest request = PrepareCall{attempt.id, next.reads, attempt.plan.traits.grows};
+  const ShardRequest request =
+      PrepareCall{attempt.id, next.reads, attempt.plan.traits.grows, attempt.plan.tables};
   term_.effects.send(next.shard, encode_shard_request(request, attempt.plan.splits),
                      attempt.call.deadline, std::move(prepared));
 }

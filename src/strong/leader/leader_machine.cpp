@@ -12,6 +12,7 @@
 #include "strong/leader/read_server.hpp"
 #include "strong/leader/stored_state.hpp"
 #include "strong/leader/sweeper.hpp"
+#include "strong/leader/table_server.hpp"
 #include "strong/leader/term_context.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/key_head.hpp"
@@ -113,6 +114,7 @@ class LeaderMachine final : public ShardMachine {
     reads_.tick(now);
     events_.update(now);
     indexer_.tick();
+    tables_.tick();
     log_time();
     sweeper_.tick();
     term_.effects.drain();
@@ -169,6 +171,7 @@ class LeaderMachine final : public ShardMachine {
     for (DecisionRow& decision : stored.decisions) delivery_.add(std::move(decision), 0);
     started_ = term_.journal.time();
     indexer_.start();
+    tables_.start(std::move(stored.tables));
     leases_.start();
     sweeper_.tick();
   }
@@ -205,6 +208,7 @@ class LeaderMachine final : public ShardMachine {
     call.depth = caller_layout_.depth_of(term_.shard());
     if (auto failure = term_.ownership.check(call); failure && is_routed(request))
       return term_.calls.respond(call, *failure);
+    if (auto failure = tables_.admit(request)) return term_.calls.respond(call, *failure);
     leases_.expire();
     const ShardTime key_time = term_.journal.key_time();
     sweeper_.expire(key_time);
@@ -218,6 +222,7 @@ class LeaderMachine final : public ShardMachine {
     const bool reads_existence = supports(term_.host.feature_level(), Feature::range_existence);
     TxnPlan plan = plan_txn(request.txn, caller_layout_, reads_existence);
     plan_additions(request.additions, caller_layout_, plan);
+    plan.tables = std::move(request.tables);
     if (plan.shards[0].shard != term_.shard())
       return refuse(call, FailureCode::invalid_argument, "this shard is not the request's home");
     if (plan.shards.size() > 1 && !plan.traits.writes && !plan.traits.uses_leases)
@@ -231,6 +236,10 @@ class LeaderMachine final : public ShardMachine {
     coordinator_.execute(call, std::move(request), std::move(plan));
   }
   void handle(CallHandle call, IndexStateCall& it) { indexer_.report(call, it); }
+  void handle(CallHandle call, TablesCall& request) {
+    indexer_.tick();  // the indexes of a deleted table stop serving before its items go
+    tables_.survey(call, request);
+  }
   void handle(CallHandle call, PrepareCall& it) { participant_.prepare(call, std::move(it)); }
   void handle(CallHandle call, ResolveCall& it) { participant_.resolve(call, std::move(it)); }
   void handle(CallHandle call, InquireCall& it) { coordinator_.inquire(call, it); }
@@ -266,6 +275,7 @@ class LeaderMachine final : public ShardMachine {
   EventServer events_{term_};
   Sweeper sweeper_{term_};
   Indexer indexer_{term_};
+  TableServer tables_{term_};
   Mover mover_{term_};
   Intake intake_{term_, [this] { load(); }};
 

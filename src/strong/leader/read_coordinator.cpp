@@ -64,8 +64,8 @@ void ReadCoordinator::hold_next(const Shared& reading) {
       return hold_next(reading);
     ask_for_leases(reading);
   };
-  const ShardRequest request =
-      HoldCall{next.reads, reading->range, reading->lifetime_ms, reading->watched};
+  const ShardRequest request = HoldCall{next.reads, reading->range, reading->lifetime_ms,
+                                        reading->watched, reading->plan.tables};
   term_.effects.send(next.shard, encode_shard_request(request, reading->plan.splits),
                      reading->call.deadline, std::move(done));
 }

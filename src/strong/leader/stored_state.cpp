@@ -16,6 +16,11 @@ bool restore_row(StoredState& stored, std::string_view key, const SharedBytes& v
     return stored.split.has_value();
   }
   if (kind == RowKind::index_state) return stored.indexes.restore(key, value);
+  if (kind == RowKind::tables) {
+    std::optional<TablesRow> row = from_bytes<TablesRow>(value);
+    if (row) stored.tables = std::move(*row);
+    return row.has_value();
+  }
   if (kind == RowKind::hold) {
     std::optional<HoldRow> row = from_bytes<HoldRow>(value);
     if (row) stored.holds.push_back(std::move(*row));
@@ -60,8 +65,9 @@ Result<StoredState> load_stored_state(const Rows& rows) {
   const auto visit = [&stored](std::string_view key, const SharedBytes& value) {
     return restore_row(stored, key, value) ? ScanStep::next : ScanStep::corrupt;
   };
-  for (const RowKind kind : {RowKind::split, RowKind::hold, RowKind::decision, RowKind::lease,
-                             RowKind::attachment, RowKind::index_state, RowKind::place}) {
+  for (const RowKind kind :
+       {RowKind::split, RowKind::hold, RowKind::decision, RowKind::lease, RowKind::attachment,
+        RowKind::index_state, RowKind::place, RowKind::tables}) {
     const Status scanned = scan_rows(rows, rows_of(kind), nullptr, visit);
     if (!scanned) return scanned.error();
   }

@@ -4,6 +4,7 @@
 #include "strong/index/index_catalog.hpp"
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
+#include "strong/model/logged_tables.hpp"
 #include "strong/model/rows.hpp"
 #include "strong/split/records.hpp"
 
@@ -19,6 +20,7 @@ struct StoredState {
   std::vector<DecisionRow> decisions{};
   LeaseTable leases{};
   LockTable locks{};
+  TablesRow tables{};
   IndexCatalog indexes{};
 };
 

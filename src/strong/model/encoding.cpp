@@ -13,6 +13,8 @@ constexpr std::string_view extended_row_mark("\x80\x00", 2);
 
 /// In place of a request's version: Splits follow, and then the request.
 constexpr char routed_request_mark = 0x40;
+/// The same, with required_tables() after the Splits.
+constexpr char table_request_mark = 0x41;
 
 /// Uses format 1 if that can represent the value, so that release 0.2.0 can read it.
 template <class T>
@@ -101,6 +103,8 @@ template std::string to_bytes(const QueueRow&);
 template std::optional<QueueRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const IndexStateRow&);
 template std::optional<IndexStateRow> from_bytes(const SharedBytes&);
+template std::string to_bytes(const TablesRow&);
+template std::optional<TablesRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const Cursor&);
 template std::optional<Cursor> from_bytes(const SharedBytes&);
 template std::string to_bytes(const Txn&);
@@ -113,8 +117,11 @@ std::uint64_t format_of_state_row(std::string_view bytes) {
 
 SharedBytes encode_shard_request(const ShardRequest& request, const Splits& splits) {
   SharedBytes bytes = encode_versioned(request);
-  if (splits.empty()) return bytes;
-  std::string routed = routed_request_mark + encode_fields(splits);
+  const TableIds* const tables = required_tables(request);
+  const bool has_tables = tables != nullptr && !tables->empty();
+  if (splits.empty() && !has_tables) return bytes;
+  std::string routed = has_tables ? table_request_mark + encode_fields(splits, *tables)
+                                  : routed_request_mark + encode_fields(splits);
   routed.append(bytes.view());
   return SharedBytes(std::move(routed));
 }
@@ -129,11 +136,21 @@ std::optional<ShardRequest> decode_shard_request(const SharedBytes& bytes) {
 }
 
 std::optional<ShardRequest> decode_shard_request(const SharedBytes& bytes, Splits& splits) {
-  if (!bytes.view().starts_with(routed_request_mark)) return decode_versioned<ShardRequest>(bytes);
+  const bool has_tables = bytes.view().starts_with(table_request_mark);
+  if (!has_tables && !bytes.view().starts_with(routed_request_mark))
+    return decode_versioned<ShardRequest>(bytes);
   FieldDecoder<> decoder(bytes.view().substr(1));
+  TableIds tables;
   decoder(splits);
+  if (has_tables) decoder(at_most(tables, txn_items_max));
   if (!decoder.ok()) return std::nullopt;
-  return decode_versioned<ShardRequest>(bytes.part(bytes.size() - decoder.bytes().rest().size()));
+  auto request =
+      decode_versioned<ShardRequest>(bytes.part(bytes.size() - decoder.bytes().rest().size()));
+  if (!request || !has_tables) return request;
+  TableIds* const required = required_tables(*request);
+  if (required == nullptr) return std::nullopt;
+  *required = std::move(tables);
+  return request;
 }
 
 ShardResponse decode_shard_response(const Result<SharedBytes>& result) {

@@ -141,6 +141,8 @@ void fields(auto& io, KeyEvent& v) {
   io.added(v.value);
 }
 void fields(auto& io, EventRow& v) { io(v.time, v.events); }
+void fields(auto& io, LoggedTable& v) { io(v.name, v.ttl_index, v.deleting); }
+void fields(auto& io, TablesRow& v) { io(v.epoch, map_of(v.by_id, input_limited)); }
 
 // Messages.
 
@@ -205,6 +207,9 @@ void fields(auto& io, Page& v) {
 }
 void fields(auto& io, EventGroup& v) { io(v.count, v.events); }
 void fields(auto& io, Events& v) { io(v.groups, v.position); }
+void fields(auto& io, TablesCall& v) { io(v.only); }
+void fields(auto& io, TableProgress& v) { io(v.ready, v.contents.keys, v.contents.bytes); }
+void fields(auto& io, TableSurvey& v) { io(v.epoch, v.measured, map_of(v.by_id, input_limited)); }
 void fields(auto&, Acknowledged&) {}
 
 }  // namespace ouro::strong

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "strong/index/index_messages.hpp"
+#include "strong/model/logged_tables.hpp"
 #include "strong/model/rows.hpp"
 #include "strong/request.hpp"
 #include "strong/split/records.hpp"
@@ -26,6 +27,7 @@ struct TxnCall {
   Txn txn{};
   WallTime wall = 0;  ///< For Value::modified.
   Additions additions{};
+  TableIds tables{};
 };
 
 /// Logs the holds of an attempt. Response: ShardRead.
@@ -33,6 +35,7 @@ struct PrepareCall {
   UniqueId attempt{};
   ReadSet reads{};
   bool grows = false;  ///< The transaction may store values, so a full disk refuses it.
+  TableIds tables{};
 };
 
 /// Ends the holds of an attempt. A part with revision 0 aborts it. Response: Acknowledged.
@@ -54,6 +57,7 @@ struct HoldCall {
   std::optional<KeyRange> range{};
   std::uint32_t lifetime_ms = 0;
   bool watched = false;  ///< A watch may follow the cut, so the shard must log its events.
+  TableIds tables{};
 };
 
 /// Ends such a hold. Response: Verdict, which is `aborted` unless the hold has lasted.
@@ -78,6 +82,7 @@ struct PageCall {
   std::optional<UniqueId> pin{};  ///< Default: the current state.
   bool reverse = false;           ///< From the last key of the range to its first.
   std::optional<IndexRange> index{};
+  TableIds tables{};
 };
 
 /// Waits for events. Without `after`, it returns the current position. Response: Events.
@@ -141,10 +146,25 @@ struct UnpinCall {
   UniqueId pin{};
 };
 
-using ShardRequest =
-    std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall, ReleaseCall, CutCall,
-                 PageCall, PollCall, GrantCall, LeaseCall, AcquireCall, AwaitCall, UnlockCall,
-                 LocksCall, EndedCall, UnpinCall, IntakeCall, ClaimCall, IndexStateCall>;
+/// Response: TableSurvey.
+struct TablesCall {
+  TableIds only{};  ///< Empty: all.
+};
+
+using ShardRequest = std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall,
+                                  ReleaseCall, CutCall, PageCall, PollCall, GrantCall, LeaseCall,
+                                  AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall,
+                                  UnpinCall, IntakeCall, ClaimCall, IndexStateCall, TablesCall>;
+
+/// The tables that the shard must serve for a ShardRequest; null for a kind that names none. They
+/// are encoded before the request, and not with its other members.
+auto* required_tables(auto& request) {
+  auto* const txn = std::get_if<TxnCall>(&request);
+  if (auto* const prepare = std::get_if<PrepareCall>(&request)) return &prepare->tables;
+  if (auto* const hold = std::get_if<HoldCall>(&request)) return &hold->tables;
+  if (auto* const page = std::get_if<PageCall>(&request)) return &page->tables;
+  return txn != nullptr ? &txn->tables : nullptr;
+}
 
 struct Acknowledged {};
 
@@ -204,7 +224,7 @@ struct Events {
 
 using ShardResponse = std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut,
                                    Page, Events, Lease, LockGrant, HeldLocks, EndedLeases,
-                                   IntakeResult, Additions, Duplicates, IndexReports>;
+                                   IntakeResult, Additions, Duplicates, IndexReports, TableSurvey>;
 
 /// Whether the request must be routed again, because a shard has split.
 inline bool has_moved(const ShardResponse& response) {

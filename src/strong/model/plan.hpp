@@ -49,7 +49,8 @@ struct TxnPlan {
   /// Ascending. The first is home, which has no keys if it is needed for leases only.
   std::vector<ShardPlan> shards{};
   TxnTraits traits{};
-  Splits splits{};  ///< Of the layout that it was made for.
+  Splits splits{};                      ///< Of the layout that it was made for.
+  std::vector<std::uint64_t> tables{};  ///< That each of the shards must serve.
 };
 
 /// What the plan reads in `shard`, which is added if it is missing.

@@ -15,6 +15,7 @@ SplitRule split_rule_of(std::string_view row_key) {
     case RowKind::claim:
       return SplitRule::by_token;
     case RowKind::index_state:
+    case RowKind::tables:
       return SplitRule::definition;
     case RowKind::attachment:
     case RowKind::decision:

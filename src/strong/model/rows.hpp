@@ -47,6 +47,7 @@ enum class RowKind : char {
   note = 'n',         ///< Claim, ETag: that claim may be stale. Empty.
   place = 'q',        ///< Token: PlaceRow.
   receipt = 'r',      ///< Receipt id: ReceiptRow.
+  tables = 't',       ///< TablesRow.
   claim = 'u',        ///< Index id, hash of a unique value, token: the key that may have the value.
   values = 'v',       ///< Position: ValueRow.
   queue = 'w',        ///< Era, term, serial, piece: QueueRow.

@@ -17,6 +17,7 @@ constexpr Duration unpin_timeout = std::chrono::seconds(1);
 std::vector<LeaderCall> page_calls(const BucketRoute& route, const List& list, ShardPages& pages) {
   const std::vector<std::uint32_t> shards = route.layout.shards_of(list.prefix);
   auto& [request, cursor, deadline] = pages;
+  request.tables = route.listed_tables;
   // Twice a shard's expected share, so that pages are rarely short.
   request.items_max =
       static_cast<std::uint32_t>(std::min(list.limit, 2 * list.limit / shards.size() + 32));

@@ -9,6 +9,7 @@
 #include "strong/service/listing.hpp"
 #include "strong/service/shard_client.hpp"
 #include "strong/service/shard_feed.hpp"
+#include "strong/service/table_census.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -65,11 +66,16 @@ class RoutingService final : public LoopService {
       return failed<TxnResult>(std::move(*failure));
     CallKind kind = txn.idempotency_key.empty() ? CallKind::write : CallKind::idempotent;
     if (!traits_of(txn).writes) kind = CallKind::read;
+    if (kind != CallKind::read && route->has_tables && target.tables.empty() && !target.restoring)
+      return failed<TxnResult>(
+          {FailureCode::wrong_type,
+           "the bucket has type=dynamodb: write its items through the DynamoDB API"});
     if (kind != CallKind::read && !target.direct && !target.restoring && interceptor_ != nullptr &&
         interceptor_->intercepts(target.bucket))
       return interceptor_->execute(std::move(target), std::move(txn));
     ShardAddress home = route->address(home_of(txn, route->layout));
-    SharedBytes request = route->encode(TxnCall{std::move(txn), client_.clock().wall()});
+    SharedBytes request = route->encode(
+        TxnCall{std::move(txn), client_.clock().wall(), {}, std::move(target.tables)});
     return call<TxnResult>({std::move(home), std::move(request), kind, target.deadline});
   }
 
@@ -153,6 +159,7 @@ class RoutingService final : public LoopService {
     if (auto failure = route->check_restore(TxnRange{list.prefix, list.start, list.end});
         failure && !target.restoring)
       return failed<Listing>(std::move(*failure));
+    route->listed_tables = std::move(target.tables);
     return list_keys(client_, std::move(*route), std::move(list), target.deadline);
   }
 
@@ -177,7 +184,9 @@ class RoutingService final : public LoopService {
     return survey_indexes(client_, std::move(target), std::move(indexes));
   }
 
-  Task<TableSurvey> survey_tables(Target) override { co_return TableSurvey(); }
+  Task<TableSurvey> survey_tables(Target target) override {
+    return take_table_census(client_, std::move(target));
+  }
 
   Task<void> close() override { return client_.close(); }
 

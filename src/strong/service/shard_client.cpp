@@ -99,7 +99,8 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
       view->has_regions(),
       view->founding_mark(),
       {locks.begin(), locks.end()},
-      limits_of(properties)};
+      limits_of(properties),
+      properties.type == cluster::BucketType::dynamodb};
 }
 
 bool ShardClient::refresh(BucketRoute& stale) const {

@@ -29,6 +29,8 @@ struct BucketRoute {
   cluster::FoundingMark founding_mark{};
   std::vector<cluster::RestoreLock> restore_locks{};
   TxnLimits limits{};
+  bool has_tables = false;
+  TableIds listed_tables{};  ///< Target::tables of a list.
 
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
   /// For a request that is routed by `layout`.

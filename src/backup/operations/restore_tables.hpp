@@ -1,0 +1,38 @@
+// What a restore does for the tables in a bucket of type dynamodb.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/environment.hpp"
+#include "backup/operations/restore.hpp"
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ouro::backup {
+
+/// Turns the selection of a table into a restore by prefix: `prefix` then has the table's new name,
+/// and `rename` is empty. Other options are returned as they are.
+[[nodiscard]] RestoreOptions with_table_prefix(RestoreOptions options);
+
+/// Narrows `buckets` to the table of such options. Errors: not_found; invalid_argument if several
+/// buckets have it, or if any other prefix would apply to tables.
+[[nodiscard]] Result<std::vector<BucketBackup>> select_table(std::vector<BucketBackup> buckets,
+                                                             const RestoreOptions& options);
+
+/// The records of a chunk of `source` that a restore writes, under their new keys. It leaves out
+/// the items of tables that `source` does not list. Error corruption.
+[[nodiscard]] Result<std::string> records_to_restore(std::string records, const BucketInfo& source,
+                                                     std::string_view prefix);
+
+/// Whether `target` has a table for each name in `source`.
+[[nodiscard]] bool has_tables_of(const BucketInfo& source, const BucketInfo& target);
+
+/// Takes `step` for every table, and waits until that is done. `step.table` and `step.bucket` are
+/// ignored.
+Status restore_tables(Cluster& cluster, Environment& environment,
+                      std::span<const BucketBackup> sources, TableRestore step);
+
+}  // namespace ouro::backup

@@ -1,0 +1,36 @@
+// Deletes the items whose TTL attribute has passed.
+#pragma once
+
+#include "strong/leader/term_context.hpp"
+#include "strong/model/logged_tables.hpp"
+
+#include <cstdint>
+#include <deque>
+
+namespace ouro::strong {
+
+/// Works in rounds, each of which deletes what was due at its start. Tables take turns.
+class ItemExpiry {
+ public:
+  /// Both outlive it.
+  ItemExpiry(TermContext& term, const TablesRow& tables) : term_(term), tables_(tables) {}
+
+  void tick();
+
+ private:
+  struct Due {
+    std::uint64_t table = 0;
+    std::uint64_t index = 0;
+    engine::Range rows{};
+  };
+
+  void step();
+
+  TermContext& term_;
+  const TablesRow& tables_;
+  std::deque<Due> round_;  // the first is being swept
+  Duration scan_time_{};   // of this round
+  Instant next_round_{};
+};
+
+}  // namespace ouro::strong

@@ -1,0 +1,49 @@
+// Keeps a shard's tables in step with the metadata (docs/internals/tables.md).
+#pragma once
+
+#include "strong/leader/item_expiry.hpp"
+#include "strong/leader/term_context.hpp"
+#include "strong/model/logged_tables.hpp"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+namespace ouro::strong {
+
+/// Logs which tables the shard serves, refuses requests for others, and empties deleted ones.
+class TableServer {
+ public:
+  explicit TableServer(TermContext& term) : term_(term) {}
+
+  /// Resumes from the stored row. Required before any other call.
+  void start(TablesRow stored) { tables_ = std::move(stored); }
+  void tick();
+
+  /// Fails with no_table unless the shard serves all tables of the request. One that passes must
+  /// ask for its holds at once, so that a deletion finds it in their queue.
+  [[nodiscard]] std::optional<Failure> admit(const ShardRequest& request) const;
+  void survey(CallHandle call, const TablesCall& request);
+
+ private:
+  void follow_metadata();
+  void log(TablesRow next);
+  /// Takes one step in the deletion of the next table, in turns.
+  void purge();
+  void await_requests(std::uint64_t id);
+  void end_step(bool failed);
+
+  TermContext& term_;
+  TablesRow tables_;    // including pending writes
+  Epoch followed_ = 0;  // of the TableSet that was last compared with it
+  ItemExpiry expiry_{term_, tables_};
+
+  std::map<std::uint64_t, engine::Range> remaining_;  // of the tables that no request uses any more
+  std::uint64_t last_purged_ = 0;
+  bool purging_ = false;  // a step is running
+  Instant purge_at_{};    // max: no table is being deleted
+  HoldId barrier_ = 0;
+};
+
+}  // namespace ouro::strong

@@ -12,6 +12,7 @@ suites += {'api': [
     'contract_test.cpp',
     'dashboard_test.cpp',
     'documents_test.cpp',
+    'dynamodb_requests_test.cpp',
     'events_test.cpp',
     'exposition_test.cpp',
     'guard_test.cpp',

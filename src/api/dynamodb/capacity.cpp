@@ -3,7 +3,6 @@
 #include "api/dynamodb/index_projection.hpp"
 #include "api/dynamodb/json_output.hpp"
 #include "dynamodb/keys.hpp"
-#include "dynamodb/table_schema.hpp"
 
 #include <fmt/core.h>
 
@@ -51,8 +50,8 @@ void ConsumedCapacity::add(double units, const cluster::TableIndex* index) {
 void ConsumedCapacity::add_index_writes(const cluster::TableDefinition& table,
                                         const dynamodb::Item& before, const dynamodb::Item& after) {
   for (const cluster::TableIndex& index : table.indexes) {
-    const auto old_term = dynamodb::index_term(dynamodb::schema_of(index.key), before);
-    const auto new_term = dynamodb::index_term(dynamodb::schema_of(index.key), after);
+    const auto old_term = dynamodb::index_term(index.key, before);
+    const auto new_term = dynamodb::index_term(index.key, after);
     const dynamodb::Item old_entry = index_entry(table, index, before);
     const dynamodb::Item new_entry = index_entry(table, index, after);
     const double old_units = old_term ? write_units(dynamodb::size_of(old_entry)) : 0;

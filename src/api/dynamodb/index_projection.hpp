@@ -3,7 +3,7 @@
 #pragma once
 
 #include "cluster/state/tables.hpp"
-#include "dynamodb/value.hpp"
+#include "dynamodb/keys.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -13,10 +13,8 @@ namespace ouro::api::ddb {
 
 inline bool is_projected(const cluster::TableDefinition& table, const cluster::TableIndex& index,
                          std::string_view attribute) {
-  const auto is_in = [attribute](const cluster::KeySchema& key) {
-    return attribute == key.partition.name || (key.sort && attribute == key.sort->name);
-  };
-  return index.projection == cluster::ProjectionType::all || is_in(table.key) || is_in(index.key) ||
+  return index.projection == cluster::ProjectionType::all ||
+         dynamodb::is_key(table.key, attribute) || dynamodb::is_key(index.key, attribute) ||
          std::ranges::find(index.included, attribute) != index.included.end();
 }
 

@@ -1,7 +1,6 @@
 #include "api/dynamodb/item_request.hpp"
 
 #include "dynamodb/keys.hpp"
-#include "dynamodb/table_schema.hpp"
 #include "dynamodb/wire.hpp"
 
 #include <algorithm>
@@ -258,20 +257,17 @@ Expected<ItemRequest> decode_transact_write(Parameter body) {
 dynamodb::Status bind_table(ItemAction& action, cluster::SharedTable table) {
   const bool puts = action.kind == ActionKind::put;
   dynamodb::Result<std::string> key =
-      puts ? dynamodb::key_of_item(table->name, dynamodb::schema_of(table->key), action.item)
-           : dynamodb::encode_key(table->name, dynamodb::schema_of(table->key), action.item);
+      puts ? dynamodb::key_of_item(table->name, table->key, action.item)
+           : dynamodb::encode_key(table->name, table->key, action.item);
   if (!key) return key.error();
   action.key = *std::move(key);
   action.table = std::move(table);
   if (action.expressions.update)
-    return dynamodb::check_update(*action.expressions.update,
-                                  dynamodb::schema_of(action.table->key));
+    return dynamodb::check_update(*action.expressions.update, action.table->key);
   if (!puts) return {};
   // The leader checks these too, but only after the rest of a batch may have been written.
   for (const cluster::TableIndex& index : action.table->indexes)
-    if (auto valid =
-            dynamodb::check_index_key(index.name, dynamodb::schema_of(index.key), action.item);
-        !valid)
+    if (auto valid = dynamodb::check_index_key(index.name, index.key, action.item); !valid)
       return valid;
   return {};
 }

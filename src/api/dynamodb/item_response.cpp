@@ -2,7 +2,6 @@
 
 #include "api/dynamodb/json_output.hpp"
 #include "dynamodb/stored.hpp"
-#include "dynamodb/table_schema.hpp"
 #include "dynamodb/wire.hpp"
 
 #include <algorithm>
@@ -150,36 +149,31 @@ class ItemResponse {
   void append_write(const ItemAction& action) {
     charge(action, write_units(std::max(action.result.size_before, action.result.size_after)));
     if (request_.capacity != CapacityDetail::indexes) return append_returned("Attributes", action);
-    const dynamodb::Item before = returned_item(action), after = item_after(action, before);
+    const dynamodb::Item before = returned_item(action);
+    dynamodb::Item attributes;
+    const dynamodb::Item after =
+        item_after(action, before, action.returns == Returns::updated_new ? &attributes : nullptr);
     capacity_[action.table_name].add_index_writes(*action.table, before, after);
-    const dynamodb::Item attributes = requested_attributes(action, before, after);
+    if (action.returns == Returns::all_old) attributes = before;
+    if (action.returns == Returns::all_new) attributes = after;
+    if (action.returns == Returns::updated_old)
+      attributes = dynamodb::project(dynamodb::updated_paths(*action.expressions.update), before);
     if (!attributes.empty()) dynamodb::append_wire(begin_member(out_, "Attributes"), attributes);
   }
 
-  dynamodb::Item item_after(const ItemAction& action, const dynamodb::Item& before) {
+  dynamodb::Item item_after(const ItemAction& action, const dynamodb::Item& before,
+                            dynamodb::Item* written) {
     if (action.result.size_after == 0) return {};
     if (!action.expressions.update) return action.item;
-    dynamodb::Result<dynamodb::Item> after =
-        dynamodb::apply_update(*action.expressions.update, before.empty() ? action.item : before);
+    dynamodb::Result<dynamodb::Item> after = dynamodb::apply_update(
+        *action.expressions.update, before.empty() ? action.item : before, written);
     corrupt_ = corrupt_ || !after;
     return after ? *std::move(after) : dynamodb::Item();
   }
 
-  static dynamodb::Item requested_attributes(const ItemAction& action, const dynamodb::Item& before,
-                                             const dynamodb::Item& after) {
-    const std::optional<dynamodb::Update>& update = action.expressions.update;
-    if (action.returns == Returns::updated_old)
-      return dynamodb::project(dynamodb::updated_paths_before(*update), before);
-    if (action.returns == Returns::updated_new)
-      return dynamodb::project(dynamodb::updated_paths_after(*update, before), after);
-    if (action.returns == Returns::nothing) return {};
-    return action.returns == Returns::all_old ? before : after;
-  }
-
   static std::string collection_json(const ItemAction& action) {
     dynamodb::Item key;
-    dynamodb::copy_key_attributes({dynamodb::attribute_of(action.table->key.partition)},
-                                  action.item, key);
+    dynamodb::copy_key_attributes({action.table->key.partition}, action.item, key);
     std::string json = "{";
     dynamodb::append_wire(begin_member(json, "ItemCollectionKey"), key);
     if (action.collection_bytes) {

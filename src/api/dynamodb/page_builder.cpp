@@ -30,18 +30,32 @@ std::size_t PageBuilder::wanted() const {
 
 bool PageBuilder::add(std::string_view stored) {
   check(!full());
-  std::optional<dynamodb::Item> item = dynamodb::from_stored(stored);
-  if (!item) return false;
-  if (plan_.index != nullptr && !plan_.fetches)
-    item = index_entry(*plan_.table, *plan_.index, *std::move(item));
+  const std::optional<std::size_t> size = examine(stored);
+  if (!size) return false;
   ++examined_;
-  size_ += dynamodb::size_of(*item);
+  size_ += *size;
   stored_size_ += stored.size();
-  if (examined_ == request_.limit || size_ >= page_size_max || stored_size_ >= page_stored_size_max)
-    last_key_ = position_key(plan_, *item);
+  if (examined_ < request_.limit && size_ < page_size_max && stored_size_ < page_stored_size_max)
+    return true;
+  if (const auto last = dynamodb::from_stored(stored)) last_key_ = position_key(plan_, *last);
+  return full();
+}
+
+std::optional<std::size_t> PageBuilder::examine(std::string_view stored) {
   const std::optional<dynamodb::Condition>& filter = request_.expressions.filter;
+  const bool is_partial = plan_.index != nullptr && !plan_.fetches &&
+                          plan_.index->projection != cluster::ProjectionType::all;
+  if (!filter && !is_partial && request_.select <= PageRequest::Select::projected) {
+    std::size_t size = 0;
+    if (!dynamodb::append_stored_as_wire(begin_element(out_), stored, &size)) return std::nullopt;
+    ++matched_;
+    return size;
+  }
+  std::optional<dynamodb::Item> item = dynamodb::from_stored(stored);
+  if (!item) return std::nullopt;
+  if (is_partial) item = index_entry(*plan_.table, *plan_.index, *std::move(item));
   if (!filter || dynamodb::matches(*filter, *item)) append_item(*item);
-  return true;
+  return dynamodb::size_of(*item);
 }
 
 void PageBuilder::append_item(const dynamodb::Item& item) {

@@ -29,6 +29,8 @@ class PageBuilder {
   std::string finish() &&;
 
  private:
+  /// Appends the item if it matches. Returns its size, or nothing if it is malformed.
+  std::optional<std::size_t> examine(std::string_view stored);
   void append_item(const dynamodb::Item& item);
 
   const PageRequest& request_;

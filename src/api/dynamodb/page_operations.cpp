@@ -84,6 +84,7 @@ Task<Expected<std::string>> serve_page(const Context& context, Expected<PageRequ
       plan = *std::move(current);
     }
     PageBuilder page(*request, *plan);
+    if (plan->span.start >= plan->span.end) co_return std::move(page).finish();
     const OperationTimer timer(context.services(), context.call.request.received);
     const strong::Outcome<void> read = co_await fill_page(context, *plan, request->reverse, page);
     timer.record(kv::Operation::scan, context.call.name, operation_status(read));

@@ -1,7 +1,6 @@
 #include "api/dynamodb/page_request.hpp"
 
 #include "api/dynamodb/index_projection.hpp"
-#include "dynamodb/table_schema.hpp"
 #include "dynamodb/wire.hpp"
 
 #include <algorithm>
@@ -105,13 +104,12 @@ std::optional<ApiError> plan_span(const PageRequest& request, PagePlan& plan) {
         dynamodb::segment_span(indexed ? "" : plan.key_prefix, request.segment, request.segments);
     return std::nullopt;
   }
-  const dynamodb::KeySchema schema =
-      dynamodb::schema_of(indexed ? plan.index->key : plan.table->key);
+  const dynamodb::KeySchema& schema = indexed ? plan.index->key : plan.table->key;
   const auto condition = dynamodb::key_condition_of(*request.expressions.key_condition, schema);
   if (!condition) return error_of(condition.error());
   if (request.expressions.filter)
     for (const std::string_view name : dynamodb::attributes_of(*request.expressions.filter))
-      if (schema.has(name))
+      if (dynamodb::is_key(schema, name))
         return invalid(
             "Filter Expression can only contain non-primary key attributes: Primary key "
             "attribute: " +
@@ -125,11 +123,10 @@ std::optional<ApiError> plan_span(const PageRequest& request, PagePlan& plan) {
 
 /// Nothing unless `key` has exactly the attributes of position_key(), with valid values.
 std::optional<std::string> position_of(const PagePlan& plan, const dynamodb::Item& key) {
-  const auto item_key =
-      dynamodb::key_of_item(plan.table->name, dynamodb::schema_of(plan.table->key), key);
+  const auto item_key = dynamodb::key_of_item(plan.table->name, plan.table->key, key);
   if (!item_key || position_key(plan, key).size() != key.size()) return std::nullopt;
   if (plan.index == nullptr) return *item_key;
-  std::optional<std::string> term = dynamodb::index_term(dynamodb::schema_of(plan.index->key), key);
+  std::optional<std::string> term = dynamodb::index_term(plan.index->key, key);
   if (term) *term += *item_key;
   return term;
 }
@@ -197,9 +194,8 @@ Expected<PagePlan> plan_page(const PageRequest& request, cluster::SharedTable ta
 
 dynamodb::Item position_key(const PagePlan& plan, const dynamodb::Item& item) {
   dynamodb::Item key;
-  dynamodb::copy_key_attributes(dynamodb::schema_of(plan.table->key), item, key);
-  if (plan.index != nullptr)
-    dynamodb::copy_key_attributes(dynamodb::schema_of(plan.index->key), item, key);
+  dynamodb::copy_key_attributes(plan.table->key, item, key);
+  if (plan.index != nullptr) dynamodb::copy_key_attributes(plan.index->key, item, key);
   return key;
 }
 

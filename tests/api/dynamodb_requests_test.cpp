@@ -1,0 +1,176 @@
+// The pure parts of the DynamoDB API's data operations: decoding, outcomes and responses.
+#include "api/dynamodb/item_response.hpp"
+#include "api/dynamodb/item_txn.hpp"
+#include "api/dynamodb/page_builder.hpp"
+#include "base/random.hpp"
+#include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
+
+#include <array>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace ouro::api::ddb::dynamodb_requests_test {
+
+using Code = strong::FailureCode;
+
+constexpr std::string_view stored_item = R"({"g":"x","id":"a","n":1})";
+constexpr std::string_view batch = R"({"RequestItems":{"orders":[
+  {"PutRequest":{"Item":{"id":{"S":"a"}}}},{"DeleteRequest":{"Key":{"id":{"S":"b"}}}}]}})";
+constexpr std::string_view update = R"({"TableName":"orders","Key":{"id":{"S":"a"}},
+  "UpdateExpression":"SET g = :g","ExpressionAttributeValues":{":g":{"S":"y"}},
+  "ReturnValues":"UPDATED_NEW","ReturnConsumedCapacity":"INDEXES"})";
+
+cluster::SharedTable orders() {
+  cluster::TableDefinition table{.name = "orders", .id = 1, .key = {{"id"}}};
+  table.indexes.push_back({.name = "by_g", .id = 2, .key = {{"g"}}, .ready = true});
+  return std::make_shared<const cluster::TableDefinition>(std::move(table));
+}
+
+Expected<ItemRequest> decode_update(Parameter body) {
+  return decode_single(body, ItemAction::Kind::update);
+}
+
+/// A valid request for orders().
+struct Bound {
+  Bound(std::string_view text, Expected<ItemRequest> (*decode)(Parameter)) {
+    REQUIRE(!body.parse(text));
+    Expected<ItemRequest> decoded = decode(body.root());
+    REQUIRE(decoded.has_value());
+    request = *std::move(decoded);
+    for (ItemAction& action : request.actions) REQUIRE(bind_table(action, orders()).has_value());
+  }
+
+  RequestBody body;
+  ItemRequest request;
+};
+
+TEST_CASE("no failure that is unknown or temporary becomes a DynamoDB client error") {
+  for (int code = 1; code <= static_cast<int>(Code::no_table); ++code) {
+    CAPTURE(code);
+    strong::Failure failure{static_cast<Code>(code)};
+    if (failure.retryable()) CHECK(error_of(failure).problem.status >= 500);
+    failure.indeterminate = true;
+    CHECK(error_of(failure).type.empty());
+    CHECK(error_of(failure).problem.indeterminate);
+  }
+}
+
+TEST_CASE("a DynamoDB batch reports as unprocessed only what was certainly not applied") {
+  Bound bound(batch, decode_batch_write);
+  ItemRequest& request = bound.request;
+  request.actions[1].failure = unavailable("no leader");
+  CHECK(!batch_error(request, false));
+  CHECK(*item_response(request) ==
+        R"({"UnprocessedItems":{"orders":[{"DeleteRequest":{"Key":{"id":{"S":"b"}}}}]}})");
+  CHECK(batch_error(request, true).value().problem.indeterminate);
+  request.actions[0].failure = invalid("over quota");
+  CHECK(batch_error(request, false).value().problem.status == 503);
+  request.actions[1].failure = unknown_outcome("timed out");
+  CHECK(batch_error(request, false).value().problem.indeterminate);
+}
+
+TEST_CASE("DynamoDB calls share a receipt only if user and invocation are the same") {
+  const Bound bound(update, decode_update);
+  const auto key = [&bound](std::string_view user, std::string_view id) {
+    return txn_of(bound.request, bound.request.actions, user, id).idempotency_key;
+  };
+  const std::string long_id(1000, 'x');
+  CHECK(key("ann", "1") != key("bob", "1"));
+  CHECK(key("ann", "11") != key("ann1", "1"));
+  CHECK(key("ann", long_id) != key("ann", long_id + 'x'));
+  CHECK(key("ann", long_id).size() <= 256);
+}
+
+TEST_CASE("changing an index key consumes two write units of the index") {
+  Bound bound(update, decode_update);
+  bound.request.actions[0].result = {
+      .value = {.bytes = SharedBytes(nullptr, stored_item)}, .size_before = 8, .size_after = 8};
+  CHECK(*item_response(bound.request) ==
+        R"({"Attributes":{"g":{"S":"y"}},"ConsumedCapacity":{"TableName":"orders",)"
+        R"("CapacityUnits":3.0,"Table":{"CapacityUnits":1.0},)"
+        R"("GlobalSecondaryIndexes":{"by_g":{"CapacityUnits":2.0}}}})");
+}
+
+template <auto decode>
+Expected<std::string> respond_items(Parameter body) {
+  Expected<ItemRequest> request = decode(body);
+  if (!request) return request.error();
+  REQUIRE(!request->actions.empty());
+  for (ItemAction& action : request->actions) {
+    if (const auto bound = bind_table(action, orders()); !bound) return error_of(bound.error());
+    if (request->reads()) action.result.value.bytes = SharedBytes(nullptr, stored_item);
+  }
+  const strong::Txn txn = txn_of(*request, request->actions, "ann", "1");
+  CHECK(txn.compare.size() + txn.then.size() >= request->actions.size());
+  return item_response(*request);
+}
+
+template <auto decode>
+Expected<std::string> respond_page(Parameter body) {
+  const Expected<PageRequest> request = decode(body);
+  if (!request) return request.error();
+  const Expected<PagePlan> plan = plan_page(*request, orders());
+  if (!plan) return plan.error();
+  PageBuilder page(*request, *plan);
+  CHECK(page.wanted() > 0);
+  CHECK(page.add(stored_item));
+  return std::move(page).finish();
+}
+
+struct Sample {
+  Expected<std::string> (*respond)(Parameter);
+  std::string_view text;
+};
+
+const std::array<Sample, 7> samples{{
+    {respond_items<decode_update>, update},
+    {respond_items<decode_batch_write>, batch},
+    {respond_items<decode_batch_get>, R"({"ReturnConsumedCapacity":"TOTAL","RequestItems":
+      {"orders":{"Keys":[{"id":{"S":"a"}},{"id":{"S":"b"}}],"AttributesToGet":["n"]}}})"},
+    {respond_items<decode_transact_get>,
+     R"({"TransactItems":[{"Get":{"TableName":"orders","Key":{"id":{"S":"a"}}}}]})"},
+    {respond_items<decode_transact_write>, R"({"ClientRequestToken":"t","TransactItems":[
+      {"Put":{"TableName":"orders","Item":{"id":{"S":"a"}}}},{"ConditionCheck":
+      {"TableName":"orders","Key":{"id":{"S":"b"}},"ConditionExpression":"n < g"}}]})"},
+    {respond_page<decode_query>, R"({"TableName":"orders","IndexName":"by_g","Limit":1,
+      "KeyConditionExpression":"g = :g","ExpressionAttributeValues":{":g":{"S":"x"}},
+      "ExclusiveStartKey":{"id":{"S":"a"},"g":{"S":"x"}},"ScanIndexForward":false})"},
+    {respond_page<decode_scan>,
+     R"({"TableName":"orders","Segment":1,"TotalSegments":2,"Select":"COUNT"})"},
+}};
+
+/// Replaces one value by an odd one, or by another part of the request.
+std::string mutated(std::string_view text, Random& random) {
+  constexpr std::array<std::string_view, 9> odd{"null", "{}", "[]",   "[null]", R"("")",
+                                                "0",    "-1", "1e99", "true"};
+  kv::JsonTree tree;
+  REQUIRE(tree.parse(text));
+  const auto any_value = [&] {
+    return tree.text(static_cast<kv::JsonTree::Node>(1 + random.below(tree.after(0) - 1)));
+  };
+  const std::string_view old = any_value();
+  return std::string(text).replace(static_cast<std::size_t>(old.data() - text.data()), old.size(),
+                                   random.one_in(3) ? any_value() : odd[random.below(odd.size())]);
+}
+
+TEST_CASE("a mutated DynamoDB request gets a well-formed response or a client error") {
+  for (const std::uint64_t seed : Seeds(1000, 200)) {
+    SeededRandom random(seed);
+    for (const Sample& sample : samples) {
+      std::string text(sample.text);
+      for (int mutations = 0; mutations < 3; ++mutations, text = mutated(text, random)) {
+        CAPTURE(seed, text);
+        RequestBody body;
+        REQUIRE(!body.parse(text));
+        const Expected<std::string> response = sample.respond(body.root());
+        if (mutations == 0) REQUIRE(response.has_value());
+        REQUIRE((response ? !body.root().error() : response.error().problem.status == 400));
+        REQUIRE(kv::JsonTree().parse_object(response ? *response : error_json(response.error())));
+      }
+    }
+  }
+}
+
+}  // namespace ouro::api::ddb::dynamodb_requests_test

@@ -72,6 +72,7 @@ nav:
       - internals/types.md
       - internals/rules.md
       - internals/strong-buckets.md
+      - internals/shard-splits.md
       - internals/strong-model.md
       - internals/hinted-handoff.md
       - internals/anti-entropy.md

@@ -42,7 +42,6 @@ strong_units = {
     'index/json_schema.cpp',
     'index/page_merge.cpp',
     'index/shard_index.cpp',
-    'index/table_schema.cpp',
     'leader/item_expiry.cpp',
     'leader/item_sweep.cpp',
     'leader/table_server.cpp',

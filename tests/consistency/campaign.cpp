@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "tests/consistency/rest_client.hpp"
+#include "tests/consistency/sdk_client.hpp"
 
 #include <exception>
 
@@ -26,6 +27,9 @@ std::unique_ptr<Workload> make_workload(const std::string& name, RestClient& cli
   if (name == "residents") return make_resident_workload(client, 400);
   // A split needs several batches for them.
   if (name == "large residents") return make_resident_workload(client, 20'000);
+  if (name == "table-counters") return make_table_counter_workload(client);
+  if (name == "table-indexes") return make_table_index_workload(client);
+  if (name == "table-lifecycle") return make_table_lifecycle_workload(client);
   check(name == "locks" || name == "unfenced");
   return make_lock_workload(client, name == "locks");
 }
@@ -50,6 +54,7 @@ ClusterFacts& Campaign::facts() { return client_->facts(); }
 RestRequest Campaign::bucket_request() const {
   const bool watch = client_->facts().created_with_watch;
   Json properties{{"conflict", "strong"}, {"shards", options_.shards}, {"watch", watch}};
+  if (options_.has_tables()) properties["type"] = "dynamodb";
   if (!options_.regions.empty()) properties["regions"] = options_.regions;
   if (!options_.home.empty()) properties["home"] = options_.home;
   return {"PUT", "/v1/buckets/" + options_.bucket, properties.dump()};

@@ -26,6 +26,7 @@ class RestClient {
       : transport_(transport), bucket_(std::move(bucket)), random_(seed) {}
 
   Transport& transport() { return transport_; }
+  const std::string& bucket() const { return bucket_; }
   Random& random() { return random_; }
   ClusterFacts& facts() { return facts_; }
   bool at_level_3() const { return facts_.level == FeatureLevel::three; }

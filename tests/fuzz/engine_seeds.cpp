@@ -1,5 +1,6 @@
 // Writes the initial corpus for libFuzzer: engine_seeds DIRECTORY makes DIRECTORY/TARGET/seedN.
 #include "tests/fuzz/backup_corpus.hpp"
+#include "tests/fuzz/dynamodb_corpus.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 
 #include <cstdio>
@@ -13,6 +14,7 @@ int main(int argc, char** argv) {
   }
   auto corpus = ouro::engine::fuzz::engine_corpus();
   corpus["backup"] = ouro::backup::backup_corpus();
+  corpus["dynamodb"] = ouro::dynamodb::dynamodb_corpus();
   for (const auto& [target, inputs] : corpus) {
     const std::filesystem::path directory = std::filesystem::path(argv[1]) / target;
     std::filesystem::create_directories(directory);

@@ -13,6 +13,7 @@
 #include "net/tls/certificate_authority.hpp"
 #include "strong/model/encoding.hpp"
 #include "tests/fuzz/backup_corpus.hpp"
+#include "tests/fuzz/dynamodb_corpus.hpp"
 #include "tests/fuzz/engine_corpus.hpp"
 #include "tests/support/catch.hpp"
 
@@ -25,6 +26,7 @@
 extern "C" {
 int fuzz_access(const std::uint8_t* data, std::size_t size);
 int fuzz_backup(const std::uint8_t* data, std::size_t size);
+int fuzz_dynamodb(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_block(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_encryption(const std::uint8_t* data, std::size_t size);
 int fuzz_engine_log(const std::uint8_t* data, std::size_t size);
@@ -105,6 +107,10 @@ TEST_CASE("damaged files of the engine are refused or read, and harm nothing") {
 
 TEST_CASE("damaged objects of backups and responses of S3 are rejected or read") {
   play(fuzz_backup, backup::backup_corpus(), 8'000);
+}
+
+TEST_CASE("damaged DynamoDB requests, items and expressions are rejected or evaluated") {
+  play(fuzz_dynamodb, dynamodb::dynamodb_corpus(), 20'000);
 }
 
 TEST_CASE("damaged import files are rejected or read, however they are cut into pieces") {

@@ -124,7 +124,7 @@ Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenario, Out
                          static_cast<std::ptrdiff_t>(random.below(work.workloads.size())));
   const bool has_indexes =
       scenario.runs("indexes") || scenario.runs("unique") || scenario.runs("jobs");
-  scenario.begins_at_level_2 = random.one_in(5) && !has_indexes;
+  scenario.begins_at_level_2 = random.one_in(5) && !has_indexes && !work.has_tables();
   if (!scenario.changing && !scenario.has_outage) {
     scenario.phase = draw_phase(scenario, random);
     scenario.raises_level = scenario.begins_at_level_2 && !random.one_in(3);
@@ -137,7 +137,8 @@ Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenario, Out
     scenario.begins_steady = random.one_in(5);
   }
   scenario.doublings = draw_doublings(scenario, random);
-  if (scenario.doublings > 0 && random.one_in(3)) work.workloads.emplace_back("residents");
+  if (scenario.doublings > 0 && random.one_in(3) && !work.has_tables())
+    work.workloads.emplace_back("residents");
   scenario.cluster.founded_at_level_1 = scenario.begins_at_level_2;
   if (scenario.phase == StrongPhase::full_disks)
     scenario.cluster.configure = configure_for_full_disks;
@@ -441,6 +442,17 @@ TEST_CASE("unique values stay unique under faults", "[strong-sim][strong-unique]
 
 TEST_CASE("no two workers claim one job under faults", "[strong-sim][strong-jobs]") {
   run_alone("jobs", {10, {"a job is claimed once", "an update reports all that it changed"}});
+}
+
+TEST_CASE("DynamoDB tables stay exact under faults, growth and an SDK's retries",
+          "[strong-sim][strong-tables]") {
+  const CampaignOptions work{.workloads = {"table-counters", "table-indexes", "table-lifecycle"}};
+  run_seeds(work, Topology::fixed, Outages::rarely,
+            {10,
+             {"a retried increment counts once", "a retried transfer counts once",
+              "a repeated token succeeds", "a query of the later index is exact",
+              "a query of the local index is exact", "an index equals its table",
+              "a recreated table has no old items", "a recreated table keeps its items"}});
 }
 
 TEST_CASE("strong buckets keep every guarantee through topology changes",

@@ -231,6 +231,18 @@ TEST_CASE("a fault in any stage of a split breaks no guarantee", "[strong-sim][s
   check_coverage(seeds, checks, "strong splits");
 }
 
+TEST_CASE("a fault in any stage of a split leaves DynamoDB tables exact",
+          "[strong-sim][strong-tables]") {
+  Seeds seeds(8, 2);
+  for (const std::uint64_t seed : seeds) {
+    SplitRun run(seed, 3 + static_cast<unsigned>(seed % 3),
+                 busy_clients(seed, {"table-counters", "table-indexes", "table-lifecycle"}));
+    for (unsigned doubling = 0; doubling < 3; ++doubling)
+      run.interrupt_doubling(stages.at((seed + doubling) % stages.size()));
+    CHECK(run.finish(seeds).of("every increment returns another count") > 0);
+  }
+}
+
 TEST_CASE("a forced recovery in any stage of a split keeps old keys and exact indexes",
           "[strong-sim][strong-recovery]") {
   Seeds seeds(16, 4);

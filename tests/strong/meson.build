@@ -9,6 +9,7 @@ suites += {'strong': [
     'fake_bucket.cpp',
     'fake_term.cpp',
     'holds_test.cpp',
+    'items_test.cpp',
     'leases_test.cpp',
     'lists_test.cpp',
     'protocol_faults_test.cpp',

@@ -1,0 +1,106 @@
+// Conditions and updates of DynamoDB items on a shard's leader, and the limits of their buckets.
+#include "dynamodb/encoding.hpp"
+#include "tests/dynamodb/literals.hpp"
+#include "tests/strong/fake_bucket.hpp"
+#include "tests/support/catch.hpp"
+
+#include <string>
+
+namespace ouro::strong::items_test {
+namespace {
+
+using namespace fake;
+using namespace std::chrono_literals;
+using dynamodb::literals::expression;
+using Returns = Operation::Returns;
+
+struct ItemBucket : FakeBucket {
+  explicit ItemBucket(bool watch = false) : FakeBucket(2, watch, {.feature_level = 5}) {
+    properties.type = cluster::BucketType::dynamodb;
+    properties.value_max = limits_of(properties).value_size;
+  }
+
+  OperationResult apply(const Operation& operation) {
+    return got<TxnResult>(start(txn_of({operation}))).results.at(0);
+  }
+};
+
+/// The constant :0 is 1.
+Operation update_op(const std::string& key, const char* text, Returns returns = Returns::nothing) {
+  const dynamodb::Item id = dynamodb::literals::item_of(R"({"id":"a"})");
+  return {
+      .kind = Operation::Kind::update,
+      .key = key,
+      .value = SharedBytes(dynamodb::encode_update(*expression("Update", text, "1")->update, id)),
+      .returns = returns};
+}
+
+TEST_CASE("a write of an item returns only what was asked for") {
+  ItemBucket bucket;
+  const auto add = [&bucket](Returns returns) {
+    return bytes_of(bucket.apply(update_op("k", "ADD n :0", returns)));
+  };
+  CHECK(add(Returns::updated_old).empty());
+  CHECK(add(Returns::all_old) == R"({"id":"a","n":1})");
+  CHECK(add(Returns::updated_old) == R"({"n":2})");
+  CHECK(add(Returns::all_new) == R"({"id":"a","n":4})");
+  CHECK(add(Returns::updated_new) == R"({"n":5})");
+  CHECK(add(Returns::nothing).empty());
+  Operation put = put_op("k", R"({"id":"a"})"), remove = remove_op("k");
+  put.returns = Returns::sizes;
+  const OperationResult replaced = bucket.apply(put);
+  CHECK(replaced.size_before == 6);
+  CHECK(replaced.size_after == 3);
+  remove.returns = Returns::all_old;
+  CHECK(bytes_of(bucket.apply(remove)) == R"({"id":"a"})");
+  CHECK(bucket.read("k") == "absent");
+}
+
+TEST_CASE("a failed condition or an invalid update leaves every item of its transaction alone") {
+  ItemBucket bucket;
+  const std::string a = bucket.key_in(0), b = bucket.key_in(1);
+  Txn txn = txn_of({update_op(a, "ADD n :0"), update_op(b, "SET n = x + :0")});
+  txn.compare.push_back({.key = b,
+                         .target = Compare::Target::condition,
+                         .value = SharedBytes(dynamodb::encode_condition(
+                             *expression("Condition", "n = :0", "1")->condition))});
+  CHECK(!got<TxnResult>(bucket.start(txn)).succeeded);
+  bucket.apply(update_op(b, "ADD n :0"));
+  const auto failure = got<Failure>(bucket.start(txn));
+  CHECK(failure.code == FailureCode::invalid_item);
+  CHECK(failure.operation == 1);
+  CHECK(failure.detail.starts_with("The provided expression"));
+  CHECK(bucket.read(a) == "absent");
+}
+
+TEST_CASE("the receipt of an item's update lasts for 15 minutes") {
+  ItemBucket bucket;
+  Txn txn = txn_of({update_op("k", "ADD n :0", Returns::updated_new)});
+  txn.idempotency_key = "once";
+  const auto send_after = [&](Duration time) {
+    bucket.skip(time);
+    bucket.advance(5s);
+    return bytes_of(got<TxnResult>(bucket.start(txn)).results.at(0));
+  };
+  CHECK(send_after(0s) == R"({"n":1})");
+  CHECK(send_after(14min) == R"({"n":1})");
+  CHECK(send_after(2min) == R"({"n":2})");
+}
+
+TEST_CASE("a bucket of tables has larger transactions, which still fit a log entry") {
+  ItemBucket bucket(true);
+  const std::string value(std::size_t{3} << 20, 'x');
+  const Operation a = put_op(bucket.key_in(0), value), b = put_op(bucket.key_in(0, 1), value);
+  CHECK(state_of(FakeBucket(2).start(txn_of({a}))) == "value_too_large");
+  CHECK(state_of(bucket.start(txn_of({a}))) == "ok");
+  CHECK(state_of(bucket.start(txn_of({a, b}))) == "ok");
+  CHECK(bucket.count(0, RowKind::events) == 2);
+  CHECK(bucket.count(0, RowKind::values) == 1);
+  CHECK(state_of(bucket.start(txn_of({get_op(a.key), get_op(b.key), get_op(bucket.key_in(1))}))) ==
+        "ok");
+  CHECK(state_of(bucket.start(txn_of({get_op(a.key), get_op(b.key), a, b}))) == "txn_too_large");
+  CHECK(state_of(bucket.start(txn_of({a, b, put_op("c", value)}))) == "txn_too_large");
+}
+
+}  // namespace
+}  // namespace ouro::strong::items_test

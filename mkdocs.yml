@@ -74,6 +74,7 @@ nav:
       - internals/strong-buckets.md
       - internals/shard-splits.md
       - internals/strong-model.md
+      - internals/tables.md
       - internals/hinted-handoff.md
       - internals/anti-entropy.md
       - internals/flow-control.md

@@ -108,6 +108,7 @@ struct MemoryCluster final : Cluster {
     std::uint64_t generation = 1;
     std::uint64_t era = 0;             ///< Not 0: it is strong.
     std::set<std::uint64_t> leased{};  ///< Tokens.
+    std::vector<SavedTable> tables{};
   };
 
   MemoryCluster(FakeEnvironment& its, std::uint64_t its_id) : environment(its), id(its_id) {}
@@ -161,10 +162,10 @@ struct MemoryCluster final : Cluster {
       const Bucket& found = buckets[name];
       const bool configured = !found.properties.empty();
       const std::string properties = configured ? found.properties : "{}";
-      return BucketState{
-          {name, configured, found.era != 0, found.generation, properties, indexes_json(name)},
-          0,
-          found.records.empty()};
+      return BucketState{{name, configured, found.era != 0, found.generation, properties,
+                          indexes_json(name), found.tables},
+                         0,
+                         found.records.empty()};
     });
   }
   /// The tokens in a range, of all buckets.
@@ -284,8 +285,20 @@ struct MemoryCluster final : Cluster {
     check(indexes.at(bucket).contains(name));
     return next_index_state();
   }
-  Result<bool> restore_table(const TableRestore&) override {
-    return Error{ErrorCode::unsupported, "no such route"};
+  /// A table gets its definition only in the second step.
+  Result<bool> restore_table(const TableRestore& step) override {
+    check(locks.at(step.bucket) == step.lock);
+    return environment.step("table " + step.table.name, [&]() -> Result<bool> {
+      Bucket& to = buckets[step.bucket];
+      std::erase_if(to.tables, [&](const SavedTable& old) { return old.name == step.table.name; });
+      to.tables.push_back({step.table.name, step.lock, step.loaded ? step.table.definition : ""});
+      std::ranges::sort(to.tables, {}, &SavedTable::name);
+      std::erase_if(to.records, [&](const auto& stored) {
+        RecordIterator item(stored.second);
+        return !step.loaded && item.next() && item.record().key.starts_with(step.table.name + '/');
+      });
+      return true;
+    });
   }
   Status drop_index(const std::string& bucket, const std::string& name) override {
     return environment.step("drop index " + name, [&] {

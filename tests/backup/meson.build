@@ -10,6 +10,7 @@ suites += {'backup': [
     'operations_test.cpp',
     'passes_test.cpp',
     'regions_test.cpp',
+    'tables_test.cpp',
     'restore_locks_test.cpp',
     'retention_test.cpp',
     's3_test.cpp',

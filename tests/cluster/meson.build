@@ -7,6 +7,7 @@ suites += {'cluster': [
     'apply_members_test.cpp',
     'apply_names_test.cpp',
     'apply_staging_test.cpp',
+    'apply_tables_test.cpp',
     'cluster_wire_test.cpp',
     'departures_test.cpp',
     'holders_test.cpp',

@@ -80,7 +80,8 @@ std::vector<CommandBody> every_command() {
           AdmitMember{"n2"},
           RetireMembers{{NodeId(2)}},
           GrowShards{"b", 3, 2},
-          ReportSplit{"b", 1, 3, 2}};
+          ReportSplit{"b", 1, 3, 2},
+          SetTable{"b", "t", 3, "d"}};
 }
 
 State busy_state() {

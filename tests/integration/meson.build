@@ -36,7 +36,7 @@ test('text_test', find_program('python3'), args: ['-B', files('text_test.py')],
 test('types_cli_test', find_program('python3'), args: ['-B', files('types_cli_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 
-foreach name : ['autopilot', 'delete_prefix', 'dynamodb', 'dynamodb_access', 'dynamodb_balancer', 'holders', 'hung_node', 'tenants', 'workers']
+foreach name : ['autopilot', 'delete_prefix', 'dynamodb', 'dynamodb_access', 'dynamodb_balancer', 'dynamodb_tables', 'holders', 'hung_node', 'tenants', 'workers']
   test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 endforeach

@@ -16,4 +16,5 @@ suites += {'strong': [
     'protocol_test.cpp',
     'ranges_test.cpp',
     'split_test.cpp',
+    'tables_test.cpp',
   ), [strong]]}

@@ -45,8 +45,9 @@ Failure too_many_index_rows() {
 
 class IndexUpdate {
  public:
-  IndexUpdate(const HeldRows& rows, const KeyLayout& layout, std::vector<Part>& parts)
-      : rows_(rows), layout_(layout), parts_(parts) {}
+  IndexUpdate(const HeldRows& rows, const KeyLayout& layout, std::span<const Operation> branch,
+              std::vector<Part>& parts)
+      : rows_(rows), layout_(layout), branch_(branch), parts_(parts) {}
 
   Outcome<Additions> run() {
     for (std::size_t part = 0; part < parts_.size(); ++part) {
@@ -74,7 +75,11 @@ class IndexUpdate {
     if (write.row.etag == 0 || !document.parse_object(write.row.value.view())) return KeyEntries();
     for (const SharedIndex& index : indexes)
       if (index->covers(write.key))
-        if (auto failure = index->schema->check_write(document)) return std::move(*failure);
+        if (auto failure = index->schema->check_write(document)) {
+          const auto operation = std::ranges::find(branch_, write.key, &Operation::key);
+          failure->operation = static_cast<std::uint32_t>(operation - branch_.begin());
+          return std::move(*failure);
+        }
     return entries_in(indexes, layout_, write.key, document);
   }
 
@@ -126,6 +131,7 @@ class IndexUpdate {
 
   const HeldRows& rows_;
   const KeyLayout& layout_;
+  std::span<const Operation> branch_;
   std::vector<Part>& parts_;
   std::size_t keys_ = 0;
   std::size_t size_ = 0;
@@ -136,8 +142,8 @@ class IndexUpdate {
 }  // namespace
 
 Outcome<Additions> add_index_changes(const HeldRows& rows, const KeyLayout& layout,
-                                     std::vector<Part>& parts) {
-  return IndexUpdate(rows, layout, parts).run();
+                                     std::span<const Operation> branch, std::vector<Part>& parts) {
+  return IndexUpdate(rows, layout, branch, parts).run();
 }
 
 bool delete_index_rows(const ShardRead& read, Part& part) {

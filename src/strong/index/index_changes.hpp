@@ -3,14 +3,16 @@
 
 #include "strong/index/claims.hpp"
 
+#include <span>
 #include <vector>
 
 namespace ouro::strong {
 
 /// Fills Part::rows. Unless the result is empty Additions, the parts must be discarded. Failures:
-/// unique_violation, txn_too_large, and those of RowSchema::check_write().
+/// unique_violation, txn_too_large, and those of RowSchema::check_write(), with the place of the
+/// key in `branch`.
 Outcome<Additions> add_index_changes(const HeldRows& rows, const KeyLayout& layout,
-                                     std::vector<Part>& parts);
+                                     std::span<const Operation> branch, std::vector<Part>& parts);
 
 /// The same for a part that only deletes keys, which `read` has as exclusive. It removes the writes
 /// whose rows do not fit, and returns false if there are any. A single key always fits.

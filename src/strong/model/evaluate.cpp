@@ -209,7 +209,7 @@ class TxnRun {
     }
     if (auto failure = check_writes(evaluation.full_lease)) return std::move(*failure);
     move_writes_to(evaluation);
-    if (auto failure = index_writes(evaluation)) return std::move(*failure);
+    if (auto failure = index_writes(branch, evaluation)) return std::move(*failure);
     return result;
   }
 
@@ -471,13 +471,14 @@ class TxnRun {
   }
 
   /// Adds the index rows and claims of the writes, or takes the writes back.
-  std::optional<Failure> index_writes(Evaluation& evaluation) const {
+  std::optional<Failure> index_writes(std::span<const Operation> branch,
+                                      Evaluation& evaluation) const {
     if (std::ranges::none_of(reads_,
                              [](const ShardRead& read) { return read.indexed.has_value(); }))
       return std::nullopt;
     check(environment_.layout != nullptr);
     Outcome<Additions> needs = add_index_changes({plan_, reads_, environment_.ended},
-                                                 *environment_.layout, evaluation.parts);
+                                                 *environment_.layout, branch, evaluation.parts);
     std::size_t size = returned_size_;
     for (const Part& part : evaluation.parts) {
       size += index_entry_size(part);

@@ -20,6 +20,7 @@ import { Search } from './indexes/Search';
 import { NewKey } from './keys/NewKey';
 import { Preview } from './keys/Preview';
 import { StrongBucket } from './StrongBucket';
+import { Tables } from './Tables';
 import { useRing } from './useRing';
 import { Value } from './Value';
 
@@ -80,7 +81,7 @@ function Buckets({ chosen, configured: { data, problem } }: { chosen: string; co
               { name: 'Replicas', number: true, cell: (bucket) => replicasOf(bucket, placement) },
               ...(placement?.regions ? [scopeColumn] : []),
               { name: 'Type', by: typeOf, cell: typeOf },
-              { name: 'Conflict', cell: (bucket) => (typeOf(bucket) === 'value' ? bucket.conflict ?? unknown : 'merged') },
+              { name: 'Conflict', cell: (bucket) => (['value', 'dynamodb'].includes(typeOf(bucket)) ? bucket.conflict ?? unknown : 'merged') },
             ]}
           />
         )}
@@ -124,7 +125,7 @@ const valueColumns: Column<Item>[] = [
   { name: 'Type', by: (item) => item.content_type, cell: (item) => item.content_type },
 ];
 
-function Keys({ bucket, prefix, prefixes, chosen }: { bucket: string; prefix: string; prefixes: string[]; chosen: KeyName | null }) {
+function Keys({ bucket, prefix, prefixes, chosen, readOnly }: { bucket: string; prefix: string; prefixes: string[]; chosen: KeyName | null; readOnly: boolean }) {
   const [cursors, setCursors] = useState<string[]>([]);
   const [partial, setPartial] = useState(false);
   const query = new URLSearchParams({ limit: String(page), ...(partial && { partial: '1' }), ...(prefix && { prefix }), ...(cursors.length && { cursor: cursors[cursors.length - 1] }) });
@@ -152,7 +153,7 @@ function Keys({ bucket, prefix, prefixes, chosen }: { bucket: string; prefix: st
   // A scan of sets returns only their names.
   const namesOnly = data?.items.every((item) => item.size === undefined && !item.siblings);
   return (
-    <Panel title={bucket} aside={mayWrite.value && may('write', bucket) && <button type="button" onClick={() => setAdding(true)}>New key</button>}>
+    <Panel title={bucket} aside={!readOnly && mayWrite.value && may('write', bucket) && <button type="button" onClick={() => setAdding(true)}>New key</button>}>
       {adding && <NewKey bucket={bucket} prefix={prefix} onEnd={() => setAdding(false)} />}
       <div class="tools">
         <label class="field"><span>Prefix</span><input value={prefix} onChange={filter} placeholder="all keys" /></label>
@@ -184,6 +185,7 @@ export function Data() {
   const configured = useAsked<BucketList>('/v1/buckets', 10_000);
   const properties = configured.data?.buckets.find(({ name }) => name === bucket);
   const strong = properties?.conflict === 'strong';
+  const hasTables = typeOf(properties) === 'dynamodb';
   const holdsJson = bucket && (configured.data || configured.problem) && ['value', 'document'].includes(typeOf(properties));
   const created = (other: string) => {
     configured.again();
@@ -204,17 +206,18 @@ export function Data() {
       <div class="stack">
         <Buckets chosen={bucket} configured={configured} />
         {bucket && (may('list', bucket)
-          ? <Keys key={`${bucket} ${prefix}`} bucket={bucket} prefix={prefix} prefixes={prefixes} chosen={name} />
+          ? <Keys key={`${bucket} ${prefix}`} bucket={bucket} prefix={prefix} prefixes={prefixes} chosen={name} readOnly={hasTables} />
           : <p class="quiet">Your roles do not allow listing the keys of {bucket}.</p>)}
       </div>
       {name && <a ref={back} class="back" href={href('data', { bucket, prefix })}>Back to {bucket}</a>}
-      {name ? <Value key={JSON.stringify([name, typeOf(properties)])} name={name} creating={creating === 'key'} />
+      {name ? <Value key={JSON.stringify([name, typeOf(properties)])} name={name} creating={creating === 'key' && !hasTables} readOnly={hasTables} />
         : creating === 'bucket' ? (
           <Panel title="New bucket">
             {configured.data && <BucketForm bucket={{ ...configured.data.defaults, name: '', regions: configured.data.defaults.regions && '' }} onSaved={created} onCancel={() => go('data')} />}
           </Panel>
         ) : (
           <div class="stack" key={bucket}>
+            {hasTables && <Tables bucket={bucket} />}
             {bucket ? <Properties bucket={bucket} onChanged={configured.again} /> : <p class="quiet">Select a bucket to see its keys and properties.</p>}
             {strong && <StrongBucket bucket={bucket} />}
             {holdsJson && <Search bucket={bucket} strong={strong} prefix={prefix} />}

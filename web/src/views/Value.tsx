@@ -116,7 +116,7 @@ function Commands({ name, context }: { name: KeyName; context: string }) {
 const emptyDraft: Draft = { text: '', lineEnd: '\n', attributes: { type: utf8('application/json'), meta: [] } };
 
 /** `creating`: the editor opens at once if the key does not exist. */
-export function Value({ name, creating = false }: { name: KeyName; creating?: boolean }) {
+export function Value({ name, creating = false, readOnly = false }: { name: KeyName; creating?: boolean; readOnly?: boolean }) {
   const [found, setFound] = useState<Found | null>(null);
   const [problem, setProblem] = useState<Problem | null>(null);
   const [draft, setDraft] = useState<Draft | null>(null);
@@ -159,8 +159,8 @@ export function Value({ name, creating = false }: { name: KeyName; creating?: bo
         <>
           {first && <Shown key={first.etag} name={name} version={first} />}
           <div class="buttons">
-            <Act allowed={writable && (!first || isEditable(first))} run={() => edit(first)}>{first ? 'Edit' : 'Create'}</Act>
-            <Act allowed={!!first && mayKey('delete', name)} kind="danger" sure="Confirm delete" run={() => remove(name, found).then(written)}>Delete</Act>
+            {!readOnly && <Act allowed={writable && (!first || isEditable(first))} run={() => edit(first)}>{first ? 'Edit' : 'Create'}</Act>}
+            {!readOnly && <Act allowed={!!first && mayKey('delete', name)} kind="danger" sure="Confirm delete" run={() => remove(name, found).then(written)}>Delete</Act>}
             <button type="button" onClick={load}>Refresh</button>
           </div>
         </>

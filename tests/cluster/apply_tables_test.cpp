@@ -1,0 +1,99 @@
+// The definitions of tables in the metadata.
+#include "cluster/state/tables.hpp"
+#include "tests/cluster/strong_fixture.hpp"
+
+#include <string>
+
+namespace ouro::cluster::apply_tables_test {
+
+using namespace testing;
+
+SetTable set(const TableDefinition& table) {
+  return {"b", table.name, table.epoch, encode_table(table)};
+}
+
+TableDefinition orders_in(const State& state) {
+  return *state.tables.at("b")->by_name.at("orders");
+}
+
+State with_orders() {
+  State state = founded_at(5, 3);
+  BucketProperties properties = strong_properties(1);
+  properties.type = BucketType::dynamodb;
+  const TableDefinition orders{
+      .name = "orders",
+      .id = 1,
+      .key = {{"id"}},
+      .indexes = {{.name = "by_day", .id = 2, .key = {{"day", KeyType::number}}}},
+      .ttl = TimeToLive{"until", 3},
+      .tags = {{"team", "shop"}}};
+  CHECK(refused(state, set(orders)).code == ErrorCode::not_found);
+  CHECK(check_level(command(set(orders)), 4).has_error());
+  create_strong_bucket(state, "b", properties);
+  done(state, set(orders));
+  return state;
+}
+
+TEST_CASE("tables survive a snapshot, and go with their bucket") {
+  State state = with_orders();
+  const Result<State> read = decode_state(encode_state(state));
+  REQUIRE(read.has_value());
+  CHECK(orders_in(*read) == orders_in(state));
+  done(state, DropBucket{"b"});
+  const ShardPlacement shard = state.strong.at("b").shards[0];
+  done(state, ReportShard{"b", 0, shard.group, shard.wanted_at, true});
+  CHECK(state.tables.empty());
+}
+
+TEST_CASE("a change of a table needs its present epoch, and keeps its keys") {
+  State state = with_orders();
+  TableDefinition table = orders_in(state);
+  table.deletion_protection = true;
+  done(state, set(table));
+  CHECK(refused(state, set(table)).code == ErrorCode::stale_epoch);
+  table = orders_in(state);
+  SECTION("id") { table.id = 7; }
+  SECTION("key") { table.key.partition.name = "other"; }
+  SECTION("index key") { table.indexes[0].key.partition.type = KeyType::string; }
+  SECTION("TTL") { table.ttl = {"other", 3}; }
+  CHECK(refused(state, set(table)).code == ErrorCode::invalid_argument);
+}
+
+TEST_CASE("a table is removed only after its deletion has begun, which is final") {
+  State state = with_orders();
+  TableDefinition table = orders_in(state);
+  refused(state, SetTable{"b", "orders", table.epoch});
+  table.phase = TablePhase::deleting;
+  table.epoch = done(state, set(table)).epoch;
+  table.phase = TablePhase::active;
+  refused(state, set(table));
+  done(state, SetTable{"b", "orders", table.epoch});
+  CHECK(state.tables.at("b")->by_name.empty());
+  CHECK(state.tables.at("b")->epoch == state.epoch);
+}
+
+TEST_CASE("a cluster at its limit of tables creates none, but changes those that it has") {
+  State state = with_orders();
+  TableSet full = *state.tables.at("b");
+  TableDefinition table{.name = "first", .id = 5, .key = {{"id"}}};
+  for (; full.by_name.size() < TableLimits::per_cluster;
+       table.name = "table" + std::to_string(++table.id))
+    full.by_name[table.name] = std::make_shared<const TableDefinition>(table);
+  state.tables["b"] = std::make_shared<const TableSet>(full);
+  CHECK(refused(state, set(table)).code == ErrorCode::quota_exceeded);
+  table = orders_in(state);
+  table.tags["more"] = "text";
+  done(state, set(table));
+}
+
+TEST_CASE("a damaged table definition is rejected, or is another canonical one") {
+  const std::string bytes = encode_table(orders_in(with_orders()));
+  for (std::size_t bit = 0; bit < 8 * bytes.size(); ++bit) {
+    CHECK(decode_table(bytes.substr(0, bit / 8)).has_error());
+    std::string flipped = bytes;
+    flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << bit % 8));
+    if (const auto table = decode_table(flipped)) CHECK(encode_table(*table) == flipped);
+  }
+}
+
+}  // namespace ouro::cluster::apply_tables_test

@@ -1,0 +1,202 @@
+#!/usr/bin/env python3
+"""The life of DynamoDB tables: creation, changes, indexes, deletion, backups and the native API."""
+import concurrent.futures
+import json
+import tempfile
+import urllib.parse
+
+import cluster
+from cluster import run_ouro, wait_until
+from dynamodb_fixture import DynamoDBTest, create_table, index, items, key_schema
+
+INVALID = "ValidationException"
+MISSING = "ResourceNotFoundException"
+
+
+def attributes(**types):
+    return [{"AttributeName": name, "AttributeType": kind} for name, kind in types.items()]
+
+
+def definition(name, **more):
+    return {"TableName": name, "KeySchema": key_schema("id"), "AttributeDefinitions": attributes(id="S"),
+            "BillingMode": "PAY_PER_REQUEST", **more}
+
+
+def fill(table, count):
+    with table.batch_writer() as batch:
+        for number in range(count):
+            batch.put_item(Item={"id": f"{number:04}", "color": "red"})
+
+
+def ids(table, **request):
+    return sorted(item["id"] for item in items(table.scan, **request))
+
+
+class TableTest(DynamoDBTest):
+    def describe(self, table):
+        return self.client.describe_table(TableName=table.name)["Table"]
+
+    def add_color_index(self, table):
+        table.update(AttributeDefinitions=attributes(color="S"),
+                     GlobalSecondaryIndexUpdates=[{"Create": index("colors", "color")}])
+        wait_until(lambda: self.describe(table)["GlobalSecondaryIndexes"][0]["IndexStatus"] == "ACTIVE", 30, "the index")
+
+    def delete(self, table):
+        self.assertEqual(table.delete()["TableDescription"]["TableStatus"], "DELETING")
+        wait_until(lambda: table.name not in self.client.list_tables()["TableNames"], 30, "the deletion")
+
+
+class Tables(TableTest):
+    def test_concurrent_first_requests_share_one_bucket_and_one_wins_each_name(self):
+        def create(number):
+            node = self.cluster.nodes[number % 3].clone()
+            self.addCleanup(node.disconnect)
+            return node.ask("POST", "/v1/dynamodb/fresh", json.dumps(definition(f"table{number % 2}")),
+                            {"X-Amz-Target": "DynamoDB_20120810.CreateTable"}).json()
+
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            responses = list(pool.map(create, range(6)))
+        outcomes = sorted(response.get("__type", "ok").rpartition("#")[2] for response in responses)
+        self.assertEqual(outcomes, ["ResourceInUseException"] * 4 + ["ok"] * 2, responses)
+
+    def test_a_bucket_that_is_in_other_use_is_left_alone(self):
+        node = self.cluster.nodes[0]
+        node.put("key", "value", bucket="used")
+        node.ask("PUT", "/v1/buckets/configured", "{}", {"Content-Type": "application/json"})
+        for bucket in ("used", "configured"):
+            response = node.ask("POST", f"/v1/dynamodb/{bucket}", json.dumps(definition("table")),
+                                {"X-Amz-Target": "DynamoDB_20120810.CreateTable"})
+            self.assertIn(INVALID, response.json()["__type"])
+            self.assert_problem(node.ask("GET", f"/v1/tables/{bucket}"), 409, "wrong_type")
+        self.assertEqual(node.get("key", bucket="used").body, b"value")
+
+    def test_a_retried_change_succeeds_on_any_node(self):
+        ttl = {"TableName": "retried", "TimeToLiveSpecification": {"Enabled": True, "AttributeName": "until"}}
+        for operation, body in (("CreateTable", definition("retried")), ("UpdateTimeToLive", ttl)):
+            statuses = [self.send(operation, body, node, amz_sdk_invocation_id=call).status
+                        for node, call in enumerate("aab")]
+            self.assertEqual(statuses, [200, 200, 400])
+
+    def test_invalid_and_unsupported_definitions_create_nothing(self):
+        for wrong in ({"KeySchema": key_schema("other")}, {"AttributeDefinitions": attributes(id="S", unused="N")},
+                      {"BillingMode": "PROVISIONED"}, {"LocalSecondaryIndexes": [index("local", "id")]},
+                      {"GlobalSecondaryIndexes": [index("twice", "id")] * 2},
+                      {"GlobalSecondaryIndexes": [index(f"index{number}", "id") for number in range(21)]},
+                      {"GlobalSecondaryIndexes": [index("some", "id", projection="INCLUDE")]},
+                      {"StreamSpecification": {"StreamEnabled": True}}, {"SSESpecification": {"Enabled": True}},
+                      {"KeySchema": [None]}, {"Unknown": 1}):
+            self.assertIn(INVALID, self.send("CreateTable", definition("invalid", **wrong)).json()["__type"], wrong)
+        self.assert_error(MISSING, self.client.describe_table, TableName="invalid")
+
+    def test_settings_and_tags_are_kept_and_protection_prevents_deletion(self):
+        table = self.table(Tags=[{"Key": "old", "Value": ""}])
+        table.update(BillingMode="PROVISIONED", ProvisionedThroughput={"ReadCapacityUnits": 3, "WriteCapacityUnits": 4})
+        self.assertEqual(self.describe(table)["ProvisionedThroughput"]["WriteCapacityUnits"], 4)
+        arn, tags = self.describe(table)["TableArn"], [{"Key": 'a "b"', "Value": "é"}]
+        self.client.tag_resource(ResourceArn=arn, Tags=tags)
+        self.client.untag_resource(ResourceArn=arn, TagKeys=["old"])
+        self.assert_error(INVALID, self.client.tag_resource, ResourceArn=arn,
+                          Tags=[{"Key": str(number), "Value": ""} for number in range(50)])
+        self.assertEqual(self.send("ListTagsOfResource", {"ResourceArn": arn}, 2).json()["Tags"], tags)
+        self.send("UpdateTable", {"TableName": table.name, "DeletionProtectionEnabled": True}, 1)
+        self.assert_error(INVALID, table.delete)
+        self.send("UpdateTable", {"TableName": table.name, "DeletionProtectionEnabled": False}, 1)
+        self.delete(table)
+
+    def test_a_later_index_skips_unfit_items_and_refuses_new_ones(self):
+        table = self.table()
+        fill(table, 30)
+        fit = ids(table)
+        table.put_item(Item={"id": "number", "color": 1})
+        table.put_item(Item={"id": "empty", "color": ""})
+        self.add_color_index(table)
+        self.assertEqual(ids(table, IndexName="colors"), fit)
+        self.assert_error(INVALID, table.update_item, Key={"id": "0000"}, UpdateExpression="SET color = :n",
+                          ExpressionAttributeValues={":n": 1})
+        table.put_item(Item={"id": "copy", "amount": 1})
+        refused = self.assert_error("TransactionCanceledException", self.client.transact_write_items, TransactItems=[
+            {"Delete": {"TableName": table.name, "Key": {"id": "0000"}}},
+            {"Update": {"TableName": table.name, "Key": {"id": "copy"}, "UpdateExpression": "SET color = amount"}}])
+        self.assertEqual([reason["Code"] for reason in refused["CancellationReasons"]], ["None", "ValidationError"])
+        table.update(GlobalSecondaryIndexUpdates=[{"Delete": {"IndexName": "colors"}}])
+        self.assert_error(INVALID, table.scan, IndexName="colors")
+        table.put_item(Item={"id": "0000", "color": 1})
+
+    def test_sizes_follow_the_items_and_a_deletion_spares_other_tables(self):
+        table, neighbor = self.table(), self.table(suffix="0")
+        self.add_color_index(table)
+        fill(table, 100)
+        fill(neighbor, 3)
+        table.delete_item(Key={"id": "0000"})
+        node = self.cluster.nodes[1]
+
+        def counts():
+            listed = next(each for each in node.ask("GET", "/v1/tables/dynamodb").json()["tables"]
+                          if each["name"] == table.name)
+            return listed.get("items"), listed["indexes"][0].get("items"), self.describe(table)["ItemCount"]
+
+        wait_until(lambda: counts() == (99, 99, 99), 30, "the sizes")
+        series = f'ouro_dynamodb_table_items{{bucket="dynamodb",table="{table.name}"}}'.encode()
+        wait_until(lambda: any(series in each.ask("GET", "/metrics").body for each in self.cluster.nodes), 30, "metrics")
+        self.delete(table)
+        self.assertEqual(node.ask("GET", f"/v1/kv/dynamodb?prefix={table.name}/").json()["items"], [])
+        self.assertEqual((ids(self.table()), len(ids(neighbor))), ([], 3))
+
+    def test_the_native_api_reads_items_and_cannot_write_them(self):
+        table, node = self.table(), self.cluster.nodes[0]
+        fill(table, 1)
+        [listed] = node.ask("GET", f"/v1/kv/dynamodb?prefix={table.name}/").json()["items"]
+        path = "/v1/kv/dynamodb/" + urllib.parse.quote(listed["key"], safe="")
+        for method, body in (("PUT", "{}"), ("PATCH", "{}"), ("DELETE", None)):
+            response = node.ask(method, path, body, {"Content-Type": "application/merge-patch+json"})
+            self.assert_problem(response, 409, "wrong_type")
+        self.assertEqual(node.ask("GET", path).json(), {"id": "0000", "color": "red"})
+
+
+class Backups(TableTest):
+    size = 1
+
+    def backup(self, verb, *arguments, succeeds=True):
+        done = run_ouro("backup", verb, self.destination, *arguments, *self.cluster.cli_flags())
+        self.assertEqual(done.returncode == 0, succeeds, done.stderr)
+        return done.stderr.decode()
+
+    def test_a_restore_brings_back_one_table_or_all_with_their_definitions(self):
+        self.destination = self.enterContext(tempfile.TemporaryDirectory())
+        table, other = (create_table(self.resource, name, {"id": "S"}) for name in ("orders", "other"))
+        fill(table, 40)
+        table.put_item(Item={"id": "unfit", "color": 1})
+        self.add_color_index(table)
+        self.client.update_time_to_live(TableName="orders", TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"})
+        saved = ids(table)
+        self.backup("create")
+
+        def assert_restored(name):
+            restored = self.resource.Table(name)
+            self.assertEqual((ids(restored), ids(restored, IndexName="colors")), (saved, saved[:-1]))
+            self.assertIn("Item", restored.get_item(Key={"id": "0007"}))
+            self.assertEqual(self.client.describe_time_to_live(TableName=name)["TimeToLiveDescription"]["AttributeName"], "t")
+
+        self.delete(table)
+        create_table(self.resource, "orders", {"id": "N"}).put_item(Item={"id": 1})
+        fill(other, 1)
+        self.assertIn("--table", self.backup("restore", "--prefix", "orders/", "--yes", succeeds=False))
+        self.assertIn("absent", self.backup("restore", "--table", "absent", succeeds=False))
+        self.assertIn("--yes", self.backup("restore", "--table", "orders", succeeds=False))
+        self.backup("restore", "--table", "orders", "--as", "copy")
+        assert_restored("copy")
+        self.assertEqual(ids(table), [1])
+        self.backup("restore", "--table", "orders", "--yes")
+        assert_restored("orders")
+        self.assertEqual(ids(other), ["0000"])
+
+        self.backup("restore", "--yes")
+        assert_restored("orders")
+        self.assertEqual((self.client.list_tables()["TableNames"], ids(other)), (["orders", "other"], []))
+        self.assertEqual(self.cluster.nodes[0].ask("DELETE", "/v1/buckets/dynamodb").status, 204)
+        self.backup("restore", "--table", "other")
+        self.assertEqual(self.client.list_tables()["TableNames"], ["other"])
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -1,0 +1,68 @@
+// The DynamoDB tables of a bucket, with their indexes and sizes.
+
+import type { JSX } from 'preact';
+import { bucketPath } from '../api/client';
+import { keyText } from '../model/bytes';
+import { bytes, count, unknown } from '../model/format';
+import { useAsked } from '../parts/asked';
+import { Panel, Refusal, Sign, Table, type Column } from '../parts/basic';
+import { href } from '../router';
+
+interface KeyAttribute { name: string; type: string }
+
+/** What a table and an index have in common. The sizes are absent until every shard has counted. */
+interface Keyed {
+  name: string;
+  state: 'creating' | 'active' | 'deleting';
+  partition_key: KeyAttribute;
+  sort_key?: KeyAttribute;
+  items?: number;
+  bytes?: number;
+}
+
+interface DynamoTable extends Keyed {
+  ttl_attribute?: string;
+  indexes: (Keyed & { local: boolean })[];
+}
+
+const refresh_ms = 5000;
+
+const attributeText = ({ name, type }: KeyAttribute) => `${keyText({ key: name })} (${type})`;
+
+const sharedColumns: Column<Keyed>[] = [
+  { name: 'State', by: (row) => row.state, cell: ({ state }) => <Sign mood={state === 'active' ? 'good' : 'info'}>{state}</Sign> },
+  { name: 'Key', cell: ({ partition_key, sort_key }) => [partition_key, ...(sort_key ? [sort_key] : [])].map(attributeText).join(', ') },
+  { name: 'Items', number: true, by: (row) => row.items, cell: ({ items }) => (items === undefined ? unknown : count(items)) },
+  { name: 'Size', number: true, by: (row) => row.bytes, cell: (row) => bytes(row.bytes) },
+];
+
+export function Tables({ bucket }: { bucket: string }): JSX.Element {
+  const { data, problem } = useAsked<{ tables: DynamoTable[] }>(bucketPath('/v1/tables', bucket), refresh_ms);
+  const indexes = data?.tables.flatMap((table) => table.indexes.map((index) => ({ ...index, name: `${table.name}/${index.name}` }))) ?? [];
+  return (
+    <Panel title="Tables">
+      {(problem || !data) && <Refusal problem={problem} what="tables" />}
+      {data && (
+        <Table<DynamoTable>
+          label={`Tables of ${bucket}`}
+          rows={data.tables}
+          id={(row) => row.name}
+          empty="No tables yet. Create one through the DynamoDB API."
+          columns={[
+            { name: 'Table', by: (row) => row.name, cell: ({ name }) => <a href={href('data', { bucket, prefix: `${name}/` })}>{name}</a> },
+            ...sharedColumns,
+            { name: 'TTL', cell: (row) => keyText({ key: row.ttl_attribute ?? 'off' }) },
+          ]}
+        />
+      )}
+      {indexes.length > 0 && (
+        <Table<(typeof indexes)[number]>
+          label={`Indexes of ${bucket}`}
+          rows={indexes}
+          id={(row) => row.name}
+          columns={[{ name: 'Index', by: (row) => row.name, cell: (row) => row.name }, ...sharedColumns, { name: 'Kind', cell: (row) => (row.local ? 'local' : 'global') }]}
+        />
+      )}
+    </Panel>
+  );
+}

@@ -1,0 +1,25 @@
+import { render } from 'preact';
+import { expect, it, vi } from 'vitest';
+import { answerWith } from '../src/api/client';
+import { Tables } from '../src/views/Tables';
+import { Value } from '../src/views/Value';
+
+it('tables link to their items, and list their indexes and attributes as text', async () => {
+  const partition_key = { name: '<b>id', type: 'S' };
+  const indexes = [{ name: 'by_day', state: 'creating', local: false, partition_key, sort_key: { name: 'day', type: 'N' } }];
+  answerWith(async () => Response.json({ tables: [{ name: 'orders', state: 'active', partition_key, items: 12, bytes: 900, ttl_attribute: 'until', indexes }] }));
+  const root = document.createElement('div');
+  render(<Tables bucket="shop" />, root);
+  await vi.waitFor(() => expect(root.textContent).toMatch(/orders.*active<b>id \(S\)12.*until.*orders\/by_day.*creating.*day \(N\).*global/), 4000);
+  expect(decodeURIComponent(root.querySelector('a')!.href)).toContain('prefix=orders/');
+  render(null, root);
+});
+
+it('an item is shown without the buttons that write', async () => {
+  answerWith(async (path) => (String(path).includes('/v1/kv') ? Response.json({ id: 'ann' }) : new Response('', { status: 404 })));
+  const root = document.createElement('div');
+  render(<Value name={{ bucket: 'shop', key: 'orders/1' }} readOnly />, root);
+  await vi.waitFor(() => expect(root.textContent).toContain('"ann"'), 4000);
+  expect(root.querySelector('.buttons')!.textContent).toBe('Refresh');
+  render(null, root);
+});

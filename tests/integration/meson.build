@@ -81,7 +81,8 @@ endforeach
 # Strong buckets.
 process_campaign = executable('process_campaign', 'process_campaign.cpp', include_directories: here,
   dependencies: [campaign, net], override_options: ['optimization=0'])
-foreach name : ['consistency', 'lock', 'strong_api', 'strong_backup', 'strong_disk', 'strong_growth', 'strong_features']
+foreach name : ['consistency', 'lock', 'strong_api', 'strong_backup', 'strong_disk', 'strong_growth', 'strong_split_watch',
+                'strong_features']
   test(name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_CAMPAIGN=' + process_campaign.full_path()],

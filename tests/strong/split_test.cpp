@@ -197,6 +197,62 @@ TEST_CASE("a child with a full disk delays the split and no client", "[split]") 
   CHECK(bucket.read(bucket.key(1)) == "v");
 }
 
+TEST_CASE("writers are throttled while the queue is long and the child responds", "[split]") {
+  Growing bucket;
+  bucket.grow_until(Kind::copy);
+  const std::string large(300'000, 'x');
+  for (unsigned index = 0; index < 4; ++index) bucket.put(bucket.key(1, index), large);
+  bucket.delays = [&bucket](const FakeBucket::Sent& sent) {
+    return sent.shard == 1 && bucket.count(1, RowKind::key) > 0;
+  };
+  bucket.settle();
+  const auto write = [&](unsigned shard) {
+    return state_of(bucket.start(txn_of({put_op(bucket.key(shard), large)})));
+  };
+  CHECK(write(1) == "ok");
+  CHECK(write(1) == "no_leader");
+  CHECK(write(0) == "ok");
+  CHECK(bucket.read(bucket.key(1, 9)) == "absent");
+  bucket.advance(350ms);
+  CHECK(write(1) == "ok");
+  bucket.finish();
+}
+
+TEST_CASE("a copy starts again if too much is queued for an unavailable child", "[split]") {
+  Growing bucket;
+  bucket.properties.watch = false;
+  bucket.put(bucket.key(1, 0), "deleted later");
+  bucket.grow();
+  bucket.delays = [&bucket](const FakeBucket::Sent& sent) {
+    return sent.shard == 1 && bucket.count(1, RowKind::key) > 0;
+  };
+  bucket.advance(100ms);
+  bucket.run(txn_of({remove_op(bucket.key(1, 0))}));
+  const Txn large = txn_of({put_op(bucket.key(1, 1), std::string(strong_value_size_max, 'x'))});
+  for (int count = 0; count < 256; ++count) {
+    bucket.start(large);
+    if (count % 16 == 0) bucket.tick();  // frees the finished requests
+  }
+  REQUIRE(bucket.count(0, RowKind::queue) == 257);
+  bucket.advance(5s);
+  CHECK(bucket.count(0, RowKind::queue) == 0);
+  bucket.finish();
+  CHECK(bucket.read(bucket.key(1, 0)) == "absent");
+  CHECK(bucket.count(1, RowKind::key) == 1);
+}
+
+TEST_CASE("a request carries its splits, and no truncated one is accepted", "[split]") {
+  KeyLayout layout;
+  layout.learn(200);
+  const SharedBytes bytes =
+      encode_shard_request(IntakeCall{.changes = {delete_row("kx")}}, layout.splits);
+  Splits splits;
+  CHECK(decode_shard_request(bytes, splits).has_value());
+  CHECK(splits == layout.splits);
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    CHECK(!decode_shard_request(bytes.part(0, size)));
+}
+
 TEST_CASE("a receipt is found after its keys were divided", "[split]") {
   Growing bucket;
   Txn txn = txn_of({add_op(bucket.key(3, 0, 4), 1), add_op(bucket.key(1, 1, 4), 1)});

@@ -73,6 +73,7 @@ nav:
       - internals/rules.md
       - internals/strong-buckets.md
       - internals/shard-splits.md
+      - internals/strong-indexes.md
       - internals/strong-model.md
       - internals/tables.md
       - internals/hinted-handoff.md

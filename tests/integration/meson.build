@@ -73,7 +73,7 @@ foreach name : ['backup_clock', 'disk_usage', 'value_files', 'doctor', 'document
 endforeach
 
 # Indexes and queries, the Python client's JSON operations, and the shop that uses both.
-foreach name : ['indexes', 'python_documents', 'python_queries', 'shop', 'strong_indexes']
+foreach name : ['indexes', 'python_documents', 'python_queries', 'shop', 'strong_indexes', 'strong_queries']
   test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 endforeach

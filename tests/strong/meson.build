@@ -10,6 +10,8 @@ suites += {'strong': [
     'fake_term.cpp',
     'holds_test.cpp',
     'items_test.cpp',
+    'indexed_bucket.cpp',
+    'indexes_test.cpp',
     'leases_test.cpp',
     'lists_test.cpp',
     'protocol_faults_test.cpp',
@@ -18,4 +20,5 @@ suites += {'strong': [
     'split_faults_test.cpp',
     'split_test.cpp',
     'tables_test.cpp',
+    'unique_test.cpp',
   ), [strong]]}

@@ -1,5 +1,6 @@
 #include "strong/index/index_builder.hpp"
 
+#include "strong/index/json_schema.hpp"
 #include "strong/leader/head_rows.hpp"
 #include "strong/model/key_head.hpp"
 
@@ -57,9 +58,11 @@ bool IndexBuilder::is_building() const {
   return state != nullptr && state->index == index_ && state->phase == IndexPhase::building;
 }
 
-// A writer that is ahead of this hold may not know the index. Every later one does.
+// A writer that is ahead of this hold may not know the index. Every later one does. For a
+// unique index that also matters of readers, which would find the claims of these keys stale.
 void IndexBuilder::hold(KeyRange keys) {
-  Claims claims{.ranges = {{rows_of(keys)}}};
+  const bool unique = index_->json() != nullptr && index_->json()->unique();
+  Claims claims{.ranges = {{rows_of(keys), unique}}};
   hold_ = term_.holds.acquire(std::move(claims), term_.host.now() + piece_hold_timeout,
                               [this, piece = std::move(keys)](bool held) {
                                 if (held)

@@ -1,0 +1,260 @@
+// Unique indexes (rules U1 to U4), and random schedules with faults, a build and splits.
+#include "strong/index/claims.hpp"
+#include "strong/index/index_rows.hpp"
+#include "strong/index/json_schema.hpp"
+#include "tests/strong/indexed_bucket.hpp"
+#include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
+
+#include <array>
+#include <map>
+#include <set>
+#include <string>
+
+namespace ouro::strong::unique_test {
+
+using namespace fake;
+using namespace std::chrono_literals;
+using State = IndexProgress::State;
+
+std::string with_u(const std::string& json) { return "{\"u\":" + json + "}"; }
+cluster::IndexDefinition unique_u() { return {.fields = {"u"}, .unique = true}; }
+
+TEST_CASE("a unique value has one key at a time, in whichever shards the keys and the claim are") {
+  IndexedBucket bucket(4);
+  bucket.build(unique_u());
+  for (unsigned pair = 0; pair < 16; ++pair) {
+    const std::string a = bucket.key_in(pair % 4), b = bucket.key_in(pair / 4, 1);
+    const std::string value = with_u(std::to_string(pair));
+    CHECK(bucket.put(a, value) == "ok");
+    CHECK(bucket.put(a, value + " ") == "ok");
+    CHECK(bucket.put(b, value) == "unique_violation");
+    CHECK(bucket.write(txn_of({remove_op(a)})) == "ok");
+    CHECK(bucket.put(b, value) == "ok");
+    bucket.advance(2500ms);  // the collector finds the claim in use again
+    CHECK(bucket.put(a, value) == "unique_violation");
+  }
+  CHECK(bucket.wrong_rows().empty());
+}
+
+TEST_CASE("uniqueness is judged by the final state of a transaction") {
+  IndexedBucket bucket(2);
+  bucket.build(unique_u());
+  const std::string a = bucket.key_in(0), b = bucket.key_in(1), one = with_u("1"),
+                    two = with_u("2");
+  CHECK(bucket.write(txn_of({put_op(a, one), put_op(b, one)})) == "unique_violation");
+  CHECK(bucket.read(a) == "absent");
+  CHECK(bucket.write(txn_of({put_op(a, one), put_op(b, one), put_op(b, two)})) == "ok");
+  CHECK(bucket.write(txn_of({put_op(a, two), put_op(b, one)})) == "ok");
+  CHECK(bucket.write(txn_of({get_op(b), put_op("c", one)})) == "unique_violation");
+  const Operation clear{.kind = Operation::Kind::remove, .range = TxnRange{"key"}};
+  CHECK(bucket.write(txn_of({put_op("c", one), clear})) == "ok");
+}
+
+TEST_CASE("unique values are compared exactly, and nulls are exempt") {
+  const auto collide = [](const std::string& a, const std::string& b,
+                          cluster::IndexDefinition index = unique_u()) {
+    IndexedBucket bucket(2);
+    bucket.build(std::move(index));
+    REQUIRE(bucket.put("x:a", a) == "ok");
+    const std::string state = bucket.put("y:b", b);
+    CHECK((state == "ok" || state == "unique_violation"));
+    return state != "ok";
+  };
+  const std::string stem = '"' + std::string(300, 'x');
+  CHECK(collide(with_u("1"), with_u("1.0")));
+  CHECK(!collide(with_u("1"), with_u("\"1\"")));
+  CHECK(collide(with_u(stem + "a\""), with_u(stem + "\\u0061\"")));
+  CHECK(!collide(with_u(stem + "a\""), with_u(stem + "b\"")));
+  CHECK(collide(with_u("[1,2,2]"), with_u("[2,3]")));
+  CHECK(!collide(with_u("null"), with_u("null")));
+  CHECK(!collide("{}", "{}"));
+  CHECK(!collide(with_u("1"), with_u("1"), {.fields = {"u", "v"}, .unique = true}));
+  CHECK(!collide(with_u("1"), with_u("1"), {.fields = {"u"}, .delimiter = ":", .unique = true}));
+  CHECK(collide(with_u("\"A\""), with_u("\"a\""),
+                {.fields = {"u"}, .ignore_case = 1, .unique = true}));
+}
+
+TEST_CASE("a claim that is not applied yet refuses a second key") {
+  IndexedBucket bucket(1);
+  bucket.build(unique_u());
+  bucket.faults(0).applies = false;
+  SECTION("from the cache") {}
+  SECTION("from the disk") { bucket.faults(0).cold = true; }
+  CHECK(bucket.put("a", with_u("1")) == "ok");
+  CHECK(bucket.put("b", with_u("1")) == "unique_violation");
+}
+
+TEST_CASE("a repeated request finds its receipt without its claims") {
+  IndexedBucket bucket(4);
+  bucket.build(unique_u());
+  Txn txn = txn_of({put_op(bucket.key_in(3), with_u("[1,2,3,4]"))});
+  txn.idempotency_key = "once";
+  CHECK(bucket.write(txn) == "ok");
+  CHECK(bucket.put(bucket.key_in(3), "{}") == "ok");
+  CHECK(bucket.write(txn) == "ok");
+  CHECK(bucket.read(bucket.key_in(3)) == "{}");
+}
+
+TEST_CASE("the value of a key is free as soon as its lease has ended") {
+  IndexedBucket bucket(2);
+  bucket.build(unique_u());
+  Operation leased = put_op(bucket.key_in(1), with_u("1"));
+  leased.lease = got<Lease>(bucket.start(0, GrantCall{1})).id;
+  REQUIRE(bucket.write(txn_of({leased})) == "ok");
+  bucket.delays = [](const FakeBucket::Sent& sent) {  // the deletion of the lease's keys
+    const auto* const prepare = std::get_if<PrepareCall>(&sent.request);
+    return prepare != nullptr && !prepare->grows;
+  };
+  bucket.advance(2s);
+  REQUIRE(bucket.count(1, RowKind::key) == 1);
+  CHECK(bucket.query("{}").empty());
+  CHECK(bucket.put("other", with_u("1")) == "ok");
+  CHECK(bucket.put(leased.key, with_u("1")) == "unique_violation");
+}
+
+TEST_CASE("a request may add only so many unique values") {
+  IndexedBucket bucket(2);
+  bucket.build(unique_u());
+  std::string values = "[0";
+  for (std::size_t n = 1; n < txn_claims_max; ++n) values += "," + std::to_string(n);
+  CHECK(bucket.put("a", with_u(values + ",-1]")) == "txn_too_large");
+  CHECK(bucket.put("a", with_u(values + "]")) == "ok");
+}
+
+TEST_CASE("a duplicate fails the build, and the index then enforces nothing") {
+  IndexedBucket bucket(4);
+  const std::vector<std::string> keys{bucket.key_in(1, 0), bucket.key_in(3, 1)};
+  for (const std::string& key : keys) bucket.put(key, with_u("1"));
+  bucket.build(unique_u());
+  CHECK(bucket.progress().state == State::failed);
+  CHECK(bucket.progress().duplicates == keys);
+  CHECK(bucket.query("{}") == "index_failed");
+  for (unsigned shard = 0; shard < 4; ++shard)
+    CHECK(bucket.put(bucket.key_in(shard, 2), with_u("2")) == "ok");
+}
+
+TEST_CASE("a build waits for an attempt that has read a key's unique values without the index") {
+  IndexedBucket bucket(2);
+  const std::string owner = bucket.key_in(0);
+  bucket.declare(unique_u());  // no leader has noticed it yet
+  const SharedIndexes indexes{compile_index(JsonSchema::spec_of(bucket.around.indexes[0]))};
+  std::string value, claim;
+  for (int n = 0; bucket.layout().shard_of_token(token_of_index_row(claim)) != 1; ++n) {
+    value = with_u(std::to_string(n));
+    claim = entries_in(indexes, bucket.layout(), owner, value).claims.at(0);
+  }
+  REQUIRE(bucket.put(owner, value) == "ok");
+  bucket.delays = [](const FakeBucket::Sent& sent) {
+    const auto* const prepare = std::get_if<PrepareCall>(&sent.request);
+    return prepare != nullptr && !prepare->reads.keys.empty();
+  };
+  const Awaited second = bucket.start(0, TxnCall{.txn = txn_of({put_op(bucket.key_in(1), value)}),
+                                                 .additions = {{claim}, {owner}}});
+  bucket.advance(500ms);
+  bucket.delays = {};
+  bucket.advance(3s);
+  CHECK(state_of(second) == "ok");
+  CHECK(bucket.progress().state == State::failed);
+}
+
+TEST_CASE("claims that a forced recovery has lost are made again") {
+  IndexedBucket bucket(2);
+  bucket.build(unique_u());
+  bucket.put(bucket.key_in(0), with_u("[1,2,3,4,5,6,7,8]"));
+  REQUIRE(bucket.count(1, RowKind::claim) > 0);
+  bucket.recover(1);
+  CHECK(bucket.progress().state == State::building);
+  bucket.advance(2s);
+  CHECK(bucket.progress().state == State::ready);
+  CHECK(bucket.wrong_rows().empty());
+}
+
+/// Clients that write random values to a few keys.
+class Writers {
+ public:
+  static constexpr unsigned keys = 10;
+
+  Writers(IndexedBucket& bucket, Random& random) : bucket_(bucket), random_(random) {}
+
+  /// `contend`: different keys may get the same value.
+  void step(bool contend) {
+    auto& [call, awaited] = clients_.at(random_.below(clients_.size()));
+    const std::string state = awaited ? state_of(awaited) : "new";
+    if (state == "waiting") return;
+    if (state == "ok" && std::holds_alternative<Additions>(awaited->value())) {
+      call.additions = got<Additions>(awaited);
+    } else {
+      ++outcomes[state];
+      call = {txn_of({next_write(contend)})};
+      if (random_.below(3) == 0) call.txn.then.push_back(next_write(contend));
+    }
+    awaited = bucket_.post(home_of(call, bucket_.layout()), call);
+  }
+
+  std::map<std::string, unsigned> outcomes;
+
+ private:
+  Operation next_write(bool contend) {
+    const std::uint64_t key = random_.below(keys);
+    if (random_.below(6) == 0) return remove_op(std::to_string(key));
+    const std::uint64_t base = contend ? random_.below(keys) : key;
+    return put_op(std::to_string(key), with_u(std::to_string(base + keys * random_.below(2))));
+  }
+
+  IndexedBucket& bucket_;
+  Random& random_;
+  std::array<std::pair<TxnCall, Awaited>, 4> clients_;
+};
+
+void run_with_faults(IndexedBucket& bucket, Writers& writers, Random& random, bool contend) {
+  for (std::uint64_t left = 100 + random.below(1200); left > 0; --left) {
+    bucket.step(&random);
+    if (random.below(5) == 0) writers.step(contend);
+    if (random.below(25) == 0) bucket.tick();
+    if (random.below(300) == 0) bucket.lose(random);
+    if (random.below(300) != 0) continue;
+    const auto shard = static_cast<unsigned>(random.below(bucket.around.bucket.count()));
+    bucket.faults(shard).cold = random.below(2) == 0;
+    bucket.change_leader(shard, random.below(3));
+  }
+}
+
+void check_settled(IndexedBucket& bucket) {
+  REQUIRE(bucket.grown());
+  bucket.advance(12s);
+  CHECK(bucket.progress().state == State::ready);
+  CHECK(bucket.wrong_rows() == std::set<std::string>());
+  for (unsigned key = 0; key < Writers::keys; ++key) {
+    const std::string value = bucket.read(std::to_string(key));
+    if (value != "absent") CHECK(bucket.query(value) == std::to_string(key) + " ");
+  }
+}
+
+TEST_CASE("rows and claims equal the keys after random faults during a build and splits") {
+  unsigned written = 0, refused = 0;
+  Seeds seeds(60, 20);
+  for (const std::uint64_t seed : seeds) {
+    CAPTURE(seed);
+    SeededRandom random(seed);
+    IndexedBucket bucket(1 + seed % 2);
+    Writers writers(bucket, random);
+    const std::uint64_t grows_at = random.below(3);
+    for (unsigned stage = 0; stage < 3; ++stage) {
+      if (stage == grows_at) bucket.grow();
+      if (stage == 1) bucket.declare(unique_u());
+      run_with_faults(bucket, writers, random, false);
+    }
+    check_settled(bucket);
+    CHECK(writers.outcomes["unique_violation"] == 0);
+    bucket.grow();
+    for (unsigned stage = 0; stage < 3; ++stage) run_with_faults(bucket, writers, random, true);
+    check_settled(bucket);
+    written += writers.outcomes["ok"];
+    refused += writers.outcomes["unique_violation"];
+  }
+  CHECK(written > 0);
+  CHECK(refused > 0);
+}
+
+}  // namespace ouro::strong::unique_test

@@ -101,6 +101,30 @@ class Api(DynamoDBTest):
         self.assert_error(INVALID, self.client.transact_get_items,
                           TransactItems=[{"Get": {"TableName": table.name, "Key": key}} for key in keys[:11]])
 
+    def test_the_longest_keys_and_the_deepest_values_fit(self):
+        table = self.table({"id": "B", "s": "B"}, suffix="x" * (255 - len(self._testMethodName)),
+                           GlobalSecondaryIndexes=[index("again", "id", "s")])
+        deep = "end"
+        for _ in range(31):
+            deep = [deep]
+        written = [{"id": b"\xff" * 2048, "s": bytes([byte]) * 1024, "deep": deep} for byte in (0, 1, 255)]
+        self.client.transact_write_items(
+            TransactItems=[{"Put": {"TableName": table.name, "Item": item}} for item in written])
+        for source in ({}, {"IndexName": "again"}):
+            self.assertEqual(items(table.scan, Limit=1, **source), written)
+            self.assertEqual(items(table.query, Limit=1, ScanIndexForward=False, KeyConditionExpression="id = :id",
+                                   ExpressionAttributeValues={":id": written[0]["id"]}, **source), written[::-1])
+
+    def test_the_largest_transaction_fits(self):
+        table = self.table()
+        puts = [{"Put": {"TableName": table.name, "Item": {"id": str(n), "bytes": bytes(41_900)},
+                         "ConditionExpression": "attribute_not_exists(x)"}} for n in range(100)]
+        for _ in range(2):
+            response = self.client.transact_write_items(TransactItems=puts, ReturnConsumedCapacity="INDEXES")
+            self.assertEqual(response["ConsumedCapacity"][0]["WriteCapacityUnits"], 2 * 41 * 100)
+        puts[0]["Put"]["Item"]["more"] = bytes(10_000)
+        self.assert_error(INVALID, self.client.transact_write_items, TransactItems=puts)
+
     def test_a_transaction_is_atomic_across_tables(self):
         first, second = self.table(), self.table(suffix="2")
         actions = [{"Update": add(first, "a", 1)},

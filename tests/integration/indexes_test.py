@@ -315,7 +315,7 @@ class Indexes(ClusterTest):
 
     def test_bad_definitions_are_rejected(self):
         for definition in ([], {}, {"fields": []}, {"fields": "a"}, {"fields": [1]}, {"fields": [""]},
-                           {"fields": ["-"]}, {"fields": ["a\\"]}, {"fields": ["a"], "unique": True},
+                           {"fields": ["-"]}, {"fields": ["a\\"]}, {"fields": ["a"], "unique": "yes"},
                            {"fields": ["a"], "delimiter": 1}, {"fields": ["a"], "ignore_case": ["b"]},
                            {"fields": ["a"], "ignore_case": True}):
             with self.subTest(definition):

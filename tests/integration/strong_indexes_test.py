@@ -187,7 +187,7 @@ class ThreeNodes(ClusterTest):
     def test_indexes_and_unique_values_survive_a_doubling(self):
         create_bucket(self.node, "grown", users(20), shards=1)
         create(self.node, "grown/email", EMAIL)
-        ok(self.node, "PUT", "/v1/buckets/grown", {"shards": 2})
+        ok(self.node, "PUT", "/v1/buckets/grown", {"conflict": "strong", "shards": 2})
         wait_until(lambda: [shard["state"] for shard in ok(self.node, "GET", "/v1/shards/grown")["shards"]] ==
                    ["ok"] * 2, 60, "the bucket has grown")
         self.assertCountEqual(keys(self.node, "grown/email", limit=7), users(20))

@@ -259,6 +259,17 @@ TEST_CASE("the plan of a loss names a strong bucket whose shards have not left t
   CHECK(mentions(loss.warnings.back(), "s loses the majority in 4"));
 }
 
+TEST_CASE("the children of a doubling follow the bucket's regions and home") {
+  Founding newer = founding_in({"eu", "eu", "eu", "us", "us", "us"}, 8);
+  newer.feature_level = 5;
+  for (Founder& founder : newer.founders) founder.member.features.max = 5;
+  State state = required(found(newer));
+  create_strong(state, "s", strong_in({{eu, 1}, {us, 2}}, us));
+  done(state, GrowShards{"s", state.era, 4});
+  CHECK(state.strong.at("s").count() == 8);
+  check_shards(state, {{eu, 1}, {us, 2}}, us);
+}
+
 TEST_CASE("the plan of a strong bucket counts the shard replicas that cross the link") {
   State state = two_regions();
   create_strong(state, "s", strong_in({{eu, 3}}));

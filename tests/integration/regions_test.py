@@ -262,7 +262,7 @@ class ChangingRegions(RegionTest, SecureNodesTest):
         self.ouro("bucket", "set", "only-us", "regions=us:1", "r=1", "w=1", *self.flags(eu[0]))
         eventually(lambda: eu[0].node.ask("GET", "/v1/cluster").json()["change"] is None, "the change ends")
         self.ouro("bucket", "set", "strong-us", "conflict=strong", "regions=us:1", "shards=1", *self.flags(eu[0]))
-        for wrong in ("shards=2", "home=eu"):
+        for wrong in ("shards=3", "home=eu"):
             self.finished(run_ouro("bucket", "set", "strong-us", wrong, "--dry-run", *self.flags(eu[0])), 1)
         self.assertRegex(self.ouro("bucket", "set", "strong-us", "ttl=9", "--dry-run", *self.flags(eu[0])), "ttl +9")
         typed = ["type=counter", "regions=eu:3,us:1", "--dry-run", *self.flags(eu[0])]

@@ -48,7 +48,7 @@ class Rest(StrongTest):
         self.assertEqual((made["conflict"], made["shards"], made["value_max"]), ("strong", 4, MIB))
         path = f"/v1/buckets/{self.bucket}"
         self.assertEqual(self.node.ask("PUT", path, json.dumps({**made, "ttl": 600})).status, 200)
-        for change in ({"shards": 8}, {"conflict": "lww"}, {"placement": "/"}, {"n": 2}, {"w": 1}):
+        for change in ({"shards": 6}, {"conflict": "lww"}, {"placement": "/"}, {"n": 2}, {"w": 1}):
             self.assert_problem(self.node.ask("PUT", path, json.dumps({**made, **change})), 422, "refused")
         shards = self.node.ask("GET", f"/v1/shards/{self.bucket}").json()["shards"]
         self.assertEqual([sorted(shard["voters"]) for shard in shards], [["n1", "n2", "n3"]] * 4)

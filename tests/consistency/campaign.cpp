@@ -52,7 +52,7 @@ const std::map<std::string, std::size_t>& Campaign::checks() const { return clie
 ClusterFacts& Campaign::facts() { return client_->facts(); }
 
 RestRequest Campaign::bucket_request() const {
-  const bool watch = client_->facts().created_with_watch;
+  const bool watch = client_->facts().created_with_watch || turned_watch_on_;
   Json properties{{"conflict", "strong"}, {"shards", options_.shards}, {"watch", watch}};
   if (options_.has_tables()) properties["type"] = "dynamodb";
   if (!options_.regions.empty()) properties["regions"] = options_.regions;
@@ -60,18 +60,35 @@ RestRequest Campaign::bucket_request() const {
   return {"PUT", "/v1/buckets/" + options_.bucket, properties.dump()};
 }
 
-Task<void> Campaign::turn_watch_on() { return set_properties(R"({"watch":true})"); }
+Task<void> Campaign::turn_watch_on() {
+  turned_watch_on_ = true;
+  return send_properties();
+}
 
-Task<void> Campaign::set_properties(std::string properties) {
-  RestRequest request("PUT", "/v1/buckets/" + options_.bucket, std::move(properties));
-  const RestResponse response = co_await client_->send_until_answered(std::move(request));
-  client_->has_status(response, {200});
+// An operator may change the bucket's regions meanwhile, so the request repeats the present ones.
+Task<void> Campaign::send_properties() {
+  RestResponse response;
+  const Duration end = client_->recovery_deadline();
+  do {
+    if (!options_.regions.empty()) {
+      response = co_await client_->send_until_answered(RestRequest("GET", bucket_request().target));
+      if (!client_->has_status(response, {200})) co_return;
+      const Json present = Json::parse(response.body);
+      options_.regions = present.at("regions");
+      if (present.value("home", Json()) != options_.home) options_.home.clear();
+    }
+    response = co_await client_->send(bucket_request());
+    if (response.status == 200) co_return;
+    co_await client_->transport().delay(200ms);
+  } while ((response.outcome != Outcome::applied || !options_.regions.empty()) &&
+           client_->transport().elapsed() < end);
+  client_->report("the bucket's properties were not set: " + response.body);
 }
 
 Task<void> Campaign::double_shards() {
   grows_ = true;
   options_.shards *= 2;
-  return set_properties(Json{{"shards", options_.shards}}.dump());
+  return send_properties();
 }
 
 Task<void> Campaign::grow(unsigned doublings, Duration time) {
@@ -84,6 +101,7 @@ Task<void> Campaign::grow(unsigned doublings, Duration time) {
 
 Task<void> Campaign::finish_growth() {
   if (!grows_) co_return;
+  co_await send_properties();  // a delayed request may have lowered the minimum again
   RestResponse response;
   bool grown = false;
   const Duration end = client_->recovery_deadline();

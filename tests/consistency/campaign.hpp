@@ -77,7 +77,7 @@ class Campaign {
 
  private:
   RestRequest bucket_request() const;
-  Task<void> set_properties(std::string properties);
+  Task<void> send_properties();
   Task<void> run_client(std::string name, unsigned client, std::function<bool()> goes_on);
 
   CampaignOptions options_;
@@ -86,6 +86,7 @@ class Campaign {
   std::map<std::string, StepCount> steps_;
   unsigned running_ = 0;
   bool grows_ = false;
+  bool turned_watch_on_ = false;
 };
 
 }  // namespace ouro::consistency

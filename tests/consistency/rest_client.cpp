@@ -23,9 +23,10 @@ Outcome outcome_of(const RestResponse& response) {
 
 RestRequest RestClient::request(const char* method, const std::string& area,
                                 const std::string& rest, std::string body) const {
+  const std::string target = "/v1/" + area + "/" + bucket_ + rest;
+  if (area == "indexes") return {method, target, std::move(body)};  // it takes no timeout
   const char* const separator = rest.find('?') == std::string::npos ? "?" : "&";
-  return {method, "/v1/" + area + "/" + bucket_ + rest + separator + "timeout=2000",
-          std::move(body)};
+  return {method, target + separator + "timeout=2000", std::move(body)};
 }
 
 RestRequest RestClient::transaction(const Json& body) const {

@@ -95,8 +95,8 @@ class Api(DynamoDBTest):
         first = self.client.batch_get_item(RequestItems={table.name: {"Keys": [*keys, {"id": "absent"}]}})
         second = self.client.batch_get_item(RequestItems=first["UnprocessedKeys"])
         self.assertEqual(second["UnprocessedKeys"], {})
-        self.assertCountEqual([{"id": item["id"]} for part in (first, second) for item in part["Responses"][table.name]],
-                              keys)
+        found = first["Responses"][table.name] + second["Responses"][table.name]
+        self.assertCountEqual([{"id": item["id"]} for item in found], keys)
         self.assertEqual(table.scan(Select="COUNT")["Count"], 3)
         self.assert_error(INVALID, self.client.transact_get_items,
                           TransactItems=[{"Get": {"TableName": table.name, "Key": key}} for key in keys[:11]])
@@ -131,7 +131,8 @@ class Api(DynamoDBTest):
                    {"Put": {"TableName": second.name, "Item": {"id": "a", "n": "text"},
                             "ConditionExpression": "attribute_not_exists(id)"}}]
         self.client.transact_write_items(TransactItems=actions)
-        for last, code in ((actions[1], "ConditionalCheckFailed"), ({"Update": add(second, "a", 1)}, "ValidationError")):
+        for last, code in ((actions[1], "ConditionalCheckFailed"),
+                           ({"Update": add(second, "a", 1)}, "ValidationError")):
             error = self.assert_error("TransactionCanceledException", self.client.transact_write_items,
                                       TransactItems=[actions[0], last])
             self.assertEqual([reason["Code"] for reason in error["CancellationReasons"]], ["None", code])
@@ -155,7 +156,8 @@ class Api(DynamoDBTest):
         table = self.table({"id": "S", "n": "N"})
         numbers = [-100, -2, Decimal("-1.5"), 0, Decimal("0.01"), 2, 10]
         fill(table, ({"id": key, "n": n, "positive": n > 0} for key in ("a", "a/") for n in numbers))
-        query = {"KeyConditionExpression": "id = :id AND :low <= n", "ExpressionAttributeValues": {":id": "a", ":low": -2}}
+        query = {"KeyConditionExpression": "id = :id AND :low <= n",
+                 "ExpressionAttributeValues": {":id": "a", ":low": -2}}
         for forward, limit in itertools.product((True, False), (1, 4)):
             found = items(table.query, ScanIndexForward=forward, Limit=limit, **query)
             self.assertEqual([item["n"] for item in found], sorted(numbers[1:], reverse=not forward))
@@ -217,6 +219,7 @@ class Api(DynamoDBTest):
         for operation, body, code, words in (
                 ("ExecuteStatement", {}, "UnknownOperationException", "PartiQL"),
                 ("Scan", "{", "SerializationException", "JSON"),
+                ("PutItem", {"Item": [0] * 2_000_001}, INVALID, "JSON values"),
                 ("Scan", {"TableName": 1}, "SerializationException", "string"),
                 ("Scan", {"TableName": "absent", "Sample": 1}, INVALID, "Sample"),
                 ("Scan", {"TableName": "absent", "Limit": 0}, INVALID, "greater than or equal to 1"),

@@ -59,6 +59,11 @@ struct ItemRequest {
 
   bool reads() const { return actions.front().kind == ItemAction::Kind::get; }
 
+  /// The units of indexes need the old items. Those of a transaction might not fit its receipt.
+  bool counts_index_writes() const {
+    return capacity == CapacityDetail::indexes && form != Form::transaction;
+  }
+
   Form form = Form::single;
   std::vector<ItemAction> actions{};  ///< Not empty.
   CapacityDetail capacity = CapacityDetail::none;

@@ -148,7 +148,7 @@ class ItemResponse {
 
   void append_write(const ItemAction& action) {
     charge(action, write_units(std::max(action.result.size_before, action.result.size_after)));
-    if (request_.capacity != CapacityDetail::indexes) return append_returned("Attributes", action);
+    if (!request_.counts_index_writes()) return append_returned("Attributes", action);
     const dynamodb::Item before = returned_item(action);
     dynamodb::Item attributes;
     const dynamodb::Item after =

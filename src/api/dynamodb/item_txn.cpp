@@ -72,7 +72,7 @@ std::string request_digest(std::span<const ItemAction> actions) {
   return short_digest(all);
 }
 
-strong::Operation operation_for(const ItemAction& action, CapacityDetail capacity) {
+strong::Operation operation_for(const ItemAction& action, const ItemRequest& request) {
   using Kind = strong::Operation::Kind;
   strong::Operation operation{.key = action.key};
   if (!action.writes()) return operation;
@@ -83,10 +83,10 @@ strong::Operation operation_for(const ItemAction& action, CapacityDetail capacit
     operation.content_type = dynamodb::item_content_type;
   }
   operation.returns = action.returns;
-  if (capacity == CapacityDetail::total)
+  if (request.capacity != CapacityDetail::none)
     operation.returns = std::max(action.returns, Returns::sizes);
-  // The units of indexes need both versions of the item. The new one follows from the old one.
-  if (capacity == CapacityDetail::indexes) operation.returns = Returns::all_old;
+  // The response derives the new item, and the values to return, from the old one.
+  if (request.counts_index_writes()) operation.returns = Returns::all_old;
   return operation;
 }
 
@@ -153,7 +153,7 @@ strong::Txn txn_of(const ItemRequest& request, std::span<const ItemAction> actio
           {.key = action.key,
            .target = strong::Compare::Target::condition,
            .value = SharedBytes(dynamodb::encode_condition(*action.expressions.condition))});
-    if (has_then(action)) txn.then.push_back(operation_for(action, request.capacity));
+    if (has_then(action)) txn.then.push_back(operation_for(action, request));
     if (has_otherwise(action)) txn.otherwise.push_back({.key = action.key});
   }
   if (request.reads()) return txn;

@@ -13,6 +13,23 @@ constexpr std::size_t quoted_size_max = 1024;
 constexpr std::size_t resource_name_size_min = 3;
 constexpr std::size_t resource_name_size_max = 255;
 
+/// A parsed value takes up to twelve times the memory of its text.
+constexpr std::size_t request_values_max = 2'000'000;
+
+/// Counts the commas and opening brackets outside strings, before anything is allocated.
+bool has_too_many_values(std::string_view json) {
+  if (json.size() <= 2 * request_values_max) return false;
+  std::size_t values = 0;
+  bool quoted = false;
+  for (std::size_t at = 0; at < json.size() && values <= request_values_max; ++at) {
+    const char c = json[at];
+    if (c == '\\') ++at;
+    if (c == '"') quoted = !quoted;
+    if (!quoted && (c == ',' || c == '[' || c == '{')) ++values;
+  }
+  return values > request_values_max;
+}
+
 bool is_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
          c == '.' || c == '-';
@@ -41,6 +58,9 @@ bool is_resource_name(std::string_view name) {
 }
 
 std::optional<ApiError> RequestBody::parse(std::string_view text) {
+  if (has_too_many_values(text))
+    return invalid("The request has more than " + std::to_string(request_values_max) +
+                   " JSON values; split it");
   if (const auto parsed = dynamodb::parse_request(text, tree_); !parsed)
     return error_of(parsed.error());
   return std::nullopt;

@@ -6,7 +6,9 @@
 #include "strong/leader/coordinator.hpp"
 #include "strong/leader/delivery.hpp"
 #include "strong/leader/event_server.hpp"
+#include "strong/leader/intake.hpp"
 #include "strong/leader/lease_server.hpp"
+#include "strong/leader/mover.hpp"
 #include "strong/leader/participant.hpp"
 #include "strong/leader/read_coordinator.hpp"
 #include "strong/leader/read_server.hpp"
@@ -16,8 +18,6 @@
 #include "strong/leader/term_context.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/key_head.hpp"
-#include "strong/split/intake.hpp"
-#include "strong/split/mover.hpp"
 
 #include <tuple>
 #include <utility>

@@ -3,8 +3,8 @@
 
 #include "strong/model/holds.hpp"
 #include "strong/model/row_owner.hpp"
+#include "strong/model/split_records.hpp"
 #include "strong/request.hpp"
-#include "strong/split/records.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -6,7 +6,7 @@
 #include "strong/model/locks.hpp"
 #include "strong/model/logged_tables.hpp"
 #include "strong/model/rows.hpp"
-#include "strong/split/records.hpp"
+#include "strong/model/split_records.hpp"
 
 #include <optional>
 #include <vector>

@@ -5,8 +5,8 @@
 #include "strong/index/index_messages.hpp"
 #include "strong/model/logged_tables.hpp"
 #include "strong/model/rows.hpp"
+#include "strong/model/split_records.hpp"
 #include "strong/request.hpp"
-#include "strong/split/records.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "strong/split/batches.hpp"
+#include "strong/leader/split_batches.hpp"
 
 #include "base/coding.hpp"
 #include "strong/leader/effects.hpp"

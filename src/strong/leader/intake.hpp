@@ -2,7 +2,7 @@
 #pragma once
 
 #include "strong/leader/term_context.hpp"
-#include "strong/split/records.hpp"
+#include "strong/model/split_records.hpp"
 
 #include <optional>
 #include <string>

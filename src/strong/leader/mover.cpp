@@ -1,4 +1,4 @@
-#include "strong/split/mover.hpp"
+#include "strong/leader/mover.hpp"
 
 #include "strong/model/encoding.hpp"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "strong/model/row_owner.hpp"
-#include "strong/split/records.hpp"
+#include "strong/model/split_records.hpp"
 
 #include <cstddef>
 #include <optional>

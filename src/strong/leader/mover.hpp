@@ -2,8 +2,8 @@
 // deletes their rows (docs/internals/shard-splits.md).
 #pragma once
 
+#include "strong/leader/split_batches.hpp"
 #include "strong/leader/term_context.hpp"
-#include "strong/split/batches.hpp"
 #include "strong/split_stage.hpp"
 
 #include <cstddef>

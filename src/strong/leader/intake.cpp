@@ -1,7 +1,7 @@
-#include "strong/split/intake.hpp"
+#include "strong/leader/intake.hpp"
 
+#include "strong/leader/split_batches.hpp"
 #include "strong/model/encoding.hpp"
-#include "strong/split/batches.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -12,6 +12,9 @@ namespace ouro::strong {
 /// For engine::TableSpec::split. Nothing for other kinds of row.
 std::optional<engine::ValueSplit> split_key_row(std::string_view key, std::string_view row);
 
+/// Whether `bytes` is a head, and not the row itself. The two can have the same size.
+bool is_row_head(std::string_view key, std::string_view bytes);
+
 /// The size of a row of any kind, of which `bytes` may be only the head.
 std::size_t whole_row_size(std::string_view key, std::string_view bytes);
 

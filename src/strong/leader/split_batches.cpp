@@ -87,8 +87,8 @@ Result<RowBatch> read_rows_to_copy(const Rows& rows, const std::string& from,
   const auto select = [&child](std::string_view key, const SharedBytes& head, RowBatch& found) {
     if (!child.owns_row(key)) return;
     RowChange& change = found.changes.emplace_back(delete_row(std::string(key)));
-    if (const std::size_t size = whole_row_size(key, head.view()); size != head.size())
-      found.bytes += size;
+    if (is_row_head(key, head.view()))
+      found.bytes += whole_row_size(key, head.view());
     else
       change.value = SharedBytes(std::string(head.view()));
   };

@@ -40,8 +40,12 @@ std::optional<KeyRow> decode_key_row(const SharedBytes& bytes) {
   return decode_row_prefix(bytes.part(key_head_mark.size()));
 }
 
+bool is_row_head(std::string_view key, std::string_view bytes) {
+  return is_key_row(key) && bytes.starts_with(key_head_mark);
+}
+
 std::size_t whole_row_size(std::string_view key, std::string_view bytes) {
-  if (!is_key_row(key) || !bytes.starts_with(key_head_mark)) return bytes.size();
+  if (!is_row_head(key, bytes)) return bytes.size();
   const std::optional<KeyRow> row = decode_key_row(SharedBytes(nullptr, bytes));
   return row ? bytes.size() - key_head_mark.size() + row->partial_size : bytes.size();
 }

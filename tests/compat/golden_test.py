@@ -17,6 +17,7 @@ from golden_transfer import Transfer
 from golden_types import TypeChecks
 from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0
 from servers import CURRENT
+from shard_load import has_grown
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
 CHANGES = {"log0": "put", "log1": "put", "log2": "put", "log3": "put", "table0": "delete"}
@@ -234,6 +235,26 @@ class Cluster020(StrongChecks, AccessChecks, Cluster, unittest.TestCase):
 
 class Cluster020AtTheHighestLevel(AtTheHighestLevel, Cluster020):
     pass
+
+
+class Grown020(StrongChecks, unittest.TestCase):
+    """Repeats the checks of strong buckets after they have grown."""
+    release = V0_2_0
+    client = AccessChecks.client
+
+    @classmethod
+    def setUpClass(cls):
+        cls.expected = cls.release.expected
+        cls.nodes = golden_servers(cls.release, cls.addClassCleanup)
+        servers.start(cls.nodes, CURRENT)
+        servers.raise_feature_level(cls.nodes, servers.highest_level())
+        for bucket in ("bank", "jobs"):
+            servers.output_of(cls.nodes[0].command("bucket", "set", bucket, "shards=8"))
+            servers.wait_until(lambda: has_grown(cls.nodes[0], bucket, 8), f"{bucket} has grown")
+
+
+class Grown040(Grown020):
+    release = V0_4_0
 
 
 class Files030(Files, unittest.TestCase):

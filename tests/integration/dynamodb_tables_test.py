@@ -39,7 +39,7 @@ class TableTest(DynamoDBTest):
     def add_color_index(self, table):
         table.update(AttributeDefinitions=attributes(color="S"),
                      GlobalSecondaryIndexUpdates=[{"Create": index("colors", "color")}])
-        wait_until(lambda: self.describe(table)["GlobalSecondaryIndexes"][0]["IndexStatus"] == "ACTIVE", 30, "the index")
+        wait_until(lambda: self.describe(table)["GlobalSecondaryIndexes"][0]["IndexStatus"] == "ACTIVE", 30, "built")
 
     def delete(self, table):
         self.assertEqual(table.delete()["TableDescription"]["TableStatus"], "DELETING")
@@ -137,7 +137,7 @@ class Tables(TableTest):
 
         wait_until(lambda: counts() == (99, 99, 99), 30, "the sizes")
         series = f'ouro_dynamodb_table_items{{bucket="dynamodb",table="{table.name}"}}'.encode()
-        wait_until(lambda: any(series in each.ask("GET", "/metrics").body for each in self.cluster.nodes), 30, "metrics")
+        wait_until(lambda: any(series in each.ask("GET", "/metrics").body for each in self.cluster.nodes), 30, series)
         self.delete(table)
         self.assertEqual(node.ask("GET", f"/v1/kv/dynamodb?prefix={table.name}/").json()["items"], [])
         self.assertEqual((ids(self.table()), len(ids(neighbor))), ([], 3))
@@ -151,6 +151,9 @@ class Tables(TableTest):
             response = node.ask(method, path, body, {"Content-Type": "application/merge-patch+json"})
             self.assert_problem(response, 409, "wrong_type")
         self.assertEqual(node.ask("GET", path).json(), {"id": "0000", "color": "red"})
+        query = json.dumps({"where": {"color": "red"}, "prefix": f"{table.name}/"})
+        found = node.ask("POST", "/v1/query/dynamodb", query, {"Content-Type": "application/json"}).json()
+        self.assertEqual([item["key"] for item in found["items"]], [listed["key"]])
 
 
 class Backups(TableTest):
@@ -167,7 +170,8 @@ class Backups(TableTest):
         fill(table, 40)
         table.put_item(Item={"id": "unfit", "color": 1})
         self.add_color_index(table)
-        self.client.update_time_to_live(TableName="orders", TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"})
+        self.client.update_time_to_live(TableName="orders",
+                                        TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"})
         saved = ids(table)
         self.backup("create")
 
@@ -175,7 +179,8 @@ class Backups(TableTest):
             restored = self.resource.Table(name)
             self.assertEqual((ids(restored), ids(restored, IndexName="colors")), (saved, saved[:-1]))
             self.assertIn("Item", restored.get_item(Key={"id": "0007"}))
-            self.assertEqual(self.client.describe_time_to_live(TableName=name)["TimeToLiveDescription"]["AttributeName"], "t")
+            ttl = self.client.describe_time_to_live(TableName=name)["TimeToLiveDescription"]
+            self.assertEqual(ttl["AttributeName"], "t")
 
         self.delete(table)
         create_table(self.resource, "orders", {"id": "N"}).put_item(Item={"id": 1})

@@ -117,7 +117,7 @@ TEST_CASE("a deletion during a split and a change of leader leaves no row in eit
       for (int step = 0; step < 8; ++step) bucket.step(&random);
     }
     REQUIRE(bucket.grown());
-    bucket.advance(3s);
+    bucket.advance(7s);  // the rows of a dropped index go after five seconds
     for (const unsigned shard : {0U, 1U}) {
       CHECK(bucket.count(shard, RowKind::key) + bucket.count(shard, RowKind::index) == 0);
       CHECK(bucket.survey(shard).of(2).ready);

@@ -35,34 +35,6 @@ Error about_bucket(const std::string& bucket, const Error& error) {
   return {error.code, "cannot back up bucket " + bucket + ": " + error.message};
 }
 
-/// Fails if a restore holds locks, or has taken any after `epoch`.
-Status check_no_restore(const ClusterInfo& now, std::uint64_t epoch) {
-  if (!now.restores.empty()) {
-    const RestoreInfo& restore = now.restores.front();
-    const std::size_t listed = std::min<std::size_t>(restore.buckets.size(), 5);
-    const std::size_t others = restore.buckets.size() - listed;
-    return Error{
-        ErrorCode::exists,
-        fmt::format("restore {0:016x} of bucket {1}{2} is unfinished, so no backup was made. Wait "
-                    "for it; if it was interrupted, repeat it, or abandon it with: ouro api DELETE "
-                    "/v1/backup/restores/{0:016x}",
-                    restore.id, fmt::join(std::span(restore.buckets).first(listed), ", "),
-                    others == 0 ? "" : fmt::format(" and {} more", others))};
-  }
-  if (!now.last_restore || now.last_restore->epoch <= epoch) return {};
-  return Error{ErrorCode::exists,
-               fmt::format("restore {:016x} ran during the backup, so no backup was made; repeat "
-                           "the command",
-                           now.last_restore->id)};
-}
-
-/// Whether a restore may have replaced keys after `time`. A restore by prefix leaves the generation
-/// as it is, and a checkpoint has no epoch.
-bool is_restored_after(const ClusterInfo& now, WallTime time) {
-  constexpr WallTime clock_skew_max = 1'000'000;
-  return now.last_restore && now.last_restore->time + clock_skew_max >= time;
-}
-
 class BackupRun {
  public:
   BackupRun(Cluster& cluster, Repository& repository, const CreateOptions& options)

@@ -4,6 +4,10 @@
 
 #include <fmt/format.h>
 
+#include <fmt/ranges.h>
+#include <algorithm>
+#include <span>
+
 namespace ouro::backup {
 
 bool UnfinishedRestore::is_into(std::uint64_t identity) const {
@@ -62,6 +66,31 @@ void discard_journals(Repository& repository, std::uint64_t identity, const std:
   for (const UnfinishedRestore& restore : *restores)
     if (restore.is_into(identity) && restore.backup == backup)
       discard_journal(repository, restore.journal);
+}
+
+Status check_no_restore(const ClusterInfo& now, std::uint64_t epoch) {
+  if (!now.restores.empty()) {
+    const RestoreInfo& restore = now.restores.front();
+    const std::size_t listed = std::min<std::size_t>(restore.buckets.size(), 5);
+    const std::size_t others = restore.buckets.size() - listed;
+    return Error{
+        ErrorCode::exists,
+        fmt::format("restore {0:016x} of bucket {1}{2} is unfinished, so no backup was made. Wait "
+                    "for it; if it was interrupted, repeat it, or abandon it with: ouro api DELETE "
+                    "/v1/backup/restores/{0:016x}",
+                    restore.id, fmt::join(std::span(restore.buckets).first(listed), ", "),
+                    others == 0 ? "" : fmt::format(" and {} more", others))};
+  }
+  if (!now.last_restore || now.last_restore->epoch <= epoch) return {};
+  return Error{ErrorCode::exists,
+               fmt::format("restore {:016x} ran during the backup, so no backup was made; repeat "
+                           "the command",
+                           now.last_restore->id)};
+}
+
+bool is_restored_after(const ClusterInfo& now, WallTime time) {
+  constexpr WallTime clock_skew_max = 1'000'000;
+  return now.last_restore && now.last_restore->time + clock_skew_max >= time;
 }
 
 }  // namespace ouro::backup

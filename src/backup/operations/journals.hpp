@@ -32,4 +32,11 @@ void discard_journal(Repository& repository, const std::string& name);
 /// Discards the journals of all restores of a backup into a cluster that now has all of it.
 void discard_journals(Repository& repository, std::uint64_t identity, const std::string& backup);
 
+/// Fails if a restore holds locks, or has taken any after `epoch`.
+Status check_no_restore(const ClusterInfo& now, std::uint64_t epoch);
+
+/// Whether a restore may have replaced keys after `time`. A restore by prefix leaves the generation
+/// as it is, and a checkpoint has no epoch.
+bool is_restored_after(const ClusterInfo& now, WallTime time);
+
 }  // namespace ouro::backup

@@ -13,11 +13,7 @@
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
-#include "backup/operations/verify.hpp"
 #include "base/feature.hpp"
-
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <mutex>
@@ -237,18 +233,6 @@ class RestoreRun {
     return occupied;
   }
 
-  Error not_replaced(const std::vector<std::string>& occupied) const {
-    if (!options_.table.empty())
-      return {ErrorCode::exists, "table " + manifest_.buckets.front().info.tables.front().name +
-                                     " exists; nothing was changed. Pass --yes to replace it, or "
-                                     "restore it under another name with --as"};
-    return {
-        ErrorCode::exists,
-        fmt::format("not empty: {}bucket {}; nothing was changed. Pass --yes to replace "
-                    "the contents, or restore one bucket under another name with --as",
-                    options_.prefix.empty() ? "" : "that prefix in ", fmt::join(occupied, ", "))};
-  }
-
   Status take_table_step(bool loaded) {
     const auto has_tables = [](const BucketBackup& bucket) { return !bucket.info.tables.empty(); };
     if (std::ranges::none_of(manifest_.buckets, has_tables)) return {};
@@ -266,18 +250,13 @@ class RestoreRun {
       return Error{ErrorCode::unsupported,
                    "replacing keys by prefix needs feature level 3; nothing was changed. Finish "
                    "the upgrade, or restore under another name with --as"};
-    if (!options_.may_replace || !options_.may_replace(occupied)) return not_replaced(occupied);
+    if (!options_.may_replace || !options_.may_replace(occupied))
+      return not_replaced(options_, occupied);
     if (!doubt_.empty())
       return Error{ErrorCode::invalid_argument,
                    doubt_ + "; nothing was changed. Choose one with --backup"};
     if (survey_ && survey_->intact) return repository_.lock().confirm();
-    const auto problems =
-        ChunkVerifier(repository_, options_.workers).verify(manifest_.buckets, key_);
-    if (!problems) return problems.error();
-    if (problems->empty()) return repository_.lock().confirm();
-    for (const std::string& problem : *problems) environment_.notify(problem);
-    return Error{ErrorCode::corruption,
-                 "backup " + journal_.backup + " is damaged; nothing was changed"};
+    return check_intact(repository_, manifest_, key_, options_.workers);
   }
 
   Result<RestorePlan> plan() {

@@ -5,11 +5,13 @@
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
+#include "backup/operations/verify.hpp"
 #include "base/feature.hpp"
 #include "base/quorum_counts.hpp"
 #include "runtime/backup_records.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -215,6 +217,27 @@ Error as_incomplete(Error error) {
   if (const std::size_t at = error.message.find(untrue); at != std::string::npos)
     error.message.erase(at, untrue.size());
   return {ErrorCode::io, error.message + "; the restore is incomplete, so repeat the command"};
+}
+
+Error not_replaced(const RestoreOptions& options, const std::vector<std::string>& occupied) {
+  if (!options.table.empty())
+    return {ErrorCode::exists, "table " + restored_table_name(options) +
+                                   " exists; nothing was changed. Pass --yes to replace it, or "
+                                   "restore it under another name with --as"};
+  return {ErrorCode::exists,
+          fmt::format("not empty: {}bucket {}; nothing was changed. Pass --yes to replace "
+                      "the contents, or restore one bucket under another name with --as",
+                      options.prefix.empty() ? "" : "that prefix in ", fmt::join(occupied, ", "))};
+}
+
+Status check_intact(Repository& repository, const Manifest& manifest, const MasterKey* key,
+                    unsigned workers) {
+  const auto problems = ChunkVerifier(repository, workers).verify(manifest.buckets, key);
+  if (!problems) return problems.error();
+  if (problems->empty()) return repository.lock().confirm();
+  for (const std::string& problem : *problems) repository.environment().notify(problem);
+  return Error{ErrorCode::corruption,
+               "backup " + manifest.summary.id + " is damaged; nothing was changed"};
 }
 
 }  // namespace ouro::backup

@@ -64,4 +64,11 @@ Status check_value_size(const BucketInfo& bucket, std::size_t size);
 /// would mean that nothing was changed.
 Error as_incomplete(Error error);
 
+/// The error for the buckets, or the table, that the user has not agreed to replace.
+Error not_replaced(const RestoreOptions& options, const std::vector<std::string>& occupied);
+
+/// Reads every chunk, and confirms the destination's lock. Error corruption.
+Status check_intact(Repository& repository, const Manifest& manifest, const MasterKey* key,
+                    unsigned workers);
+
 }  // namespace ouro::backup

@@ -37,6 +37,10 @@ RestoreOptions with_table_prefix(RestoreOptions options) {
   return options;
 }
 
+std::string restored_table_name(const RestoreOptions& options) {
+  return options.prefix.substr(0, options.prefix.size() - 1);
+}
+
 Result<std::vector<BucketBackup>> select_table(std::vector<BucketBackup> buckets,
                                                const RestoreOptions& options) {
   if (options.table.empty()) {
@@ -59,8 +63,7 @@ Result<std::vector<BucketBackup>> select_table(std::vector<BucketBackup> buckets
     return Error{ErrorCode::invalid_argument,
                  "several buckets have a table " + options.table + "; pass one --bucket"};
   SavedTable& table = buckets.front().info.tables.front();
-  table.renamed_from =
-      std::exchange(table.name, options.prefix.substr(0, options.prefix.size() - 1));
+  table.renamed_from = std::exchange(table.name, restored_table_name(options));
   return buckets;
 }
 

@@ -16,6 +16,8 @@ namespace ouro::backup {
 /// Turns the selection of a table into a restore by prefix: `prefix` then has the table's new name,
 /// and `rename` is empty. Other options are returned as they are.
 [[nodiscard]] RestoreOptions with_table_prefix(RestoreOptions options);
+/// That new name.
+[[nodiscard]] std::string restored_table_name(const RestoreOptions& options);
 
 /// Narrows `buckets` to the table of such options. Errors: not_found; invalid_argument if several
 /// buckets have it, or if any other prefix would apply to tables.

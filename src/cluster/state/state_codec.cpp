@@ -176,6 +176,14 @@ void table_set_fields(FieldDecoder<>& io, std::shared_ptr<const TableSet>& table
   tables = std::make_shared<const TableSet>(std::move(decoded));
 }
 
+void autopilot_and_tables_fields(auto& io, State& state) {
+  const bool has_tables = !state.tables.empty();
+  if (io.trailing(has_tables || state.autopilot != AutopilotState())) io(state.autopilot);
+  if (io.trailing(has_tables))
+    io(map_of(state.tables, StateLimits::bucket_names, bucket_name_field,
+              [&io](auto& tables) { table_set_fields(io, tables); }));
+}
+
 Error damaged(const std::string& why) {
   return {ErrorCode::corruption,
           "the metadata snapshot is corrupt (" + why + "): fetch it from another node"};
@@ -190,8 +198,7 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool has_tables = !state.tables.empty();
-  const bool has_holders = has_tables || state.holders.changed_at != 0;
+  const bool has_holders = !state.tables.empty() || state.holders.changed_at != 0;
   const bool has_outcomes = has_holders || !state.ended_changes.empty();
   const bool has_losses = has_outcomes || !state.losses.empty();
   const bool indexed = has_losses || !state.indexes.empty();
@@ -241,11 +248,7 @@ void fields(auto& io, State& state) {
   if (io.trailing(has_losses)) io(at_most(state.losses, StateLimits::losses));
   if (io.trailing(has_outcomes)) io(at_most(state.ended_changes, StateLimits::ended_changes));
   if (io.trailing(has_holders)) holders_fields(io, state);
-  if (io.trailing(has_tables || (has_holders && state.autopilot != AutopilotState())))
-    io(state.autopilot);
-  if (io.trailing(has_tables))
-    io(map_of(state.tables, StateLimits::bucket_names, bucket_name_field,
-              [&io](auto& tables) { table_set_fields(io, tables); }));
+  if (io.trailing(has_holders)) autopilot_and_tables_fields(io, state);
 }
 
 std::string encode_state(const State& state) {

@@ -89,8 +89,7 @@ NameOrder query_order(const IndexQuery& request, const cluster::View& view,
 
 std::optional<Failure> check_queryable(const cluster::View& view, const std::string& bucket) {
   const cluster::BucketType type = view.bucket(bucket).type;
-  if (type == cluster::BucketType::value || type == cluster::BucketType::document)
-    return std::nullopt;
+  if (type != cluster::BucketType::counter && type != cluster::BucketType::set) return std::nullopt;
   return Failure{FailureCode::wrong_type, "bucket " + bucket +
                                               " has type=" + std::string(cluster::name(type)) +
                                               ", and only values and documents can be queried"};

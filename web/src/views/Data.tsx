@@ -31,7 +31,7 @@ const encoded = (query: URLSearchParams) => String(query).replaceAll('+', '%20')
 
 type BucketList = { defaults: Bucket; buckets: Bucket[] };
 
-const typeOf = (bucket: Bucket | undefined) => bucket?.type ?? 'value';
+const typeOf = (bucket: Bucket | undefined): string => bucket?.type ?? 'value';
 
 /** Sampled counts keep three digits. The size of a bucket of sets counts their members. */
 export function keysText(bucket: Bucket, size: BucketSize | undefined): string {

@@ -96,8 +96,8 @@ Task<std::vector<SharedTable>> TableCatalog::list() {
   std::vector<SharedTable> tables;
   if (all == nullptr) co_return tables;
   strong::TableSurvey shards;
-  if (!std::ranges::all_of(all->by_name, [](const auto& each) { return is_settled(*each.second); }))
-    shards = co_await survey(0);
+  const auto is_changing = [](const auto& each) { return !is_settled(*each.second); };
+  if (std::ranges::any_of(all->by_name, is_changing)) shards = co_await survey(0);
   for (const auto& entry : all->by_name) {
     SharedTable table = entry.second;
     if (!is_settled(*table)) table = co_await advance(table, shards);

@@ -235,8 +235,9 @@ TEST_CASE("a fault in any stage of a split leaves DynamoDB tables exact",
           "[strong-sim][strong-tables]") {
   Seeds seeds(8, 2);
   for (const std::uint64_t seed : seeds) {
-    SplitRun run(seed, 3 + static_cast<unsigned>(seed % 3),
-                 busy_clients(seed, {"table-counters", "table-indexes", "table-lifecycle"}));
+    CampaignOptions work = busy_clients(seed, {});
+    work.workloads = {"table-counters", "table-indexes", "table-lifecycle"};
+    SplitRun run(seed, 3 + static_cast<unsigned>(seed % 3), std::move(work));
     for (unsigned doubling = 0; doubling < 3; ++doubling)
       run.interrupt_doubling(stages.at((seed + doubling) % stages.size()));
     CHECK(run.finish(seeds).of("every increment returns another count") > 0);

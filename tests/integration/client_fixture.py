@@ -8,7 +8,7 @@ from fault_proxy import FaultProxy
 class ClientCluster(ClusterTest):
     """Three secure nodes, the watched buckets `eventual`, `dropped` and `strong`, and two users.
 
-    `token` has all data grants and manages the bucket `indexed`, and `reader_token` can only read and list.
+    `token` has all data grants and manages `indexed` and `seats`, and `reader_token` can only read and list.
     `proxy` leads to n2 without TLS. `seed` is n1, the node that tests kill.
     """
 
@@ -21,8 +21,9 @@ class ClientCluster(ClusterTest):
         cls.admin("PUT", "/v1/buckets/dropped", {"watch": True})
         cls.admin("PUT", "/v1/buckets/strong", {"watch": True, "conflict": "strong", "shards": 2})
         verbs = ["read", "write", "delete", "list", "watch", "lock"]
-        indexing = {"bucket": "indexed", "verbs": ["bucket_admin"]}
-        cls.admin("PUT", "/v1/auth/roles/app", {"grants": [{"bucket": "*", "verbs": verbs}, indexing]})
+        cls.admin("PUT", "/v1/buckets/seats", {"conflict": "strong", "shards": 1})
+        indexing = [{"bucket": name, "verbs": ["bucket_admin"]} for name in ("indexed", "seats")]
+        cls.admin("PUT", "/v1/auth/roles/app", {"grants": [{"bucket": "*", "verbs": verbs}, *indexing]})
         cls.admin("PUT", "/v1/auth/users/app", {"roles": ["app"]})
         cls.token = cls.admin("POST", "/v1/auth/tokens", {"user": "app"}).json()["token"]
         cls.admin("PUT", "/v1/auth/roles/reader", {"grants": [{"bucket": "*", "verbs": ["read", "list"]}]})

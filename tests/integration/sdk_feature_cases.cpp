@@ -98,7 +98,7 @@ TEST_CASE("an index is created, queried and dropped") {
 }
 
 TEST_CASE("a strong bucket has unique values, and updates by query that are sent once") {
-  const Bucket bucket = direct("strong");
+  const Bucket bucket = direct("seats");
   const Index index{.name = "seat", .fields = {"n"}, .unique = true, .prefix = "seat/"};
   CHECK(bucket.create_index(index).value().index.unique);
   CHECK(bucket.count({.index = "seat", .snapshot = true}).value() == 0);  // waits for the build
@@ -111,7 +111,7 @@ TEST_CASE("a strong bucket has unique values, and updates by query that are sent
             .compared == std::vector{true, false});
 
   const Selection vacant{"seat", R"({"by":null})"};
-  const Bucket lossy = proxied("strong");
+  const Bucket lossy = proxied("seats");
   script("refuse drop");
   CHECK(lossy.update_where(vacant, R"({"by":"ann"})").error().outcome_unknown());
   CHECK(bucket.count({"seat", vacant.where}).value() == 1);

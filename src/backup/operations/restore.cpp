@@ -437,8 +437,7 @@ class RestoreRun {
     complete.done = complete.started = tasks_.size();
     const Result<bool> same = matches_progress(complete, states);
     if (!same) return same.error();
-    if (*same) return {};
-    return guard_.explain_difference();
+    return *same ? Status() : guard_.explain_difference();
   }
 
   Status finish() {
@@ -456,9 +455,8 @@ class RestoreRun {
     const auto unlock = [this] { return guard_.unlock(); };
     const bool partial = !options_.prefix.empty();  // replacing a prefix leaves the indexes alone
     const IndexRestore indexes{info_, manifest_.buckets, *states, partial};
-    Status indexed = partial && !journal_.into_empty
-                         ? unlock()
-                         : restore_indexes(cluster_, environment_, indexes, unlock);
+    const bool skips = partial && !journal_.into_empty;
+    Status indexed = skips ? unlock() : restore_indexes(cluster_, environment_, indexes, unlock);
     if (!indexed) return indexed;
     if (options_.access)
       if (Status set = retried([&] { return cluster_.import_access(access_.json); }); !set)

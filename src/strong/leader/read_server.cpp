@@ -30,7 +30,7 @@ Status scan_values_in_reverse(
     const std::function<ScanStep(std::string_view, const SharedBytes&)>& visit) {
   Status fetched;
   const auto visit_whole = [&](std::string_view key, const SharedBytes& stored) {
-    if (whole_row_size(key, stored.view()) == stored.size()) return visit(key, stored);
+    if (!is_row_head(key, stored.view())) return visit(key, stored);
     const Result<std::optional<SharedBytes>> row =
         rows.get(key, {.snapshot = snapshot, .fill_cache = false});
     if (row && *row) return visit(key, **row);

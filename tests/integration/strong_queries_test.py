@@ -15,7 +15,7 @@ INDEXES = {
 }
 CONDITIONS = [
     {}, {"n": 3}, {"n": {"gt": 2, "lte": 6}}, {"n": {"in": [1, 8, None]}}, {"n": {"ne": 4}}, {"n": {"exists": False}},
-    {"n": 2, "name": {"prefix": "A"}}, {"tags": {"gte": 3}}, {"tags": {"all": [1, 2]}},
+    {"n": 2, "name": {"prefix": "A"}}, {"tags": {"gte": 3}}, {"all": [{"tags": 1}, {"tags": 2}]},
     {"any": [{"n": 1}, {"tags": 5}]}, {"lines.sku": "a", "lines.count": 2},
     {"lines": {"element": {"sku": "a", "count": {"gt": 0}}}},
     {"id": 1000, "name": "ZOE"}, {"id": 1000, "name": "zoe", "n": 7}, {"id": 1001, "name": "zoe"},

@@ -93,4 +93,9 @@ bool is_restored_after(const ClusterInfo& now, WallTime time) {
   return now.last_restore && now.last_restore->time + clock_skew_max >= time;
 }
 
+std::string journal_name_for(const ClusterInfo& cluster, const RestoreOptions& options) {
+  const std::string& name = options.table.empty() ? options.rename : options.table;
+  return journal_name(cluster.identity(), options.buckets, name, options.prefix);
+}
+
 }  // namespace ouro::backup

@@ -3,6 +3,7 @@
 
 #include "backup/cluster.hpp"
 #include "backup/operations/catalog.hpp"
+#include "backup/operations/restore.hpp"
 
 #include <cstdint>
 #include <string>
@@ -19,6 +20,9 @@ struct UnfinishedRestore {
   /// Says which restore this is, and how to finish or abandon it.
   std::string description() const;
 };
+
+/// The journal of a restore of that selection, after with_table_prefix().
+std::string journal_name_for(const ClusterInfo& cluster, const RestoreOptions& options);
 
 /// Those that the destination has a journal of, whether they run or were interrupted.
 Result<std::vector<UnfinishedRestore>> unfinished_restores(Repository& repository);

@@ -66,10 +66,7 @@ class RestoreRun {
     return with_retries(environment_, attempt);
   }
 
-  std::string journal_object() const {
-    const std::string& name = options_.table.empty() ? options_.rename : options_.table;
-    return journal_name(info_.identity(), options_.buckets, name, options_.prefix);
-  }
+  std::string journal_object() const { return journal_name_for(info_, options_); }
 
   WallTime cluster_time() {
     return info_.time +

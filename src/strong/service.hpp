@@ -2,7 +2,7 @@
 #pragma once
 
 #include "runtime/task.hpp"
-#include "strong/index/requests.hpp"
+#include "strong/index_requests.hpp"
 #include "strong/request.hpp"
 #include "strong/table_survey.hpp"
 

@@ -22,8 +22,8 @@ if get_option('b_sanitize').contains('address')
       'cli/interchange/record_builder', 'cli/interchange/record_input', 'cli/interchange/text_input',
       'cli/interchange/timestamp', 'cli/interchange/column_types'],
     'strong_decoders': [
-      'strong/index/index_rows', 'strong/index/where', 'strong/index/claims', 'strong/index/index_changes',
-      'strong/index/json_schema', 'strong/index/shard_index', 'strong/index/table_schema',
+      'strong/model/index/index_rows', 'strong/model/index/where', 'strong/model/index/claims', 'strong/model/index/index_changes',
+      'strong/model/index/json_schema', 'strong/model/index/shard_index', 'strong/model/index/table_schema',
       'strong/model/commit', 'strong/model/cursors', 'strong/model/encoding', 'strong/model/evaluate',
       'strong/model/json_edit', 'strong/model/leases', 'strong/model/locks', 'strong/model/plan',
       'strong/model/layout', 'strong/model/numbers', 'strong/model/rows', 'strong/request', 'strong/model/items'],

@@ -1,11 +1,11 @@
 #include "tests/strong/indexed_bucket.hpp"
 
 #include "base/text.hpp"
-#include "strong/index/claims.hpp"
-#include "strong/index/index_census.hpp"
-#include "strong/index/index_rows.hpp"
-#include "strong/index/json_schema.hpp"
-#include "strong/index/page_merge.hpp"
+#include "strong/model/index/claims.hpp"
+#include "strong/model/index/index_census.hpp"
+#include "strong/model/index/index_rows.hpp"
+#include "strong/model/index/json_schema.hpp"
+#include "strong/model/index/page_merge.hpp"
 #include "strong/model/key_head.hpp"
 
 #include <utility>

@@ -1,7 +1,7 @@
 // A FakeBucket with indexes, and the client's side of their requests.
 #pragma once
 
-#include "strong/index/requests.hpp"
+#include "strong/index_requests.hpp"
 #include "tests/strong/fake_bucket.hpp"
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Unique indexes (rules U1 to U4), and random schedules with faults, a build and splits.
-#include "strong/index/claims.hpp"
-#include "strong/index/index_rows.hpp"
-#include "strong/index/json_schema.hpp"
+#include "strong/model/index/claims.hpp"
+#include "strong/model/index/index_rows.hpp"
+#include "strong/model/index/json_schema.hpp"
 #include "tests/strong/indexed_bucket.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/seeds.hpp"

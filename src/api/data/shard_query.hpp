@@ -3,7 +3,7 @@
 
 #include "api/http/route.hpp"
 #include "kv/model/index/query.hpp"
-#include "strong/index/requests.hpp"
+#include "strong/index_requests.hpp"
 
 #include <memory>
 #include <string>

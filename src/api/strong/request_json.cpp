@@ -7,7 +7,7 @@
 #include "base/decimal.hpp"
 #include "kv/model/object.hpp"
 #include "runtime/header_text.hpp"
-#include "strong/index/where.hpp"
+#include "strong/model/index/where.hpp"
 #include "strong/model/json_edit.hpp"
 
 #include <algorithm>

@@ -2,9 +2,9 @@
 
 #include "base/check.hpp"
 #include "cluster/state/view.hpp"
-#include "strong/index/claims.hpp"
 #include "strong/model/commit.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/index/claims.hpp"
 
 #include <iterator>
 #include <utility>

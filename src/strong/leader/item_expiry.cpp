@@ -1,8 +1,8 @@
 #include "strong/leader/item_expiry.hpp"
 
-#include "strong/index/index_rows.hpp"
-#include "strong/index/table_schema.hpp"
 #include "strong/leader/item_sweep.hpp"
+#include "strong/model/index/index_rows.hpp"
+#include "strong/model/index/table_schema.hpp"
 
 #include <algorithm>
 #include <utility>

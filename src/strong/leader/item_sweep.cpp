@@ -1,8 +1,8 @@
 #include "strong/leader/item_sweep.hpp"
 
-#include "strong/index/index_changes.hpp"
-#include "strong/index/index_rows.hpp"
 #include "strong/leader/head_rows.hpp"
+#include "strong/model/index/index_changes.hpp"
+#include "strong/model/index/index_rows.hpp"
 
 #include <algorithm>
 #include <map>

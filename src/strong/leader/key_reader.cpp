@@ -1,8 +1,8 @@
 #include "strong/leader/key_reader.hpp"
 
-#include "strong/index/index_reader.hpp"
 #include "strong/leader/head_rows.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/index/index_reader.hpp"
 #include "strong/model/key_head.hpp"
 
 #include <algorithm>

@@ -1,10 +1,10 @@
 // Reads key rows, receipts and claims as pending writes leave them, without blocking the loop.
 #pragma once
 
-#include "strong/index/index_catalog.hpp"
 #include "strong/leader/effects.hpp"
 #include "strong/leader/journal.hpp"
 #include "strong/leader/ownership.hpp"
+#include "strong/model/index/index_catalog.hpp"
 #include "strong/model/messages.hpp"
 
 namespace ouro::strong {

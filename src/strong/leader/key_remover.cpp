@@ -1,5 +1,5 @@
 #include "strong/leader/key_remover.hpp"
-#include "strong/index/index_changes.hpp"
+#include "strong/model/index/index_changes.hpp"
 
 #include <memory>
 

@@ -1,11 +1,10 @@
 // The state machine of a shard's leader: loads its state, admits requests and dispatches them.
 #include "cluster/state/view.hpp"
 #include "strong/factory.hpp"
-#include "strong/index/claims.hpp"
-#include "strong/index/indexer.hpp"
 #include "strong/leader/coordinator.hpp"
 #include "strong/leader/delivery.hpp"
 #include "strong/leader/event_server.hpp"
+#include "strong/leader/index/indexer.hpp"
 #include "strong/leader/intake.hpp"
 #include "strong/leader/lease_server.hpp"
 #include "strong/leader/mover.hpp"
@@ -17,6 +16,7 @@
 #include "strong/leader/table_server.hpp"
 #include "strong/leader/term_context.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/index/claims.hpp"
 #include "strong/model/key_head.hpp"
 
 #include <tuple>

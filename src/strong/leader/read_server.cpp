@@ -1,8 +1,8 @@
 #include "strong/leader/read_server.hpp"
 
-#include "strong/index/index_page.hpp"
 #include "strong/leader/coordinator.hpp"
 #include "strong/leader/head_rows.hpp"
+#include "strong/leader/index/index_page.hpp"
 #include "strong/leader/page_source.hpp"
 #include "strong/leader/reverse_scan.hpp"
 #include "strong/model/encoding.hpp"

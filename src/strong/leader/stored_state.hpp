@@ -1,7 +1,7 @@
 // Loads what a new leader keeps in memory.
 #pragma once
 
-#include "strong/index/index_catalog.hpp"
+#include "strong/model/index/index_catalog.hpp"
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
 #include "strong/model/logged_tables.hpp"

@@ -1,7 +1,6 @@
 // What all parts of a leader's state machine share.
 #pragma once
 
-#include "strong/index/index_catalog.hpp"
 #include "strong/leader/calls.hpp"
 #include "strong/leader/effects.hpp"
 #include "strong/leader/hold_queue.hpp"
@@ -9,6 +8,7 @@
 #include "strong/leader/key_reader.hpp"
 #include "strong/leader/key_remover.hpp"
 #include "strong/leader/ownership.hpp"
+#include "strong/model/index/index_catalog.hpp"
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
 #include "strong/model/plan.hpp"

@@ -2,8 +2,8 @@
 // a new member goes into `added`, and may differ from its default from feature level 3 on only.
 #pragma once
 
-#include "strong/index/index_fields.hpp"
 #include "strong/model/cursors.hpp"
+#include "strong/model/index/index_fields.hpp"
 #include "strong/model/messages.hpp"
 
 namespace ouro::strong {

@@ -2,7 +2,7 @@
 // alternatives is the wire format (docs/formats.md): add alternatives at the end only.
 #pragma once
 
-#include "strong/index/index_messages.hpp"
+#include "strong/model/index/index_messages.hpp"
 #include "strong/model/logged_tables.hpp"
 #include "strong/model/rows.hpp"
 #include "strong/model/split_records.hpp"

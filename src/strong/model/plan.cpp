@@ -2,7 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
-#include "strong/index/where.hpp"
+#include "strong/model/index/where.hpp"
 #include "strong/model/items.hpp"
 #include "strong/model/json_edit.hpp"
 #include "strong/model/numbers.hpp"

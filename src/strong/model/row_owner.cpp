@@ -1,6 +1,6 @@
 #include "strong/model/row_owner.hpp"
 
-#include "strong/index/index_rows.hpp"
+#include "strong/model/index/index_rows.hpp"
 #include "strong/model/rows.hpp"
 
 namespace ouro::strong {

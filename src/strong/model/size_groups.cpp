@@ -1,6 +1,6 @@
 #include "strong/size_groups.hpp"
 
-#include "strong/index/index_rows.hpp"
+#include "strong/model/index/index_rows.hpp"
 #include "strong/model/rows.hpp"
 
 namespace ouro::strong {

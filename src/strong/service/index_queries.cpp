@@ -2,10 +2,10 @@
 
 #include "base/hash.hpp"
 #include "runtime/coroutine.hpp"
-#include "strong/index/index_census.hpp"
-#include "strong/index/index_rows.hpp"
-#include "strong/index/json_schema.hpp"
-#include "strong/index/page_merge.hpp"
+#include "strong/model/index/index_census.hpp"
+#include "strong/model/index/index_rows.hpp"
+#include "strong/model/index/json_schema.hpp"
+#include "strong/model/index/page_merge.hpp"
 #include "strong/service/listing.hpp"
 
 #include <algorithm>

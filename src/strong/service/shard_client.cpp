@@ -3,8 +3,8 @@
 #include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
-#include "strong/index/claims.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/index/claims.hpp"
 #include "strong/model/rows.hpp"
 
 #include <algorithm>

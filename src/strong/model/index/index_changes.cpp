@@ -1,8 +1,8 @@
-#include "strong/index/index_changes.hpp"
+#include "strong/model/index/index_changes.hpp"
 
 #include "kv/model/index/index_schema.hpp"
-#include "strong/index/index_rows.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/index/index_rows.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,7 +1,7 @@
-#include "strong/index/claim_collector.hpp"
+#include "strong/leader/index/claim_collector.hpp"
 
-#include "strong/index/index_rows.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/index/index_rows.hpp"
 
 #include <chrono>
 #include <utility>

@@ -1,7 +1,7 @@
 // The indexes that a shard has logged. Pure.
 #pragma once
 
-#include "strong/index/index_messages.hpp"
+#include "strong/model/index/index_messages.hpp"
 
 #include <array>
 #include <cstddef>

@@ -1,7 +1,7 @@
 // The indexes that tables have: global and local secondary indexes, and one for the TTL. Pure.
 #pragma once
 
-#include "strong/index/row_schema.hpp"
+#include "strong/model/index/row_schema.hpp"
 
 #include <cstdint>
 #include <memory>

@@ -1,7 +1,7 @@
-#include "strong/index/claims.hpp"
+#include "strong/model/index/claims.hpp"
 
-#include "strong/index/index_rows.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/index/index_rows.hpp"
 
 #include <algorithm>
 #include <utility>

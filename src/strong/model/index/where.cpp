@@ -1,4 +1,4 @@
-#include "strong/index/where.hpp"
+#include "strong/model/index/where.hpp"
 
 #include "cluster/state/indexes.hpp"
 #include "kv/model/index/query.hpp"

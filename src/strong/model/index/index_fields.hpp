@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/fields.hpp"
-#include "strong/index/index_messages.hpp"
-#include "strong/index/index_rows.hpp"
+#include "strong/model/index/index_messages.hpp"
+#include "strong/model/index/index_rows.hpp"
 
 #include <algorithm>
 #include <utility>

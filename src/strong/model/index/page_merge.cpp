@@ -1,4 +1,4 @@
-#include "strong/index/page_merge.hpp"
+#include "strong/model/index/page_merge.hpp"
 
 #include "kv/scan/query_rows.hpp"
 

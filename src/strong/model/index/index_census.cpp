@@ -1,4 +1,4 @@
-#include "strong/index/index_census.hpp"
+#include "strong/model/index/index_census.hpp"
 
 #include "kv/model/index/index_report.hpp"
 

@@ -1,7 +1,7 @@
-#include "strong/index/index_builder.hpp"
+#include "strong/leader/index/index_builder.hpp"
 
-#include "strong/index/json_schema.hpp"
 #include "strong/leader/head_rows.hpp"
+#include "strong/model/index/json_schema.hpp"
 #include "strong/model/key_head.hpp"
 
 #include <algorithm>

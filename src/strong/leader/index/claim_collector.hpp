@@ -1,8 +1,8 @@
 // Deletes the claims of values that this shard's keys have given up (rule U3).
 #pragma once
 
-#include "strong/index/claim_sender.hpp"
-#include "strong/index/row_keys.hpp"
+#include "strong/leader/index/claim_sender.hpp"
+#include "strong/leader/index/row_keys.hpp"
 #include "strong/leader/term_context.hpp"
 
 #include <string>

@@ -1,11 +1,11 @@
-#include "strong/index/indexer.hpp"
+#include "strong/leader/index/indexer.hpp"
 
 #include "base/check.hpp"
 #include "kv/model/index/index_report.hpp"
 #include "kv/model/storage_key.hpp"
-#include "strong/index/index_rows.hpp"
-#include "strong/index/json_schema.hpp"
-#include "strong/index/table_schema.hpp"
+#include "strong/model/index/index_rows.hpp"
+#include "strong/model/index/json_schema.hpp"
+#include "strong/model/index/table_schema.hpp"
 
 #include <chrono>
 #include <map>

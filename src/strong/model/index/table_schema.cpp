@@ -1,4 +1,4 @@
-#include "strong/index/table_schema.hpp"
+#include "strong/model/index/table_schema.hpp"
 
 #include "base/decimal.hpp"
 #include "base/fields.hpp"

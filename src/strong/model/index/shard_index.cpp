@@ -1,8 +1,8 @@
-#include "strong/index/shard_index.hpp"
+#include "strong/model/index/shard_index.hpp"
 
-#include "strong/index/index_rows.hpp"
-#include "strong/index/json_schema.hpp"
-#include "strong/index/table_schema.hpp"
+#include "strong/model/index/index_rows.hpp"
+#include "strong/model/index/json_schema.hpp"
+#include "strong/model/index/table_schema.hpp"
 #include "strong/model/plan.hpp"
 
 #include <algorithm>

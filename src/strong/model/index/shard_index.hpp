@@ -2,7 +2,7 @@
 // docs/internals/strong-indexes.md). Pure.
 #pragma once
 
-#include "strong/index/row_schema.hpp"
+#include "strong/model/index/row_schema.hpp"
 #include "strong/model/rows.hpp"
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "strong/index/index_catalog.hpp"
+#include "strong/model/index/index_catalog.hpp"
 
 #include "base/fields.hpp"
 #include "strong/model/encoding.hpp"

@@ -1,7 +1,7 @@
 // Merges the index pages of several shards. Pure.
 #pragma once
 
-#include "strong/index/requests.hpp"
+#include "strong/index_requests.hpp"
 #include "strong/model/messages.hpp"
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Gives the keys that are older than an index their rows and claims (rules I2 and U4).
 #pragma once
 
-#include "strong/index/claim_sender.hpp"
+#include "strong/leader/index/claim_sender.hpp"
 #include "strong/leader/term_context.hpp"
 
 #include <cstddef>

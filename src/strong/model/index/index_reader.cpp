@@ -1,4 +1,4 @@
-#include "strong/index/index_reader.hpp"
+#include "strong/model/index/index_reader.hpp"
 
 #include "strong/model/key_head.hpp"
 

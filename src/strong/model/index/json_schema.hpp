@@ -2,7 +2,7 @@
 #pragma once
 
 #include "kv/model/index/index_schema.hpp"
-#include "strong/index/row_schema.hpp"
+#include "strong/model/index/row_schema.hpp"
 
 #include <memory>
 #include <optional>

@@ -1,7 +1,7 @@
-#include "strong/index/index_remover.hpp"
+#include "strong/leader/index/index_remover.hpp"
 
 #include "kv/model/storage_key.hpp"
-#include "strong/index/row_keys.hpp"
+#include "strong/leader/index/row_keys.hpp"
 #include "strong/model/encoding.hpp"
 
 #include <chrono>

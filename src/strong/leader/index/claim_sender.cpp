@@ -1,8 +1,8 @@
-#include "strong/index/claim_sender.hpp"
+#include "strong/leader/index/claim_sender.hpp"
 
 #include "base/check.hpp"
-#include "strong/index/claims.hpp"
-#include "strong/index/index_rows.hpp"
+#include "strong/model/index/claims.hpp"
+#include "strong/model/index/index_rows.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 // The index rows, claims and notes that the writes of a transaction imply (rules I1, U1, U3). Pure.
 #pragma once
 
-#include "strong/index/claims.hpp"
+#include "strong/model/index/claims.hpp"
 
 #include <span>
 #include <vector>

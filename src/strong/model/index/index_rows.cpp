@@ -1,4 +1,4 @@
-#include "strong/index/index_rows.hpp"
+#include "strong/model/index/index_rows.hpp"
 
 #include "kv/model/storage_key.hpp"
 

@@ -1,8 +1,8 @@
 // Combines what the shards report about an index. Pure.
 #pragma once
 
-#include "strong/index/index_messages.hpp"
-#include "strong/index/requests.hpp"
+#include "strong/index_requests.hpp"
+#include "strong/model/index/index_messages.hpp"
 
 #include <cstddef>
 #include <cstdint>

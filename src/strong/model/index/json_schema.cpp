@@ -1,4 +1,4 @@
-#include "strong/index/json_schema.hpp"
+#include "strong/model/index/json_schema.hpp"
 
 #include "base/sha256.hpp"
 #include "cluster/state/index_fields.hpp"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/coding.hpp"
-#include "strong/index/row_schema.hpp"
+#include "strong/model/index/row_schema.hpp"
 #include "strong/model/rows.hpp"
 
 #include <cstddef>

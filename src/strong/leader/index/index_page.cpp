@@ -1,14 +1,14 @@
-#include "strong/index/index_page.hpp"
+#include "strong/leader/index/index_page.hpp"
 
 #include "kv/model/index/query.hpp"
 #include "kv/model/index/query_plan.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/query_rows.hpp"
-#include "strong/index/index_rows.hpp"
-#include "strong/index/json_schema.hpp"
 #include "strong/leader/key_remover.hpp"
 #include "strong/leader/reverse_scan.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/index/index_rows.hpp"
+#include "strong/model/index/json_schema.hpp"
 #include "strong/model/key_head.hpp"
 
 #include <algorithm>

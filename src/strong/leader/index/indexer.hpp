@@ -1,11 +1,11 @@
 // Leads a shard's indexes through their phases (docs/internals/strong-indexes.md).
 #pragma once
 
-#include "strong/index/claim_collector.hpp"
-#include "strong/index/index_builder.hpp"
-#include "strong/index/index_census.hpp"
-#include "strong/index/index_remover.hpp"
+#include "strong/leader/index/claim_collector.hpp"
+#include "strong/leader/index/index_builder.hpp"
+#include "strong/leader/index/index_remover.hpp"
 #include "strong/leader/term_context.hpp"
+#include "strong/model/index/index_census.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,7 +1,7 @@
 // What indexes add to the rows, calls and responses of shards. All of it needs feature level 5.
 #pragma once
 
-#include "strong/index/shard_index.hpp"
+#include "strong/model/index/shard_index.hpp"
 
 #include <cstddef>
 #include <cstdint>

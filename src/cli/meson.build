@@ -23,6 +23,7 @@ cli_units = {
   ),
   'cli_commands': files(
     'commands/access_commands.cpp',
+    'commands/access_report.cpp',
     'commands/add_command.cpp',
     'commands/bench.cpp',
     'commands/certificate_commands.cpp',

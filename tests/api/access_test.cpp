@@ -129,7 +129,10 @@ Users expected_users(const Route& route, const Users& everybody) {
   if (path.starts_with("/v1/ring/routes/")) return {"admin"};
   const bool defines_bucket = path == "/v1/buckets/{bucket}" || path.starts_with("/v1/indexes/");
   if (defines_bucket && !reads) return {"admin", "operator", "owner"};
-  if (defines_bucket || path == "/v1/shards/{bucket}" || path == "/v1/buckets/{bucket}/size" ||
+  if (path == "/" && !reads)
+    return {"admin", "operator", "monitor", "archivist"};  // another bucket
+  if (defines_bucket || path == "/v1/dynamodb/{bucket}" || path == "/v1/tables/{bucket}" ||
+      path == "/v1/shards/{bucket}" || path == "/v1/buckets/{bucket}/size" ||
       path.starts_with("/v1/ring/locate")) {
     granted.erase("neighbour");
     granted.erase("scraper");
@@ -155,6 +158,13 @@ std::string sample_target(const Route& route) {
   return target;
 }
 
+/// The DynamoDB API reports both denials with 400.
+unsigned native_status(const HttpResponse& response) {
+  const std::string body(response.body.view());
+  if (has(body, "#UnrecognizedClientException")) return 401;
+  return has(body, "#AccessDeniedException") ? 403 : response.status;
+}
+
 TEST_CASE("every route admits exactly the roles that may use it, before it reads a body") {
   Secured node;
   Users everybody;
@@ -164,14 +174,14 @@ TEST_CASE("every route admits exactly the roles that may use it, before it reads
     const std::string target = sample_target(route);
     CAPTURE(target, static_cast<int>(route.method));
     const auto admission = [&](const std::string& user) {
-      return node.handler.admit(node.head_of(user, route.method, target, 1)).refusal.status;
+      return native_status(node.handler.admit(node.head_of(user, route.method, target, 1)).refusal);
     };
     CHECK((admission("") == 401) == !open.contains(target));
     Users admitted;
     for (const std::string& user : everybody) {
       const unsigned status = admission(user);
       if (status != 401 && status != 403) admitted.insert(user);
-      if (status == 403) CHECK(node.send(user, route.method, target).status == 403);
+      if (status == 403) CHECK(native_status(node.send(user, route.method, target)) == 403);
     }
     CHECK(admitted == expected_users(route, everybody));
   }

@@ -41,7 +41,7 @@ unsigned refusal(HttpMethod method, std::string_view target, bool read_only = tr
 
 TEST_CASE("a node that is read-only takes no change, whatever the path") {
   for (const std::string_view target : {"/v1/kv/b/k", "/v1/cluster/stage", "/v1/cluster/commit",
-                                        "/v1/hints/pause", "/", "/v1/cluster/plan/x"}) {
+                                        "/v1/hints/pause", "/ui", "/v1/cluster/plan/x"}) {
     CAPTURE(std::string(target));
     CHECK(refusal(HttpMethod::get, target) == 0);
     CHECK(refusal(HttpMethod::head, target) == 0);
@@ -49,6 +49,25 @@ TEST_CASE("a node that is read-only takes no change, whatever the path") {
          {HttpMethod::put, HttpMethod::post, HttpMethod::del, HttpMethod::patch, HttpMethod::other})
       CHECK(refusal(method, target) == 403);
   }
+}
+
+TEST_CASE("a read-only node serves only the DynamoDB operations that read") {
+  Open inner;
+  const std::atomic<bool> closed = true;
+  api::ReadOnly node(inner, closed);
+  const auto is_denied = [&node](const std::string& operation) {
+    const std::string name = "DynamoDB_20120810." + operation;
+    HttpHead head;
+    head.method = HttpMethod::post;
+    head.target = "/";
+    head.fields.emplace_back("X-Amz-Target", name);
+    return node.admit(head).refusal.body.view().find("AccessDenied") != std::string_view::npos;
+  };
+  for (const char* const name : {"GetItem", "Query", "TransactGetItems", "DescribeTable"})
+    CHECK_FALSE(is_denied(name));
+  for (const char* const name :
+       {"PutItem", "BatchWriteItem", "TransactWriteItems", "DeleteTable", ""})
+    CHECK(is_denied(name));
 }
 
 TEST_CASE("questions with a body are answered by a node that is read-only") {

@@ -60,6 +60,12 @@ bool is_about_keys(const Route& route) {
   return std::ranges::any_of(stems, [&](auto stem) { return route.path.starts_with(stem); });
 }
 
+/// The DynamoDB API has one code for all. Its handler would report a missing operation instead.
+bool is_rejection(const Route& route, const HttpResponse& response, std::string_view code) {
+  if (route.protocol == Protocol::native) return problem_code(response) == code;
+  return response.body.view().find("#ValidationException") != std::string_view::npos;
+}
+
 HttpResponse read_key(Bench& bench, HeaderList headers) {
   return bench.ask(HttpMethod::get, "/v1/kv/b/k", "", std::move(headers));
 }
@@ -76,9 +82,10 @@ TEST_CASE("every route rejects the restricted headers that it can neither obey n
                             (header.kind == Kind::about_value && !is_about_keys(route));
       if (harmless || route.headers.find(header.name) != std::string_view::npos) continue;
       CAPTURE(route.path, header.name);
-      const std::string code =
-          problem_code(bench.ask(route.method, sample_target(route), "", {{header.name, "1"}}));
-      CHECK((code == "unsupported_field" || code == "cas_needs_strong"));
+      const HttpResponse response =
+          bench.ask(route.method, sample_target(route), "", {{header.name, "1"}});
+      CHECK((is_rejection(route, response, "unsupported_field") ||
+             is_rejection(route, response, "cas_needs_strong")));
     }
   }
   CHECK_FALSE((bench.coordinator.had_put || bench.coordinator.removed));
@@ -91,8 +98,10 @@ TEST_CASE("only a POST that release 0.1.0 did not have may reject an idempotency
   for (const Route& route : routes()) {
     CAPTURE(route.path);
     const bool rejects = problem_with_headers(head, route).has_value();
-    if (route.method != HttpMethod::post ||
-        !newer.contains(route.path.substr(0, route.path.find('/', 4) + 1)))
+    if (route.protocol == Protocol::dynamodb)
+      CHECK(rejects);
+    else if (route.method != HttpMethod::post ||
+             !newer.contains(route.path.substr(0, route.path.find('/', 4) + 1)))
       CHECK_FALSE(rejects);
     else if (route.path == "/v1/auth/tokens" || route.path == "/v1/leases/{bucket}")
       CHECK(rejects);
@@ -143,10 +152,12 @@ TEST_CASE("every route with a body checks its digest and its encoding") {
     CAPTURE(route.path);
     const std::string target = sample_target(route);
     for (const auto& digest : of_hello)
-      CHECK(problem_code(bench.ask(route.method, target, "{}", {digest})) == "digest_mismatch");
-    CHECK(problem_code(bench.ask(route.method, target, "{}", {{"Content-Encoding", "gzip"}})) ==
-          "bad_encoding");
-    CHECK(bench.ask(route.method, target, "{}", {{"Content-Encoding", "br"}}).status == 415);
+      CHECK(
+          is_rejection(route, bench.ask(route.method, target, "{}", {digest}), "digest_mismatch"));
+    CHECK(is_rejection(route, bench.ask(route.method, target, "{}", {{"Content-Encoding", "gzip"}}),
+                       "bad_encoding"));
+    CHECK(bench.ask(route.method, target, "{}", {{"Content-Encoding", "br"}}).status ==
+          (route.protocol == Protocol::native ? 415U : 400U));
   }
   CHECK(bench.ask(HttpMethod::put, "/v1/kv/b/k", "hello", of_hello).status == 201);
 }

@@ -47,7 +47,7 @@ bool route_takes(const Route& route, const RestrictedHeader& header) {
 
 bool handles_keys(const Route& route) {
   return cluster::key_verbs.has_any(route.permission.verbs) ||
-         route.path.starts_with("/v1/backup/records/");
+         route.protocol == Protocol::dynamodb || route.path.starts_with("/v1/backup/records/");
 }
 
 /// PUT and DELETE are idempotent (RFC 9110, 9.2.2). Clients of release 0.1.0 also send the header

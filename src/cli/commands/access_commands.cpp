@@ -3,6 +3,7 @@
 #include "api/http/text.hpp"
 #include "base/base64.hpp"
 #include "base/shell_words.hpp"
+#include "cli/commands/access_report.hpp"
 #include "cli/commands/usage_report.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/report.hpp"
@@ -25,8 +26,6 @@
 namespace ouro::cli {
 namespace {
 
-using AccessRows = std::vector<std::vector<std::string>>;
-
 struct AccessArguments {
   Reach reach;
   std::string name, verb, resource, file;
@@ -41,11 +40,6 @@ struct AccessArguments {
   }
 };
 using SharedAccessArguments = std::shared_ptr<AccessArguments>;
-
-std::string comma_list(const Json& strings) {
-  const auto all = strings.get<std::vector<std::string>>();
-  return all.empty() ? "-" : fmt::format("{}", fmt::join(all, ","));
-}
 
 /// VERB,VERB[:BUCKET[/PREFIX]]. The node checks the verbs and the bucket.
 Json typed_grant(std::string_view text) {
@@ -63,68 +57,6 @@ Json typed_grant(std::string_view text) {
   else
     grant["prefix_base64"] = encode_base64(prefix, Base64::standard);
   return grant;
-}
-
-std::string grant_text(const Json& grant) {
-  std::string text = comma_list(grant.at("verbs"));
-  if (grant.contains("bucket")) text += ":" + grant.at("bucket").get<std::string>();
-  if (grant.contains("prefix_base64")) return text + "/ base64 " + grant.value("prefix_base64", "");
-  const std::string prefix = grant.value("prefix", "");
-  return prefix.empty() ? text : text + "/" + prefix;
-}
-
-std::string role_table(const Json& roles) {
-  AccessRows rows{{"ROLE", "GRANT"}};
-  for (const Json& role : roles) {
-    const std::string name =
-        role.at("name").get<std::string>() + (role.value("builtin", false) ? " (built in)" : "");
-    if (role.at("grants").empty()) rows.push_back({name, "-"});
-    for (const Json& grant : role.at("grants")) rows.push_back({name, grant_text(grant)});
-  }
-  return aligned(rows);
-}
-
-std::string rate_limits_text(const Json& user) {
-  std::string text = user.contains("rate_limit") ? user.at("rate_limit").dump() + "/s" : "";
-  if (user.contains("byte_rate_limit"))
-    text += fmt::format("{}{}/s", text.empty() ? "" : ", ", size_cell(user, "byte_rate_limit"));
-  return text.empty() ? "-" : text;
-}
-
-std::string user_table(const Json& users) {
-  AccessRows rows{{"USER", "ROLES", "RATE LIMIT"}};
-  for (const Json& user : users)
-    rows.push_back(
-        {user.at("name").get<std::string>(), comma_list(user.at("roles")), rate_limits_text(user)});
-  return aligned(rows);
-}
-
-std::string token_table(const Json& document) {
-  AccessRows rows{{"ID", "USER", "CREATED", "EXPIRES"}};
-  for (const Json& token : document.at("tokens"))
-    rows.push_back({token.value("id", ""), token.value("user", ""), token.value("created", ""),
-                    token.value("expires", "never")});
-  return aligned(rows);
-}
-
-std::string whoami_text(const Json& document) {
-  const Json& user = document.at("user");
-  AccessRows rows{{"user", user.is_null() ? "-" : user.get<std::string>()},
-                  {"mode", document.value("mode", "")},
-                  {"via", document.value("via", "")}};
-  for (const char* const name : {"token_id", "certificate_key", "expires"})
-    if (document.contains(name)) rows.push_back({name, document.value(name, "")});
-  rows.push_back({"roles", comma_list(document.at("roles"))});
-  for (const Json& grant : document.at("grants")) rows.push_back({"grant", grant_text(grant)});
-  return aligned(rows);
-}
-
-std::string access_status_table(const Json& document) {
-  return node_rows(
-      document, {"AUTH", "REVISION", "GRANTS", "ANONYMOUS REQUESTS"}, [](const Json& node) {
-        return AccessRows{{node.value("mode", ""), node.at("revision").dump(),
-                           node.value("grants", "-"), node.at("anonymous_requests").dump()}};
-      });
 }
 
 Request json_request(std::string method, std::string target, const Json& body) {
@@ -459,7 +391,7 @@ void add_auth_commands(CLI::App& app, Chosen& chosen) {
 void warn_of_pending(const Json& response) {
   if (response.at("pending").empty()) return;
   say("warning: these nodes have not applied the change, and will when they reconnect: " +
-      comma_list(response.at("pending")));
+      access_list(response.at("pending")));
 }
 
 int send_access_change(const Reach& reach, const Request& request, const std::string& outcome) {

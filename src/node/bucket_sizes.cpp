@@ -45,8 +45,12 @@ kv::BucketSize led_shards_size(const strong::Report& report, const std::string& 
   if (sharded == nullptr) return size;
   for (const strong::ReplicaReport& replica : report.replicas) {
     if (replica.bucket != bucket || !replica.contents) continue;
-    // An incoming shard has copies of its parent's keys, which must not count twice toward a quota.
-    if (replica.shard >= sharded->count() || sharded->shards[replica.shard].incoming) continue;
+    // A child has only a part of its keys until it is active, and its parent then has a part of
+    // them too. Readers of the sizes allow for the share that is missing.
+    if (replica.shard >= sharded->count() || replica.split == strong::SplitStage::cleanup) continue;
+    if (sharded->shards[replica.shard].incoming &&
+        replica.split != strong::SplitStage::active_child)
+      continue;
     size.keys += static_cast<double>(replica.contents->keys);
     size.bytes += static_cast<double>(replica.contents->bytes);
     size.share += 1.0 / (1U << sharded->depth(replica.shard));

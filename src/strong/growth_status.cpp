@@ -22,8 +22,9 @@ std::string split_obstacle(const ShardStatus& parent, const ShardStatus& child) 
   switch (parent.split) {
     case SplitStage::other_copy:
       return "another copy on the leader of shard " + std::to_string(parent.shard);
-    case SplitStage::index_build:
-      return "an index build in shard " + std::to_string(parent.shard);
+    case SplitStage::read_error:
+      return "shard " + std::to_string(parent.shard) +
+             ", whose leader cannot read its rows; see ouro doctor";
     case SplitStage::child:
       return "shard " + std::to_string(child.shard) + " to accept rows";
     case SplitStage::transactions:
@@ -46,7 +47,8 @@ std::optional<GrowthStatus> growth_status(std::span<const ShardStatus> shards, u
   for (unsigned parent = 0; parent < parents; ++parent) {
     const ShardStatus& child = shards[parent + parents];
     growth.percent += split_percent(shards[parent], child);
-    if (growth.waiting_for.empty()) growth.waiting_for = split_obstacle(shards[parent], child);
+    if (growth.waiting_for.empty() || shards[parent].split == SplitStage::read_error)
+      growth.waiting_for = split_obstacle(shards[parent], child);
   }
   growth.percent /= parents;
   return growth;

@@ -355,7 +355,7 @@ TEST_CASE("an encrypted backup needs its key, except to be pruned") {
 }
 
 TEST_CASE("quorums are lowered to the size of the target cluster") {
-  const auto fitted = fit_properties({"b", true, false, 1, R"({"n":5,"r":"quorum","w":4})"}, 3);
+  const auto fitted = fit_properties({"b", true, false, 1, R"({"n":5,"r":"quorum","w":4})"}, 3, 5);
   CHECK(fitted->final == R"({"n":5,"r":"quorum","w":3})");
   CHECK(fitted->lowered);
 }

@@ -32,7 +32,8 @@ Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
   return selected;
 }
 
-Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes) {
+Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes,
+                                        std::uint32_t feature_level) {
   nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
   if (!properties.is_object())
     return Error{ErrorCode::corruption,
@@ -53,6 +54,17 @@ Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes
     properties.erase("n");  // the cluster derives it
     fitted.warnings.push_back(fmt::format(
         "warning: strong bucket {} gets regions={}, because n must be odd", bucket.name, regions));
+  }
+  if (!supports(feature_level, Feature::shard_growth)) {
+    constexpr unsigned fixed_shards_max = 64;
+    const bool has_too_many =
+        properties.contains("shards") && properties.at("shards") > fixed_shards_max;
+    if (has_too_many) properties["shards"] = fixed_shards_max;
+    if (properties.erase("shard_mib") > 0 || has_too_many)
+      fitted.warnings.push_back(
+          fmt::format("warning: at feature level {}, strong bucket {} has at most {} shards and "
+                      "does not grow by size",
+                      feature_level, bucket.name, fixed_shards_max));
   }
   fitted.final = properties.dump();
   // The limit may have been lowered after larger values were written. Ordinary buckets waive it.
@@ -113,7 +125,8 @@ Preparation prepare_bucket(const BucketInfo& source, const std::string& properti
 Result<BucketSetup> plan_setup(const BucketInfo& source, const BucketState& target,
                                const ClusterInfo& cluster, bool by_prefix) {
   const BucketInfo bucket = with_default_replication(source, target.info);
-  const Result<FittedProperties> fitted = fit_properties(bucket, nodes_for(bucket, cluster));
+  const Result<FittedProperties> fitted =
+      fit_properties(bucket, nodes_for(bucket, cluster), cluster.feature_level);
   if (!fitted) return fitted.error();
   const std::string& wanted = by_prefix ? fitted->final : fitted->loading;
   return BucketSetup{bucket.name, wanted, prepare_bucket(bucket, wanted, target), fitted->warnings};

@@ -32,7 +32,8 @@ struct FittedProperties {
   std::vector<std::string> warnings{};  ///< One for each kind of change.
 };
 /// Error corruption if the properties are not a JSON object.
-Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes);
+Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes,
+                                        std::uint32_t feature_level);
 
 /// `source` as it is restored into `target`. A bucket that followed its cluster's defaults gets the
 /// replica count and the quorums of the target's defaults.

@@ -127,7 +127,8 @@ Status RestoreTarget::remove_keys(std::uint64_t lock) {
 
 Status set_final_properties(Cluster& cluster, Environment& environment, const ClusterInfo& info,
                             const BucketInfo& bucket) {
-  const Result<FittedProperties> properties = fit_properties(bucket, nodes_for(bucket, info));
+  const Result<FittedProperties> properties =
+      fit_properties(bucket, nodes_for(bucket, info), info.feature_level);
   if (!properties) return properties.error();
   if (properties->final == properties->loading) return {};
   if (environment.interrupted()) return interruption();

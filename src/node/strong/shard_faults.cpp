@@ -22,7 +22,12 @@ struct ShardFaultKind {
   bool transient;
 };
 
-constexpr std::array<ShardFaultKind, 3> shard_fault_kinds{{
+template <strong::SplitStage Stage>
+bool is_in_stage(const strong::ReplicaReport& replica) {
+  return replica.split == Stage;
+}
+
+constexpr std::array<ShardFaultKind, 6> shard_fault_kinds{{
     {"shard_stopped", "cannot run its replica of",
      [](const strong::ReplicaReport& replica) { return !replica.problem.empty(); }, false},
     {"shard_unavailable", "knows no leader of",
@@ -30,6 +35,12 @@ constexpr std::array<ShardFaultKind, 3> shard_fault_kinds{{
      false},
     {"shard_forgot", "waits for a leader to admit its new or reset replica of",
      [](const strong::ReplicaReport& replica) { return replica.forgot; }, true},
+    {"shard_split_stalled", "cannot read the rows that it must move or delete to split",
+     is_in_stage<strong::SplitStage::read_error>, false},
+    {"shard_doubling_lost", "lacks the metadata of a doubling, which must be repeated, for",
+     is_in_stage<strong::SplitStage::unplaced_child>, false},
+    {"shard_rows_lost", "lacks the keys of a lost doubling, and needs a forced recovery, in",
+     is_in_stage<strong::SplitStage::lost_rows>, false},
 }};
 
 std::string shards_command(const strong::ReplicaReport& replica) {

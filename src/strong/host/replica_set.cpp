@@ -21,6 +21,13 @@ bool is_reset(const Result<StoredReplica>& opened) {
   return opened || opened.error().code == ErrorCode::corruption;
 }
 
+/// Shards never merge, so the metadata has lost the doubling. Its keys exist in no other shard.
+bool is_unplaced_child(const cluster::View& view, ShardId id) {
+  return std::ranges::any_of(view.parts().strong, [id](const auto& entry) {
+    return entry.second.first_era == id.bucket && id.shard >= entry.second.count();
+  });
+}
+
 }  // namespace
 
 ReplicaSet::ReplicaSet(HostContext& host, std::function<bool(ShardId)> is_mine,
@@ -215,6 +222,7 @@ Task<Status> ReplicaSet::remove(ShardId id) {
     if (!is_reset(stored)) co_return stored.error();
     damaged_.erase(id);
   }
+  if (is_unplaced_child(*view_, id)) co_return Status();
   auto work = [&db = host_.db(), id, epoch = view_->epoch()] {
     return delete_replica(db, id, epoch);
   };

@@ -305,7 +305,9 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
   engine::Batch batch;
   raft::HardState& hard = replica->raft.hard;
   const bool new_group = hard.group < order.group;
-  if (new_group && founds) {
+  // Several founders must begin alike. Rows of a group that the metadata has lost are only salvage.
+  const bool has_history = replica->position.last > 1 || replica->header.salvage_index > 1;
+  if (new_group && founds && (order.founders.size() == 1 || !has_history)) {
     if (Status founded = found_group(*disk.db, batch, *replica, order); !founded)
       return founded.error();
   } else if (new_group) {

@@ -82,7 +82,7 @@ void fields(auto& io, ReplicaSurvey& v) {
      v.prepared);
   if (io.decoding) v.serves = (flags & serves) != 0;
   if ((flags & has_growth) != 0) {
-    io(at_most(v.split, SplitStage::cleanup));
+    io(at_most(v.split, SplitStage::lost_rows));
     size_field(io, v.client_bytes);
   }
   size_field(io, v.bytes);

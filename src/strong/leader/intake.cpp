@@ -43,6 +43,10 @@ void Intake::receive(CallHandle call, IntakeCall request) {
   if (auto failure = check_batch(request)) return term_.calls.respond(call, *failure);
   row_.batch = request.batch;
   if (request.copy == row_.copy) return store(call, std::move(request));
+  if (request.continues) {
+    lost_rows_ = request.kind != IntakeCall::Kind::copy;
+    return term_.calls.respond_read(call, term_.journal.last(), IntakeResult{.unknown_copy = true});
+  }
   discarding_ = true;
   discard(call, std::move(request), "");
 }
@@ -81,9 +85,12 @@ void Intake::store(CallHandle call, IntakeCall request) {
 }
 
 void Intake::tick() {
-  if (!is_incoming() || discarding_ || term_.host.bucket().shards.at(term_.shard()).incoming)
-    return;
-  // A forced recovery has lost the activation, and the parent no longer has the rows.
+  if (!is_incoming() || discarding_) return;
+  const cluster::ShardPlacement& placement = term_.host.bucket().shards.at(term_.shard());
+  if (placement.incoming) return;
+  // The parent no longer has the rows. Only a forced recovery of the bucket accepts their loss.
+  lost_rows_ = term_.host.facts().recovered_era < placement.group;
+  if (lost_rows_) return;
   row_.phase = SplitPhase::idle;
   row_.unverified = true;
   save({});

@@ -23,6 +23,8 @@ class Intake {
   /// An active shard responds without applying anything.
   void receive(CallHandle call, IntakeCall request);
   void tick();
+  /// See SplitStage::lost_rows.
+  [[nodiscard]] bool has_lost_rows() const { return lost_rows_; }
 
  private:
   [[nodiscard]] std::optional<Failure> check_batch(const IntakeCall& request) const;
@@ -34,6 +36,7 @@ class Intake {
   TermContext& term_;
   Continuation activated_;
   SplitRow row_;
+  bool lost_rows_ = false;
   bool discarding_ = false;
 };
 

@@ -127,7 +127,10 @@ class LeaderMachine final : public ShardMachine {
   void stop() override { term_.calls.stop(term_.host.proposed()); }
 
   std::uint64_t prepared() const override { return participant_.prepared(); }
-  SplitStage split_stage() const override { return mover_.stage(); }
+  SplitStage split_stage() const override {
+    if (loaded_) return mover_.stage();
+    return intake_.has_lost_rows() ? SplitStage::lost_rows : SplitStage::none;
+  }
 
  private:
   void settle() {

@@ -72,9 +72,22 @@ Ticket Mover::save(RowChanges changes) {
 void Mover::tick() {
   update_gate();
   if (!paused_until_ || term_.host.now() < *paused_until_) return;
-  if (term_.host.bucket().phase != cluster::StrongPhase::active) return;
-  if (row_.phase != SplitPhase::idle || row_.unverified || has_next_child()) return proceed();
-  if (term_.host.bucket().depth(term_.shard()) < row_.depth) term_.host.report_split(row_.depth);
+  const cluster::StrongBucket& bucket = term_.host.bucket();
+  if (bucket.phase != cluster::StrongPhase::active) return;
+  const bool has_work = row_.phase != SplitPhase::idle || row_.unverified || has_next_child();
+  // Doublings that the metadata has lost are repeated, and reported, one by one.
+  if (bucket.should_split(term_.shard()) && (!has_work || is_ahead_of_metadata()))
+    term_.host.report_split(cluster::depth_for(bucket.count()));
+  if (has_work) proceed();
+}
+
+SplitStage Mover::stage() const {
+  if (read_failed_) return SplitStage::read_error;
+  if (is_ahead_of_metadata()) return SplitStage::unplaced_child;
+  const cluster::StrongBucket& bucket = term_.host.bucket();
+  if (bucket.shards.at(term_.shard()).incoming) return SplitStage::active_child;
+  const bool is_unreported = !is_cut_over() && bucket.depth(term_.shard()) < row_.depth;
+  return is_unreported ? SplitStage::cleanup : stage_;
 }
 
 void Mover::proceed() {
@@ -140,6 +153,7 @@ void Mover::copy_rows() {
   auto read = [from = row_.resume.value_or(""), moving = term_.ownership.filter_of(child())](
                   const Rows& rows) { return read_rows_to_copy(rows, from, moving); };
   term_.effects.offload(std::move(read), [this](Result<RowBatch> batch) {
+    read_failed_ = !batch;
     if (!batch) return pause(split_read_error_pause);
     const auto kind = is_cut_over() ? IntakeCall::Kind::rest : IntakeCall::Kind::copy;
     send(kind, std::move(batch->changes),
@@ -155,6 +169,7 @@ void Mover::copy_rows() {
 void Mover::copy_queue() {
   auto read = [from = queue_](const Rows& rows) { return read_queue(rows, from); };
   term_.effects.offload(std::move(read), [this](Result<QueueBatch> batch) {
+    read_failed_ = !batch;
     if (!batch) return pause(split_read_error_pause);
     auto kind = IntakeCall::Kind::copy;
     if (is_cut_over()) kind = batch->more ? IntakeCall::Kind::rest : IntakeCall::Kind::last;
@@ -229,6 +244,7 @@ void Mover::clean_up() {
     return read_moved_rows(rows, from, owned);
   };
   auto remove = [this](Result<RowBatch> batch) {
+    read_failed_ = !batch;
     if (!batch) return pause(split_read_error_pause);
     row_.resume = std::move(batch->resume);
     save(std::move(batch->changes));
@@ -239,12 +255,25 @@ void Mover::clean_up() {
 
 void Mover::send(IntakeCall::Kind kind, RowChanges changes, UniqueFunction<void(bool)> done) {
   const Instant sent = term_.host.now();
-  const ShardRequest request = IntakeCall{kind, row_.copy, term_.next_id(),
-                                          term_.journal.current_state(), std::move(changes)};
+  const ShardRequest request = IntakeCall{kind,
+                                          row_.copy,
+                                          term_.next_id(),
+                                          term_.journal.current_state(),
+                                          std::move(changes),
+                                          !row_.resume || !row_.resume->empty()};
   auto responded = [this, sent, next = std::move(done)](const ShardResponse& response) mutable {
     const auto* const result = std::get_if<IntakeResult>(&response);
     stage_ = result != nullptr ? SplitStage::copy : SplitStage::child;
     if (result == nullptr) return pause(term_.ownership.gated() ? Duration() : split_retry_pause);
+    if (result->unknown_copy) {
+      // After the cutover the lost child may have taken writes, so an operator must decide.
+      stage_ = SplitStage::child;
+      if (!is_cut_over()) {
+        enter(SplitPhase::copy);
+        save();
+      }
+      return pause(split_retry_pause);
+    }
     round_trip_ = std::min(round_trip_, term_.host.now() - sent);
     queued_bytes_ = 0;
     next(result->active);
@@ -254,6 +283,11 @@ void Mover::send(IntakeCall::Kind kind, RowChanges changes, UniqueFunction<void(
 
 bool Mover::has_next_child() const {
   return term_.ownership.next_child() < term_.host.bucket().count();
+}
+
+bool Mover::is_ahead_of_metadata() const {
+  const bool needs_next_child = row_.phase == SplitPhase::copy || row_.unverified;
+  return row_.depth + (needs_next_child ? 1 : 0) > cluster::depth_for(term_.host.bucket().count());
 }
 
 std::uint32_t Mover::child() const {

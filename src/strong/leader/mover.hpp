@@ -25,7 +25,7 @@ class Mover {
   /// Call it when writes were made or holds may have ended.
   void update_gate();
 
-  [[nodiscard]] SplitStage stage() const { return stage_; }
+  [[nodiscard]] SplitStage stage() const;
 
  private:
   void recover();
@@ -49,6 +49,8 @@ class Mover {
   void send(IntakeCall::Kind kind, RowChanges changes, UniqueFunction<void(bool)> done);
 
   [[nodiscard]] bool has_next_child() const;
+  /// Either this node's metadata lags, or a forced recovery of the metadata has lost a doubling.
+  [[nodiscard]] bool is_ahead_of_metadata() const;
   [[nodiscard]] bool is_cut_over() const { return row_.phase == SplitPhase::cutover; }
   [[nodiscard]] std::uint32_t child() const;
   [[nodiscard]] Duration gate_time() const;
@@ -57,6 +59,7 @@ class Mover {
   SplitRow row_;
   SplitStage stage_ = SplitStage::none;
   std::optional<Instant> paused_until_ = Instant::min();  // nothing while a step runs
+  bool read_failed_ = false;                              // at the last attempt
   QueuePosition queue_;
   std::size_t queued_bytes_ = 0;             // since the child's last response
   Instant throttle_until_ = Instant::min();  // set while the queue exceeds a batch

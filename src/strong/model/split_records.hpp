@@ -54,10 +54,12 @@ struct IntakeCall {
   UniqueId batch{};  ///< Ascending.
   StateRow state{};  ///< The parent's, at the time of sending.
   RowChanges changes{};
+  bool continues = false;  ///< The child has acknowledged an earlier batch of this copy.
 };
 
 struct IntakeResult {
   bool active = false;
+  bool unknown_copy = false;  ///< It lacks the earlier batches, and has not stored this one.
 };
 
 constexpr bool is_known(SplitPhase phase) { return phase <= SplitPhase::cleanup; }
@@ -73,7 +75,9 @@ void fields(auto& io, RowChange& v) {
 }
 void fields(auto& io, QueuedChange& v) { io(v.change, v.reread); }
 void fields(auto& io, QueueRow& v) { io(v.changes); }
-void fields(auto& io, IntakeCall& v) { io(v.kind, v.copy, v.batch, v.state, v.changes); }
-void fields(auto& io, IntakeResult& v) { io(v.active); }
+void fields(auto& io, IntakeCall& v) {
+  io(v.kind, v.copy, v.batch, v.state, v.changes, v.continues);
+}
+void fields(auto& io, IntakeResult& v) { io(v.active, v.unknown_copy); }
 
 }  // namespace ouro::strong

@@ -22,8 +22,11 @@ bool is_gone(const cluster::State& state, NodeId node) {
   return known == nullptr || known->lost;
 }
 
-auto advancement(const ReplicaSurvey& survey) {
-  return std::tuple(survey.intact, survey.group, survey.last_term, survey.last);
+auto advancement(const ReplicaSurvey& survey, const cluster::ShardPlacement& placement) {
+  // Several founders begin without rows, so any salvaged rows are worth more than that beginning.
+  const bool is_empty = placement.founders.size() > 1 && survey.last <= 1;
+  return std::tuple(survey.intact && !is_empty, survey.group, survey.last_term, survey.last,
+                    survey.intact);
 }
 
 struct FoundLeader {
@@ -115,7 +118,8 @@ Result<std::optional<NodeId>> choose_survivor(const cluster::State& state,
                                               const Census& census) {
   const cluster::ShardPlacement& placement = bucket.shards[shard];
   const std::optional<NodeId> not_needed;
-  if (shard_status(bucket, shard, census).leader) return not_needed;
+  if (const ShardStatus status = shard_status(bucket, shard, census); status.leader)
+    return status.split == SplitStage::lost_rows ? status.leader : not_needed;
   NodeId survivor = placement.wanted.front(), silent = raft::no_node;
   const ReplicaSurvey* best = nullptr;
   std::set<NodeId> may_vote;
@@ -128,7 +132,8 @@ Result<std::optional<NodeId>> choose_survivor(const cluster::State& state,
       continue;
     }
     if (!survey->forgot) may_vote.insert(node);
-    if (best != nullptr && advancement(*survey) <= advancement(*best)) continue;
+    if (best != nullptr && advancement(*survey, placement) <= advancement(*best, placement))
+      continue;
     best = survey;
     survivor = node;
   }

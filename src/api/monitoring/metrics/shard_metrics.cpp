@@ -29,7 +29,9 @@ ShardTotals total_shards(const strong::Report& report) {
       ++(replica.leads ? totals.leaders : totals.followers);
     totals.degraded += replica.missing_voters > 0 ? 1 : 0;
     totals.largest = std::max(totals.largest, replica.bytes);
-    totals.splitting += replica.split != strong::SplitStage::none ? 1 : 0;
+    if (replica.split != strong::SplitStage::none &&
+        replica.split != strong::SplitStage::active_child)
+      ++totals.splitting;
     totals.prepared += replica.prepared;
   }
   return totals;

@@ -69,6 +69,7 @@ api_units = {
     'data/watch_json.cpp',
     'data/watch_routes.cpp',
     'strong/conditions.cpp',
+    'strong/failure_problem.cpp',
     'strong/key_report.cpp',
     'strong/key_report_json.cpp',
     'strong/key_routes.cpp',

@@ -253,7 +253,8 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
                                                       .strong = &parts_.strong->service(index),
                                                       .strong_admin = &parts_.strong->admin(index),
                                                       .time_state = time_state,
-                                                      .meter = &meter},
+                                                      .meter = &meter,
+                                                      .lane = &parts_.list_lane},
                                         parts_.unsent_bytes);
   gate = std::make_shared<api::AccessGate>(
       *parts_.access, loop.clock(),

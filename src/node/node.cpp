@@ -118,7 +118,9 @@ class Node::Impl {
   LoopServices& services(std::size_t loop) { return *loops_.at(loop); }
   /// Probes and scrapers keep coming: only who uses data counts.
   void note_client(std::size_t loop, const HttpHead& head) {
-    if (!readiness_.retires() || !head.target.starts_with("/v1/")) return;
+    if (!readiness_.retires()) return;
+    // The DynamoDB API is at POST /.
+    if (head.method != HttpMethod::post && !head.target.starts_with("/v1/")) return;
     readiness_.served(world_.loop(loop).clock().now());
   }
 

@@ -42,7 +42,7 @@ struct Bound {
     for (ItemAction& action : request.actions) REQUIRE(bind_table(action, orders()).has_value());
   }
 
-  RequestBody body;
+  RequestBody body{"dynamodb"};
   ItemRequest request;
 };
 
@@ -52,7 +52,9 @@ TEST_CASE("no failure that is unknown or temporary becomes a DynamoDB client err
     strong::Failure failure{static_cast<Code>(code)};
     if (failure.retryable()) CHECK(error_of(failure).problem.status >= 500);
     failure.indeterminate = true;
-    CHECK(error_of(failure).type.empty());
+    CHECK(!is_outdated(failure));
+    Bound bound(update, decode_update);
+    CHECK(settle_actions(bound.request, bound.request.actions, failure).value().type.empty());
     CHECK(error_of(failure).problem.indeterminate);
   }
 }
@@ -162,7 +164,7 @@ TEST_CASE("a mutated DynamoDB request gets a well-formed response or a client er
       std::string text(sample.text);
       for (int mutations = 0; mutations < 3; ++mutations, text = mutated(text, random)) {
         CAPTURE(seed, text);
-        RequestBody body;
+        RequestBody body("dynamodb");
         REQUIRE(!body.parse(text));
         const Expected<std::string> response = sample.respond(body.root());
         if (mutations == 0) REQUIRE(response.has_value());

@@ -1,6 +1,8 @@
 #include "api/dynamodb/context.hpp"
 
 #include "api/http/authorize.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <bit>
 #include <cstdint>
@@ -23,6 +25,24 @@ std::optional<ApiError> Context::authorize(Verbs verbs, std::string_view table) 
     return ApiError(*std::move(denial));
   }
   return std::nullopt;
+}
+
+bool needs_lane(const Call& call, std::size_t bytes) {
+  constexpr std::size_t loop_bytes_max = std::size_t{256} << 10;
+  return bytes > loop_bytes_max && call.services.lane != nullptr;
+}
+
+Task<std::optional<ApiError>> run_on_lane(const Call& call, Job work) {
+  const auto in_time = [&call, &work]() -> Status {
+    if (call.services.clock.now() >= call.request.received + request_timeout)
+      return Error{ErrorCode::timeout, "Too many large requests are waiting on this node; retry"};
+    work();
+    return {};
+  };
+  Task<Status> running = on_lane<void>(*call.services.lane, in_time);
+  const Status ran = co_await std::move(running);
+  if (!ran) co_return unavailable(ran.error().message);
+  co_return std::nullopt;
 }
 
 }  // namespace ouro::api::ddb

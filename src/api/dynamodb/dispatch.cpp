@@ -6,6 +6,7 @@
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -98,8 +99,16 @@ HttpResponse error_response(const Call& call, const ApiError& error) {
 Task<HttpResponse> serve_dynamodb(Call call) {
   const auto operation = ddb::find_operation(call.request.head.field("X-Amz-Target"));
   if (!operation) co_return ddb::error_response(call, operation.error());
-  ddb::RequestBody body;
-  if (const auto error = body.parse(call.request.body)) co_return ddb::error_response(call, *error);
+  ddb::RequestBody body(call.name.bucket);
+  std::optional<ddb::ApiError> error;
+  const auto parse = [&] { error = body.parse(call.request.body); };
+  if (ddb::needs_lane(call, call.request.body.size())) {
+    const std::optional<ddb::ApiError> late = co_await ddb::run_on_lane(call, parse);
+    if (late) error = late;
+  } else {
+    parse();
+  }
+  if (error) co_return ddb::error_response(call, *error);
   ddb::Context context{call, body.root()};
   ddb::Expected<std::string> json = co_await (*operation)->run(context);
   if (!json) co_return ddb::error_response(call, json.error());

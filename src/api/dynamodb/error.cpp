@@ -1,7 +1,7 @@
 #include "api/dynamodb/error.hpp"
 
 #include "api/http/json_text.hpp"
-#include "api/strong/strong_call.hpp"
+#include "api/strong/failure_problem.hpp"
 #include "strong/request.hpp"
 
 namespace ouro::api::ddb {
@@ -46,7 +46,8 @@ ApiError error_of(const dynamodb::Error& error) { return {error.type, error.mess
 
 bool is_outdated(const strong::Failure& failure) {
   using Code = strong::FailureCode;
-  return failure.code == Code::no_table || failure.code == Code::index_building;
+  return !failure.indeterminate &&
+         (failure.code == Code::no_table || failure.code == Code::index_building);
 }
 
 ApiError error_of(const strong::Failure& failure) {

@@ -1,5 +1,6 @@
 // Runs the requests that name their items: single ones, batches and transactions.
 #include "api/dynamodb/data_operations.hpp"
+#include "api/dynamodb/decode_and_serve.hpp"
 #include "api/dynamodb/item_response.hpp"
 #include "api/dynamodb/item_txn.hpp"
 #include "api/dynamodb/table_lookup.hpp"
@@ -89,6 +90,12 @@ Task<std::optional<ApiError>> run_actions(const Context& context, ItemRequest& r
   }
 }
 
+std::size_t returned_bytes(std::span<const ItemAction> actions) {
+  std::size_t bytes = 0;
+  for (const ItemAction& action : actions) bytes += action.result.value.bytes.size();
+  return bytes;
+}
+
 Task<void> run_batch_action(const Context& context, ItemRequest& request, ItemAction& action) {
   action.failure = co_await run_actions(context, request, std::span(&action, 1));
 }
@@ -102,7 +109,7 @@ Task<std::optional<ApiError>> run_batch(const Context& context, ItemRequest& req
     tasks.reserve(wave.size());
     for (ItemAction& action : wave) tasks.push_back(run_batch_action(context, request, action));
     co_await when_all(context.services().clock, std::move(tasks));
-    for (const ItemAction& action : wave) bytes += action.result.value.bytes.size();
+    bytes += returned_bytes(wave);
   }
   for (ItemAction& action : rest) action.failure = unavailable("The response is full");
   co_return batch_error(request, context.call.asked.retried);
@@ -128,6 +135,15 @@ Task<void> measure_collections(const Context& context, ItemRequest& request) {
   }
 }
 
+/// For reads only, because its 503 says that nothing was applied.
+Task<Expected<std::string>> large_response(const Context& context, const ItemRequest& request) {
+  Expected<std::string> response;
+  const auto work = [&] { response = item_response(request); };
+  const std::optional<ApiError> late = co_await run_on_lane(context.call, work);
+  if (late) co_return *late;
+  co_return response;
+}
+
 Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemRequest> decoded) {
   if (!decoded) co_return decoded.error();
   ItemRequest& request = *decoded;
@@ -136,6 +152,10 @@ Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemReq
     error = co_await bind_consulted(context, request, request.actions);
   if (!error) error = check_distinct(request);
   if (error) co_return *error;
+  // A user who may only read stores nothing. Such a transaction only checks, so it can be repeated.
+  if (!request.token.empty() &&
+      !context.call.caller.may_in({Verb::write, Verb::remove}, context.bucket()))
+    request.token.clear();
   if (request.form != ItemRequest::Form::single)
     charge_operations(context.call, request.actions.size());
   if (request.form == ItemRequest::Form::batch)
@@ -144,41 +164,43 @@ Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemReq
     error = co_await run_actions(context, request, request.actions);
   if (error) co_return *error;
   if (request.collection_metrics) co_await measure_collections(context, request);
+  if (request.reads() && needs_lane(context.call, returned_bytes(request.actions)))
+    co_return co_await large_response(context, request);
   co_return item_response(request);
 }
 
 }  // namespace
 
 Task<Expected<std::string>> get_item(Context& context) {
-  return serve_items(context, decode_single(context.body, ItemAction::Kind::get));
+  return decode_and_serve(context, decode_single_of<ItemAction::Kind::get>, serve_items);
 }
 
 Task<Expected<std::string>> put_item(Context& context) {
-  return serve_items(context, decode_single(context.body, ItemAction::Kind::put));
+  return decode_and_serve(context, decode_single_of<ItemAction::Kind::put>, serve_items);
 }
 
 Task<Expected<std::string>> update_item(Context& context) {
-  return serve_items(context, decode_single(context.body, ItemAction::Kind::update));
+  return decode_and_serve(context, decode_single_of<ItemAction::Kind::update>, serve_items);
 }
 
 Task<Expected<std::string>> delete_item(Context& context) {
-  return serve_items(context, decode_single(context.body, ItemAction::Kind::remove));
+  return decode_and_serve(context, decode_single_of<ItemAction::Kind::remove>, serve_items);
 }
 
 Task<Expected<std::string>> batch_get_item(Context& context) {
-  return serve_items(context, decode_batch_get(context.body));
+  return decode_and_serve(context, decode_batch_get, serve_items);
 }
 
 Task<Expected<std::string>> batch_write_item(Context& context) {
-  return serve_items(context, decode_batch_write(context.body));
+  return decode_and_serve(context, decode_batch_write, serve_items);
 }
 
 Task<Expected<std::string>> transact_get_items(Context& context) {
-  return serve_items(context, decode_transact_get(context.body));
+  return decode_and_serve(context, decode_transact_get, serve_items);
 }
 
 Task<Expected<std::string>> transact_write_items(Context& context) {
-  return serve_items(context, decode_transact_write(context.body));
+  return decode_and_serve(context, decode_transact_write, serve_items);
 }
 
 }  // namespace ouro::api::ddb

@@ -109,9 +109,11 @@ std::optional<ActionMember> only_member(Parameter entry,
 Expected<std::vector<Parameter>> batch_groups(Parameter body, std::size_t most) {
   const Parameter all = body["RequestItems"].required();
   std::vector<Parameter> groups = all.members(1, most);
-  for (const Parameter& group : groups)
+  for (const Parameter& group : groups) {
+    group.check_account(group.name());
     if (!is_resource_name(without_arn(group.name())))
       all.violates("Map keys must be table names of 3 to 255 characters from [a-zA-Z0-9_.-]");
+  }
   if (auto error = body.error()) return *error;
   return groups;
 }
@@ -249,8 +251,6 @@ Expected<ItemRequest> decode_transact_write(Parameter body) {
     size += request_size_of(action);
     if (size > transaction_size_max) return transaction_too_large();
   }
-  // Checks alone are safe to repeat, and a user who may only read must not store tokens.
-  if (std::ranges::none_of(request.actions, &ItemAction::writes)) request.token.clear();
   return request;
 }
 

@@ -74,6 +74,10 @@ struct ItemRequest {
 
 // These make every check that needs no table.
 Expected<ItemRequest> decode_single(Parameter body, ItemAction::Kind kind);
+template <ItemAction::Kind kind>
+Expected<ItemRequest> decode_single_of(Parameter body) {
+  return decode_single(body, kind);
+}
 Expected<ItemRequest> decode_batch_get(Parameter body);
 Expected<ItemRequest> decode_batch_write(Parameter body);
 Expected<ItemRequest> decode_transact_get(Parameter body);

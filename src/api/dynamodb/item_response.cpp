@@ -13,6 +13,9 @@
 namespace ouro::api::ddb {
 namespace {
 
+/// Later keys of a batch remain unprocessed. A number that counts 2 bytes can have 126 digits.
+constexpr std::size_t batch_response_size_max = 2 * batch_read_size_max;
+
 /// Writes one response. Borrows the request.
 class ItemResponse {
  public:
@@ -102,7 +105,8 @@ class ItemResponse {
 
   /// Appends the item to `list`. False if its key remains unprocessed.
   bool take_batch_item(const ItemAction& action, const ItemAction& first, std::string& list) {
-    if (action.failure || read_size_ > batch_read_size_max) return false;
+    if (action.failure || read_size_ > batch_read_size_max || list.size() > batch_response_size_max)
+      return false;
     const dynamodb::Item item = returned_item(action);
     const std::size_t size = dynamodb::size_of(item);
     read_size_ += size;

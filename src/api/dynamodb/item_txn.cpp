@@ -135,7 +135,7 @@ ApiError failed_conditions(const ItemRequest& request, const strong::TxnResult& 
 }
 
 ApiError failed_txn(const ItemRequest& request, const strong::Failure& failure) {
-  if (failure.code == strong::FailureCode::invalid_item)
+  if (failure.code == strong::FailureCode::invalid_item && !failure.indeterminate)
     for (std::size_t index = 0, operations = 0; index < request.actions.size(); ++index)
       if (has_then(request.actions[index]) && operations++ == failure.operation)
         return invalid_action(request, index, failure.detail);
@@ -160,6 +160,7 @@ strong::Txn txn_of(const ItemRequest& request, std::span<const ItemAction> actio
   if (!request.token.empty())
     add_client_token(txn, '!' + short_digest(scoped_to(user, request.token)),
                      request_digest(actions));
+  if (txn.then.empty()) return txn;  // checks alone need no receipt
   txn.idempotency_key = scoped_to(user, invocation);
   if (txn.idempotency_key.size() > plain_idempotency_key_max)
     txn.idempotency_key = short_digest(txn.idempotency_key);

@@ -1,5 +1,6 @@
 // Runs Query and Scan: repeats the bucket's short pages until the response is full.
 #include "api/dynamodb/data_operations.hpp"
+#include "api/dynamodb/decode_and_serve.hpp"
 #include "api/dynamodb/page_builder.hpp"
 #include "api/dynamodb/table_lookup.hpp"
 #include "api/strong/strong_call.hpp"
@@ -97,11 +98,11 @@ Task<Expected<std::string>> serve_page(const Context& context, Expected<PageRequ
 }  // namespace
 
 Task<Expected<std::string>> query_items(Context& context) {
-  return serve_page(context, decode_query(context.body));
+  return decode_and_serve(context, decode_query, serve_page);
 }
 
 Task<Expected<std::string>> scan_items(Context& context) {
-  return serve_page(context, decode_scan(context.body));
+  return decode_and_serve(context, decode_scan, serve_page);
 }
 
 }  // namespace ouro::api::ddb

@@ -1,6 +1,9 @@
 #include "api/dynamodb/parameters.hpp"
 
+#include "base/hash.hpp"
 #include "base/text.hpp"
+
+#include <fmt/core.h>
 
 #include <algorithm>
 
@@ -43,7 +46,17 @@ void append_step(std::string& path, std::string_view name) {
   if (path[first] >= 'A' && path[first] <= 'Z') path[first] += 'a' - 'A';
 }
 
+/// The end of an ARN, after its region.
+std::string account_and_table(std::string_view bucket, std::string_view table) {
+  constexpr std::uint64_t accounts = 1'000'000'000'000;
+  return fmt::format(":{:012}:table/{}", hash64(bucket) % accounts, table);
+}
+
 }  // namespace
+
+std::string table_arn(std::string_view bucket, std::string_view table) {
+  return "arn:aws:dynamodb:us-east-1" + account_and_table(bucket, table);
+}
 
 std::string_view without_arn(std::string_view table) {
   constexpr std::string_view resource = ":table/";
@@ -127,9 +140,21 @@ std::string Parameter::resource_name() const {
 std::string Parameter::table_name() const {
   std::string value = text(1);
   if (value.empty()) return value;
+  check_account(value);
   value.erase(0, value.size() - without_arn(value).size());
   check_name(value);
   return value;
+}
+
+void Parameter::check_account(std::string_view table) const {
+  const std::string_view named = without_arn(table);
+  if (named.size() == table.size() || body_->fatal_ || !is_resource_name(named) ||
+      table.ends_with(account_and_table(body_->bucket_, named)))
+    return;
+  body_->fatal_ =
+      ApiError("AccessDeniedException",
+               "The ARN belongs to another account. That table's ARN in this bucket is " +
+                   table_arn(body_->bucket_, named));
 }
 
 std::string_view Parameter::choice(Names choices) const {

@@ -47,6 +47,8 @@ class Parameter {
   std::string resource_name() const;
   /// The name of a table, which may be given by its ARN.
   std::string table_name() const;
+  /// Notes if `table` is the ARN of a table in another bucket.
+  void check_account(std::string_view table) const;
   /// The one of `choices` that the string equals.
   std::string_view choice(Names choices) const;
   std::optional<bool> boolean() const;
@@ -90,9 +92,11 @@ class Parameter {
   bool orphan_ = false;  // the object around it is absent
 };
 
-/// A parsed body, and the errors noted in it. Borrows the text.
+/// A parsed body, and the errors noted in it. Borrows the text and the bucket's name.
 class RequestBody {
  public:
+  explicit RequestBody(std::string_view bucket) : bucket_(bucket) {}
+
   std::optional<ApiError> parse(std::string_view text);
   /// After a successful parse().
   Parameter root() { return {*this, kv::JsonTree::root}; }
@@ -100,11 +104,14 @@ class RequestBody {
  private:
   friend class Parameter;
 
+  std::string_view bucket_;
   kv::JsonTree tree_;
-  std::optional<ApiError> fatal_;  // the first wrong type or unknown member
+  std::optional<ApiError> fatal_;  // the first wrong type, unknown member or foreign ARN
   std::vector<std::string> violations_;
 };
 
+/// A bucket is an account, whose number is derived from its name.
+[[nodiscard]] std::string table_arn(std::string_view bucket, std::string_view table);
 /// The table that an ARN names. Any other text is returned as it is.
 std::string_view without_arn(std::string_view table);
 bool is_resource_name(std::string_view name);

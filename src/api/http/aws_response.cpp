@@ -62,7 +62,10 @@ bool is_aws_retry(const HttpHead& head) {
     std::string_view value = next_item(list, ';');
     if (next_item(value, '=') == "attempt") return value != "1";
   }
-  return false;
+  // The SDKs for Java 1 and PHP count their retries: "0/0".
+  std::string_view retries = head.field("amz-sdk-retry");
+  if (retries.empty()) retries = head.field("aws-sdk-retry");
+  return !retries.empty() && !retries.starts_with('0');
 }
 
 bool is_aws_read(const HttpHead& head) {

@@ -63,7 +63,9 @@ void append_canonical_value(std::string& lines, std::string_view value) {
 }
 
 std::string canonical_header_lines(const HttpHead& head, std::string_view names) {
+  constexpr std::size_t usual_size = 384;
   std::string lines;
+  lines.reserve(usual_size);
   while (!names.empty()) {
     const std::string_view name = next_item(names, ';');
     lines.append(name).push_back(':');

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/http/health.hpp"
+#include "base/lane.hpp"
 #include "base/random.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/state/view.hpp"
@@ -86,6 +87,7 @@ struct Services {
   RequestRecorder* recorder = nullptr;  ///< Null: operations are not recorded.
   kv::Querier* querier = nullptr;       ///< Null: there are no indexes.
   Meter* meter = nullptr;               ///< Null: usage is not counted.
+  Lane* lane = nullptr;                 ///< For large bodies. Null: they are processed on the loop.
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

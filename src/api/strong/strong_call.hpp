@@ -3,6 +3,7 @@
 
 #include "api/http/request_recorder.hpp"
 #include "api/http/route.hpp"
+#include "api/strong/failure_problem.hpp"
 #include "strong/service.hpp"
 
 #include <string_view>
@@ -18,8 +19,6 @@ strong::Caller strong_caller(const Call& call);
 /// Executes a transaction, and records it under its first key.
 Task<strong::Outcome<strong::TxnResult>> execute_recorded(const Call& call, strong::Target target,
                                                           strong::Txn txn);
-
-Problem problem_of(const strong::Failure& failure);
 
 template <class Value>
 OperationStatus operation_status(const strong::Outcome<Value>& outcome) {

@@ -67,12 +67,16 @@ Status check_attribute_count(Json parameter) {
       fmt::format("{} has more than {} attributes", parameter.name(), legacy_attributes_max));
 }
 
-/// Of a parameter that maps the names of attributes to objects.
-Status check_entries(Json parameter) {
+/// Of a parameter that maps the names of attributes to objects with these `members`.
+Status check_entries(Json parameter, std::span<const std::string_view> members) {
   if (!parameter.is_object()) return parameter.mismatch("an object");
   for (const Json entry : parameter) {
     if (entry && !entry.is_object()) return entry.mismatch("an object");
     if (Status named = check_attribute_name(entry.name()); !named) return named;
+    for (const Json member : entry)
+      if (member && std::ranges::find(members, member.name()) == members.end())
+        return validation_error(fmt::format("The parameter {} is not supported in {}",
+                                            excerpt(member.name()), parameter.name()));
   }
   return check_attribute_count(parameter);
 }
@@ -212,7 +216,10 @@ Result<Predicate::Op> translate_conditional_operator(Json parameter) {
 }
 
 Result<Condition> translate_conditions(Json parameter, Predicate::Op junction) {
-  if (const Status valid = check_entries(parameter); !valid) return valid.error();
+  constexpr std::array<std::string_view, 4> members{"ComparisonOperator", "AttributeValueList",
+                                                    "Value", "Exists"};
+  const auto allowed = std::span(members).first(parameter.name() == "Expected" ? 4 : 2);
+  if (const Status valid = check_entries(parameter, allowed); !valid) return valid.error();
   Constants constants;
   std::vector<Predicate> predicates;
   for (const Json entry : entries_by_name(parameter)) {
@@ -225,7 +232,8 @@ Result<Condition> translate_conditions(Json parameter, Predicate::Op junction) {
 }
 
 Result<Update> translate_attribute_updates(Json parameter) {
-  if (const Status valid = check_entries(parameter); !valid) return valid.error();
+  constexpr std::array<std::string_view, 2> members{"Action", "Value"};
+  if (const Status valid = check_entries(parameter, members); !valid) return valid.error();
   Constants constants;
   Update update{.creates = parameter.empty()};
   for (const Json entry : entries_by_name(parameter)) {

@@ -127,17 +127,16 @@ Task<Expected<std::string>> list_tables(Context& context) {
 }
 
 Task<Expected<std::string>> tag_resource(Context& context) {
-  return edit_tags(context, parse_tag_resource(context.body, context.bucket()));
+  return edit_tags(context, parse_tag_resource(context.body));
 }
 
 Task<Expected<std::string>> untag_resource(Context& context) {
-  return edit_tags(context, parse_untag_resource(context.body, context.bucket()));
+  return edit_tags(context, parse_untag_resource(context.body));
 }
 
 Task<Expected<std::string>> list_tags_of_resource(Context& context) {
   context.body.allow({"ResourceArn"});  // all tags fit one page, so no NextToken is valid
-  const auto table =
-      co_await read_definition(context, tagged_table(context.body, context.bucket()));
+  const auto table = co_await read_definition(context, tagged_table(context.body));
   if (!table) co_return table.error();
   co_return table_tags_json(**table);
 }

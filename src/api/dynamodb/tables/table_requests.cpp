@@ -1,9 +1,6 @@
 #include "api/dynamodb/tables/table_requests.hpp"
 
 #include "api/dynamodb/tables/schema_parameters.hpp"
-#include "base/hash.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
@@ -13,12 +10,6 @@ namespace ouro::api::ddb {
 namespace {
 
 using cluster::TableDefinition;
-
-/// The end of an ARN, after its region.
-std::string account_and_table(std::string_view bucket, std::string_view table) {
-  constexpr std::uint64_t accounts = 1'000'000'000'000;
-  return fmt::format(":{:012}:table/{}", hash64(bucket) % accounts, table);
-}
 
 /// The parameters of UpdateTable.
 struct TableUpdate {
@@ -99,22 +90,16 @@ Expected<std::string> named_table(Parameter in) {
   return name;
 }
 
-Expected<std::string> tagged_table(Parameter in, std::string_view bucket) {
+Expected<std::string> tagged_table(Parameter in) {
   constexpr std::size_t arn_length_max = 1283;
   const std::string arn = in["ResourceArn"].required().text(1, arn_length_max);
   if (auto error = in.error()) return *std::move(error);
   const std::string_view name = without_arn(arn);
   if (name == arn || !cluster::is_table_name(name))
     return invalid("Invalid TableArn: Invalid ResourceArn provided as input " + arn);
-  if (!arn.ends_with(account_and_table(bucket, name)))
-    return ApiError("AccessDeniedException",
-                    "The ARN belongs to another account. That table's ARN in this bucket is " +
-                        table_arn(bucket, name));
+  in.check_account(arn);
+  if (auto error = in.error()) return *std::move(error);
   return std::string(name);
-}
-
-std::string table_arn(std::string_view bucket, std::string_view table) {
-  return "arn:aws:dynamodb:us-east-1" + account_and_table(bucket, table);
 }
 
 Expected<TableDefinition> parse_create_table(Parameter in) {
@@ -201,10 +186,10 @@ Expected<TableEdit> parse_update_ttl(Parameter in) {
   return TableEdit{*name, apply};
 }
 
-Expected<TableEdit> parse_tag_resource(Parameter in, std::string_view bucket) {
+Expected<TableEdit> parse_tag_resource(Parameter in) {
   in.allow({"ResourceArn", "Tags"});
   const Tags tags = read_tags(in["Tags"].required());
-  const Expected<std::string> name = tagged_table(in, bucket);
+  const Expected<std::string> name = tagged_table(in);
   if (!name) return name.error();
   const auto apply = [tags](TableDefinition& table) {
     for (const auto& [key, value] : tags) table.tags[key] = value;
@@ -213,12 +198,12 @@ Expected<TableEdit> parse_tag_resource(Parameter in, std::string_view bucket) {
   return TableEdit{*name, apply};
 }
 
-Expected<TableEdit> parse_untag_resource(Parameter in, std::string_view bucket) {
+Expected<TableEdit> parse_untag_resource(Parameter in) {
   in.allow({"ResourceArn", "TagKeys"});
   std::vector<std::string> keys;
   for (const Parameter& key : in["TagKeys"].required().elements(0, schema_list_max))
     keys.push_back(key.text(1));
-  const Expected<std::string> name = tagged_table(in, bucket);
+  const Expected<std::string> name = tagged_table(in);
   if (!name) return name.error();
   const auto apply = [keys](TableDefinition& table) {
     for (const std::string& key : keys) table.tags.erase(key);

@@ -24,15 +24,12 @@ struct TableEdit {
 [[nodiscard]] Expected<TableEdit> parse_update_table(Parameter in);
 [[nodiscard]] Expected<TableEdit> parse_delete_table(Parameter in);
 [[nodiscard]] Expected<TableEdit> parse_update_ttl(Parameter in);
-[[nodiscard]] Expected<TableEdit> parse_tag_resource(Parameter in, std::string_view bucket);
-[[nodiscard]] Expected<TableEdit> parse_untag_resource(Parameter in, std::string_view bucket);
+[[nodiscard]] Expected<TableEdit> parse_tag_resource(Parameter in);
+[[nodiscard]] Expected<TableEdit> parse_untag_resource(Parameter in);
 
 /// The parameter TableName. Fails with any error that was noted before.
 [[nodiscard]] Expected<std::string> named_table(Parameter in);
-/// Likewise, the table of `bucket` that the parameter ResourceArn names.
-[[nodiscard]] Expected<std::string> tagged_table(Parameter in, std::string_view bucket);
-
-/// A bucket is an account, whose number is derived from its name.
-[[nodiscard]] std::string table_arn(std::string_view bucket, std::string_view table);
+/// Likewise, the table that the parameter ResourceArn names.
+[[nodiscard]] Expected<std::string> tagged_table(Parameter in);
 
 }  // namespace ouro::api::ddb

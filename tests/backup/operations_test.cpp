@@ -360,6 +360,13 @@ TEST_CASE("quorums are lowered to the size of the target cluster") {
   CHECK(fitted->lowered);
 }
 
+TEST_CASE("a growing bucket is restored with fixed shards below feature level 5") {
+  const BucketInfo grown{"b", true, true, 1, R"({"shard_mib":2048,"shards":128})"};
+  CHECK(fit_properties(grown, 3, 5)->final == grown.properties);
+  CHECK(fit_properties(grown, 3, 4)->final == R"({"shards":64})");
+  CHECK(fit_properties(grown, 3, 4)->warnings.size() == 1);
+}
+
 TEST_CASE("the default backup is never a guess between clusters") {
   const std::vector<CatalogEntry> catalog{{{"a", 1}}, {{"b", 2}}};
   CHECK(latest_backup(catalog, 1, 9)->id == "a");

@@ -263,7 +263,7 @@ class Simulation {
                                  campaign_.shards(), at_level_3, shape_.next()};
     std::ranges::copy(run_strong_phase(phase, parts), std::back_inserter(faults_));
     lasts = false;
-    transport_.await(load);
+    check(cluster_.wait(5min, [&load] { return load->has_value(); }));
   }
 
   Findings findings() {

@@ -1,4 +1,5 @@
 // When a bucket doubles its shards, what it reports meanwhile, and what may happen beside it.
+#include "node/recovery.hpp"
 #include "strong/growth_status.hpp"
 #include "strong/host/shard_format.hpp"
 #include "tests/shards/shard_cluster.hpp"
@@ -127,6 +128,45 @@ TEST_CASE("a doubling ends after its parent was recovered by force") {
     REQUIRE(grows_to(cluster, 2));
     for (int key = 0; key < 16; ++key) CHECK(cluster.get("key" + std::to_string(key)) == "kept");
   }
+}
+
+/// Grows the bucket while a node is down, and then recovers the metadata from that node.
+void lose_doublings(ShardCluster& cluster, unsigned shards) {
+  const NodeId stale{3};
+  cluster.sim.kill(stale);
+  cluster.sim.scheduler().run_for(5s);
+  set_growth(cluster, shards);
+  REQUIRE(grows_to(cluster, shards));
+  cluster.sim.scheduler().run_for(3s);
+  Result<node::Takeover> taken = node::Takeover();
+  cluster.sim.offline(stale, [&](engine::Db& meta) { taken = node::take_over(meta, 0xabcdef); });
+  REQUIRE(taken.has_value());
+  for (const NodeId other : {NodeId{1}, NodeId{2}}) {
+    cluster.sim.kill(other);
+    cluster.sim.offline(other,
+                        [&](engine::Db& meta) { REQUIRE(node::wait_for(meta, *taken, true)); });
+  }
+  for (const NodeId each : cluster.sim.nodes()) cluster.sim.start(each);
+  cluster.sim.scheduler().run_for(20s);
+}
+
+TEST_CASE("the keys of doublings that the metadata has lost can be recovered") {
+  ShardCluster cluster(5, {.nodes = 3});
+  REQUIRE(cluster.create(1).has_value());
+  for (int key = 0; key < 16; ++key) cluster.put("key" + std::to_string(key), "kept");
+  lose_doublings(cluster, 4);
+  REQUIRE(cluster.shards().size() == 1);
+  CHECK(cluster.shards().at(0).split == SplitStage::unplaced_child);
+  // The epoch passes those at which the children were placed.
+  for (std::uint32_t mib = 100; mib < 110; ++mib) set_growth(cluster, 1, mib);
+  for (const unsigned shards : {2U, 4U}) {
+    set_growth(cluster, shards);
+    cluster.sim.scheduler().run_for(5s);
+    REQUIRE(cluster.recover().has_value());
+    REQUIRE(grows_to(cluster, shards));
+  }
+  for (int key = 0; key < 16; ++key) CHECK(cluster.get("key" + std::to_string(key)) == "kept");
+  cluster.check_counters();
 }
 
 }  // namespace ouro::strong::doubling_test

@@ -126,6 +126,53 @@ TEST_CASE("a child discards what its recovered parent has lost", "[split]") {
   CHECK(bucket.read(bucket.key(1)) == "absent");
 }
 
+/// As when a doubling is repeated after the metadata has lost it.
+void replace_child(Growing& bucket) {
+  bucket.around.bucket.shards[1].group = 2;
+  bucket.replace(1, {});
+  bucket.stop_deposed(1);
+  bucket.delays = nullptr;
+  bucket.advance(5s);
+}
+
+TEST_CASE("a copy starts again for a child that lacks its first batches", "[split]") {
+  Growing bucket;
+  bucket.fill();
+  bucket.grow();
+  bucket.tick();
+  while (bucket.count(1, RowKind::key) == 0) REQUIRE(bucket.step());
+  replace_child(bucket);
+  bucket.finish();
+  CHECK(bucket.count(1, RowKind::key) == 3);
+}
+
+TEST_CASE("a child that was placed after the cutover waits for a forced recovery", "[split]") {
+  const bool parent_has_rows = GENERATE(true, false);
+  Growing bucket;
+  bucket.put(bucket.key(1), "v");
+  bucket.grow_until(Kind::last);
+  if (!parent_has_rows) bucket.finish();
+  replace_child(bucket);
+  CHECK(state_of(bucket.run(txn_of({get_op(bucket.key(1))}))) == "no_leader");
+  CHECK(bucket.leader(1).machine()->split_stage() == SplitStage::lost_rows);
+  bucket.recover(std::nullopt);
+  bucket.finish();
+  CHECK(bucket.read(bucket.key(1)) == (parent_has_rows ? "v" : "absent"));
+}
+
+TEST_CASE("a split reports that it cannot read its rows, and then goes on", "[split]") {
+  Growing bucket;
+  bucket.fill();
+  bucket.grow_until(GENERATE(Kind::probe, Kind::last));
+  bucket.faults(0).unreadable = true;
+  bucket.delays = nullptr;
+  bucket.advance(2s);
+  CHECK(bucket.leader(0).machine()->split_stage() == SplitStage::read_error);
+  bucket.faults(0).unreadable = false;
+  bucket.finish();
+  CHECK(bucket.leader(0).machine()->split_stage() == SplitStage::none);
+}
+
 /// Clients that add to two counters at once, and repeat each request until it succeeds.
 class Adders {
  public:

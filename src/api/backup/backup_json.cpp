@@ -109,6 +109,12 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
   // Release 0.4.0 rejects the property, and 0 is the default beside `shards`.
   if (bucket.shard_mib == 0 && bucket.type == cluster::BucketType::value)
     properties.erase("shard_mib");
+  // Without both, a bucket gets these values where it can grow, and one shard elsewhere.
+  if (bucket.shard_mib == cluster::shard_mib_default && !bucket.watch &&
+      properties.at("shards") == 1) {
+    properties.erase("shards");
+    properties.erase("shard_mib");
+  }
   document["properties"] = std::move(properties);
   if (const auto indexes = cluster::indexes_of(state, name); !indexes.empty())
     document["indexes"] = Json::parse(index_definitions_json(indexes));

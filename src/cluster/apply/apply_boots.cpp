@@ -109,6 +109,10 @@ Result<Applied> carry_out(State& state, const RetireSlots& retire, const Origin&
   begin(state);
   state.first_slot = retire.first;
   state.counter_slots.clear();
+  // The lost entries may also have founded shards, whose Raft group ids must not be used again.
+  constexpr Era skipped_eras = 1024;
+  if (!state.strong.empty() && supports(state.feature_level, Feature::shard_growth))
+    state.era += std::min(skipped_eras, (era_max - state.era) / 2);
   return untold(state, what);
 }
 

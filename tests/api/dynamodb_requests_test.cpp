@@ -1,36 +1,17 @@
-// The pure parts of the DynamoDB API's data operations: decoding, outcomes and responses.
-#include "api/dynamodb/item_response.hpp"
-#include "api/dynamodb/item_txn.hpp"
-#include "api/dynamodb/page_builder.hpp"
+// The pure parts of the DynamoDB API's operations: decoding, outcomes and responses.
 #include "base/random.hpp"
+#include "tests/api/dynamodb_samples.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <array>
-#include <memory>
 #include <string>
 #include <string_view>
 
 namespace ouro::api::ddb::dynamodb_requests_test {
 
+using namespace sampled;
 using Code = strong::FailureCode;
-
-constexpr std::string_view stored_item = R"({"g":"x","id":"a","n":1})";
-constexpr std::string_view batch = R"({"RequestItems":{"orders":[
-  {"PutRequest":{"Item":{"id":{"S":"a"}}}},{"DeleteRequest":{"Key":{"id":{"S":"b"}}}}]}})";
-constexpr std::string_view update = R"({"TableName":"orders","Key":{"id":{"S":"a"}},
-  "UpdateExpression":"SET g = :g","ExpressionAttributeValues":{":g":{"S":"y"}},
-  "ReturnValues":"UPDATED_NEW","ReturnConsumedCapacity":"INDEXES"})";
-
-cluster::SharedTable orders() {
-  cluster::TableDefinition table{.name = "orders", .id = 1, .key = {{"id"}}};
-  table.indexes.push_back({.name = "by_g", .id = 2, .key = {{"g"}}, .ready = true});
-  return std::make_shared<const cluster::TableDefinition>(std::move(table));
-}
-
-Expected<ItemRequest> decode_update(Parameter body) {
-  return decode_single(body, ItemAction::Kind::update);
-}
 
 /// A valid request for orders().
 struct Bound {
@@ -95,53 +76,17 @@ TEST_CASE("changing an index key consumes two write units of the index") {
         R"("GlobalSecondaryIndexes":{"by_g":{"CapacityUnits":2.0}}}})");
 }
 
-template <auto decode>
-Expected<std::string> respond_items(Parameter body) {
-  Expected<ItemRequest> request = decode(body);
-  if (!request) return request.error();
-  REQUIRE(!request->actions.empty());
-  for (ItemAction& action : request->actions) {
-    if (const auto bound = bind_table(action, orders()); !bound) return error_of(bound.error());
-    if (request->reads()) action.result.value.bytes = SharedBytes(nullptr, stored_item);
-  }
-  const strong::Txn txn = txn_of(*request, request->actions, "ann", "1");
-  CHECK(txn.compare.size() + txn.then.size() >= request->actions.size());
-  return item_response(*request);
+TEST_CASE("a batch of numbers with many zeros has a bounded DynamoDB response") {
+  std::string keys, stored = R"({"id":"a","l":[0)";
+  for (int i = 0; i < 4; ++i) keys += R"(,{"id":{"S":")" + std::to_string(i) + R"("}})";
+  for (int i = 0; i < 130'000; ++i) stored += ",1e125";
+  stored += "]}";
+  const std::string text = R"({"RequestItems":{"orders":{"Keys":[)" + keys.substr(1) + "]}}}";
+  Bound bound(text, decode_batch_get);
+  for (ItemAction& action : bound.request.actions)
+    action.result.value.bytes = SharedBytes(nullptr, stored);
+  CHECK(item_response(bound.request)->ends_with(R"([{"id":{"S":"2"}},{"id":{"S":"3"}}]}}})"));
 }
-
-template <auto decode>
-Expected<std::string> respond_page(Parameter body) {
-  const Expected<PageRequest> request = decode(body);
-  if (!request) return request.error();
-  const Expected<PagePlan> plan = plan_page(*request, orders());
-  if (!plan) return plan.error();
-  PageBuilder page(*request, *plan);
-  CHECK(page.wanted() > 0);
-  CHECK(page.add(stored_item));
-  return std::move(page).finish();
-}
-
-struct Sample {
-  Expected<std::string> (*respond)(Parameter);
-  std::string_view text;
-};
-
-const std::array<Sample, 7> samples{{
-    {respond_items<decode_update>, update},
-    {respond_items<decode_batch_write>, batch},
-    {respond_items<decode_batch_get>, R"({"ReturnConsumedCapacity":"TOTAL","RequestItems":
-      {"orders":{"Keys":[{"id":{"S":"a"}},{"id":{"S":"b"}}],"AttributesToGet":["n"]}}})"},
-    {respond_items<decode_transact_get>,
-     R"({"TransactItems":[{"Get":{"TableName":"orders","Key":{"id":{"S":"a"}}}}]})"},
-    {respond_items<decode_transact_write>, R"({"ClientRequestToken":"t","TransactItems":[
-      {"Put":{"TableName":"orders","Item":{"id":{"S":"a"}}}},{"ConditionCheck":
-      {"TableName":"orders","Key":{"id":{"S":"b"}},"ConditionExpression":"n < g"}}]})"},
-    {respond_page<decode_query>, R"({"TableName":"orders","IndexName":"by_g","Limit":1,
-      "KeyConditionExpression":"g = :g","ExpressionAttributeValues":{":g":{"S":"x"}},
-      "ExclusiveStartKey":{"id":{"S":"a"},"g":{"S":"x"}},"ScanIndexForward":false})"},
-    {respond_page<decode_scan>,
-     R"({"TableName":"orders","Segment":1,"TotalSegments":2,"Select":"COUNT"})"},
-}};
 
 /// Replaces one value by an odd one, or by another part of the request.
 std::string mutated(std::string_view text, Random& random) {
@@ -160,7 +105,7 @@ std::string mutated(std::string_view text, Random& random) {
 TEST_CASE("a mutated DynamoDB request gets a well-formed response or a client error") {
   for (const std::uint64_t seed : Seeds(1000, 200)) {
     SeededRandom random(seed);
-    for (const Sample& sample : samples) {
+    for (const Sample& sample : samples()) {
       std::string text(sample.text);
       for (int mutations = 0; mutations < 3; ++mutations, text = mutated(text, random)) {
         CAPTURE(seed, text);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "dynamodb/encoding.hpp"
+#include "tests/api/dynamodb_samples.hpp"
 #include "tests/dynamodb/literals.hpp"
 
 #include <string>
@@ -19,7 +20,7 @@ inline std::vector<std::string> dynamodb_corpus() {
       "s :1";
   const char* const constants = R"(1,{"$NS":[2]})";
   const std::string is_a = R"({"p":{"ComparisonOperator":"EQ","AttributeValueList":[{"S":"a"}]}})";
-  return {
+  std::vector<std::string> corpus{
       R"({"ConditionExpression":")" + condition + values,
       R"({"UpdateExpression":")" + update + values,
       R"({"ProjectionExpression":"l[2].#k, l[0], m","ExpressionAttributeNames":{"#k":"k"}})",
@@ -32,6 +33,8 @@ inline std::vector<std::string> dynamodb_corpus() {
       R"({"$$a":{"$B":"AA=="},"b":[1e-20,{"$SS":["\n"]},false]})",
       encode_condition(*literals::expression("Condition", condition, constants)->condition),
       encode_update(*literals::expression("Update", update, constants)->update, {})};
+  for (const auto& sample : api::ddb::sampled::samples()) corpus.push_back(sample.text);
+  return corpus;
 }
 
 }  // namespace ouro::dynamodb

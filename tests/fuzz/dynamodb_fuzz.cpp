@@ -6,6 +6,7 @@
 #include "dynamodb/expressions.hpp"
 #include "dynamodb/stored.hpp"
 #include "dynamodb/wire.hpp"
+#include "tests/api/dynamodb_samples.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -65,7 +66,20 @@ void try_request(Json request, Item item) {
   }
 }
 
+/// Every operation responds with a JSON object or a client error, and overlooks no violation.
+void try_operations(std::string_view input) {
+  static const auto operations = api::ddb::sampled::samples();
+  for (const auto& operation : operations) {
+    api::ddb::RequestBody body("dynamodb");
+    if (body.parse(input)) return;
+    const api::ddb::Expected<std::string> response = operation.respond(body.root());
+    check(response ? !body.root().error() : response.error().problem.status == 400);
+    check(kv::JsonTree().parse_object(response ? *response : error_json(response.error())));
+  }
+}
+
 void try_input(std::string_view input) {
+  try_operations(input);
   static const Item sample =
       *from_stored(R"({"p":"a","n":5,"l":[1,[2],{"k":null}],"m":{"k":true},"s":{"$NS":[1,2]}})");
   kv::JsonTree tree;

@@ -1,7 +1,7 @@
 # One libFuzzer target per input that strangers write, or a failing disk.
 fuzz_targets = {
   'access': [api],
-  'dynamodb': [dynamodb],
+  'dynamodb': [api],
   'engine_block': [engine],
   'engine_encryption': [engine, sim],
   'engine_log': [engine, sim],
@@ -37,5 +37,5 @@ if get_option('fuzz')
     executable(name + '_fuzz', name + '_fuzz.cpp', include_directories: here, dependencies: uses,
       cpp_args: '-fsanitize=fuzzer', link_args: '-fsanitize=fuzzer')
   endforeach
-  executable('engine_seeds', 'engine_corpus.cpp', 'engine_seeds.cpp', include_directories: here, dependencies: [engine, sim, backup, dynamodb])
+  executable('engine_seeds', 'engine_corpus.cpp', 'engine_seeds.cpp', include_directories: here, dependencies: [engine, sim, backup, api])
 endif

@@ -101,6 +101,15 @@ class Access(Users, DynamoDBTest):
         self.assert_error("AccessDeniedException", writer.transact_write_items, TransactItems=puts)
         self.assertEqual((table.scan()["Items"], other.scan()["Items"]), ([ITEM], []))
 
+    def test_a_reader_checks_conditions_without_storing_a_token(self):
+        table = self.table()
+        reader = self.signing(self.user("checker", table.name, "read")).meta.client
+        request = {"ClientRequestToken": "t", "TransactItems": [{"ConditionCheck": {
+            "TableName": table.name, "Key": ITEM, "ConditionExpression": "attribute_not_exists(id)"}}]}
+        reader.transact_write_items(**request)
+        table.put_item(Item=ITEM)
+        self.assert_error("TransactionCanceledException", reader.transact_write_items, **request)
+
     def test_an_administrator_of_a_prefix_changes_only_its_table_and_is_audited(self):
         other = self.table()
         owner = self.signing(self.user("owner", "owned", "bucket_admin"))

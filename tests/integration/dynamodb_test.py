@@ -152,6 +152,30 @@ class Api(DynamoDBTest):
                           TransactItems=[{"Update": add(table, "b", 1)}])
         self.assertEqual(items(table.scan), [{"id": "a", "n": 1}])
 
+    def test_a_transaction_of_checks_keeps_its_token(self):
+        table = self.table()
+        write = self.client.transact_write_items
+        checks = [{"ConditionCheck": {"TableName": table.name, "Key": {"id": "a"},
+                                      "ConditionExpression": "attribute_not_exists(id)"}}]
+        write(ClientRequestToken="checks", TransactItems=checks)
+        table.put_item(Item={"id": "a"})
+        write(ClientRequestToken="checks", TransactItems=checks)
+        self.assert_error("TransactionCanceledException", write, TransactItems=checks)
+        self.assert_error("IdempotentParameterMismatchException", write, ClientRequestToken="checks",
+                          TransactItems=[{"Update": add(table, "b", 1)}])
+
+    def test_a_foreign_arn_or_a_misspelled_member_deletes_nothing(self):
+        table = self.table()
+        self.client.put_item(TableName=table.table_arn, Item={"id": "a", "n": {1, 2}})
+        foreign = f"arn:aws:dynamodb:us-east-1:123456789012:table/{table.name}"
+        self.assert_error("AccessDeniedException", self.client.delete_table, TableName=foreign)
+        self.assert_error("AccessDeniedException", self.client.batch_write_item,
+                          RequestItems={foreign: [{"DeleteRequest": {"Key": {"id": "a"}}}]})
+        self.expect(400, self.send("UpdateItem", {
+            "TableName": table.name, "Key": {"id": {"S": "a"}},
+            "AttributeUpdates": {"n": {"Action": "DELETE", "value": {"NS": ["1"]}}}}))
+        self.assertEqual(count(table, "a"), {1, 2})
+
     def test_a_query_pages_in_numeric_order_and_limits_before_it_filters(self):
         table = self.table({"id": "S", "n": "N"})
         numbers = [-100, -2, Decimal("-1.5"), 0, Decimal("0.01"), 2, 10]

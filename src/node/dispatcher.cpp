@@ -50,8 +50,8 @@ Dispatcher::Dispatcher(Parts parts) : parts_(parts), handlers_{refuse_kind} {
   add(strong::is_shard_message, std::bind_front(&PeerHandler::answer, &parts_.shards));
   add(kv::is_repair_request, std::bind_front(&Dispatcher::answer_repair, this));
   add(is_hand_over, [this](NodeId from, Message request, Instant /*deadline*/) {
-    kv::Heir heir{parts_.transfers, parts_.with.statistics, parts_.with.metadata.view(),
-                  parts_.with.self};
+    kv::HandOverTarget heir{parts_.transfers, parts_.with.statistics, parts_.with.metadata.view(),
+                            parts_.with.self};
     return kv::answer_hand_over(std::move(heir), from, std::move(request));
   });
   add(api::NodeDocuments::takes, [this](NodeId /*from*/, Message request, Instant /*deadline*/) {

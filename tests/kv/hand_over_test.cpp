@@ -22,7 +22,8 @@ struct HandOver : Transfer {
     Homes stores({{&loop, &b().home()}}, HomeMap(), 0);
     TransferHomes homes(stores, {{&b().source(), &b().receiver()}});
     Statistics statistics;
-    const Heir heir{homes, statistics, std::make_shared<const cluster::View>(view()), source_b};
+    const HandOverTarget heir{homes, statistics, std::make_shared<const cluster::View>(view()),
+                              source_b};
     const Message order = make_message(HandOverKind::take, meta);
     const Message reply = b().run(answer_hand_over(heir, source_a, order));
     FieldDecoder<Syntax::canonical> io(reply.meta);

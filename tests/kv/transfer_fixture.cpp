@@ -163,7 +163,7 @@ Task<Message> TransferHost::answer(NodeId from, Message request, Instant deadlin
   if (has_kind(request, HandOverKind::take)) {
     TransferHomes homes(*life_->homes, {{&source(), &receiver()}});
     Statistics statistics;
-    const Heir heir{homes, statistics, metadata_.view(), id};
+    const HandOverTarget heir{homes, statistics, metadata_.view(), id};
     co_return co_await answer_hand_over(heir, from, std::move(request));
   }
   Message answer = co_await source().answer(from, std::move(request), deadline);

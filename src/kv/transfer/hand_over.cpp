@@ -27,7 +27,7 @@ Message encode_take_reply(const Status& taken) {
   return make_message(HandOverKind::take_reply, wire_parts::encode_status(taken));
 }
 
-Status check_heir(const Heir& heir, const PullOrder& order) {
+Status check_heir(const HandOverTarget& heir, const PullOrder& order) {
   const cluster::View& view = *heir.view;
   const ArcId arc = order.arc;
   const bool known = arc.arc_count() == view.ring().arc_count() && arc.arc < arc.arc_count();
@@ -87,7 +87,7 @@ Task<Status> hand_over(Loop& loop, HomeStore& home, std::shared_ptr<const cluste
   co_return taken;
 }
 
-Task<Message> answer_hand_over(Heir heir, NodeId from, Message request) {
+Task<Message> answer_hand_over(HandOverTarget heir, NodeId from, Message request) {
   Result<PullOrder> order = wire_parts::from_wire<PullOrder>(HandOverKind::take, request);
   if (!order) co_return refusal();
   if (const Status owns = check_heir(heir, *order); !owns) co_return encode_take_reply(owns);

@@ -35,7 +35,7 @@ Task<Status> hand_over(Loop& loop, HomeStore& home, std::shared_ptr<const cluste
                        ArcId arc);
 
 /// The node that is asked, on the loop of `homes`.
-struct Heir {
+struct HandOverTarget {
   TransferHomes& homes;
   Statistics& statistics;
   std::shared_ptr<const cluster::View> view;
@@ -43,6 +43,6 @@ struct Heir {
 };
 
 /// Pulls the arc from `from`. Answers stale_epoch unless it is an owner, at the order's epoch.
-Task<Message> answer_hand_over(Heir heir, NodeId from, Message request);
+Task<Message> answer_hand_over(HandOverTarget heir, NodeId from, Message request);
 
 }  // namespace ouro::kv

@@ -1,7 +1,9 @@
 // When a bucket doubles its shards, what it reports meanwhile, and what may happen beside it.
 #include "node/recovery.hpp"
+#include "sim/run.hpp"
 #include "strong/growth_status.hpp"
 #include "strong/host/shard_format.hpp"
+#include "strong/service.hpp"
 #include "tests/shards/shard_cluster.hpp"
 #include "tests/support/catch.hpp"
 
@@ -69,6 +71,24 @@ TEST_CASE("the progress of a doubling is the mean of its splits") {
 
 TEST_CASE("the stored range of shard 255 ends where the next bucket begins") {
   CHECK(replica_range({7, 255}).end == replica_range({8, 0}).start);
+}
+
+TEST_CASE("a value of two bytes is read from its value file, although its head is as long") {
+  const auto configure = [](NodeId, node::NodeConfig& config) { config.value_threshold = 1; };
+  ShardCluster cluster(9, {.nodes = 1, .configure = configure});
+  REQUIRE(cluster.create(1).has_value());
+  constexpr int keys = 12;
+  for (int key = 0; key < keys; ++key) cluster.put("key" + std::to_string(key), "ab");
+  for (int flush = 0; flush < 3; ++flush) cluster.put("filler", std::string(40'000, 'v'));
+  const NodeId at = cluster.any();
+  sim::SimWorld& world = cluster.sim.machine(at).world();
+  auto scan = cluster.sim.node(at).strong(0).list(
+      {"s", world.loop(0).clock().now() + 5s}, {.prefix = "key", .values = true, .reverse = true});
+  const auto listed = sim::run(cluster.sim.scheduler(), world.life(), std::move(scan), 10s);
+  CHECK((listed && *listed && (*listed)->items.at(0).value.bytes.view() == "ab"));
+  set_growth(cluster, 2);
+  REQUIRE(grows_to(cluster, 2));
+  for (int key = 0; key < keys; ++key) CHECK(cluster.get("key" + std::to_string(key)) == "ab");
 }
 
 TEST_CASE("a bucket doubles by size until most shards are small enough, and no further") {

@@ -16,18 +16,20 @@ struct MapSnapshot final : engine::Snapshot {
 
 class MapIterator final : public engine::Iterator {
  public:
-  explicit MapIterator(RowMap rows) : rows_(std::move(rows)), at_(rows_.end()) {}
+  explicit MapIterator(RowMap rows, Status status = {})
+      : rows_(std::move(rows)), at_(rows_.end()), status_(std::move(status)) {}
   void seek(std::string_view key) override { at_ = rows_.lower_bound(key); }
   void seek_to_first() override { at_ = rows_.begin(); }
   void next() override { ++at_; }
   bool valid() const override { return at_ != rows_.end(); }
   std::string_view key() const override { return at_->first; }
   std::string_view value() const override { return at_->second; }
-  Status status() const override { return {}; }
+  Status status() const override { return status_; }
 
  private:
   RowMap rows_;
   RowMap::iterator at_;
+  Status status_;
 };
 
 class MapRows final : public Rows {
@@ -48,6 +50,8 @@ class MapRows final : public Rows {
 
   std::unique_ptr<engine::Iterator> scan(engine::Range range,
                                          engine::ReadOptions options) const override {
+    if (faults_.unreadable)
+      return std::make_unique<MapIterator>(RowMap(), Error{ErrorCode::io, "the fake disk failed"});
     const RowMap& rows = rows_for(options);
     RowMap part;
     for (auto at = rows.lower_bound(range.start); at != rows.end() && at->first < range.end; ++at)

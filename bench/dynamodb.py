@@ -26,8 +26,11 @@ import cluster as harness  # noqa: E402
 
 CONNECTIONS = 16
 KEYS = 2000
+OWNERS = 10
+PAGE = 20
 PADDING = "x" * 220
 Request = tuple[str, str, str, dict[str, str]]  # method, path, body, headers
+Costs = dict[str, list[float]]  # by workload, the CPU microseconds per request in each round
 RATIOS = (("GetItem", "Strong GET"), ("PutItem", "Strong PUT with an idempotency key"),
           ("UpdateItem, all clients on one item", "PutItem"), ("PutItem with one GSI", "PutItem"))
 
@@ -92,7 +95,8 @@ class Servers:
                     connection.sock.sendall(wire)
                 for connection, _ in pairs:
                     read_success(connection.sock)
-            return (self.cpu_seconds() - before) / len(wires) * 1e6
+            used = self.cpu_seconds() - before
+        return used / len(wires) * 1e6
 
 
 def read_success(connection: socket.socket) -> None:
@@ -131,14 +135,14 @@ def workloads(servers: Servers) -> dict[str, Callable[[str], Request]]:
     }
 
 
-def measure(servers: Servers, names: list[str], options: argparse.Namespace) -> dict[str, float]:
-    """The medians of the rounds after one for warming up."""
+def measure(servers: Servers, names: list[str], options: argparse.Namespace) -> Costs:
+    """The rounds after one for warming up."""
     servers.create_table("plain", indexed=False)
     servers.create_table("indexed", indexed=True)
     makers, keys = workloads(servers), [f"key{i % KEYS:06}" for i in range(options.requests)]
     rounds = [{name: servers.microseconds([makers[name](key) for key in keys]) for name in names}
               for _ in range(1 + options.rounds)]
-    return {name: statistics.median(each[name] for each in rounds[1:]) for name in names}
+    return {name: [each[name] for each in rounds[1:]] for name in names}
 
 
 @contextlib.contextmanager
@@ -169,25 +173,60 @@ def dynalite(program: str) -> Iterator[Servers]:
                 process.terminate()
 
 
+def secured_costs(options: argparse.Namespace) -> Costs:
+    with ouro(3, secure=True) as servers:
+        servers.ask(("PUT", "/v1/buckets/native", '{"conflict": "strong", "shards": 4}', {}))
+        return measure(servers, list(workloads(servers)), options)
+
+
+def single_node_costs(options: argparse.Namespace) -> tuple[Costs, Costs]:
+    """Ouro's and dynalite's."""
+    names = ["PutItem", "GetItem"]
+    with ouro(1, secure=False) as servers:
+        own = measure(servers, names, options)
+    with dynalite(options.dynalite) as servers:
+        return own, measure(servers, names, options)
+
+
+def gsi_query_costs(shards: int, items: int, queries: int, rounds: int) -> list[float]:
+    """The CPU microseconds of three unsecured nodes for a page of one owner's items, in each round."""
+    with ouro(3, secure=False) as servers:
+        bucket = {"conflict": "strong", "type": "dynamodb", "shards": shards}
+        servers.ask(("PUT", "/v1/buckets/dynamodb", json.dumps(bucket), {}))
+        servers.create_table("indexed", indexed=True)
+        servers.microseconds([servers.signed("PutItem", TableName="indexed", Item={
+            "id": {"S": f"key{i:06}"}, "owner": {"S": str(i % OWNERS)}, "text": {"S": PADDING}}) for i in range(items)])
+        requests = [servers.signed("Query", TableName="indexed", IndexName="owner", Limit=PAGE,
+                                   KeyConditionExpression="#o = :o", ExpressionAttributeNames={"#o": "owner"},
+                                   ExpressionAttributeValues={":o": {"S": str(i % OWNERS)}}) for i in range(queries)]
+
+        def run_round() -> float:
+            before = servers.cpu_seconds()
+            for request in requests:
+                if (count := servers.ask(request)["Count"]) != PAGE:
+                    sys.exit(f"a query returned {count} items instead of {PAGE}")
+            return (servers.cpu_seconds() - before) / queries * 1e6
+        return [run_round() for _ in range(1 + rounds)][1:]
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--requests", type=int, default=4000, help="of each workload in a round (4000)")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--dynalite", metavar="PROGRAM", help="also compare one unsecured node with dynalite")
+    parser.add_argument("--shards", type=int, nargs="*", default=[4, 16, 64], help="of GSI queries, against one shard")
     options = parser.parse_args()
-    with ouro(3, secure=True) as servers:
-        servers.ask(("PUT", "/v1/buckets/native", '{"conflict": "strong", "shards": 4}', {}))
-        cpu = measure(servers, list(workloads(servers)), options)
+    cpu = secured_costs(options)
     rows = [(name, cpu[name], base, cpu[base]) for name, base in RATIOS]
     if options.dynalite:
-        names = ["PutItem", "GetItem"]
-        with ouro(1, secure=False) as servers:
-            own = measure(servers, names, options)
-        with dynalite(options.dynalite) as servers:
-            peer = measure(servers, names, options)
-        rows += [(f"{name}, one unsecured node", own[name], "dynalite", peer[name]) for name in names]
+        own, peer = single_node_costs(options)
+        rows += [(f"{name}, one unsecured node", own[name], "dynalite", peer[name]) for name in own]
+    queries = {shards: gsi_query_costs(shards, KEYS, 100, options.rounds) for shards in {1, *options.shards}}
+    rows += [(f"Query of a GSI, {shards} shards", queries[shards], "One shard", queries[1])
+             for shards in options.shards]
     print("| Request | CPU, µs | Compared with | Its CPU, µs | Ratio |\n|---|---|---|---|---|")
-    for name, cost, base, base_cost in rows:
+    for name, costs, base, base_costs in rows:
+        cost, base_cost = statistics.median(costs), statistics.median(base_costs)
         print(f"| {name} | {cost:.0f} | {base} | {base_cost:.0f} | {cost / base_cost:.2f} |")
 
 

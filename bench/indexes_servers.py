@@ -184,15 +184,16 @@ class Ouro(Server):
 class MongoDB(Server):
     name, queries, builds = "MongoDB", 500, 3
 
-    def __init__(self, directory: pathlib.Path, peers: pathlib.Path) -> None:
+    def __init__(self, directory: pathlib.Path, peers: pathlib.Path, *flags: str) -> None:
         super().__init__(directory)
-        self.program = installed(peers, "mongodb", "mongod")
-        self.client = pymongo.MongoClient("127.0.0.1", self.port, connect=False, serverSelectionTimeoutMS=1000)
+        self.program, self.flags = installed(peers, "mongodb", "mongod"), flags
+        self.client = pymongo.MongoClient("127.0.0.1", self.port, connect=False, directConnection=True,
+                                          serverSelectionTimeoutMS=1000)
         self.orders = self.client.shop.orders
 
     def start(self) -> None:
         self.launch([self.program, "--dbpath", self.directory, "--bind_ip", "127.0.0.1", "--port", self.port,
-                     "--nounixsocket", "--wiredTigerCacheSizeGB", 0.5])
+                     "--nounixsocket", "--wiredTigerCacheSizeGB", 0.5, *self.flags])
 
     def stop(self) -> None:
         self.client.close()

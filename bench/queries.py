@@ -94,12 +94,13 @@ def report(name: str, ratios: Sequence[float], limit: float) -> bool:
 
 
 def compare(name: str, rounds: Sequence[Sequence[float]], limit: float) -> bool:
-    """Each round has the CPU seconds of a base case and of the measured one. The first is a warm-up."""
-    base, measured = (statistics.median(column) * 1000 for column in zip(*rounds[1:]))
-    return report(f"{name}, {measured:.3g} against {base:.3g} ms", [b / a for a, b in rounds[1:]], limit)
+    """Each round has the CPU seconds of a base case and of the measured one."""
+    base, measured = (statistics.median(column) * 1000 for column in zip(*rounds))
+    return report(f"{name}, {measured:.3g} against {base:.3g} ms", [b / a for a, b in rounds], limit)
 
 
-def measure_arrays() -> bool:
+def array_costs(rounds: int) -> list[list[float]]:
+    """For each round, the CPU seconds of a count over arrays of 90 and of 900 elements."""
     keys = 50
     with started(1) as cluster:
         queries = []
@@ -110,24 +111,31 @@ def measure_arrays() -> bool:
                                     for key in range(keys)])
             queries.append(functools.partial(count, cluster, f"{bucket}/messages.at", {"messages.at": {"gte": 0}},
                                              keys))
-        rounds = [[cpu_seconds(cluster, query) for query in queries] for _ in range(ROUNDS + 1)]
-    return compare("An array query at ten times the elements", rounds, 12)
+        return [[cpu_seconds(cluster, query) for query in queries] for _ in range(rounds + 1)][1:]
 
 
-def measure_traffic() -> bool:
-    keys, met = 10_000, []
+def measure_arrays() -> bool:
+    return compare("An array query at ten times the elements", array_costs(ROUNDS), 12)
+
+
+def traffic_shares(keys: int, rounds: int) -> dict[str, list[float]]:
+    """For each kind of count, the peer traffic of each round against the documents' size."""
+    shares: dict[str, list[float]] = {}
     with started(12) as cluster:
         create_index(cluster, "records", "f0")
         size = store(cluster, "records", [record(1000) for _ in range(keys)])
         for name, path in (("with an index", "records/f0"), ("without an index", "records")):
-            ratios = []
-            for _ in range(ROUNDS):
+            for _ in range(rounds):
                 meter = Meter(cluster.servers)
                 count(cluster, path, {"f0": {"gte": 0}, "f1": {"prefix": ""}}, keys)
                 meter.sample()
-                ratios.append(meter.sent() / size)
-            met.append(report(f"Peer traffic of a count {name}, against the documents' size", ratios, 0.05))
-    return all(met)
+                shares.setdefault(name, []).append(meter.sent() / size)
+    return shares
+
+
+def measure_traffic() -> bool:
+    return all([report(f"Peer traffic of a count {name}, against the documents' size", shares, 0.05)
+                for name, shares in traffic_shares(10_000, ROUNDS).items()])
 
 
 def overwrite(cluster: Cluster, bucket: str, keys: int, connections: int) -> None:
@@ -146,17 +154,20 @@ def overwrite(cluster: Cluster, bucket: str, keys: int, connections: int) -> Non
                     sys.exit(f"a PUT failed: {body!r}")
 
 
+def write_costs(nodes: int, connections: int, keys: int, rounds: int) -> list[list[float]]:
+    """For each round, the CPU seconds of a PUT without indexes and with eight.
+
+    Each bucket has a cluster of its own, so that neither pays for the other's flushes."""
+    with started(nodes) as plain, started(nodes) as indexed:
+        for field in FIELDS:
+            create_index(indexed, "records", field)
+        return [[cpu_seconds(cluster, functools.partial(overwrite, cluster, "records", keys, connections)) / keys
+                 for cluster in (plain, indexed)] for _ in range(rounds + 1)][1:]
+
+
 def measure_writes() -> bool:
-    """Each bucket has a cluster of its own, so that neither pays for the other's flushes."""
-    keys, met = 1260, []
-    for nodes, connections in ((1, 1), (3, 63)):
-        with started(nodes) as plain, started(nodes) as indexed:
-            for field in FIELDS:
-                create_index(indexed, "records", field)
-            rounds = [[cpu_seconds(cluster, functools.partial(overwrite, cluster, "records", keys, connections)) / keys
-                       for cluster in (plain, indexed)] for _ in range(ROUNDS + 1)]
-        met.append(compare(f"A PUT with eight indexes, nodes={nodes}, connections={connections}", rounds, 2))
-    return all(met)
+    return all([compare(f"A PUT with eight indexes, nodes={nodes}, connections={connections}",
+                        write_costs(nodes, connections, 1260, ROUNDS), 2) for nodes, connections in ((1, 1), (3, 63))])
 
 
 def main() -> int:

@@ -53,8 +53,11 @@ def measure(options: argparse.Namespace) -> tuple[float, int, float]:
         servers.start([follower], binary)
         servers.synchronize(follower)
         seconds, traffic = time.monotonic() - began, received_bytes(follower.process.pid)
+        if traffic == 0:
+            sys.exit("ss reports no traffic for the replica's process")
         time.sleep(0.5)  # the metrics of shards lag
-        return follower.metric("ouro_shard_catch_up_bytes_total"), traffic, seconds
+        streamed = follower.metric("ouro_shard_catch_up_bytes_total")
+    return streamed, traffic, seconds
 
 
 def main() -> None:
@@ -71,8 +74,6 @@ def main() -> None:
     if shutil.which("ss") is None:
         parser.error("ss is missing: install iproute2")
     streamed, traffic, seconds = measure(options)
-    if traffic == 0:
-        sys.exit("ss reports no traffic for the replica's process")
     stored, missed = options.keys * options.value_size, options.missed * options.value_size
     print(f"stored {stored / 1e6:.1f} MB, missed {missed / 1e6:.1f} MB, streamed {streamed / 1e6:.1f} MB, "
           f"traffic {traffic / 1e6:.1f} MB ({traffic / missed:.2f} times), {seconds:.1f} s")

@@ -63,7 +63,8 @@ def writes_text(writers: Any) -> str:
             f"median {statistics.median(writers.latencies) * 1000:.1f} ms, longest {max(writers.latencies):.3f} s")
 
 
-def measure_latency(binary: str, keys: int) -> bool:
+def double_under_load(binary: str, keys: int) -> tuple[float, Any]:
+    """The seconds that a doubling takes, and the writers that ran meanwhile."""
     with loaded_cluster(binary, keys) as nodes:
         began = time.monotonic()
         with shard_load.Writers(nodes, BUCKET, WRITE_PAUSE) as writers:
@@ -71,6 +72,11 @@ def measure_latency(binary: str, keys: int) -> bool:
             await_shards(nodes[0], 2)
         taken = time.monotonic() - began
         writers.verify(nodes[0])
+    return taken, writers
+
+
+def measure_latency(binary: str, keys: int) -> bool:
+    taken, writers = double_under_load(binary, keys)
     print(f"{keys:,} keys, 1 to 2 shards in {taken:.1f} s: {writes_text(writers)} (target {LATENCY_TARGET} s)")
     return bool(max(writers.latencies) <= LATENCY_TARGET)
 

@@ -27,8 +27,10 @@ def create_bucket(cluster: Cluster, bucket: str, shards: int, **indexes: object)
                              cluster.contact().document(f"/v1/indexes/{bucket}")["indexes"]), "the indexes are ready")
 
 
-def measure_writes(keys: int, connections: int) -> bool:
-    """Each bucket has a cluster of its own, so that none pays for another's background work."""
+def write_costs(keys: int, connections: int, rounds: int) -> list[list[float]]:
+    """For each round, the CPU seconds of a PUT without an index, with one, and with a unique one.
+
+    Each bucket has a cluster of its own, so that none pays for another's background work."""
     keys = max(keys // connections, 1) * connections
     with started(3) as plain, started(3) as indexed, started(3) as unique:
         create_bucket(plain, "records", 1)
@@ -39,8 +41,12 @@ def measure_writes(keys: int, connections: int) -> bool:
             overwrite(cluster, "records", keys, connections)
             time.sleep(SETTLING_SECONDS)
         idle = cpu_seconds(plain, lambda: time.sleep(SETTLING_SECONDS))
-        rounds = [[(cpu_seconds(cluster, functools.partial(write, cluster)) - idle) / keys
-                   for cluster in (plain, indexed, unique)] for _ in range(ROUNDS + 1)]
+        return [[(cpu_seconds(cluster, functools.partial(write, cluster)) - idle) / keys
+                 for cluster in (plain, indexed, unique)] for _ in range(rounds + 1)][1:]
+
+
+def measure_writes(keys: int, connections: int) -> bool:
+    rounds = write_costs(keys, connections, ROUNDS)
     return all([compare(f"A PUT with {name}, connections={connections}", [(each[0], each[at]) for each in rounds], most)
                 for at, name, most in ((1, "one index", 1.35), (2, "one unique index", 1.6))])
 
@@ -61,7 +67,9 @@ def run_queries(cluster: Cluster, index: str, conditions: Sequence[object], matc
             sys.exit(f"{where} has {len(page['items'])} matches instead of {matches}")
 
 
-def measure_queries(shards: int, keys: int, queries: int) -> None:
+def query_costs(shards: int, keys: int, queries: int, rounds: int) -> dict[str, list[float]]:
+    """For each kind of query, its CPU microseconds in each round."""
+    costs = {}
     with started(3) as cluster:
         create_bucket(cluster, "orders", shards, recent={"fields": ["customer", "-at"]},
                       at={"fields": ["at"], "unique": True})
@@ -70,9 +78,14 @@ def measure_queries(shards: int, keys: int, queries: int) -> None:
                 (f"A page of {PAGE}", "recent", [{"customer": at % CUSTOMERS} for at in range(queries)], PAGE),
                 ("A unique value", "at", [{"at": at % keys} for at in range(queries)], 1)):
             work = functools.partial(run_queries, cluster, index, conditions, matches)
-            times = [1000 * cpu_seconds(cluster, work) / queries for _ in range(ROUNDS + 1)][1:]
-            print(f"{name}, shards={shards}: {statistics.median(times):.3g} ms of CPU "
-                  f"({min(times):.3g} to {max(times):.3g})", flush=True)
+            costs[name] = [1e6 * cpu_seconds(cluster, work) / queries for _ in range(rounds + 1)][1:]
+    return costs
+
+
+def measure_queries(shards: int, keys: int, queries: int) -> None:
+    for name, times in query_costs(shards, keys, queries, ROUNDS).items():
+        print(f"{name}, shards={shards}: {statistics.median(times):.0f} us of CPU "
+              f"({min(times):.0f} to {max(times):.0f})", flush=True)
 
 
 def main() -> int:

@@ -15,6 +15,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import socket
 import ssl
 import subprocess
@@ -92,39 +93,41 @@ def demo(secure: bool) -> Iterator[Demo]:
                 process.terminate()
 
 
-def repeat(cluster: Demo, port: int, load: str, number: int, seconds: int) -> int:
-    """Sends one connection's part of a load, and returns how many requests succeeded."""
+def repeat(cluster: Demo, port: int, load: str, number: int, seconds: int) -> tuple[int, int]:
+    """Sends one connection's part of a load, and returns how many requests succeeded and failed."""
     method, path, body = "GET", "/v1/kv/heavy?values=1&limit=1000", None
     if load == "batches":
         puts = [{"op": "put", "bucket": "heavy", "key": f"z/{number}/{i}", "value": "x" * 100} for i in range(1000)]
         method, path, body = "POST", "/v1/batch", json.dumps({"ops": puts}).encode()
     elif load == "values":
         method, path, body = "PUT", f"/v1/kv/heavy/zz/{number}", random.Random(number).randbytes(8_000_000)
-    served, end = 0, time.monotonic() + seconds
+    sent, served, end = 0, 0, time.monotonic() + seconds
     with contextlib.closing(cluster.connect(port)) as connection:
         while time.monotonic() < end:
+            sent += 1
             try:
                 connection.request(method, path, body, cluster.headers("heavy"))
                 response = connection.getresponse()
-                response.read()
-                served += response.status < 300
+                text = response.read()
+                served += response.status < 300 and not (load == "batches" and re.search(rb'"status":[45]', text))
             except ConnectionError:  # a node that rejects a large body closes the connection
                 connection.close()
-    return served
+    return served, sent - served
 
 
-def heavy_rate(cluster: Demo, ports: list[int], load: str, seconds: int) -> float:
+def heavy_rate(cluster: Demo, ports: list[int], load: str, seconds: int) -> tuple[float, int]:
+    """The requests served per second, and the number of failed ones."""
     if load == "hot-key":
         result = cluster.bench("heavy", ports, f"--no-load --keys 1 --connections 192 --seconds {seconds}")
-        return float(result["ops_per_s"] - result["failed"] / result["seconds"])
+        return float(result["ops_per_s"] - result["failed"] / result["seconds"]), result["failed"]
     with concurrent.futures.ThreadPoolExecutor(HEAVY_CONNECTIONS) as pool:
         parts = [pool.submit(repeat, cluster, ports[i % len(ports)], load, i, seconds)
                  for i in range(HEAVY_CONNECTIONS)]
-        return sum(part.result() for part in parts) / seconds
+        return sum(part.result()[0] for part in parts) / seconds, sum(part.result()[1] for part in parts)
 
 
-def measure(loaded: Demo, read: Demo, load: str, options: argparse.Namespace) -> tuple[float, float, float]:
-    """The light tenant's median and p99 in microseconds, and the heavy one's requests per second."""
+def measure(loaded: Demo, read: Demo, load: str, options: argparse.Namespace) -> tuple[float, float, float, int]:
+    """The light tenant's median and p99 in microseconds, and the heavy one's rate and failures."""
     heavy_ports, light_ports = (loaded.ports[:2], read.ports[2:]) if options.apart else (loaded.ports, read.ports)
     light = "--no-load --workload c --keys 100 --rate 200 --connections 12 --seconds"
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -134,7 +137,16 @@ def measure(loaded: Demo, read: Demo, load: str, options: argparse.Namespace) ->
         if result["failed"]:
             sys.exit(f"{result['failed']} of the light tenant's reads failed beside {load}")
         (reads,) = result["operations"].values()
-        return reads["p50_us"], reads["p99_us"], heavy.result()
+        return reads["p50_us"], reads["p99_us"], *heavy.result()
+
+
+@contextlib.contextmanager
+def loaded_demos(secure: bool) -> Iterator[tuple[Demo, Demo]]:
+    """A cluster with both tenants' keys, and one with the light tenant's."""
+    with demo(secure) as first, demo(secure) as second:
+        for cluster, tenant, keys in ((first, "light", 100), (second, "light", 100), (first, "heavy", 2000)):
+            cluster.bench(tenant, cluster.ports, f"--workload c --keys {keys} --rate 10 --seconds 1")
+        yield first, second
 
 
 def main() -> int:
@@ -145,16 +157,16 @@ def main() -> int:
     parser.add_argument("--apart", action="store_true", help="the tenants send their requests to different nodes")
     options = parser.parse_args()
     worst = 0.0
-    with demo(options.users) as first, demo(options.users) as second:
-        for cluster, tenant, keys in ((first, "light", 100), (second, "light", 100), (first, "heavy", 2000)):
-            cluster.bench(tenant, cluster.ports, f"--workload c --keys {keys} --rate 10 --seconds 1")
+    with loaded_demos(options.users) as (first, second):
         print("Each pair: the light tenant on a second cluster, and on the same one.")
-        print(f"{'LOAD':8} {'LIGHT P50, US':>15} {'RATIO':>6} {'LIGHT P99, US':>15} {'HEAVY, REQ/S':>17}")
+        print(f"{'LOAD':8} {'LIGHT P50, US':>15} {'RATIO':>6} {'LIGHT P99, US':>15} {'HEAVY, REQ/S':>17} "
+              f"{'FAILED':>13}")
         for load in options.load or LOADS:
             alone, shared = measure(first, second, load, options), measure(first, first, load, options)
             worst = max(worst, shared[0] / alone[0])
             print(f"{load:8} {alone[0]:7.0f} {shared[0]:7.0f} {shared[0] / alone[0]:6.1f} "
-                  f"{alone[1]:7.0f} {shared[1]:7.0f} {alone[2]:8.1f} {shared[2]:8.1f}", flush=True)
+                  f"{alone[1]:7.0f} {shared[1]:7.0f} {alone[2]:8.1f} {shared[2]:8.1f} {alone[3]:6} {shared[3]:6}",
+                  flush=True)
     return 0 if worst <= TARGET else 1
 
 

@@ -92,6 +92,15 @@ wheel_packages() {
   printf '%s\n' "python3-pip installs it" "python3-setuptools builds it" "python3-wheel packs it" "mypy checks its types"
 }
 
+# Prints "package reason" lines: what bench/report needs beyond a build.
+report_packages() {
+  echo "curl configures the servers"
+  echo "git names the measured commit"
+  echo "iproute2 counts the traffic between nodes"
+  echo "python3-pymongo is the client of MongoDB"
+  command -v npm >/dev/null || printf '%s\n' "nodejs runs dynalite" "npm fetches it"
+}
+
 # unpack_programs FOLDER PROGRAM...: puts programs on PATH whose packages, of the same names, start a
 # service when they are installed. The packages are only unpacked into FOLDER.
 unpack_programs() {

@@ -16,7 +16,7 @@ constexpr std::string_view help =
 usage: engine [options]
   --quick              fewer keys and rounds, within 50 seconds; later options override it
   --json               one JSON object to stdout, all else to stderr
-  --markdown           the table as docs/benchmarks.md has it
+  --markdown           the table as Markdown
   --only NAME[,NAME]   fillrandom get get_missing scan multiget overwrite_while_reading durable
                        seed_shape disk_bytes write_amplification callgrind; only if named, with
                        ten times the keys and a twentieth of their size as memory: cold_fill cold_get;

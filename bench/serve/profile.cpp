@@ -33,7 +33,7 @@ struct Profiled {
   Action action;
   std::uint64_t requests;
   /// Of instructions over all nodes, built by g++ 12 for x86-64 with tcmalloc: about 15% above the
-  /// count in docs/benchmarks.md. 0: not guarded.
+  /// count when the limit was set. 0: not guarded.
   double limit = 0;
   unsigned batch = 1;  ///< Writes in a request; each is counted.
   const char* bucket = "bench";

@@ -8,7 +8,7 @@
 
 namespace ouro::bench {
 
-/// A table in Markdown for each workload, as docs/benchmarks.md has them: who was asked, what its
+/// A table in Markdown for each workload: who was asked, what its
 /// answers are worth, how fast they came.
 std::string to_tables(const Settings& settings, const std::vector<Server>& servers,
                       const Results& results);

@@ -30,7 +30,7 @@ constexpr unsigned pressure_full = 1000;
 constexpr std::size_t queue_share = 8;
 /// A small database starts with its indexes and filters in memory, and a large one starts as fast.
 constexpr std::uint64_t start_preload_bytes = 1 << 20;
-/// See "Value files" in docs/benchmarks.md.
+/// See docs/decisions/0022-value-files.md.
 constexpr std::size_t default_value_threshold = 1000;
 /// Rewriting a table file does not copy its bodies, so they count only this much toward its cost.
 constexpr double body_cost_share = 0.25;

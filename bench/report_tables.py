@@ -1,0 +1,209 @@
+"""Formats the results of bench/report as Markdown."""
+import math
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from dynamodb import RATIOS
+from report_result import Result
+
+SHARDS = (1, 4, 16, 64)
+REQUESTS = {"get": "GET", "put": "PUT"}
+UPDATES = {"document": "patch", "counter": "increment", "set": "add to a set"}
+STRONG_WORKLOADS = {**REQUESTS, "cas": "compare-and-set", "txn": "transaction", "lock": "lock hand-over"}
+INDEX_WORKLOADS = {"query": "query", "build": "index build"}
+ITEM_REQUESTS = {"GetItem": "GetItem", "PutItem": "PutItem"}
+ENGINE_WORKLOADS = {"fillrandom": "put", "get": "get", "get_missing": "get of a missing key",
+                    "scan": "scan of ten keys", "durable": "synced put"}
+HEAVY_LOADS = {"batches": "Batches of 1,000 writes", "hot-key": "A hot key", "scans": "Scans", "values": "8 MB values"}
+
+
+def number(value: float) -> str:
+    """Three significant digits."""
+    decimals = 2 - math.floor(math.log10(abs(value))) if value else 0
+    return f"{round(value, decimals):,.{max(decimals, 0)}f}"
+
+
+def spread(result: Result, name: str) -> str:
+    values = result.samples[name]
+    return f"{number(result.median(name))} ({number(min(values))}–{number(max(values))})"
+
+
+def ratio(result: Result, name: str, base: str) -> str:
+    return f"{result.median(name) / result.median(base):.2f}"
+
+
+def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
+    lines = [" | ".join(map(str, row)) for row in (head, *rows)]
+    first, *rest = (f"| {line[0].upper()}{line[1:]} |" for line in lines)
+    return "\n".join([first, "|---" * len(head) + "|", *rest])
+
+
+def requests_table(result: Result, *servers: str) -> str:
+    def cells(name: str) -> list[object]:
+        return [spread(result, f"{name}/ops_per_s"), number(result.median(f"{name}/cpu_us")),
+                *(number(result.median(f"{name}/{each}_us") / 1000) for each in ("p50", "p99")),
+                number(result.median(f"{name}/peak_mib")), result.failures(name)]
+    return table(["Request", "Server", "Requests/s", "CPU, µs", "p50, ms", "p99, ms", "A node's peak MiB", "Failed"],
+                 ([title, server, *cells(f"{server}/{name}")]
+                  for name, title in REQUESTS.items() for server in servers))
+
+
+def peers_table(result: Result, unit: str, workloads: Mapping[str, str], *peers: str) -> str:
+    return table([unit, "Ouro", *peers], ([title, *(spread(result, f"{each}/{name}") for each in ("Ouro", *peers))]
+                                          for name, title in workloads.items()))
+
+
+def costs_table(result: Result, *rows: tuple[str, str, str, str]) -> str:
+    """Each row has the title and the name of a sample, and those of its base."""
+    return table(["Request", "CPU, µs", "Compared with", "Its CPU, µs", "Ratio"],
+                 ([title, spread(result, name), base_title, spread(result, base), ratio(result, name, base)]
+                  for title, name, base_title, base in rows))
+
+
+def strong_table(result: Result) -> str:
+    servers = ("Ouro", "sharded", "etcd")
+    rows = {**{f"{title}s per second": f"{name}/ops_per_s" for name, title in STRONG_WORKLOADS.items()},
+            "Seconds from killing a leader until writes succeed": "failover/seconds"}
+    return table(["Measurement", "Ouro, one shard", "Ouro, 8 shards", "etcd"],
+                 [*([title, *(spread(result, f"{each}/{name}") for each in servers)] for title, name in rows.items()),
+                  ["Failed requests before the kill", *(str(result.failures(each)) for each in servers)]])
+
+
+def growth_table(result: Result) -> str:
+    return table(["Measurement", "Result"], [
+        ["Duration with clients, s", spread(result, "doubling/seconds")],
+        ["Median write meanwhile, ms", spread(result, "doubling/median")],
+        ["Longest write, ms", spread(result, "doubling/longest")],
+        ["Failed attempts, which were retried", str(result.failures())],
+        *([f"CPU per moved key in the {size} bucket, µs", spread(result, size)] for size in ("small", "large"))])
+
+
+def catch_up_table(result: Result) -> str:
+    return table(["Bytes received per byte missed", "Seconds from its start until it has caught up"],
+                 [[spread(result, "traffic"), spread(result, "seconds")]])
+
+
+def queries_tables(result: Result) -> str:
+    return costs_table(
+        result, ("PUT with eight indexes, one node and connection", "one/cost", "No index", "one/base"),
+        ("The same with three nodes and 63 connections", "three/cost", "No index", "three/base"),
+        ("Count of 50 indexed arrays of 900 elements", "arrays/cost", "90 elements", "arrays/base")
+    ) + "\n\n" + table(["Count on 12 nodes", "Traffic between nodes, % of the documents' size"],
+                       ([name, spread(result, name)] for name in ("with an index", "without an index")))
+
+
+def strong_indexes_table(result: Result) -> str:
+    return costs_table(result, ("PUT with one index", "put/indexed", "No index", "put/plain"),
+                       ("PUT with one unique index", "put/unique", "No index", "put/plain"))
+
+
+def fan_out_table(result: Result) -> str:
+    return table(["Shards", "A page of 20, CPU µs", "A unique value, CPU µs", "A page of 20 from a GSI, CPU µs"],
+                 ([shards, *(spread(result, f"{shards}/{name}") for name in ("A page of 20", "A unique value", "GSI"))]
+                  for shards in SHARDS))
+
+
+def dynamodb_tables(result: Result) -> str:
+    return (costs_table(result, *((name, f"secured/{name}", base, f"secured/{base}") for name, base in RATIOS))
+            + "\n\n" + peers_table(result, "CPU of one node, µs", ITEM_REQUESTS, "dynalite"))
+
+
+def tenants_table(result: Result) -> str:
+    def cells(name: str) -> list[object]:
+        return [spread(result, f"{name}/p50"), number(result.median(f"{name}/p99") / 1000),
+                number(result.median(f"{name}/heavy")), result.failures(name)]
+    return table(["Heavy load", "Light tenant's cluster", "Light p50, µs", "Light p99, ms", "Heavy requests/s",
+                  "Heavy requests failed"],
+                 ([title, cluster, *cells(f"{load}/{name}")] for load, title in HEAVY_LOADS.items()
+                  for name, cluster in (("apart", "Another"), ("shared", "The same"))))
+
+
+TABLES: dict[str, Callable[[Result], str]] = {
+    "production": lambda result: requests_table(result, "Ouro", "etcd"),
+    "eventual": lambda result: requests_table(result, "Ouro", "Garage", "Valkey"),
+    "types": lambda result: peers_table(result, "CPU, µs", UPDATES, "MongoDB"),
+    "strong": strong_table,
+    "growth": growth_table,
+    "catch-up": catch_up_table,
+    "indexes": lambda result: peers_table(result, "CPU, µs", INDEX_WORKLOADS, "MongoDB"),
+    "queries": queries_tables,
+    "strong-indexes": strong_indexes_table,
+    "fan-out": fan_out_table,
+    "dynamodb": dynamodb_tables,
+    "tenants": tenants_table,
+    "engine": lambda result: peers_table(result, "Operations per second", ENGINE_WORKLOADS, "RocksDB", "LevelDB"),
+}
+
+
+class Comparison(NamedTuple):
+    """Ouro beside a peer. The README's table has the first `shown` workloads, and its text all that are slower."""
+    title: str
+    section: str
+    peer: str
+    workloads: Mapping[str, str]
+    shown: int
+    figure: str = ""
+    is_cost: bool = False
+    own: str = "Ouro"
+
+    def speeds(self, result: Result) -> list[tuple[str, float]]:
+        def speed(name: str) -> float:
+            own, peer = (result.median(f"{each}/{name}{self.figure}") for each in (self.own, self.peer))
+            return round(peer / own if self.is_cost else own / peer, 2)
+        return [(title, speed(name)) for name, title in self.workloads.items()]
+
+
+RATE = "/ops_per_s"
+FAILOVER = {"failover": "failover"}
+COMPARISONS = (
+    Comparison("Eventual buckets", "eventual", "Garage", REQUESTS, 2, RATE),
+    Comparison("Eventual buckets", "eventual", "Valkey", REQUESTS, 0, RATE),
+    Comparison("Eventual buckets with TLS and tokens", "production", "etcd", REQUESTS, 2, RATE),
+    Comparison("Documents, counters and sets", "types", "MongoDB", UPDATES, 3, is_cost=True),
+    Comparison("Strong buckets", "strong", "etcd", STRONG_WORKLOADS, 4, RATE),
+    Comparison("Strong buckets of 8 shards", "strong", "etcd", STRONG_WORKLOADS, 0, RATE, own="sharded"),
+    Comparison("Strong buckets", "strong", "etcd", FAILOVER, 0, "/seconds", True),
+    Comparison("Strong buckets of 8 shards", "strong", "etcd", FAILOVER, 0, "/seconds", True, "sharded"),
+    Comparison("Indexes, one node", "indexes", "MongoDB", INDEX_WORKLOADS, 2, is_cost=True),
+    Comparison("DynamoDB API, one node", "dynamodb", "dynalite", ITEM_REQUESTS, 2, is_cost=True),
+    Comparison("Storage engine", "engine", "RocksDB", ENGINE_WORKLOADS, 2),
+    Comparison("Storage engine", "engine", "LevelDB", ENGINE_WORKLOADS, 0),
+)
+
+
+def speeds_text(speeds: Iterable[tuple[str, float]]) -> str:
+    return ", ".join(f"{title} {speed:.{2 if speed < 1 else 1}f}×" for title, speed in speeds)
+
+
+def summary(results: Mapping[str, Result]) -> str:
+    rows = []
+    slower: dict[str, list[tuple[str, float]]] = {}
+    for each in COMPARISONS:
+        result = results.get(each.section)
+        speeds = each.speeds(result) if result else []
+        text = speeds_text(speeds[:each.shown]) or "Not measured"
+        for server in (each.own, each.peer):
+            if result and (failed := result.failures(server)):
+                text += f"; {failed:,} requests to {server} failed"
+        if each.shown:
+            rows.append([each.title, each.peer, "Work per CPU second" if each.is_cost else "Throughput", text])
+        slower.setdefault(f"{each.title}, beside {each.peer}", []).extend(pair for pair in speeds if pair[1] < 1)
+    losses = "".join(f"\n- {title}: {speeds_text(speeds)}." for title, speeds in slower.items() if speeds)
+    return (table(["Ouro", "Peer", "Measure", "Relative to the peer"], rows)
+            + (losses and f"\n\nOuro is slower at these:\n{losses}"))
+
+
+def provenance(results: Mapping[str, Result]) -> str:
+    runs: dict[str, list[str]] = {}
+    for name, result in results.items():
+        runs.setdefault(f"Commit {result.commit}, {result.rounds} rounds, on {result.machine}", []).append(name)
+    if len(runs) > 1:
+        return "\n".join(f"- {run}: {', '.join(names)}." for run, names in runs.items())
+    minutes = sum(result.seconds for result in results.values()) / 60
+    return "".join(f"{run}. The measurements took {minutes:.0f} minutes." for run in runs)
+
+
+def blocks(results: Mapping[str, Result]) -> dict[str, str]:
+    """The text for each pair of markers."""
+    return {"run": provenance(results), "summary": summary(results),
+            **{name: f"{TABLES[name](result)}\n\n{result.setup}" for name, result in results.items()}}

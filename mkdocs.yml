@@ -91,7 +91,12 @@ nav:
       - internals/backups.md
       - internals/monitoring.md
       - internals/clients.md
-      - formats.md
+      - Formats:
+          - formats.md
+          - formats/engine-files.md
+          - formats/stored-rows.md
+          - formats/peer-messages.md
+          - formats/backups.md
       - internals/scenarios.md
       - decisions/README.md
   - Reference:

@@ -10,7 +10,7 @@ import cluster
 
 
 def backup_records(*keys):
-    """Each key with one permanent value; see docs/formats.md."""
+    """Each key with one permanent value; see docs/formats/backups.md."""
     return b"".join(bytes([len(key)]) + key.encode() + b"\x01\x03a/b\x00\x00\x01v" for key in keys)
 
 

@@ -5,7 +5,7 @@ import functools
 import itertools
 import threading
 
-HELLO_BYTES = 32  # docs/formats.md, "Hello": who dials says who it is
+HELLO_BYTES = 32  # docs/formats/peer-messages.md, "Hello": who dials says who it is
 NODE_ID = slice(16, 20)
 ENDS = (OSError, asyncio.IncompleteReadError, asyncio.CancelledError)  # of a connection; none is a test's failure
 PARTS_IN_FLIGHT_MAX = 1024  # in each direction of a connection; then the sender is no longer read

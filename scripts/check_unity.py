@@ -5,6 +5,8 @@ A unity build shows each source the declarations of the other sources of its lib
 headers. Two declarations in one namespace fail to compile, but a declaration in an inner namespace
 silently hides one in an outer namespace. This check finds that for constants and types;
 `scripts/test --stage plain` runs the tests on a build without unity.
+
+It also finds two types of one name in different units, whose inline functions the linker would mix up.
 """
 import dataclasses
 import pathlib
@@ -15,7 +17,8 @@ from collections.abc import Iterator
 import cpp_source
 
 LIBRARIES = ("base", "ring", "engine", "runtime", "net", "sim", "src/raft", "src/cluster", "src/kv", "src/api",
-             "src/client", "src/node", "src/server", "src/cli")
+             "src/client", "src/node", "src/server", "src/cli", "src/strong", "src/dynamodb", "src/security",
+             "src/backup")
 PROJECT_INCLUDE = re.compile(r'^#include "([^"]+)"', re.M)
 UNQUALIFIED = re.compile(r"(?<![\w.])(?<!::)(?<!->)[A-Za-z_]\w*")
 TYPE = re.compile(r"(?:struct|class|union|enum(?: class)?) (\w+)(?: final)?(?: : .*)?$|using (\w+) =")
@@ -29,6 +32,7 @@ class Declaration:
     name: str
     namespace: Namespace  # Unnamed namespaces are left out.
     file: str
+    linked: bool  # A type definition outside of unnamed namespaces.
 
 
 @dataclasses.dataclass
@@ -39,7 +43,7 @@ class SourceFile:
     declarations: list[Declaration] = dataclasses.field(default_factory=list)
 
 
-def collect(block: cpp_source.Block, namespace: Namespace, name: str, into: SourceFile) -> None:
+def collect(block: cpp_source.Block, namespace: Namespace, name: str, into: SourceFile, local: bool = False) -> None:
     """Adds the namespace-scope declarations of `block`, without forward declarations."""
     into.namespaces.add(namespace)
     heads = {id(inner.head) for inner in block.blocks}
@@ -47,11 +51,13 @@ def collect(block: cpp_source.Block, namespace: Namespace, name: str, into: Sour
         text = " ".join(cpp_source.without_template(statement.words()))
         match = TYPE.match(text) if id(statement) in heads or text.startswith("using") else VARIABLE.match(text)
         if match and match.lastindex:
-            into.declarations.append(Declaration(match[match.lastindex], namespace, name))
+            into.declarations.append(Declaration(match[match.lastindex], namespace, name,
+                                                 id(statement) in heads and not local))
     for inner in block.blocks:
         words = inner.head.words()
         if words[:1] == ["namespace"]:
-            collect(inner, namespace + tuple(word for word in words[1:] if word != "::"), name, into)
+            collect(inner, namespace + tuple(word for word in words[1:] if word != "::"), name, into,
+                    local or len(words) == 1)
 
 
 def read_sources(root: pathlib.Path) -> dict[str, SourceFile]:
@@ -91,6 +97,14 @@ def library_problems(library: str, sources: dict[str, SourceFile]) -> Iterator[s
                     yield f"{name}: in a unity build, {word} of {other.file} hides it: qualify the name"
 
 
+def duplicate_types(sources: dict[str, SourceFile]) -> Iterator[str]:
+    first: dict[tuple[Namespace, str], str] = {}
+    for name, source in sources.items():
+        for each in source.declarations:
+            if each.linked and (other := first.setdefault((each.namespace, each.name), name)) != name:
+                yield f"{name}: {other} also defines {each.name}: rename one"
+
+
 def test_problems(root: pathlib.Path) -> Iterator[str]:
     for path in sorted((root / "tests").rglob("*_test.cpp")):
         if not re.search(rf"^namespace (\w+::)*{path.stem} {{", path.read_text(), re.M):
@@ -100,6 +114,7 @@ def test_problems(root: pathlib.Path) -> Iterator[str]:
 def main(root: pathlib.Path) -> int:
     sources = read_sources(root)
     problems = [problem for library in LIBRARIES for problem in library_problems(library, sources)]
+    problems += duplicate_types(sources)
     problems += test_problems(root)
     return cpp_source.report(problems, f"{len(sources)} files mean the same in unity and plain builds")
 

@@ -112,6 +112,12 @@ class Unity(Lint):
         del files["src/kv/object.hpp"]
         self.rejects(check_unity, files, "size_max of src/kv/b.cpp")
 
+    def test_two_types_of_one_name_are_rejected_unless_one_is_local(self):
+        shared = "namespace ouro::kv {\nstruct Heir {};\n}\n"
+        local = "namespace ouro::kv {\nnamespace {\nstruct Heir {};\n}\n}\n"
+        self.rejects(check_unity, {"src/kv/a.hpp": shared, "src/node/b.hpp": shared}, "also defines Heir")
+        self.accepts(check_unity, {"src/kv/a.hpp": shared, "src/node/b.cpp": local})
+
     def test_a_test_file_has_a_namespace_of_its_own(self):
         self.rejects(check_unity, {"tests/kv/a_test.cpp": "namespace ouro::kv {\n}\n"}, "a_test")
         self.accepts(check_unity, {"tests/kv/a_test.cpp": "namespace ouro::kv::a_test {\n}\n"})

@@ -37,6 +37,7 @@ TEST_CASE("a restore by prefix keeps the indexes that a bucket has") {
   REQUIRE(world.restore(options).has_value());
   CHECK(world.target.indexes["small"].size() == 1);
   CHECK(world.target.indexes["small"].contains("age"));
+  CHECK(world.environment.notices.find(by_email) != std::string::npos);
 }
 
 TEST_CASE("a cluster below feature level 4 gets the keys without the indexes") {

@@ -1,6 +1,8 @@
 #include "tests/strong/fake_term.hpp"
 
+#include "strong/entry_size.hpp"
 #include "strong/factory.hpp"
+#include "strong/model/index/shard_index.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -141,6 +143,9 @@ WallReading FakeTerm::wall() const {
 }
 
 Ticket FakeTerm::write(std::vector<RowChange> changes) {
+  std::size_t size = 0;
+  for (const RowChange& change : changes) size += logged_size(change);
+  check(size <= queued_write_size_max);  // a real leader would resign
   written_ = served_from_ = now();
   log_.push_back(std::move(changes));
   if (parts_.faults.proposes) proposed_ = log_.size();

@@ -205,6 +205,44 @@ TEST_CASE("too many index rows fail a transaction, but not the end of a lease") 
   CHECK(bucket.total(RowKind::key) + bucket.total(RowKind::index) == 0);
 }
 
+/// Puts of long, expiring keys that the first split of a single shard moves.
+Txn moving_puts(const KeyLayout& layout, char letter, const std::string& value) {
+  Txn txn;
+  for (unsigned n = 0; txn.then.size() < txn_items_max - 3; ++n) {
+    std::string key = std::string(4000, letter) + std::to_string(n);
+    if (cluster::shard_at_depth(layout.token_of(key), 1, 1) != 1) continue;
+    txn.then.push_back(put_op(std::move(key), value));
+    txn.then.back().ttl_seconds = 3600;
+  }
+  return txn;
+}
+
+TEST_CASE("the log takes a transaction at all its limits while a split queues its rows") {
+  IndexedBucket bucket(1);
+  bucket.build({.fields = {"n"}});
+  for (const char letter : {'a', 'b'})
+    REQUIRE(bucket.write(moving_puts(bucket.layout(), letter, with_n(0))) == "ok");
+  REQUIRE(bucket.put("large", std::string(strong_value_size_max, 'x')) == "ok");
+  bucket.delays = [](const FakeBucket::Sent& sent) {
+    const auto* const batch = std::get_if<IntakeCall>(&sent.request);
+    return batch != nullptr && batch->kind == IntakeCall::Kind::copy;
+  };
+  bucket.grow();
+  bucket.advance(100ms);
+
+  Txn txn = moving_puts(bucket.layout(), 'a', with_numbers(1, 2) + std::string(8500, ' '));
+  const std::size_t keys = txn.then.size();
+  txn.then.push_back({.kind = Operation::Kind::remove, .range = TxnRange{"b"}});
+  txn.then.insert(txn.then.end(), 2, get_op("large"));
+  txn.idempotency_key = "with a receipt";
+  REQUIRE(bucket.write(txn) == "ok");
+  REQUIRE(bucket.count(0, RowKind::queue) > 0);
+  bucket.delays = {};
+  REQUIRE(bucket.grown());
+  CHECK(bucket.count(1, RowKind::index) == 2 * keys);
+  CHECK(bucket.wrong_rows().empty());
+}
+
 TEST_CASE("the compare where tests a document as a query does") {
   IndexedBucket bucket(1);
   bucket.put("a", R"({"name":"Ann","n":3})");

@@ -33,7 +33,14 @@ Status restore_indexes_of(Cluster& cluster, Environment& environment, const Clus
   if (!wanted) return wanted.error();
   const Result<NamedIndexes> present = indexes_by_name(target);
   if (!present) return present.error();
-  if (keeps_others && !present->empty()) return {};
+  if (keeps_others && !present->empty()) {
+    // An interrupted run may have declared only some, and the user may rely on a unique one.
+    for (const auto& [name, definition] : *wanted)
+      if (!present->contains(name))
+        environment.notify("warning: bucket " + source.name +
+                           " keeps its indexes, and lacks this one of the backup: " + definition);
+    return {};
+  }
   const Status able = require(info.feature_level,
                               source.strong ? Feature::strong_indexes : Feature::indexes, "each");
   if (!wanted->empty() && !able) {

@@ -4,6 +4,7 @@
 #include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
+#include "strong/entry_size.hpp"
 #include "strong/host/leader_term.hpp"
 #include "strong/host/replica_stream.hpp"
 #include "strong/host/row_counter.hpp"
@@ -35,7 +36,7 @@ raft::CoreOptions shard_core_options(NodeId self) {
   options.append_bytes_max = std::size_t{1} << 20;
   options.window.messages = 1024;
   options.pending_bytes_max = write_size_max;
-  options.command_bytes_max = write_size_max + (std::size_t{1} << 20);
+  options.command_bytes_max = queued_write_size_max + (std::size_t{1} << 20);
   options.eager_commit = false;
   options.title = "the shard";
   options.remedy = "replace that node, or recover the bucket";

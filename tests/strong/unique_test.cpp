@@ -37,6 +37,15 @@ TEST_CASE("a unique value has one key at a time, in whichever shards the keys an
   CHECK(bucket.wrong_rows().empty());
 }
 
+TEST_CASE("an object that cannot be parsed does not bypass a unique index") {
+  IndexedBucket bucket(1);
+  bucket.build(unique_u());
+  CHECK(bucket.put("a", with_u("1")) == "ok");
+  for (const std::string& other : {std::string("NaN"), std::string(70, '[') + std::string(70, ']')})
+    CHECK(bucket.put("b", with_u("1,\"x\":" + other)) == "not_a_document");
+  CHECK(bucket.put("b", "plain text") == "ok");
+}
+
 TEST_CASE("uniqueness is judged by the final state of a transaction") {
   IndexedBucket bucket(2);
   bucket.build(unique_u());

@@ -3,6 +3,7 @@
 #include "kv/model/index/index_schema.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/index_rows.hpp"
+#include "strong/model/index/json_schema.hpp"
 
 #include <algorithm>
 #include <string>
@@ -43,6 +44,18 @@ Failure too_many_index_rows() {
                                           " bytes of index rows; split it, or index fewer values"};
 }
 
+/// An application's parser may accept the value, as with NaN or deep nesting, and would then find a
+/// duplicate in it.
+Outcome<KeyEntries> entries_of_malformed(const SharedIndexes& indexes, std::string_view key,
+                                         const kv::JsonTree& document) {
+  for (const SharedIndex& index : indexes)
+    if (index->covers(key) && index->json() != nullptr && index->json()->unique())
+      return Failure{
+          FailureCode::not_a_document,
+          "the unique index " + index->spec.name + " cannot read the value: " + document.problem()};
+  return KeyEntries();
+}
+
 class IndexUpdate {
  public:
   IndexUpdate(const HeldRows& rows, const KeyLayout& layout, std::span<const Operation> branch,
@@ -72,7 +85,9 @@ class IndexUpdate {
 
   Outcome<KeyEntries> new_entries(const SharedIndexes& indexes, const KeyWrite& write) const {
     kv::JsonTree document;
-    if (write.row.etag == 0 || !document.parse_object(write.row.value.view())) return KeyEntries();
+    const std::string_view value = write.row.value.view();
+    if (write.row.etag == 0 || !kv::JsonTree::begins_object(value)) return KeyEntries();
+    if (!document.parse(value)) return entries_of_malformed(indexes, write.key, document);
     for (const SharedIndex& index : indexes)
       if (index->covers(write.key))
         if (auto failure = index->schema->check_write(document)) {

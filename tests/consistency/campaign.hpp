@@ -30,7 +30,7 @@ struct CampaignOptions {
 
   /// "table-counters", "table-indexes" and "table-lifecycle" use the DynamoDB API, and cannot share
   /// their bucket with the other workloads.
-  bool has_tables() const { return workloads.front().starts_with("table-"); }
+  bool has_tables() const { return !workloads.empty() && workloads.front().starts_with("table-"); }
 };
 
 struct StepCount {

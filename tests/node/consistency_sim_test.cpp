@@ -185,7 +185,7 @@ class Simulation {
 
   Findings run() {
     prepare();
-    Outage outage(cluster_, shape_.next() ^ scenario_.variant, log_, scenario_.work.bucket);
+    Outage outage(cluster_, shape_.next() ^ scenario_.variant, log_, probed().bucket);
     if (scenario_.has_outage)
       outage.run([this](Duration time) { transport_.complete(campaign_.run(time)); });
     faults_ = outage.faults();
@@ -212,6 +212,12 @@ class Simulation {
   }
 
  private:
+  /// The bucket that outages and phases probe with native writes, which tables would refuse.
+  CampaignOptions probed() const {
+    if (scenario_.work.has_tables()) return {.bucket = "probed", .shards = 2, .workloads = {}};
+    return {.bucket = scenario_.work.bucket, .shards = campaign_.shards()};
+  }
+
   void prepare() {
     consistency::ClusterFacts& facts = campaign_.facts();
     facts.created_with_watch = scenario_.begins_with_watch;
@@ -224,6 +230,10 @@ class Simulation {
     }
     if (scenario_.begins_steady) cluster_.scheduler().run_for(130s);
     transport_.complete(campaign_.prepare());
+    if (scenario_.work.has_tables() && (scenario_.has_outage || scenario_.phase)) {
+      Campaign probes(transport_, probed());
+      transport_.complete(probes.prepare());
+    }
   }
 
   void inject_faults() {
@@ -254,13 +264,13 @@ class Simulation {
 
   void run_phase(StrongPhase phase) {
     transport_.complete(campaign_.finish_growth());
-    const CampaignOptions& work = scenario_.work;
+    const CampaignOptions work = probed();
     campaign_.facts().disks_were_full = phase == StrongPhase::full_disks;
     bool lasts = true;
     const auto load = transport_.start(campaign_.run_while([&lasts] { return lasts; }));
     const bool at_level_3 = campaign_.facts().level == FeatureLevel::three;
-    const StrongPhaseParts parts{cluster_,           log_,       work.bucket,
-                                 campaign_.shards(), at_level_3, shape_.next()};
+    const StrongPhaseParts parts{cluster_,    log_,       work.bucket,
+                                 work.shards, at_level_3, shape_.next()};
     std::ranges::copy(run_strong_phase(phase, parts), std::back_inserter(faults_));
     lasts = false;
     check(cluster_.wait(5min, [&load] { return load->has_value(); }));

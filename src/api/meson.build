@@ -141,7 +141,7 @@ api_units = {
     'dynamodb/capacity.cpp',
     'dynamodb/context.cpp',
     'dynamodb/dispatch.cpp',
-    'dynamodb/error.cpp',
+    'dynamodb/api_error.cpp',
     'dynamodb/item_operations.cpp',
     'dynamodb/item_request.cpp',
     'dynamodb/item_response.cpp',

@@ -14,7 +14,7 @@ if get_option('b_sanitize').contains('address')
       'api/strong/request_json', 'api/strong/response_json', 'api/http/json_parser', 'api/http/meta_json',
       'api/http/region_names', 'api/http/aws_response'],
     'dynamodb_api_decoders': [
-      'api/dynamodb/capacity', 'api/dynamodb/error', 'api/dynamodb/item_request', 'api/dynamodb/item_response',
+      'api/dynamodb/capacity', 'api/dynamodb/api_error', 'api/dynamodb/item_request', 'api/dynamodb/item_response',
       'api/dynamodb/item_txn', 'api/dynamodb/page_builder', 'api/dynamodb/page_request', 'api/dynamodb/parameters',
       'api/dynamodb/tables/schema_parameters', 'api/dynamodb/tables/table_json', 'api/dynamodb/tables/table_requests',
       'api/strong/failure_problem'],

@@ -1,7 +1,7 @@
 // What every operation of the DynamoDB API works with.
 #pragma once
 
-#include "api/dynamodb/error.hpp"
+#include "api/dynamodb/api_error.hpp"
 #include "api/dynamodb/parameters.hpp"
 #include "api/http/route.hpp"
 #include "runtime/task.hpp"

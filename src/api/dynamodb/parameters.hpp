@@ -9,7 +9,7 @@
 //   if (auto error = in.error()) return *error;
 #pragma once
 
-#include "api/dynamodb/error.hpp"
+#include "api/dynamodb/api_error.hpp"
 #include "dynamodb/json.hpp"
 #include "kv/model/index/json_tree.hpp"
 

@@ -55,11 +55,11 @@ void write_table_sizes(Exposition& out, const strong::Report& report) {
   out.gauge("ouro_dynamodb_table_items",
             "Items in the shards led by this node, for its 100 largest tables.");
   for (const auto& [name, size] : largest)
-    out.sample(number(size.keys), {{"bucket", name.first}, {"table", name.second}});
+    out.sample(static_cast<double>(size.keys), {{"bucket", name.first}, {"table", name.second}});
   out.gauge("ouro_dynamodb_table_bytes",
             "Bytes of items in the shards led by this node, for its 100 largest tables.");
   for (const auto& [name, size] : largest)
-    out.sample(number(size.bytes), {{"bucket", name.first}, {"table", name.second}});
+    out.sample(static_cast<double>(size.bytes), {{"bucket", name.first}, {"table", name.second}});
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "api/dynamodb/error.hpp"
+#include "api/dynamodb/api_error.hpp"
 
 #include "api/http/json_text.hpp"
 #include "api/strong/failure_problem.hpp"

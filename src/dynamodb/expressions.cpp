@@ -47,7 +47,10 @@ class ExpressionReader {
       has_expression = has_expression || parameter->expression;
       has_legacy = has_legacy || parameter->legacy;
     }
-    if (has_expression && has_legacy) return mixed_forms();
+    if (has_expression) {
+      const std::string legacy = exclusive_legacy_parameters();
+      if (!legacy.empty()) return mixed_forms(legacy);
+    }
     if (names_ && !has_expression)
       return validation_error(
           "ExpressionAttributeNames can only be specified when using expressions");
@@ -70,13 +73,22 @@ class ExpressionReader {
     return {&projection_, &update_, &condition_, &filter_, &key_};
   }
 
-  Error mixed_forms() const {
-    std::string legacy, expressions;
-    for (const Parameter* parameter : all()) {
-      if (parameter == &key_ && junction_) add_to_list(legacy, ", ", junction_.name());
-      if (parameter->legacy) add_to_list(legacy, ", ", parameter->legacy.name());
+  /// The names of the request's legacy parameters that rule out expressions. KeyConditions rules
+  /// out only KeyConditionExpression, which is younger than the other expressions.
+  std::string exclusive_legacy_parameters() const {
+    std::string names;
+    for (const Parameter* parameter : all())
+      if (parameter != &key_ && parameter->legacy)
+        add_to_list(names, ", ", parameter->legacy.name());
+    if (junction_) add_to_list(names, ", ", junction_.name());
+    if (key_.legacy && key_.expression) add_to_list(names, ", ", key_.legacy.name());
+    return names;
+  }
+
+  Error mixed_forms(std::string_view legacy) const {
+    std::string expressions;
+    for (const Parameter* parameter : all())
       if (parameter->expression) add_to_list(expressions, ", ", parameter->title);
-    }
     return validation_error(fmt::format(
         "Can not use both expression and non-expression parameters in the same request: "
         "Non-expression parameters: {{{}}} Expression parameters: {{{}}}",
@@ -126,7 +138,7 @@ class ExpressionReader {
   }
 
   std::optional<Condition> translate(Json conditions, Predicate::Op junction) {
-    if (!conditions || (conditions.is_object() && conditions.empty())) return std::nullopt;
+    if (conditions.is_object() && conditions.empty()) return std::nullopt;
     return take(translate_conditions(conditions, junction));
   }
 
@@ -136,9 +148,9 @@ class ExpressionReader {
     if (projection_.legacy)
       result.projection = take(translate_attributes_to_get(projection_.legacy));
     if (update_.legacy) result.update = take(translate_attribute_updates(update_.legacy));
-    result.condition = translate(condition_.legacy, *junction);
-    result.filter = translate(filter_.legacy, *junction);
-    result.key_condition = translate(key_.legacy, Predicate::Op::conjunction);
+    if (condition_.legacy) result.condition = translate(condition_.legacy, *junction);
+    if (filter_.legacy) result.filter = translate(filter_.legacy, *junction);
+    if (key_.legacy) result.key_condition = translate(key_.legacy, Predicate::Op::conjunction);
     if (status_ && junction_ && !result.condition && !result.filter)
       status_ = validation_error("ConditionalOperator cannot be used without a filter or Expected");
   }

@@ -56,6 +56,28 @@ TEST_CASE("parameters that do not fit together are rejected") {
                         {.key_condition = true}));
 }
 
+TEST_CASE("KeyConditions combines with a projection or filter expression") {
+  const auto query = [](const std::string& fields) {
+    return expressions_of(
+        R"({"KeyConditions":{"p":{"ComparisonOperator":"EQ","AttributeValueList":[{"S":"a"}]}},)" +
+            fields + "}",
+        {.projection = true, .filter = true, .key_condition = true});
+  };
+  const auto mixed =
+      query(R"("ProjectionExpression":"#k","ExpressionAttributeNames":{"#k":"Key"},)"
+            R"("FilterExpression":"n = :n","ExpressionAttributeValues":{":n":{"N":"1"}})");
+  REQUIRE(mixed);
+  CHECK(mixed->key_condition.has_value());
+  CHECK(mixed->projection.has_value());
+  CHECK(mixed->filter.has_value());
+
+  const std::vector<std::array<std::string, 2>> rejected = {
+      {R"("KeyConditionExpression":"p = :p")", "{KeyConditions}"},
+      {R"("FilterExpression":"a = b","AttributesToGet":["a"])", "{AttributesToGet}"}};
+  for (const auto& [fields, reason] : rejected)
+    CHECK(part_of(message_of(query(fields)), reason) == reason);
+}
+
 TEST_CASE("each legacy comparison becomes its expression") {
   const std::vector<std::array<std::string, 2>> cases = {
       {"EQ", "a = :0"},

@@ -71,9 +71,11 @@ std::vector<std::string> silent_nodes(const Services& with, const std::string& b
 }
 
 Error cannot_look(const std::string& bucket, const kv::Failure& failure) {
+  // The detail of a timeout recommends ?timeout=, which does not extend looking_time.
+  const std::string cause =
+      failure.code == kv::FailureCode::timeout ? "the search timed out" : failure.detail;
   return {ErrorCode::busy, "cannot determine whether " + bucket +
-                               " has keys, which this change depends on: " + failure.detail +
-                               ". Try again"};
+                               " has keys, which this change depends on: " + cause + ". Try again"};
 }
 
 Task<cluster::KeySearch> search_keys(const Services& with, std::string bucket) {

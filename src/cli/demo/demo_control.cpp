@@ -144,7 +144,9 @@ Status request_cut(FileSystem& files, const std::string& dir, const DemoState& s
   if (const Status written = replace_file(files, cut_file(dir), lines); !written) return written;
   const auto applied = [&state](const DemoState& now) { return now.cut == state.cut; };
   if (!notify(state.supervisor) || !wait_for(files, dir, kill_max, applied))
-    return Error{ErrorCode::timeout, "the demo's supervisor did not change the links"};
+    return Error{ErrorCode::timeout,
+                 "the demo's supervisor has not changed the links yet; "
+                 "if the demo is still starting, it will once it is ready"};
   return {};
 }
 

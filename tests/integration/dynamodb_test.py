@@ -171,9 +171,9 @@ class Api(DynamoDBTest):
         self.assert_error("AccessDeniedException", self.client.delete_table, TableName=foreign)
         self.assert_error("AccessDeniedException", self.client.batch_write_item,
                           RequestItems={foreign: [{"DeleteRequest": {"Key": {"id": "a"}}}]})
-        self.expect(400, self.send("UpdateItem", {
+        self.assertEqual(400, self.send("UpdateItem", {
             "TableName": table.name, "Key": {"id": {"S": "a"}},
-            "AttributeUpdates": {"n": {"Action": "DELETE", "value": {"NS": ["1"]}}}}))
+            "AttributeUpdates": {"n": {"Action": "DELETE", "value": {"NS": ["1"]}}}}).status)
         self.assertEqual(count(table, "a"), {1, 2})
 
     def test_a_query_pages_in_numeric_order_and_limits_before_it_filters(self):

@@ -29,6 +29,19 @@ def metrics_table():
 class Reference(ClusterTest):
     secure, regions, size = True, ("eu", "us"), 2  # only such a node has every metric
 
+    def fill_table(self):
+        def call(operation, **body):
+            return self.cluster.nodes[0].ask("POST", "/", json.dumps({"TableName": "items", **body}),
+                                             {"X-Amz-Target": f"DynamoDB_20120810.{operation}"})
+
+        created = call("CreateTable", BillingMode="PAY_PER_REQUEST",
+                       KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+                       AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "N"}])
+        self.assertEqual(created.status, 200, created)
+        for number in range(40):  # enough to reach every shard
+            cluster.wait_until(lambda: call("PutItem", Item={"id": {"N": str(number)}}).status == 200, WAIT_SECONDS,
+                               "the table takes an item")
+
     def test_the_documentation_has_exactly_the_metrics_that_a_node_has(self):
         def metrics():
             return self.cluster.nodes[0].ask("GET", "/metrics").body.decode()
@@ -37,11 +50,12 @@ class Reference(ClusterTest):
         created = cluster.run_ouro("backup", "create", folder / "backups", "--allow-unencrypted",
                                    *self.cluster.cli_flags())
         self.assertEqual(created.returncode, 0, created.stderr)
+        self.fill_table()
         # Only a node with a fault has ouro_node_fault. This one keeps its previous certificate.
         (self.cluster.directory / "security/nodes/n1/node.crt").write_text("not a certificate\n")
         # These have no samples until background work has produced them.
         for sample in ("\nouro_clock_skew_seconds", "\nouro_encryption_bytes", "\nouro_node_fault",
-                       "\nouro_region_lag_seconds"):
+                       "\nouro_region_lag_seconds", "\nouro_dynamodb_table_items"):
             cluster.wait_until(lambda: sample in metrics(), WAIT_SECONDS, f"{sample.strip()} has a sample")
         script = metrics_table()
         table = script.table(metrics())

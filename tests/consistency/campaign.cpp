@@ -38,7 +38,8 @@ std::unique_ptr<Workload> make_workload(const std::string& name, RestClient& cli
 
 Campaign::Campaign(Transport& transport, CampaignOptions options)
     : options_(std::move(options)),
-      client_(std::make_unique<RestClient>(transport, options_.bucket, options_.seed)) {
+      client_(std::make_unique<RestClient>(transport, options_.bucket, options_.seed,
+                                           options_.timeout)) {
   for (const std::string& name : options_.workloads)
     workloads_[name] = make_workload(name, *client_);
 }

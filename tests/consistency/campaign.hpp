@@ -27,6 +27,7 @@ struct CampaignOptions {
   std::uint64_t seed = 1;
   std::string regions{};  ///< The bucket's property, such as "eu:2,us:1". Empty: none.
   std::string home{};
+  Duration timeout = std::chrono::seconds(2);  ///< Of each request.
 
   /// "table-counters", "table-indexes" and "table-lifecycle" use the DynamoDB API, and cannot share
   /// their bucket with the other workloads.

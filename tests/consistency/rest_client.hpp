@@ -22,8 +22,8 @@ using Values = std::map<std::string, std::string>;
 
 class RestClient {
  public:
-  RestClient(Transport& transport, std::string bucket, std::uint64_t seed)
-      : transport_(transport), bucket_(std::move(bucket)), random_(seed) {}
+  RestClient(Transport& transport, std::string bucket, std::uint64_t seed, Duration timeout)
+      : transport_(transport), bucket_(std::move(bucket)), timeout_(timeout), random_(seed) {}
 
   Transport& transport() { return transport_; }
   const std::string& bucket() const { return bucket_; }
@@ -33,7 +33,7 @@ class RestClient {
   /// Never returns 0, or the same number twice.
   std::uint64_t unique() { return ++unique_; }
 
-  /// A request to /v1/AREA/BUCKET followed by `rest`, with a timeout of two seconds.
+  /// A request to /v1/AREA/BUCKET followed by `rest`, with the client's timeout.
   RestRequest request(const char* method, const std::string& area, const std::string& rest,
                       std::string body = "") const;
   RestRequest transaction(const Json& body) const;
@@ -66,6 +66,7 @@ class RestClient {
  private:
   Transport& transport_;
   std::string bucket_;
+  Duration timeout_;
   SeededRandom random_;
   std::uint64_t unique_ = 0;
   std::uint64_t position_ = 0;

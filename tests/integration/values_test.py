@@ -82,7 +82,8 @@ class Values(BucketTest):
             before = self.poll(bucket, "now", timeout=1)["cursor"]
             values = {f"k{index}": f"{index:8}" * (MIB // 8) for index in range(14)}
             for key, value in values.items():
-                self.assertEqual(self.cluster.nodes[0].put(key, value.encode(), bucket=bucket).status, 201)
+                written = self.cluster.nodes[0].put(key, value.encode(), bucket=bucket)
+                self.assertEqual(written.status, 201, written)
             for name, cursor in (("resumed", before), ("listed", "0")):
                 with self.subTest(bucket=bucket, since=name):
                     delivered = {}

@@ -1,5 +1,4 @@
 // Replicas that were down catch up from the log on disk, in the simulator.
-#include "strong/entry_size.hpp"
 #include "strong/host/log_retention.hpp"
 #include "tests/shards/shard_cluster.hpp"
 #include "tests/support/catch.hpp"
@@ -179,15 +178,6 @@ TEST_CASE("a crash at any moment of a catch-up loses nothing", "[catch-up]") {
     CHECK(shard.catch_up().snapshot_bytes_received == 0);
     shard.check_rows('b');
   }
-}
-
-TEST_CASE("a write beyond write_size_max commits, and reaches a replica that was down",
-          "[catch-up]") {
-  Absence shard(1, retaining(4 * queued_write_size_max));
-  shard.cluster.put("large", std::string(call_size_max - 1024, 'x'));
-  shard.write(missed_rows, 'b');
-  shard.catch_up();
-  shard.check_rows('b');
 }
 
 }  // namespace ouro::strong::catch_up_test

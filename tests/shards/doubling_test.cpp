@@ -3,6 +3,7 @@
 #include "sim/run.hpp"
 #include "strong/growth_status.hpp"
 #include "strong/host/shard_format.hpp"
+#include "strong/model/plan.hpp"
 #include "strong/service.hpp"
 #include "tests/shards/shard_cluster.hpp"
 #include "tests/support/catch.hpp"
@@ -45,6 +46,47 @@ bool grows_to(ShardCluster& cluster, unsigned count) {
       return shards.size() == count;
   }
   return false;
+}
+
+/// Puts of long, expiring keys that the first split of a single shard moves.
+Txn moving_puts(const KeyLayout& layout, char letter, const std::string& value) {
+  Txn txn;
+  for (unsigned n = 0; txn.then.size() < txn_items_max - 3; ++n) {
+    std::string key = std::string(4000, letter) + std::to_string(n);
+    if (cluster::shard_at_depth(layout.token_of(key), 1, 1) != 1) continue;
+    txn.then.push_back({.kind = Operation::Kind::put,
+                        .key = std::move(key),
+                        .value = SharedBytes(value),
+                        .ttl_seconds = 3600});
+  }
+  return txn;
+}
+
+TEST_CASE("Raft takes a transaction at all its limits during a copy") {
+  ShardCluster cluster(1);
+  REQUIRE(cluster.create(1).has_value());
+  propose(cluster,
+          cluster::CreateIndex{"s", {.name = "n", .fields = {"n"}, .id = 1, .version = 2}});
+  cluster.work(2s);
+  const NodeId leader = cluster.leader();
+  const KeyLayout layout{"s", "", cluster.sim.node(leader).metadata().view()->hash_seed(), 1};
+  for (const char letter : {'a', 'b'})
+    REQUIRE(cluster.execute_txn(leader, moving_puts(layout, letter, R"({"n":0})")));
+  for (const char* const key : {"large", "l1", "l2", "l3", "l4", "l5", "l6", "l7"})
+    cluster.put(key, std::string(strong_value_size_max, 'x'));
+  Txn txn = moving_puts(layout, 'a', R"({"n":[1,2]})" + std::string(8500, ' '));
+  txn.then.push_back({.kind = Operation::Kind::remove, .range = TxnRange{"b"}});
+  txn.then.insert(txn.then.end(), 2, {Operation::Kind::get, "large"});
+  txn.idempotency_key = "with a receipt";
+  set_growth(cluster, 2);
+  for (int polls = 0; cluster.shards().front().split != SplitStage::copy; ++polls) {
+    REQUIRE(polls < 5000);
+    cluster.sim.scheduler().run_for(2ms);
+  }
+  const auto term = cluster.shards().front().term;
+  REQUIRE(cluster.execute_txn(leader, std::move(txn)));
+  CHECK(cluster.shards().front().term == term);
+  CHECK(grows_to(cluster, 2));
 }
 
 TEST_CASE("a bucket has outgrown its shards only if most are known to be too large") {

@@ -115,7 +115,7 @@ TEST_CASE("a long retained log is neither loaded nor deleted at once", "[catch-u
     CHECK(node.open().position.first == ready.first);
   }
   SECTION("a recovery leaves none of it") {
-    ++node.order.group;
+    node.order = {shard, 8, {self}, self, 30, false, 99, 1 << 20};
     CHECK(node.open().raft.snapshot.index == last + 1);
     CHECK(read_log(*node.disk.db, shard, 2, last, 1).has_error());
   }

@@ -113,6 +113,10 @@ Outcome<TxnResult> ShardCluster::execute(NodeId at, Operation operation) {
   return run(at, start(at, std::move(operation)));
 }
 
+Outcome<TxnResult> ShardCluster::execute_txn(NodeId at, Txn txn) {
+  return run(at, sim.node(at).strong(0).execute({"s", deadline(at, 5s)}, std::move(txn)));
+}
+
 Revision ShardCluster::put(const std::string& key, std::string value) {
   const auto written = execute(any(), {Operation::Kind::put, key, SharedBytes(std::move(value))});
   INFO((written ? "" : written.error().detail));

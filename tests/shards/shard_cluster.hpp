@@ -38,6 +38,7 @@ class ShardCluster {
   void commit_plan();
 
   Outcome<TxnResult> execute(NodeId at, Operation operation);
+  Outcome<TxnResult> execute_txn(NodeId at, Txn txn);
   Revision put(const std::string& key, std::string value);
   /// Nothing if the key is absent.
   std::optional<std::string> get(const std::string& key);

@@ -69,7 +69,7 @@ std::size_t append_queue_rows(RowChanges& changes, const OwnerFilter& child,
     if (!is_copied_kind(change.key) || !child.owns_row(change.key)) continue;
     if (queue.empty() || queue.back().changes.size() == queue_row_changes_max) queue.emplace_back();
     // The parent goes on changing its definitions after the cutover, so they are not read again.
-    const bool reread = change.value && change.value->size() > 0 &&
+    const bool reread = change.value && !change.value->empty() &&
                         split_rule_of(change.key) != SplitRule::definition;
     queue.back().changes.push_back({{change.key, reread ? std::nullopt : change.value}, reread});
     bytes += batch_size_of(change);

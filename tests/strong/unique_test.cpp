@@ -233,7 +233,7 @@ void check_settled(IndexedBucket& bucket) {
   REQUIRE(bucket.grown());
   bucket.advance(12s);
   CHECK(bucket.progress().state == State::ready);
-  CHECK(bucket.wrong_rows() == std::set<std::string>());
+  CHECK(bucket.wrong_rows().empty());
   for (unsigned key = 0; key < Writers::keys; ++key) {
     const std::string value = bucket.read(std::to_string(key));
     if (value != "absent") CHECK(bucket.query(value) == std::to_string(key) + " ");

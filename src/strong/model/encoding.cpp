@@ -63,7 +63,9 @@ Failure failure_of_call(const Error& error) {
 
 template <class T>
 std::string to_bytes(const T& value) {
-  return encode_lowest_format(value, "", extended_row_mark, {});
+  std::string buffer;
+  buffer.reserve(63);  // a state row, or what precedes a value
+  return encode_lowest_format(value, "", extended_row_mark, std::move(buffer));
 }
 
 template <class T>

@@ -16,6 +16,8 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+from dynamodb import Servers
+
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / "tests" / name) for name in ("compat", "integration")]
 
 import servers  # noqa: E402
@@ -54,8 +56,7 @@ def loaded_cluster(binary: str, keys: int) -> Iterator[list[Any]]:
 
 
 def cpu_seconds(nodes: list[Any]) -> float:
-    stats = [pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().rsplit(")", 1)[1].split() for node in nodes]
-    return sum(int(stat[11]) + int(stat[12]) for stat in stats) / os.sysconf("SC_CLK_TCK")
+    return Servers(nodes, [node.process.pid for node in nodes]).cpu_seconds()
 
 
 def writes_text(writers: Any) -> str:

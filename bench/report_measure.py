@@ -94,7 +94,8 @@ def measure_growth(result: Result) -> str:
     for _ in range(result.rounds):
         seconds, writers = shard_growth.double_under_load(str(OURO), 5 * keys)
         result.add_each("doubling", {"seconds": seconds, "median": 1000 * statistics.median(writers.latencies),
-                                     "longest": 1000 * max(writers.latencies), "failed": writers.retries}.items())
+                                     "longest": 1000 * max(writers.latencies),
+                                     "failed": writers.retries.total()}.items())
         for name, size in (("small", keys), ("large", 10 * keys)):
             result.add(name, 1e6 * shard_growth.cpu_per_moved_key(str(OURO), size))
     return f"The bucket with clients has {5 * keys:,} keys, the small one {keys:,} and the large one {10 * keys:,}."

@@ -60,7 +60,7 @@ def cpu_seconds(nodes: list[Any]) -> float:
 
 
 def writes_text(writers: Any) -> str:
-    return (f"{len(writers.latencies):,} writes, {writers.retries} retries, "
+    return (f"{len(writers.latencies):,} writes, {writers.retries.total()} retries, "
             f"median {statistics.median(writers.latencies) * 1000:.1f} ms, longest {max(writers.latencies):.3f} s")
 
 
@@ -123,6 +123,8 @@ def grow_with_kill(binary: str, keys: int) -> bool:
         victim.wait_until_ready()
         writers.verify(victim)
     print(f"{keys:,} keys, 1 to 8 shards in {taken:.1f} s: {writes_text(writers)}; all keys and writes verified")
+    for cause, count in writers.retries.most_common(5):
+        print(f"{count:8} retries: {cause}")
     return True
 
 

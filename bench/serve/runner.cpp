@@ -30,9 +30,10 @@ std::chrono::nanoseconds seconds(double count) {
 
 Figures figures_of(const client::LoadResult& result, double cpu_seconds) {
   const HistogramCounts all = result.all();
-  const auto operations = static_cast<double>(std::max<std::uint64_t>(all.total(), 1));
+  const std::uint64_t served = all.total() - result.failed;
+  const auto operations = static_cast<double>(std::max<std::uint64_t>(served, 1));
   const auto us = [&all](double share) { return static_cast<double>(all.percentile(share)) / 1e3; };
-  return {{"ops_per_s", static_cast<double>(all.total()) / result.seconds},
+  return {{"ops_per_s", static_cast<double>(served) / result.seconds},
           {"p50_us", us(0.5)},
           {"p99_us", us(0.99)},
           {"p999_us", us(0.999)},

@@ -27,18 +27,18 @@ def request(node, method, path, document=None):
 
 
 def commit(node, bucket, operations, key):
-    """Applies a transaction exactly once, however many attempts that takes. Returns their number."""
-    body, deadline, attempts = json.dumps({"then": operations}), time.monotonic() + 60, 0
+    """Applies a transaction exactly once, however many attempts that takes. Returns why the others failed."""
+    body, deadline, failures = json.dumps({"then": operations}), time.monotonic() + 60, []
     while True:
-        attempts += 1
         try:
             outcome = node.ask("POST", f"/v1/txn/{bucket}", body, {"Idempotency-Key": key})
             if outcome.status == 200:
-                return attempts
+                return failures
             assert outcome.status in (429, 503, 504), outcome
+            failures.append(outcome.json()["detail"])
         except (OSError, http.client.HTTPException) as error:
-            outcome = error
-        assert time.monotonic() < deadline, outcome
+            failures.append(repr(error))
+        assert time.monotonic() < deadline, failures[-1]
         time.sleep(0.05)
 
 
@@ -75,7 +75,7 @@ class Writers:
 
     def __init__(self, nodes, bucket, pause):
         self.nodes, self.bucket, self.pause = nodes, bucket, pause
-        self.latencies, self.retries, self.counters = [], 0, collections.Counter()
+        self.latencies, self.retries, self.counters = [], collections.Counter(), collections.Counter()
         self._lock, self._stop = threading.Lock(), threading.Event()
         self._pool, self._runs = concurrent.futures.ThreadPoolExecutor(len(nodes)), []
 
@@ -94,11 +94,11 @@ class Writers:
         while not self._stop.wait(self.pause):
             keys = [f"counter/{number}" for number in chance.sample(range(COUNTERS), chance.randint(1, 2))]
             began = time.monotonic()
-            attempts = commit(node, self.bucket, [{"op": "add", "key": key, "by": 1} for key in keys],
+            failures = commit(node, self.bucket, [{"op": "add", "key": key, "by": 1} for key in keys],
                               f"add-{chance.getrandbits(64)}")
             with self._lock:
                 self.latencies.append(time.monotonic() - began)
-                self.retries += attempts - 1
+                self.retries.update(failures)
                 self.counters.update(keys)
         node.disconnect()
 

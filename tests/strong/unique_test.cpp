@@ -179,6 +179,18 @@ TEST_CASE("claims that a forced recovery has lost are made again") {
   CHECK(bucket.wrong_rows().empty());
 }
 
+TEST_CASE("the rebuild after a forced recovery deletes index rows whose key was lost") {
+  IndexedBucket bucket(1);
+  bucket.build({.fields = {"u"}});
+  for (const char* const key : {"kept", "lost"}) REQUIRE(bucket.put(key, with_u("1")) == "ok");
+  RowMap rows = bucket.leader(0).applied_rows();
+  REQUIRE(rows.erase(row_key(RowKind::key, "lost")) == 1);
+  bucket.recover_from({{0, rows}});
+  bucket.advance(2s);
+  CHECK(bucket.progress().state == State::ready);
+  CHECK(bucket.count(0, RowKind::index) == 1);
+}
+
 /// Clients that write random values to a few keys.
 class Writers {
  public:

@@ -19,6 +19,18 @@ constexpr std::size_t merged_entry_bytes = std::size_t{512} << 10;
 constexpr Duration era_request_time = std::chrono::seconds(5);
 constexpr Duration split_report_interval = std::chrono::seconds(1);
 
+/// Background writes also wait while flushes or merges are behind, so that they do not push the
+/// engine to where it rejects clients. The wait is bounded, so that they still progress.
+Task<void> await_background_turn(HostContext& host, std::size_t bytes) {
+  constexpr unsigned pressure_to_wait = 500;
+  constexpr Duration wait_max = std::chrono::seconds(2);
+  co_await host.governor->admit(bytes);
+  const Instant latest = host.now() + wait_max;
+  while (!host.closing && !host.is_full() && host.now() < latest &&
+         host.db().pressure().permille > pressure_to_wait)
+    co_await sleep_until(host.parts.loop.clock(), host.now() + host_tick);
+}
+
 Task<void> propose_to_metadata(HostContext& host, cluster::CommandBody command) {
   auto proposal = host.parts.administration.carry_out(std::move(command), "a shard's leader",
                                                       host.now() + era_request_time);
@@ -181,7 +193,7 @@ void LeaderTerm::pace(std::size_t bytes, UniqueFunction<void()> done) {
   if (stopped_) return;
   const std::uint64_t id = next_job_++;
   jobs_.emplace(id, std::move(done));
-  host_.nursery.spawn(finish_after(weak_from_this(), host_.governor->admit(bytes), id));
+  host_.nursery.spawn(finish_after(weak_from_this(), await_background_turn(host_, bytes), id));
 }
 
 Task<void> LeaderTerm::finish_after(std::weak_ptr<LeaderTerm> term, Task<void> wait,

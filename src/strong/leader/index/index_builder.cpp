@@ -1,6 +1,9 @@
 #include "strong/leader/index/index_builder.hpp"
 
+#include "kv/model/storage_key.hpp"
 #include "strong/leader/head_rows.hpp"
+#include "strong/leader/index/row_keys.hpp"
+#include "strong/model/encoding.hpp"
 #include "strong/model/index/json_schema.hpp"
 #include "strong/model/key_head.hpp"
 
@@ -45,7 +48,32 @@ void IndexBuilder::tick() {
       term_.indexes.all().at(next == building.end() ? *building.begin() : *next);
   index_ = state.index;
   resume_at_ = Instant::max();
-  term_.effects.offload([left = keys_of({index_->spec.key_prefix, state.next})](
+  if (state.next.empty() && state.recovered_era != 0)
+    return delete_old_rows(row_key(RowKind::index, index_->spec.id));
+  find_piece(state.next);
+}
+
+// A forced recovery during a split can leave rows that fit no key. The pieces that follow restore
+// all valid ones, also those that writes have added meanwhile.
+void IndexBuilder::delete_old_rows(std::string start) {
+  auto found = [this](Result<RowKeys> batch) {
+    if (!batch || !is_building() || term_.ownership.gated() || term_.journal.check_writable(false))
+      return pause();
+    if (batch->keys.empty()) return find_piece({});
+    RowChanges changes;
+    for (const std::string& key : batch->keys) changes.push_back(delete_row(key));
+    term_.journal.write(std::move(changes));
+    term_.effects.pace(batch->bytes,
+                       [this, next = batch->keys.back() + '\0'] { delete_old_rows(next); });
+  };
+  engine::Range range{std::move(start), kv::prefix_end(row_key(RowKind::index, index_->spec.id))};
+  term_.effects.offload(
+      [left = std::move(range)](const Rows& rows) { return read_row_keys(rows, left); },
+      std::move(found));
+}
+
+void IndexBuilder::find_piece(const std::string& start) {
+  term_.effects.offload([left = keys_of({index_->spec.key_prefix, start})](
                             const Rows& rows) { return first_piece(rows, left); },
                         [this](Result<KeyRange> keys) {
                           if (!keys || term_.ownership.gated()) return pause();

@@ -32,6 +32,8 @@ class IndexBuilder {
                                   const std::pair<KeyLayout, OwnerFilter>& place);
 
   bool is_building() const;
+  void delete_old_rows(std::string start);
+  void find_piece(const std::string& start);
   void hold(KeyRange keys);
   void read(KeyRange keys);
   void store(Result<Piece> piece);

@@ -88,6 +88,7 @@ struct FloodedNode {
       const Instant asked = clock.now();
       co_await processor.work(one_look);
       HttpRequest request;
+      request.head.method = HttpMethod::put;
       request.head.target = "/v1/kv/b/k";
       const HttpResponse response = co_await guard.answer(request);
       if (response.status == 200) {

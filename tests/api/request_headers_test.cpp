@@ -92,7 +92,8 @@ TEST_CASE("every route rejects the restricted headers that it can neither obey n
 }
 
 TEST_CASE("only a POST that release 0.1.0 did not have may reject an idempotency key") {
-  const std::set<std::string_view> newer{"/v1/leases/", "/v1/shards/", "/v1/backup/", "/v1/auth/"};
+  const std::set<std::string_view> newer{"/v1/leases/", "/v1/shards/", "/v1/backup/", "/v1/auth/",
+                                         "/v1/update/"};
   HttpHead head;
   head.fields.emplace_back("Idempotency-Key", "1");
   for (const Route& route : routes()) {

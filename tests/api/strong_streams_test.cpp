@@ -2,6 +2,7 @@
 #include "kv/model/index/query.hpp"
 #include "strong/service.hpp"
 #include "tests/api/bench.hpp"
+#include "tests/api/refusing_service.hpp"
 
 #include <deque>
 #include <memory>
@@ -32,14 +33,8 @@ class LiteralStrongFeed final : public strong::Feed {
   Batches& batches_;
 };
 
-template <class T>
-Task<Outcome<T>> unexpected() {
-  co_return strong::Failure();
-}
-
-class LiteralService final : public strong::Service {
+class LiteralService final : public strong::RefusingService {
  public:
-  Task<strong::TableSurvey> survey_tables(Target) override { co_return strong::TableSurvey(); }
   Task<Outcome<strong::Listing>> list(Target, strong::List list) override {
     asked.push_back(std::move(list));
     co_return pages.at(asked.size() - 1);
@@ -57,37 +52,6 @@ class LiteralService final : public strong::Service {
     for (const char key : candidates.at(query.cursor.size())) page.items.push_back({{key}, "", ""});
     if (query.cursor.size() + 1 < candidates.size()) page.cursor = query.cursor + "+";
     co_return page;
-  }
-  Task<Outcome<strong::IndexListing>> scan_index(Target, strong::IndexScan) override {
-    return unexpected<strong::IndexListing>();
-  }
-  Task<Outcome<std::vector<strong::IndexProgress>>> index_progress(
-      Target, std::vector<std::uint64_t>) override {
-    return unexpected<std::vector<strong::IndexProgress>>();
-  }
-  Task<Outcome<strong::Lease>> grant_lease(Target, std::uint64_t, strong::Caller) override {
-    return unexpected<strong::Lease>();
-  }
-  Task<Outcome<strong::Lease>> renew_lease(Target, strong::Revision, strong::Caller) override {
-    return unexpected<strong::Lease>();
-  }
-  Task<Outcome<strong::Lease>> show_lease(Target, strong::Revision) override {
-    return unexpected<strong::Lease>();
-  }
-  Task<Outcome<void>> revoke_lease(Target, strong::Revision, strong::Caller) override {
-    return unexpected<void>();
-  }
-  Task<Outcome<strong::LockGrant>> acquire_lock(Target, strong::Acquire) override {
-    return unexpected<strong::LockGrant>();
-  }
-  Task<Outcome<void>> release_lock(Target, strong::Fence, strong::Caller) override {
-    return unexpected<void>();
-  }
-  Task<Outcome<strong::HeldLock>> show_lock(Target, std::string) override {
-    return unexpected<strong::HeldLock>();
-  }
-  Task<Outcome<strong::HeldLocks>> list_locks(Target, std::string, std::size_t) override {
-    return unexpected<strong::HeldLocks>();
   }
 
   std::vector<strong::List> asked;

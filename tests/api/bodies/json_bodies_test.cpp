@@ -7,6 +7,7 @@
 #include "tests/api/bench.hpp"
 #include "tests/api/bodies/heap_meter.hpp"
 #include "tests/api/bodies/hostile_bodies.hpp"
+#include "tests/api/refusing_service.hpp"
 
 #include <functional>
 #include <set>
@@ -57,8 +58,18 @@ struct StrongBench : Bench {
     std::string target(route.path);
     for (std::size_t at = target.find('{'); at != target.npos; at = target.find('{'))
       target.replace(at, target.find('}') + 1 - at, "a");
-    return ask(route.method, target, std::move(body));
+    if (route.parameters == "lock") target += "?lock=1";
+    return ask(strong_handler, route.method, target, std::move(body), {});
   }
+
+  Services strong_services() {
+    Services all = services();
+    all.strong = &service;
+    return all;
+  }
+
+  strong::RefusingService service;
+  Handler strong_handler{strong_services()};
 };
 
 HeapUse cost_of(const Receiver& receive, std::string body) {

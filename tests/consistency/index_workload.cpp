@@ -33,7 +33,7 @@ class IndexWorkload final : public Workload {
   }
 
   /// Until delayed writes have arrived.
-  Task<void> settle() override { co_await client_.transport().delay(std::chrono::seconds(2)); }
+  Task<void> settle() override { return client_.await_expiry("ranked/"); }
 
   Task<void> verify() override {
     co_await index_.make_ready();

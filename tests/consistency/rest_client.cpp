@@ -95,6 +95,15 @@ Task<std::optional<Values>> RestClient::snapshot(std::string prefix, Duration re
   }
 }
 
+Task<void> RestClient::await_expiry(std::string prefix) {
+  for (const Duration end = transport_.elapsed() + 2min; transport_.elapsed() < end;) {
+    co_await transport_.delay(2s);
+    const RestResponse response =
+        co_await send(request("GET", "kv", "?snapshot=1&prefix=" + prefix));
+    if (response.status == 200) break;
+  }
+}
+
 Task<Values> RestClient::final_snapshot(std::string prefix) {
   const Duration end = recovery_deadline();
   while (transport_.elapsed() < end) {

@@ -48,6 +48,9 @@ class RestClient {
   /// Until `retry_until`, a page that reached no node is requested again.
   Task<std::optional<Values>> snapshot(std::string prefix, Duration retry_until = {});
   Task<Values> final_snapshot(std::string prefix);
+  /// Waits for TTLs of a second to end. An overdue key may be unavailable until the clocks have
+  /// been steady for two minutes.
+  Task<void> await_expiry(std::string prefix);
 
   /// Whether the response has one of the statuses. Any other below 500 is a violation.
   bool has_status(const RestResponse& response, std::initializer_list<unsigned> statuses);

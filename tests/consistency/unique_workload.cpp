@@ -27,7 +27,7 @@ class UniqueWorkload final : public Workload {
     return choice < 4 && index_.ready() != 0 ? hand_over() : compete();
   }
 
-  Task<void> settle() override { co_await client_.transport().delay(std::chrono::seconds(2)); }
+  Task<void> settle() override { return client_.await_expiry("member/"); }
 
   Task<void> verify() override {
     co_await index_.make_ready();

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Whole nodes with two event loops each, under load, through a join, a restart and a change of `n`.
+"""Whole nodes with two event loops each, under load, through a join, a restart, a doubling and a change of `n`.
 
 The stages `address` and `thread` run it on their builds. It fails if a sanitizer reports anything, if a node does
 not shut down cleanly, or if an acknowledged write is missing."""
 import concurrent.futures
 import http.client
 import itertools
+import json
 import os
 import pathlib
 import tempfile
@@ -17,6 +18,13 @@ from cluster import Process, commit_staged, wait_until
 BUCKETS = {"values": '{"watch":true}', "counts": '{"type":"counter"}', "groups": '{"type":"set"}',
            "ordered": '{"conflict":"strong"}'}
 SECONDS = 180
+TABLE = {"BillingMode": "PAY_PER_REQUEST", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+         "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]}
+
+
+def call_table(node, operation, **body):
+    return node.ask("POST", "/", json.dumps({"TableName": "items", **body}),
+                    {"X-Amz-Target": f"DynamoDB_20120810.{operation}"})
 
 
 class Load:
@@ -42,7 +50,11 @@ class Load:
         self.node.ask("GET", "/v1/kv/values?limit=10")
         self.node.ask("POST", "/v1/kv/counts/c?add=1")
         self.node.ask("PATCH", "/v1/kv/groups/g", f'{{"add":["{key}"],"remove":["x"]}}')
-        self.node.put(key, key, bucket="ordered")
+        self.node.put(key, json.dumps({"name": key}), bucket="ordered")
+        self.node.ask("POST", "/v1/update/ordered/name", '{"patch":{"seen":true}}')
+        text = "x" * (300_000 if key.endswith("5") else 10)  # large bodies are decoded on another thread
+        call_table(self.node, "PutItem", Item={"id": {"S": self.node.name}, "text": {"S": text}})
+        call_table(self.node, "Scan", Limit=1)
         self.node.delete(key, bucket="ordered")
         poll = "/v1/watch/values?feed=longpoll&since=now&timeout=100"
         self.node.ask("GET", poll if key.endswith("0") else "/metrics")
@@ -84,6 +96,9 @@ class WholeNodes(unittest.TestCase):
         self.join([second, third])
         for bucket, properties in BUCKETS.items():
             self.configure(bucket, properties)
+        index = first.node.ask("PUT", "/v1/indexes/ordered/name", '{"fields":["name"],"unique":true}')
+        self.assertLess(index.status, 300, index)
+        wait_until(lambda: call_table(first.node, "CreateTable", **TABLE).status < 500, SECONDS, "the table exists")
         stop = threading.Event()
         loads = [Load(process.node, stop) for process in (first, second, third)]
         for load in loads:
@@ -98,6 +113,7 @@ class WholeNodes(unittest.TestCase):
             running = [pool.submit(load.run) for load in loads]
             try:
                 await_progress()
+                self.configure("ordered", '{"conflict":"strong","shards":2}')
                 self.assertEqual(third.stop(), 0, third.text())
                 third.start()
                 self.join([fourth])
@@ -107,6 +123,7 @@ class WholeNodes(unittest.TestCase):
                 stop.set()
             for each in running:
                 each.result()
+        self.assertEqual(call_table(first.node, "Scan", Select="COUNT").json().get("Count"), len(loads))
         for key in itertools.chain.from_iterable(load.acknowledged for load in loads):
             self.assertEqual(fourth.node.get(key, bucket="values", query="?consistency=strict").body, key.encode())
 

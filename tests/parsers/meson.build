@@ -31,7 +31,7 @@ if get_option('b_sanitize').contains('address')
       'strong/model/index/json_schema', 'strong/model/index/shard_index', 'strong/model/index/table_schema',
       'strong/model/commit', 'strong/model/cursors', 'strong/model/encoding', 'strong/model/evaluate',
       'strong/model/json_edit', 'strong/model/leases', 'strong/model/locks', 'strong/model/plan',
-      'strong/model/layout', 'strong/model/numbers', 'strong/model/rows', 'strong/request', 'strong/model/items'],
+      'strong/model/layout', 'strong/model/numbers', 'strong/model/rows', 'strong/growth_status', 'strong/request', 'strong/model/items'],
     'kv_decoders': [
       'kv/feed/cursor_arcs', 'kv/feed/feed_cursor', 'kv/feed/feed_messages', 'kv/hints/hint', 'kv/hints/hint_wire',
       'kv/model/context', 'kv/model/dot', 'kv/model/dot_set', 'kv/model/dot_set_coding', 'kv/model/failure',

@@ -260,6 +260,12 @@ class Simulation {
     if (scenario_.phase) run_phase(*scenario_.phase);
     clock_faults_->heal();
     std::ranges::copy(clock_faults_->log(), std::back_inserter(faults_));
+    // The nemesis leaves clocks wrong, and these have expiries, which clocks must agree to confirm.
+    if (!scenario_.runs("indexes") && !scenario_.runs("unique")) return;
+    for (sim::WallClock* const clock : clocks) {
+      clock->set_drift(0);
+      clock->jump(1us * static_cast<std::int64_t>(cluster_.clock().wall() - clock->now()));
+    }
   }
 
   void run_phase(StrongPhase phase) {

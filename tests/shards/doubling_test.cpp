@@ -84,7 +84,7 @@ TEST_CASE("Raft takes a transaction at all its limits during a copy") {
     cluster.sim.scheduler().run_for(2ms);
   }
   const auto term = cluster.shards().front().term;
-  REQUIRE(cluster.execute_txn(leader, std::move(txn)));
+  REQUIRE(cluster.execute_txn(leader, txn));
   CHECK(cluster.shards().front().term == term);
   CHECK(grows_to(cluster, 2));
 }

@@ -202,6 +202,23 @@ class Backups(TableTest):
         self.backup("restore", "--table", "other")
         self.assertEqual(self.client.list_tables()["TableNames"], ["other"])
 
+    def test_only_the_restore_that_has_locked_a_table_replaces_it(self):
+        table, node = self.table(), self.cluster.nodes[0]
+        self.addCleanup(self.delete, table)
+        fill(table, 3)
+        saved = next(each for each in node.ask("GET", "/v1/backup/buckets/dynamodb").json()["tables"]
+                     if each["name"] == table.name)
+
+        def replace():
+            return node.ask("PUT", f"/v1/backup/tables/dynamodb/{table.name}?lock=1",
+                            json.dumps({"definition": saved["definition"]}))
+
+        self.assertEqual((replace().status // 100, len(ids(table))), (4, 3))
+        self.assertEqual(node.ask("PUT", "/v1/backup/restores/1", '{"buckets":[{"name":"dynamodb"}]}').status, 204)
+        wait_until(lambda: replace().json()["done"], 30, "the table is replaced")
+        self.assertEqual(node.ask("DELETE", "/v1/backup/restores/1").status, 204)
+        self.assertEqual(ids(table), [])
+
 
 if __name__ == "__main__":
     cluster.main()

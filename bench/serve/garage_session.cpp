@@ -1,5 +1,6 @@
 #include "bench/serve/garage_session.hpp"
 
+#include "base/random.hpp"
 #include "base/sha256.hpp"
 #include "base/text.hpp"
 
@@ -47,7 +48,14 @@ void GarageSession::ask(const client::Operation& operation, std::string& out) {
          ", Signature=" + to_hex(view_of(hmac_sha256(signing_key_, signed_text)));
   if (!reads_) out += "\r\nContent-Length: " + std::to_string(form_.size);
   out += "\r\n\r\n";
-  if (!reads_) out += next_value(form_.size);
+  if (reads_) return;
+  if (operation.action != client::Action::insert) {
+    out += next_value(form_.size);
+    return;
+  }
+  // A load may be repeated, and K2V rejects the read of a key with different concurrent values.
+  SeededRandom random(operation.key);
+  for (std::size_t at = 0; at < form_.size; ++at) out += static_cast<char>(random.next());
 }
 
 client::Session::Taken GarageSession::take(std::string_view in, std::string& /*out*/) {

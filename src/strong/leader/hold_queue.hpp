@@ -28,7 +28,7 @@ class HoldQueue {
   void release(HoldId id);
 
   /// Calls `done` later, with true once the exclusive holds that are granted on `rows` now have
-  /// ended, or with false at the deadline. It delays nobody.
+  /// ended, or with false at the deadline. It delays no other request.
   void after_writers(const engine::Range& rows, Instant deadline, UniqueFunction<void(bool)> done);
 
   void tick(Instant now);

@@ -145,7 +145,7 @@ Task<Expected<std::string>> update_time_to_live(Context& context) {
   const auto changed =
       co_await edit_definition(context, destructive_verbs, parse_update_ttl(context.body));
   if (!changed) co_return changed.error();
-  // Whoever has turned it off relies on no further item being deleted.
+  // A user who has turned it off relies on no further item being deleted.
   TableCatalog catalog(context.call, context.deadline());
   const Expected<void> logged = co_await catalog.await_logged(*changed);
   if (!logged) co_return logged.error();

@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """The REST API and the commands of strong buckets, on real nodes."""
+import concurrent.futures
 import json
+import random
+import time
 
 import cluster
 from cluster import ClusterTest, run_ouro, wait_until
@@ -40,6 +43,22 @@ class StrongTest(ClusterTest):
 
     def acquire(self, lease, name="job", **more):
         return post(self.node, f"/v1/locks/{self.bucket}/{name}", {"lease": lease, **more})
+
+
+class Overload(StrongTest):
+    def test_a_burst_of_large_writes_waits_for_the_shard(self):
+        self.create(shards=1)
+        value, nodes, count = random.Random(1).randbytes(MIB), self.cluster.nodes, 96
+
+        def put(number):
+            node, began = nodes[number % len(nodes)].clone(), time.monotonic()
+            response = node.put(f"k{number}", value, bucket=self.bucket)
+            if time.monotonic() - began < 3:  # a slow machine may fail a write, but not sooner
+                self.assertEqual(response.status, 201, response)
+            return response.status
+        with concurrent.futures.ThreadPoolExecutor(count) as pool:
+            statuses = list(pool.map(put, range(count)))
+        self.assertEqual(self.get(f"k{statuses.index(201)}").body, value)
 
 
 class Rest(StrongTest):

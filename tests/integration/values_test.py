@@ -20,15 +20,6 @@ class BucketTest(ClusterTest):
         for node in self.cluster.nodes:
             wait_until(lambda: node.ask("GET", f"/v1/buckets/{bucket}").json().get("watch"), 20, "the bucket is known")
 
-    def put_when_admitted(self, bucket, key, value):
-        """On a busy machine, flushes can fall behind large values."""
-        def is_admitted():
-            written = self.cluster.nodes[0].put(key, value, bucket=bucket)
-            if written.status != 201:
-                self.assert_problem(written, 503, "overloaded")
-            return written.status == 201
-        wait_until(is_admitted, 30, f"{key} is written")
-
     def poll(self, bucket, since, timeout=20000, node=-1):
         path = f"/v1/watch/{bucket}?values=1&feed=longpoll&timeout={timeout}&since={since}"
         answer = self.cluster.nodes[node].ask("GET", path)
@@ -91,7 +82,8 @@ class Values(BucketTest):
             before = self.poll(bucket, "now", timeout=1)["cursor"]
             values = {f"k{index}": f"{index:8}" * (MIB // 8) for index in range(14)}
             for key, value in values.items():
-                self.put_when_admitted(bucket, key, value.encode())
+                written = self.cluster.nodes[0].put(key, value.encode(), bucket=bucket)
+                self.assertEqual(written.status, 201, written)
             for name, cursor in (("resumed", before), ("listed", "0")):
                 with self.subTest(bucket=bucket, since=name):
                     delivered = {}

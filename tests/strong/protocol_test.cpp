@@ -297,6 +297,25 @@ TEST_CASE("after an unknown outcome only an evaluated result is definite", "[dou
   CHECK(!read.conclude(unknown).indeterminate);
 }
 
+TEST_CASE("a write waits for an overloaded shard, and fails definitely before its deadline") {
+  const Failure overloaded{FailureCode::overloaded};
+  CHECK(!RetryState(RetryState::Kind::read).may_retry(overloaded));
+  const Failure throttled{FailureCode::overloaded,
+                          "writes are slowed down until a replica has caught up"};
+  CHECK(!RetryState(RetryState::Kind::write).may_retry(throttled));
+  for (const auto& [timeout, most] : {std::pair(3s, 2400ms), std::pair(60s, 4000ms)}) {
+    RetryState write(RetryState::Kind::write);
+    Duration waited{};
+    while (write.may_retry(overloaded)) {
+      const std::optional<Duration> pause = write.pause(timeout - waited);
+      if (!pause) break;
+      waited += *pause;
+    }
+    CHECK((waited > most - 250ms && waited <= most));
+    CHECK(!write.conclude(overloaded).indeterminate);
+  }
+}
+
 TEST_CASE("a full or failing disk refuses requests definitely, but a full one allows deletes") {
   Shards s;
   s.bucket.start(s.transfer());

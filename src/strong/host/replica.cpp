@@ -11,6 +11,7 @@
 #include "strong/host/shard_leader.hpp"
 #include "strong/host/snapshot_receiver.hpp"
 #include "strong/size_groups.hpp"
+#include "strong/throttle.hpp"
 
 #include <fmt/format.h>
 
@@ -325,8 +326,7 @@ bool Replica::is_quiet() const { return writes_in_progress_ == 0 && !receiver_->
 
 Status Replica::writable() const {
   if (!host_.is_full() && leader_ && !leader_->room()) return leader_->room();
-  if (host_.writable && throttled_)
-    return Error{ErrorCode::busy, "writes are slowed down until a replica has caught up"};
+  if (host_.writable && throttled_) return Error{ErrorCode::busy, std::string(throttled_detail)};
   return host_.writable;
 }
 

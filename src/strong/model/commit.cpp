@@ -1,6 +1,7 @@
 #include "strong/model/commit.hpp"
 
 #include "strong/model/encoding.hpp"
+#include "strong/throttle.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -11,6 +12,11 @@ namespace {
 /// About a second of attempts. That covers a new leader's first scan for expired keys; the client
 /// should learn of a longer wait.
 constexpr unsigned overdue_attempts_max = 40;
+/// The pause grows by a step with each rejection for overload, so that retries add little load.
+constexpr Duration retry_pause_step = std::chrono::milliseconds(25);
+constexpr unsigned retry_pause_steps_max = 10;
+/// About four seconds of attempts. A waiting write holds memory and delays the node's shutdown.
+constexpr unsigned overloaded_attempts_max = 21;
 
 /// Whether the entry has room for a second copy of the values. Without it, a watch that asks for
 /// values finds them gone, as after a full disk.
@@ -87,9 +93,20 @@ bool is_aborted(const InquireCall& inquiry, bool running, const DecisionRow* dec
 
 bool RetryState::may_retry(const Failure& failure) {
   if (failure.code == FailureCode::expiry_unconfirmed) return ++overdue_ < overdue_attempts_max;
+  if (failure.code == FailureCode::overloaded)
+    return kind_ != Kind::read && failure.detail != throttled_detail &&
+           ++overloaded_ < overloaded_attempts_max;
   if (!failure.indeterminate) return failure.code == FailureCode::no_leader;
   in_doubt_ = true;
   return kind_ != Kind::write;
+}
+
+std::optional<Duration> RetryState::pause(Duration left) {
+  // A shard that has just had a backlog commits slowly.
+  if (overloaded_ > 0) reserve_ = std::max(reserve_, left / 5);
+  const Duration wanted = retry_pause_step * std::clamp(overloaded_, 1U, retry_pause_steps_max);
+  if (left < wanted + reserve_) return std::nullopt;
+  return wanted;
 }
 
 Failure RetryState::conclude(Failure last) const {

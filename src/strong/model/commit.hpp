@@ -5,6 +5,7 @@
 #include "strong/model/messages.hpp"
 #include "strong/model/txn_limits.hpp"
 
+#include <chrono>
 #include <optional>
 
 namespace ouro::strong {
@@ -47,6 +48,9 @@ class RetryState {
 
   /// Records a failed attempt and returns whether another may follow.
   bool may_retry(const Failure& failure);
+  /// The pause before that attempt, if `left` remains until the deadline. Nothing if the attempt
+  /// would more likely turn a definite failure into a timeout than succeed.
+  std::optional<Duration> pause(Duration left);
 
   /// What the client is told if `last`, which may_retry() has seen, ends the request. After an
   /// unknown outcome, only a result of evaluation may claim that the write is not applied.
@@ -56,6 +60,8 @@ class RetryState {
   Kind kind_;
   bool in_doubt_ = false;
   unsigned overdue_ = 0;  // attempts that failed with expiry_unconfirmed
+  unsigned overloaded_ = 0;
+  Duration reserve_ = std::chrono::milliseconds(275);  // the least time that an attempt gets
 };
 
 }  // namespace ouro::strong

@@ -14,10 +14,8 @@
 namespace ouro::strong {
 namespace {
 
-constexpr Duration call_retry_pause = std::chrono::milliseconds(25);
-/// With less time left, another attempt would more likely turn a definite failure into a timeout
-/// than succeed.
-constexpr Duration call_retry_time_min = std::chrono::milliseconds(300);
+/// Lets a call that times out report its own failure.
+constexpr Duration call_report_grace = std::chrono::milliseconds(25);
 
 using IndexedResponses = Inbox<std::pair<std::size_t, ShardResponse>>;
 
@@ -169,9 +167,9 @@ Task<ShardResponse> ShardClient::call(LeaderCall call) {
       co_return retry.conclude(std::move(*failure));
     }
     const bool again = retry.may_retry(*failure);
-    if (!again || closed_ || call.deadline - clock_.now() < call_retry_time_min)
-      co_return retry.conclude(std::move(*failure));
-    co_await sleep_until(clock_, clock_.now() + call_retry_pause);
+    const std::optional<Duration> pause = retry.pause(call.deadline - clock_.now());
+    if (!again || closed_ || !pause) co_return retry.conclude(std::move(*failure));
+    co_await sleep_until(clock_, clock_.now() + *pause);
   }
 }
 
@@ -181,7 +179,7 @@ Task<std::vector<ShardResponse>> ShardClient::call_all(std::vector<LeaderCall> c
   const auto inbox = std::make_shared<IndexedResponses>(clock_);
   Instant deadline = clock_.now();
   for (std::size_t index = 0; index < calls.size(); ++index) {
-    deadline = std::max(deadline, calls[index].deadline + call_retry_pause);
+    deadline = std::max(deadline, calls[index].deadline + call_report_grace);
     nursery_.spawn(call_into(*this, std::move(calls[index]), index, inbox));
   }
   for (std::size_t left = calls.size(); left > 0; --left) {

@@ -6,6 +6,7 @@
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/claims.hpp"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -204,9 +205,27 @@ void Coordinator::replan(Attempt attempt, const Additions& needs) {
   plan_additions(needs, term_.layout.with(attempt.plan.splits), attempt.plan);
   if (attempt.plan.shards[0].shard != term_.shard() || attempt.replans == replans_max)
     return term_.calls.respond(attempt.call, needs);
+  ++attempt.replans;
+  if (needs.owners.empty() && try_read_claims(attempt)) return decide(std::move(attempt));
   Attempt again{attempt.call, std::move(attempt.request), std::move(attempt.plan), attempt.pruned};
-  again.replans = attempt.replans + 1;
+  again.replans = attempt.replans;
   term_.effects.defer([this, next = std::move(again)]() mutable { admit(std::move(next)); });
+}
+
+// An attempt without holds has not waited since its read, so its keys cannot have changed.
+bool Coordinator::try_read_claims(Attempt& attempt) const {
+  const ReadSet& reads = attempt.plan.shards[0].reads;
+  if (attempt.hold != 0 || attempt.plan.shards.size() != 1 || !term_.holds.is_free(reads) ||
+      term_.ownership.check(attempt.call, reads))
+    return false;
+  Result<SeenRows> seen = term_.reader.try_read({.claims = reads.claims});
+  if (!seen) return false;
+  std::optional<IndexRead>& known = attempt.reads[0].indexed;
+  std::optional<IndexRead>& added = seen->read.indexed;
+  if (!known || !added) return false;
+  known->owners = std::move(added->owners);
+  attempt.seen = std::max(attempt.seen, seen->ticket);
+  return true;
 }
 
 Ticket Coordinator::log_decision(const UniqueId& id, Evaluation& evaluation) {

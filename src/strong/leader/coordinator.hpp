@@ -66,6 +66,8 @@ class Coordinator {
   void decide(Attempt attempt);
   /// Tries again with more holds if this shard stays the home. Otherwise the caller must.
   void replan(Attempt attempt, const Additions& needs);
+  /// Adds the claims of its plan to what the attempt has read. False if it must read all again.
+  bool try_read_claims(Attempt& attempt) const;
   Ticket log_decision(const UniqueId& id, Evaluation& evaluation);
   void prune_and_retry(Attempt attempt, Revision lease);
   void abort(const Attempt& attempt);

@@ -11,7 +11,12 @@ namespace ouro::strong {
 void plan_additions(const Additions& additions, const KeyLayout& layout, TxnPlan& plan) {
   for (const std::string& claim : additions.claims) {
     ReadSet& reads = reads_in(plan, layout.shard_of_token(token_of_index_row(claim)), layout);
-    if (std::ranges::count(reads.claims, claim) == 0) reads.claims.push_back(claim);
+    reads.claims.push_back(claim);
+  }
+  for (ShardPlan& each : plan.shards) {
+    std::vector<std::string>& claims = each.reads.claims;
+    std::ranges::sort(claims);
+    claims.erase(std::unique(claims.begin(), claims.end()), claims.end());
   }
   for (const std::string& key : additions.owners) {
     ReadSet& reads = reads_in(plan, layout.shard_of(key), layout);

@@ -50,7 +50,7 @@ struct IndexProgress {
   State state = State::building;
   unsigned percent = 0;                      ///< Of the shards, those that have built their part.
   std::vector<std::uint32_t> waiting_for{};  ///< The other shards, and those that did not respond.
-  /// If it has failed: two keys with the same unique value, or one key with too many values.
+  /// If it has failed: two keys with the same unique value, or one whose values cannot be listed.
   std::vector<std::string> duplicates{};
   std::vector<std::string> oversized{};  ///< As kv::IndexReport::oversized.
 };

@@ -62,7 +62,7 @@ Txn moving_puts(const KeyLayout& layout, char letter, const std::string& value) 
   return txn;
 }
 
-TEST_CASE("Raft takes a transaction at all its limits during a copy") {
+TEST_CASE("Raft takes a transaction at all its limits during a copy, also to a restarted replica") {
   ShardCluster cluster(1);
   REQUIRE(cluster.create(1).has_value());
   propose(cluster,
@@ -84,9 +84,13 @@ TEST_CASE("Raft takes a transaction at all its limits during a copy") {
     cluster.sim.scheduler().run_for(2ms);
   }
   const auto term = cluster.shards().front().term;
+  const NodeId absent = cluster.any(leader);
+  cluster.sim.kill(absent);
   REQUIRE(cluster.execute_txn(leader, txn));
   CHECK(cluster.shards().front().term == term);
+  cluster.sim.start(absent);
   CHECK(grows_to(cluster, 2));
+  CHECK(cluster.settle());
 }
 
 TEST_CASE("a bucket has outgrown its shards only if most are known to be too large") {

@@ -131,6 +131,7 @@ void FakeTerm::stop() {
 }
 
 void FakeTerm::tick() {
+  for (auto& done : std::exchange(paced_, {})) jobs_.push_back(std::move(done));
   ticked_ = now();
   machine_->tick();
 }

@@ -25,6 +25,7 @@ struct ShardFaults {
   bool proposes = true;  ///< False: Raft refuses new entries as busy.
   bool cold = false;     ///< Every read needs the disk.
   bool unreadable = false;
+  bool paced = false;  ///< Background work waits for the next tick after each batch.
   Status writable{};
 };
 
@@ -88,7 +89,7 @@ class FakeTerm final : public Leadership {
   void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;
   void request_era() override { ++era_requests; }
   void pace(std::size_t /*bytes*/, UniqueFunction<void()> done) override {
-    jobs_.push_back(std::move(done));
+    (parts_.faults.paced ? paced_ : jobs_).push_back(std::move(done));
   }
   bool acquire_copy_slot() override { return true; }
   void release_copy_slot() override {}
@@ -113,6 +114,7 @@ class FakeTerm final : public Leadership {
   bool deposed_ = false;
   std::deque<UniqueFunction<void()>> confirmations_;
   std::deque<UniqueFunction<void()>> jobs_;  // each job, then its completion
+  std::deque<UniqueFunction<void()>> paced_;
   std::unique_ptr<ShardMachine> machine_;
 };
 

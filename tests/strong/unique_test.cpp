@@ -143,6 +143,21 @@ TEST_CASE("a duplicate fails the build, and the index then enforces nothing") {
     CHECK(bucket.put(bucket.key_in(shard, 2), with_u("2")) == "ok");
 }
 
+TEST_CASE("a stored object that cannot be parsed fails the build of a unique index only") {
+  for (const bool unique : {false, true}) {
+    IndexedBucket bucket(1);
+    REQUIRE(bucket.put("a", with_u("1")) == "ok");
+    REQUIRE(bucket.put("b", with_u("1,\"x\":NaN")) == "ok");
+    REQUIRE(bucket.put("c", "plain text") == "ok");
+    cluster::IndexDefinition definition = unique_u();
+    definition.unique = unique;
+    bucket.build(definition);
+    CHECK(bucket.progress().state == (unique ? State::failed : State::ready));
+    if (unique) CHECK(bucket.progress().duplicates == std::vector<std::string>{"b"});
+    CHECK(bucket.put("b", with_u("2")) == "ok");
+  }
+}
+
 TEST_CASE("a build waits for an attempt that has read a key's unique values without the index") {
   IndexedBucket bucket(2);
   const std::string owner = bucket.key_in(0);
@@ -189,6 +204,20 @@ TEST_CASE("the rebuild after a forced recovery deletes index rows whose key was 
   bucket.advance(2s);
   CHECK(bucket.progress().state == State::ready);
   CHECK(bucket.count(0, RowKind::index) == 1);
+}
+
+TEST_CASE("that rebuild ends while writes keep adding rows at the end of the index") {
+  IndexedBucket bucket(1);
+  bucket.build({.fields = {"u"}});
+  REQUIRE(bucket.put("k0", with_u("0")) == "ok");
+  bucket.faults(0).paced = true;
+  bucket.recover_from({});
+  for (int n = 1; n < 60; ++n) {
+    REQUIRE(bucket.put("k" + std::to_string(n), with_u(std::to_string(n))) == "ok");
+    bucket.advance(50ms);
+  }
+  CHECK(bucket.progress().state == State::ready);
+  CHECK(bucket.wrong_rows().empty());
 }
 
 /// Clients that write random values to a few keys.

@@ -52,7 +52,8 @@ IndexFinding failed_finding(const std::string& bucket, const Json& index) {
   const Json keys = index.value("duplicates", Json::array());
   return {escaped("unique index " + index.value("name", "") + " of " + bucket +
                   " has failed and enforces nothing, because keys have " +
-                  (keys.size() == 1 ? "too many values" : "the same value") + such_as_keys(keys)),
+                  (keys.size() == 1 ? "invalid JSON or too many values" : "the same value") +
+                  such_as_keys(keys)),
           "change or delete those keys, then drop the index and create it again"};
 }
 

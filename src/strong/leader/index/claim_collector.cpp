@@ -44,6 +44,7 @@ void ClaimCollector::collect(RowKeys notes) {
         RowChanges changes;
         for (const std::string& note : done.keys) changes.push_back(delete_row(note));
         term_.journal.write(std::move(changes));
+        if (!done.more) return end_pass(true);
         term_.effects.pace(done.bytes, [this, next = done.keys.back() + '\0'] { read_from(next); });
       });
 }

@@ -63,6 +63,8 @@ void IndexBuilder::delete_old_rows(std::string start) {
     RowChanges changes;
     for (const std::string& key : batch->keys) changes.push_back(delete_row(key));
     term_.journal.write(std::move(changes));
+    // Writes can keep adding rows at the end, so an empty batch might never come.
+    if (!batch->more) return find_piece({});
     term_.effects.pace(batch->bytes,
                        [this, next = batch->keys.back() + '\0'] { delete_old_rows(next); });
   };

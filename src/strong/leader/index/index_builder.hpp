@@ -23,7 +23,7 @@ class IndexBuilder {
   struct Piece {
     RowChanges rows{};
     std::vector<ClaimTask> claims{};
-    std::string unclaimable{};  // a key with too many unique values
+    std::string unclaimable{};  // a key with KeyEntries::unclaimable
     std::string end{};          // of the keys that were read, as in KeyRange
     std::size_t bytes = 0;      // read and written
   };

@@ -14,6 +14,7 @@ namespace ouro::strong {
 struct RowKeys {
   std::vector<std::string> keys{};  ///< Empty only if the range is.
   std::size_t bytes = 0;
+  bool more = false;  ///< The range may have further rows.
 };
 
 /// For an offloaded job.
@@ -23,8 +24,8 @@ inline Result<RowKeys> read_row_keys(const Rows& rows, engine::Range range) {
   const auto visit = [&batch](std::string_view key, const SharedBytes&) {
     batch.keys.emplace_back(key);
     batch.bytes += key.size();
-    return batch.keys.size() < keys_max && batch.bytes < bytes_max ? ScanStep::next
-                                                                   : ScanStep::stop;
+    batch.more = batch.keys.size() == keys_max || batch.bytes >= bytes_max;
+    return batch.more ? ScanStep::stop : ScanStep::next;
   };
   if (const Status scanned = scan_rows(rows, std::move(range), nullptr, visit); !scanned)
     return scanned.error();

@@ -3,7 +3,6 @@
 #include "kv/model/index/index_schema.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/index_rows.hpp"
-#include "strong/model/index/json_schema.hpp"
 
 #include <algorithm>
 #include <string>
@@ -44,15 +43,12 @@ Failure too_many_index_rows() {
                                           " bytes of index rows; split it, or index fewer values"};
 }
 
-/// An application's parser may accept the value, as with NaN or deep nesting, and would then find a
-/// duplicate in it.
 Outcome<KeyEntries> entries_of_malformed(const SharedIndexes& indexes, std::string_view key,
                                          const kv::JsonTree& document) {
-  for (const SharedIndex& index : indexes)
-    if (index->covers(key) && index->json() != nullptr && index->json()->unique())
-      return Failure{
-          FailureCode::not_a_document,
-          "the unique index " + index->spec.name + " cannot read the value: " + document.problem()};
+  if (const ShardIndex* const index = unique_index_of(indexes, key))
+    return Failure{
+        FailureCode::not_a_document,
+        "the unique index " + index->spec.name + " cannot read the value: " + document.problem()};
   return KeyEntries();
 }
 

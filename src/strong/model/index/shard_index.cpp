@@ -55,7 +55,8 @@ KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std
 KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
                       std::string_view value) {
   kv::JsonTree document;
-  if (!document.parse_object(value)) return {};
+  if (!kv::JsonTree::begins_object(value)) return {};
+  if (!document.parse(value)) return {.unclaimable = unique_index_of(indexes, key) != nullptr};
   return entries_in(indexes, layout, key, document);
 }
 
@@ -63,6 +64,13 @@ std::size_t index_entry_size(const Part& part) {
   std::size_t size = 0;
   for (const RowChange& row : part.rows) size += logged_size(row) + row.key.size();
   return size;
+}
+
+const ShardIndex* unique_index_of(const SharedIndexes& indexes, std::string_view key) {
+  for (const SharedIndex& index : indexes)
+    if (index->covers(key) && index->json() != nullptr && index->json()->unique())
+      return index.get();
+  return nullptr;
 }
 
 bool any_covers(const SharedIndexes& indexes, std::string_view key) {

@@ -20,7 +20,7 @@ struct KeyLayout;
 struct KeyEntries {
   RowChanges rows{};                  ///< Sorted by key.
   std::vector<std::string> claims{};  ///< The keys of claim rows, sorted.
-  bool unclaimable = false;           ///< It has too many values in a unique index to list them.
+  bool unclaimable = false;           ///< A unique index cannot list its values.
 
   std::size_t bytes() const;
 };
@@ -46,6 +46,10 @@ KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std
 /// The same for a stored value, which need not be JSON.
 KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
                       std::string_view value);
+
+/// A unique index that covers the key, or null. Such a key must not have a malformed object: an
+/// application's parser may accept it, as with NaN or deep nesting, and find a duplicate in it.
+const ShardIndex* unique_index_of(const SharedIndexes& indexes, std::string_view key);
 
 bool any_covers(const SharedIndexes& indexes, std::string_view key);
 

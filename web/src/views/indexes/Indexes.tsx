@@ -13,7 +13,7 @@ import { may } from '../../session';
 import { mayWrite } from '../../state';
 
 function Progress({ index: { name, state, percent, waiting_for = [], oversized, duplicates = [] } }: { index: Index }) {
-  if (state === 'failed') return <Sign mood="bad">failed: {duplicates.length > 0 ? keyText({ key: duplicates.join(' and ') }) : 'two keys'} {duplicates.length === 1 ? 'has too many values' : 'have the same value'}. Correct that, then drop the index and create it again</Sign>;
+  if (state === 'failed') return <Sign mood="bad">failed: {duplicates.length > 0 ? keyText({ key: duplicates.join(' and ') }) : 'two keys'} {duplicates.length === 1 ? 'has invalid JSON or too many values' : 'have the same value'}. Correct that, then drop the index and create it again</Sign>;
   if (state === 'ready' && oversized) return <Sign mood="warning">ready, but every query must read its oversized keys{oversized.length > 0 && `, such as ${keyText({ key: oversized.join(', ') })}`}</Sign>;
   if (state === 'ready') return <Sign mood="good">ready</Sign>;
   const done = `${Math.floor(percent)}%`;

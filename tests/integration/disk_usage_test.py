@@ -61,7 +61,7 @@ class DiskUsageTest(unittest.TestCase):
         self.ouro("node", "compact")
         stored, written = self.table_bytes(), self.bytes_written()
         self.add_node()
-        wait_until(lambda: self.table_bytes() < stored * 0.6, SECONDS, "the arcs leave the disk")
+        wait_until(lambda: self.table_bytes() < stored * 0.53, SECONDS, "all eight arcs leave the disk")
         self.assertLess(self.bytes_written() - written, stored)
 
     def bytes_read_by_scrub(self, kind: str) -> int:

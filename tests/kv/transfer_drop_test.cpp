@@ -68,6 +68,12 @@ TEST_CASE("handed-over arcs wait until their removal is worth its rewrites", "[t
   CHECK_FALSE(queue.contains(arc1, 8));
   SECTION("it frees twice as much") { signals.cost.freed = 18; }
   SECTION("no more arcs leave") { signals.more_will_leave = false; }
+  SECTION("the last hand-over keeps failing") {
+    signals.more_will_leave = false;
+    signals.retrying = true;
+    CHECK(queue.take_due(signals).empty());
+    signals.now += DropQueue::retry_wait_max;
+  }
   SECTION("the disk is full") { signals.disk_full = true; }
   SECTION("the change stalls") { signals.now += DropQueue::stall_max; }
   CHECK(queue.take_due(signals).contains(arc1));

@@ -24,7 +24,8 @@ std::vector<engine::Range> DropQueue::ranges() const {
 }
 
 std::map<ArcId, Epoch> DropQueue::take_due(const Signals& signals) {
-  const bool due = !signals.more_will_leave || signals.disk_full ||
+  const bool awaits_retry = signals.retrying && signals.now - last_added_ < retry_wait_max;
+  const bool due = !(signals.more_will_leave || awaits_retry) || signals.disk_full ||
                    signals.cost.freed >= 2 * signals.cost.rewritten ||
                    signals.now - last_added_ >= stall_max;
   if (!due) return {};

@@ -22,12 +22,16 @@ class DropQueue {
  public:
   /// The space is freed regardless if no arc has been added for this long.
   static constexpr Duration stall_max = std::chrono::minutes(30);
+  /// The same if only arcs that no owner took are left. An owner whose view is a moment behind
+  /// rejects a hand-over, which must not cost another rewrite.
+  static constexpr Duration retry_wait_max = std::chrono::seconds(10);
 
   struct Signals {
     Instant now{};
     engine::PurgeCost cost{};  ///< Of ranges().
     bool more_will_leave = false;
     bool disk_full = false;
+    bool retrying = false;  ///< A hand-over has failed, and will be repeated.
   };
 
   /// `changed_at` is View::changed_at() of the arc when it was handed over.

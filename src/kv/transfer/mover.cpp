@@ -334,10 +334,10 @@ Task<void> Mover::let_go(std::shared_ptr<const cluster::View> view, ArcId arc) {
 
 Task<Status> Mover::drop_due(std::vector<ArcId> held) {
   if (handed_over_.empty()) co_return Status();
-  const std::map<ArcId, Epoch> due =
-      handed_over_.take_due({parts_.control.clock().now(),
-                             engine::estimate_purge(parts_.db, data_table, handed_over_.ranges()),
-                             will_hand_over_more(held), engine::reserve_of(parts_.db).in_use});
+  const std::map<ArcId, Epoch> due = handed_over_.take_due(
+      {parts_.control.clock().now(),
+       engine::estimate_purge(parts_.db, data_table, handed_over_.ranges()),
+       will_hand_over_more(held), engine::reserve_of(parts_.db).in_use, !not_taken_.empty()});
   DropBatch batch;
   for (const auto& queued : due) {
     const ArcId arc = queued.first;

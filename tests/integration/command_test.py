@@ -230,6 +230,13 @@ class Words(ClusterTest):
         self.assertEqual(second.returncode, FAILED)
         self.assertIn(b"is already running in", second.stderr)
 
+    def test_a_second_demo_on_the_same_ports_is_rejected(self):
+        with tempfile.TemporaryDirectory() as other:
+            second = run_ouro("demo", "--dir", other, "--http-port", self.cluster.nodes[0].port,
+                              "--peer-port", cluster.free_ports(3))
+        self.assertEqual((second.returncode, second.stdout), (FAILED, b""))
+        self.assertIn(b"another server already listens at", second.stderr)
+
     def test_all_that_is_written_is_private(self):
         for path in [self.cluster.directory, *self.cluster.directory.rglob("*")]:
             try:

@@ -100,6 +100,11 @@ Supervisor::Supervisor(FileSystem& files, const DemoCommand& command, cluster::S
 Supervisor::~Supervisor() { end(); }
 
 Status Supervisor::start() {
+  // Its responses would later pass for those of a node that has not yet failed to listen.
+  for (const DemoState::Member& member : state_.members)
+    if (is_ready(state_, member))
+      return Error{ErrorCode::io, "another server already listens at " + member.http +
+                                      ": stop it, or choose another --http-port and --peer-port"};
   if (const Status made = files_.create_directory(requests_dir(dir_)); !made) return made;
   if (const Status opened = open_links(); !opened) return opened;
   for (const cluster::Node& node : settings_.nodes)

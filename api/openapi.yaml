@@ -773,7 +773,7 @@ paths:
       summary: Drop or truncate a bucket
       description: >-
         Deleted keys do not reappear, even from nodes that were down. Returns 404 if the bucket is not configured and has no keys.
-        Needs the verbs bucket_admin and delete on the whole bucket.
+        Returns 422 if it has a DynamoDB table with deletion protection. Needs the verbs bucket_admin and delete on the whole bucket.
       parameters:
         - { name: keep, in: query, schema: { enum: [properties] }, description: "Truncate: delete all keys and keep the properties. Also works for a bucket that was never configured." }
         - &only_warnings { name: dry_run, in: query, schema: { enum: [warnings] }, description: "Change nothing, and return what is at risk. Otherwise each warning is an Ouro-Warning header." }
@@ -953,6 +953,7 @@ paths:
       description: >-
         Until the restore is deleted, other requests for these keys give 503 restoring. Adds to the locks that the restore has, and takes over
         those of other restores that cover no other keys. A bucket has at most 64 locks. Needs feature level 4.
+        Returns 422 if the keys belong to a DynamoDB table that has deletion protection and is not locked already.
       requestBody:
         required: true
         content:
@@ -2150,7 +2151,7 @@ components:
         ignore_case: *index_ignore_case
         unique: *index_unique
         prefix: *index_prefix
-        duplicates: { type: array, items: { type: string }, description: "If it has failed: two keys with the same value, or one with too many values, written as in oversized. Empty unless the user may list and read the bucket." }
+        duplicates: { type: array, items: { type: string }, description: "If it has failed: two keys with the same value, or one with invalid JSON or too many values, written as in oversized. Empty unless the user may list and read the bucket." }
         bucket: { type: string, description: Only in the list of all buckets' indexes. }
         version: { type: integer, description: "1 if it was created below feature level 5, otherwise 2." }
         oversized: { type: array, items: { type: string }, description: "Present if keys exceed the limits of the index. The first 10, or none if the user may not list the bucket. A key that is not UTF-8 is written as base64: and its encoding." }

@@ -2,6 +2,7 @@
 
 #include "backup/environment.hpp"
 #include "base/base64.hpp"
+#include "client/rate_limit_wait.hpp"
 #include "client/sdk/transport.hpp"
 #include "runtime/url.hpp"
 
@@ -9,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <condition_variable>
 #include <mutex>
 #include <utility>
 
@@ -303,22 +305,50 @@ class HttpCluster final : public Cluster {
   const std::function<bool()> interrupted_;
 };
 
-/// Spreads requests over the nodes.
+/// Spreads requests over the nodes, and waits for the user's rate limit.
 class NodeSender {
  public:
   explicit NodeSender(const client::Client& client)
       : in_flight_(client.transport().nodes().size()), transport_(client.transport()) {}
 
+  // New requests wait for those that the limit has rejected. Otherwise one worker could use up the
+  // limit again and again, while the snapshot that another one reads expires.
+  Result<client::Answer> send(const sdk::Request& request) {
+    await_throttled();
+    bool throttled = false;
+    const auto attempt = [&] {
+      Result<client::Answer> last = send_once(request);
+      if (client::is_rate_limited(last) && !std::exchange(throttled, true)) add_throttled(1);
+      return last;
+    };
+    Result<client::Answer> answer = client::send_within_rate_limit(attempt, request.cancelled);
+    if (throttled) add_throttled(-1);
+    return answer;
+  }
+
+ private:
+  void await_throttled() {
+    std::unique_lock lock(mutex_);
+    if (throttled_ > 0) round_ended_.wait(lock, [this, round = round_] { return round_ != round; });
+  }
+
+  void add_throttled(int count) {
+    const std::lock_guard lock(mutex_);
+    throttled_ += count;
+    if (throttled_ > 0) return;
+    ++round_;
+    round_ended_.notify_all();
+  }
+
   // A node reports the generation that a drop or a creation through it has produced. Another
   // node might still report the previous one. The same holds for indexes and locks.
-  Result<client::Answer> send(const sdk::Request& request) {
+  Result<client::Answer> send_once(const sdk::Request& request) {
     const bool in_order = request.target.starts_with("/v1/backup/buckets/") ||
                           request.target.starts_with("/v1/backup/indexes/") ||
                           request.target.starts_with(restores_path);
     return in_order ? transport_.try_nodes(request) : try_least_busy(request);
   }
 
- private:
   /// Begins with the first of the nodes that have the fewest requests in flight.
   Result<client::Answer> try_least_busy(const sdk::Request& request) {
     std::unique_lock lock(mutex_);
@@ -332,8 +362,11 @@ class NodeSender {
     return answer;
   }
 
-  std::mutex mutex_;                 // guards in_flight_
+  std::mutex mutex_;                 // guards the next three
   std::vector<unsigned> in_flight_;  // by node
+  int throttled_ = 0;                // requests that wait for the rate limit
+  std::uint64_t round_ = 0;          // how often that count has returned to 0
+  std::condition_variable round_ended_;
   sdk::Transport transport_;
 };
 

@@ -13,8 +13,9 @@ struct Request;
 
 namespace ouro::backup {
 
-/// Parallel requests are spread over the client's nodes, and fail over between them. Once
-/// `interrupted` returns true, they end within about a second; it is called on any thread.
+/// Parallel requests are spread over the client's nodes, fail over between them, and wait for the
+/// user's rate limit. Once `interrupted` returns true, they end within about a second; it is called
+/// on any thread.
 std::unique_ptr<Cluster> make_http_cluster(const client::Client& client,
                                            std::function<bool()> interrupted);
 

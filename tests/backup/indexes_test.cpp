@@ -40,6 +40,37 @@ TEST_CASE("a restore by prefix keeps the indexes that a bucket has") {
   CHECK(world.environment.notices.find(by_email) != std::string::npos);
 }
 
+TEST_CASE("a repeated restore by prefix creates the indexes that the interrupted one did not") {
+  for (const bool resumes : {true, false}) {
+    IndexedWorld world;
+    world.source.indexes["small"]["age"] = by_age;
+    REQUIRE(world.create().has_value());
+    RestoreOptions options = replacing();
+    options.prefix = "key1";
+    world.environment.fault = [](const std::string& step) {
+      return step == "create index email" ? Status(interruption()) : Status();
+    };
+    REQUIRE(world.restore(options).has_error());
+    REQUIRE(world.target.indexes["small"].size() == 1);
+    world.heal();
+    world.target.put("small", resumes ? "other" : "key1", "later");
+    const Result<RestoreReport> report = world.restore(options);
+    REQUIRE(report.has_value());
+    CHECK(report->resumed == resumes);
+    CHECK(world.target.indexes["small"] == world.source.indexes["small"]);
+  }
+}
+
+TEST_CASE("replacing some keys of a bucket does not bring back an index that was dropped") {
+  IndexedWorld world;
+  world.target.fill("small", 3, "later");
+  RestoreOptions options = replacing();
+  options.prefix = "key1";
+  REQUIRE(world.restore(options).has_value());
+  CHECK(world.target.indexes["small"].empty());
+  CHECK(world.environment.notices.find(by_email) != std::string::npos);
+}
+
 TEST_CASE("a cluster below feature level 4 gets the keys without the indexes") {
   IndexedWorld world;
   world.target.level = 3;

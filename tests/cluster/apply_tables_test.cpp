@@ -59,6 +59,19 @@ TEST_CASE("a change of a table needs its present epoch, and keeps its keys") {
   CHECK(refused(state, set(table)).code == ErrorCode::invalid_argument);
 }
 
+TEST_CASE("a table cannot become protected after a restore has locked it") {
+  State state = with_orders();
+  TableDefinition table = orders_in(state);
+  table.deletion_protection = true;
+  done(state, BeginRestore{1, "orders/", {"b"}});
+  CHECK(refused(state, set(table)).code == ErrorCode::busy);
+  done(state, EndRestore{1});
+  done(state, set(table));
+  for (const char* const prefix : {"", "ord", "orders/", "orders/a"})
+    CHECK(refused(state, BeginRestore{2, prefix, {"b"}}).code == ErrorCode::denied);
+  done(state, BeginRestore{2, "orders2/", {"b"}});
+}
+
 TEST_CASE("a table is removed only after its deletion has begun, which is final") {
   State state = with_orders();
   TableDefinition table = orders_in(state);

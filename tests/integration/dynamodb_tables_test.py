@@ -202,6 +202,51 @@ class Backups(TableTest):
         self.backup("restore", "--table", "other")
         self.assertEqual(self.client.list_tables()["TableNames"], ["other"])
 
+    def protect(self, name, enabled):
+        response = self.send("UpdateTable", {"TableName": name, "DeletionProtectionEnabled": enabled})
+        self.assertEqual(response.status, 200, response)
+
+    def protected_table(self):
+        """A table with one item, and a backup of it."""
+        self.destination = self.enterContext(tempfile.TemporaryDirectory())
+        table = self.table()
+        fill(table, 1)
+        self.protect(table.name, True)
+        self.backup("create")
+        self.addCleanup(self.delete, table)
+        self.addCleanup(self.protect, table.name, False)
+        return table
+
+    def test_protection_stops_a_drop_and_a_restore_before_anything_changes(self):
+        node = self.cluster.nodes[0]
+        node.put("saved", "value", bucket="another")
+        table = self.protected_table()
+        fill(table, 2)
+        node.put("later", "value", bucket="another")
+        reason = f"table {table.name} of bucket dynamodb has deletion protection"
+        for path in ("/v1/buckets/dynamodb", "/v1/backup/buckets/dynamodb"):
+            self.assertIn(reason, self.assert_problem(node.ask("DELETE", path), 422, "refused")["detail"])
+        for selection in ((), ("--table", table.name)):
+            self.assertIn(reason, self.backup("restore", *selection, "--yes", succeeds=False))
+        self.assertEqual((len(ids(table)), node.get("later", bucket="another").status), (2, 200))
+        self.backup("restore", "--table", table.name, "--as", "beside")
+        self.protect("beside", False)
+        self.protect(table.name, False)
+        self.backup("restore", "--yes")
+        self.assertEqual(len(ids(table)), 1)
+        self.assert_error(INVALID, table.delete)
+
+    def test_protection_from_the_backup_does_not_stop_the_repetition_of_a_restore(self):
+        table, node = self.protected_table(), self.cluster.nodes[0]
+        saved = next(each for each in node.ask("GET", "/v1/backup/buckets/dynamodb").json()["tables"]
+                     if each["name"] == table.name)
+        self.protect(table.name, False)
+        self.assertEqual(node.ask("PUT", "/v1/backup/restores/5", '{"buckets":[{"name":"dynamodb"}]}').status, 204)
+        wait_until(lambda: node.ask("PUT", f"/v1/backup/tables/dynamodb/{table.name}?lock=5",
+                                    json.dumps({"definition": saved["definition"]})).json()["done"], 30, "replaced")
+        self.backup("restore", "--yes")
+        self.assertEqual(len(ids(table)), 1)
+
     def test_only_the_restore_that_has_locked_a_table_replaces_it(self):
         table, node = self.table(), self.cluster.nodes[0]
         self.addCleanup(self.delete, table)

@@ -125,6 +125,18 @@ class Api(DynamoDBTest):
         puts[0]["Put"]["Item"]["more"] = bytes(10_000)
         self.assert_error(INVALID, self.client.transact_write_items, TransactItems=puts)
 
+    def test_numbers_with_many_digits_cannot_inflate_the_response_of_a_transaction(self):
+        name = self.table().name
+        gets = [{"TableName": name, "Key": {"id": {"S": key}}} for key in "abc"]
+        for get in gets:
+            item = {**get["Key"], "numbers": {"L": [{"N": "1e125"}] * 90_000}}
+            self.assertEqual(self.send("PutItem", {"TableName": name, "Item": item}).status, 200)
+        failing = {"ConditionExpression": "attribute_not_exists(id)", "ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
+        for operation, actions in (("TransactGetItems", [{"Get": get} for get in gets]),
+                                   ("TransactWriteItems", [{"Delete": {**get, **failing}} for get in gets])):
+            self.assertEqual(self.send(operation, {"TransactItems": actions[:2]}).body.count(b'"Item"'), 2)
+            self.assertIn(b"larger than 32 MiB", self.send(operation, {"TransactItems": actions}).body[:300])
+
     def test_a_transaction_is_atomic_across_tables(self):
         first, second = self.table(), self.table(suffix="2")
         actions = [{"Update": add(first, "a", 1)},

@@ -67,7 +67,7 @@ test('last_backup_test', find_program('python3'), args: ['-B', files('last_backu
 
 test('disk_recovery_test', find_program('python3'), args: ['-B', files('disk_recovery_test.py')],
   env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-foreach name : ['backup_clock', 'disk_usage', 'value_files', 'doctor', 'documents', 'key_report', 'key_update']
+foreach name : ['backup_clock', 'backup_rate_limit', 'disk_usage', 'value_files', 'doctor', 'documents', 'key_report', 'key_update']
   test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
     env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
 endforeach

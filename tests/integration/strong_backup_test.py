@@ -113,6 +113,17 @@ class StrongBackupTest(BackupTest):
         self.backup("restore", destination, *flags, "--prefix", "k", "--yes")
         self.assertEqual(node.get("key", "s").body, b"old")
 
+    def test_a_restore_by_prefix_gives_a_bucket_that_it_creates_its_unique_index(self):
+        (node, flags), destination = self.single_node("n1"), self.root / "backups"
+        self.create(node, "users")
+        self.assertEqual(node.ask("PUT", "/v1/indexes/users/email", '{"fields":["email"],"unique":true}').status, 201)
+        for bucket in ("users", "kept"):
+            self.assertEqual(node.put("key", '{"email":"a"}', "application/json", bucket).status, 201)
+        self.backup("create", destination, *flags)
+        self.assertEqual(node.ask("DELETE", "/v1/buckets/users").status, 204)
+        self.backup("restore", destination, *flags, "--prefix", "k", "--yes")
+        self.assertEqual(node.put("other", '{"email":"a"}', "application/json", "users").status, 409)
+
     def test_a_restore_replaces_a_bucket_of_the_other_type(self):
         (node, flags), destination = self.single_node("n1"), self.root / "backups"
         self.create(node, "strong")

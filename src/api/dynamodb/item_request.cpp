@@ -286,4 +286,10 @@ ApiError transaction_too_large() {
   return invalid("Transaction request cannot be larger than 4 MB");
 }
 
+ApiError transaction_response_too_large() {
+  return invalid(
+      "Transaction response cannot be larger than 32 MiB as JSON; nothing was changed. Request "
+      "fewer items");
+}
+
 }  // namespace ouro::api::ddb

@@ -23,6 +23,9 @@ constexpr std::size_t transaction_actions_max = 100;
 constexpr std::size_t batch_read_size_max = std::size_t{16} << 20;
 constexpr std::size_t transaction_size_max = std::size_t{4} << 20;
 
+/// Of the items in a response, as JSON. A number that counts 2 bytes can have 126 digits there.
+constexpr std::size_t items_json_size_max = std::size_t{32} << 20;
+
 using Returns = strong::Operation::Returns;
 
 /// What a request does with one item. It borrows the request's body.
@@ -90,5 +93,7 @@ std::optional<ApiError> check_distinct(const ItemRequest& request);
 
 /// The error for a transaction over transaction_size_max.
 ApiError transaction_too_large();
+/// The error for a transaction that has changed nothing, and exceeds items_json_size_max.
+ApiError transaction_response_too_large();
 
 }  // namespace ouro::api::ddb

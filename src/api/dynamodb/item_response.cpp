@@ -13,9 +13,6 @@
 namespace ouro::api::ddb {
 namespace {
 
-/// Later keys of a batch remain unprocessed. A number that counts 2 bytes can have 126 digits.
-constexpr std::size_t batch_response_size_max = 2 * batch_read_size_max;
-
 /// Writes one response. Borrows the request.
 class ItemResponse {
  public:
@@ -34,6 +31,8 @@ class ItemResponse {
     if (corrupt_) return corrupt_item();
     if (request_.form == Form::transaction && read_size_ > transaction_size_max)
       return transaction_too_large();
+    if (request_.form == Form::transaction && out_.size() > items_json_size_max)
+      return transaction_response_too_large();
     out_ += '}';
     return std::move(out_);
   }
@@ -96,6 +95,7 @@ class ItemResponse {
   void append_transact_get() {
     begin_member(out_, "Responses") += '[';
     for (const ItemAction& action : request_.actions) {
+      if (out_.size() > items_json_size_max) return;
       begin_element(out_) += '{';
       append_get(action);
       out_ += '}';
@@ -105,7 +105,7 @@ class ItemResponse {
 
   /// Appends the item to `list`. False if its key remains unprocessed.
   bool take_batch_item(const ItemAction& action, const ItemAction& first, std::string& list) {
-    if (action.failure || read_size_ > batch_read_size_max || list.size() > batch_response_size_max)
+    if (action.failure || read_size_ > batch_read_size_max || list.size() > items_json_size_max)
       return false;
     const dynamodb::Item item = returned_item(action);
     const std::size_t size = dynamodb::size_of(item);

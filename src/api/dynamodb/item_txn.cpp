@@ -118,7 +118,7 @@ bool is_complete(const strong::TxnResult& result, std::span<const ItemAction> ac
 
 ApiError failed_conditions(const ItemRequest& request, const strong::TxnResult& result) {
   std::vector<CancellationReason> reasons;
-  std::size_t compares = 0, reads = 0;
+  std::size_t compares = 0, reads = 0, json_size = 0;
   for (const ItemAction& action : request.actions) {
     CancellationReason& reason = reasons.emplace_back();
     const auto* const old = has_otherwise(action) ? &result.results[reads++] : nullptr;
@@ -127,6 +127,8 @@ ApiError failed_conditions(const ItemRequest& request, const strong::TxnResult& 
     if (old == nullptr || !old->existed) continue;
     put_json_name(reason.item, "Item");
     if (!dynamodb::append_stored_as_wire(reason.item, old->value.bytes)) return corrupt_item();
+    json_size += reason.item.size();
+    if (json_size > items_json_size_max) return transaction_response_too_large();
   }
   if (request.form == ItemRequest::Form::transaction) return cancellation(reasons);
   ApiError error("ConditionalCheckFailedException", condition_failed_text);

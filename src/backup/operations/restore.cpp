@@ -168,18 +168,7 @@ class RestoreRun {
   }
 
   Result<std::vector<BucketState>> targets(bool check_empty) {
-    std::vector<BucketState> states(manifest_.buckets.size());
-    const Status read =
-        run_parallel(states.size(), options_.workers, [&](std::size_t i, const auto&) -> Status {
-          const std::string& name = manifest_.buckets[i].info.name;
-          const Result<BucketState> state =
-              retried([&] { return cluster_.bucket(name, check_empty); });
-          if (!state) return cannot_restore(name, state.error());
-          states[i] = *state;
-          return {};
-        });
-    if (!read) return read.error();
-    return states;
+    return read_targets(cluster_, environment_, manifest_.buckets, {options_.workers, check_empty});
   }
 
   /// Users and roles are imported last, because they change what this run may do.
@@ -437,6 +426,13 @@ class RestoreRun {
     return *same ? Status() : guard_.explain_difference();
   }
 
+  /// See IndexRestore::may_add. The user of a bucket with other keys may have dropped an index on
+  /// purpose, but an interrupted run may have declared only some.
+  Result<bool> may_add_indexes(const BucketState& state) {
+    if (journal_.into_empty && (report_.resumed || state.info.indexes.empty())) return true;
+    return keys_of(state).is_whole_bucket();
+  }
+
   Status finish() {
     const Result<std::vector<BucketState>> states = targets(false);
     if (!states) return states.error();
@@ -450,10 +446,10 @@ class RestoreRun {
     }
     // Before the users are imported, which may take the permission away.
     const auto unlock = [this] { return guard_.unlock(); };
-    const bool partial = !options_.prefix.empty();  // replacing a prefix leaves the indexes alone
-    const IndexRestore indexes{info_, manifest_.buckets, *states, partial};
-    const bool skips = partial && !journal_.into_empty;
-    Status indexed = skips ? unlock() : restore_indexes(cluster_, environment_, indexes, unlock);
+    IndexRestore indexes{info_, manifest_.buckets, *states};
+    if (!options_.prefix.empty())
+      indexes.may_add = [this](const BucketState& state) { return may_add_indexes(state); };
+    Status indexed = restore_indexes(cluster_, environment_, indexes, unlock);
     if (!indexed) return indexed;
     if (options_.access)
       if (Status set = retried([&] { return cluster_.import_access(access_.json); }); !set)

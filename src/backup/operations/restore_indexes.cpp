@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <map>
 #include <string>
 
@@ -27,21 +28,25 @@ Result<NamedIndexes> indexes_by_name(const BucketInfo& bucket) {
   return indexes;
 }
 
-Status restore_indexes_of(Cluster& cluster, Environment& environment, const ClusterInfo& info,
-                          const BucketInfo& source, const BucketInfo& target, bool keeps_others) {
+Status restore_indexes_of(Cluster& cluster, Environment& environment, const IndexRestore& restore,
+                          const BucketInfo& source, const BucketState& target) {
   Result<NamedIndexes> wanted = indexes_by_name(source);
   if (!wanted) return wanted.error();
-  const Result<NamedIndexes> present = indexes_by_name(target);
+  const Result<NamedIndexes> present = indexes_by_name(target.info);
   if (!present) return present.error();
-  if (keeps_others && !present->empty()) {
-    // An interrupted run may have declared only some, and the user may rely on a unique one.
+  if (*wanted == *present) return {};
+  Result<bool> changes = true;
+  if (restore.may_add)
+    changes = std::ranges::includes(*wanted, *present) ? restore.may_add(target) : false;
+  if (!changes) return changes.error();
+  if (!*changes) {
     for (const auto& [name, definition] : *wanted)
-      if (!present->contains(name))
+      if (!present->contains(name) || present->at(name) != definition)
         environment.notify("warning: bucket " + source.name +
                            " keeps its indexes, and lacks this one of the backup: " + definition);
     return {};
   }
-  const Status able = require(info.feature_level,
+  const Status able = require(restore.info.feature_level,
                               source.strong ? Feature::strong_indexes : Feature::indexes, "each");
   if (!wanted->empty() && !able) {
     environment.notify("warning: the indexes of bucket " + source.name +
@@ -84,8 +89,7 @@ Status await_build(Cluster& cluster, Environment& environment, const std::string
     if (!state) return state.error();
     if (*state == "failed")
       environment.notify("warning: " + title +
-                         " has failed and enforces nothing, because the keys have duplicates; see "
-                         "ouro index show");
+                         " has failed and enforces nothing; see ouro index show");
     if (*state != "building") return {};
   }
   return interruption();
@@ -108,8 +112,7 @@ Status restore_indexes_by_kind(Cluster& cluster, Environment& environment,
   for (std::size_t i = 0; i < restore.sources.size(); ++i) {
     const BucketInfo& source = restore.sources[i].info;
     if (source.strong != strong) continue;
-    Status status = restore_indexes_of(cluster, environment, restore.info, source,
-                                       restore.targets[i].info, restore.keeps_others);
+    Status status = restore_indexes_of(cluster, environment, restore, source, restore.targets[i]);
     if (status && strong && !source.indexes.empty())
       status = await_unique_indexes(cluster, environment, source.name);
     if (!status) return cannot_restore(source.name, status.error());

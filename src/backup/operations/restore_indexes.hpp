@@ -13,10 +13,12 @@ struct IndexRestore {
   const ClusterInfo& info;
   const std::vector<BucketBackup>& sources;
   const std::vector<BucketState>& targets;  ///< One for each source.
-  bool keeps_others = false;  ///< A target's own indexes stay, whatever their definition.
+  /// Set in a restore by prefix, which drops no index. Decides whether a target that has only
+  /// indexes of its source gets the missing ones.
+  std::function<Result<bool>(const BucketState&)> may_add{};
 };
 
-/// Gives each target the indexes of its source, or warns if the feature level is too low for them.
+/// Gives each target the indexes of its source, or warns of those that it must leave out.
 /// Calls `unlock` once the unique indexes are built, so that no client can write a duplicate
 /// before. May be repeated.
 Status restore_indexes(Cluster& cluster, Environment& environment, const IndexRestore& restore,

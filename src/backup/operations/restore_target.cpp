@@ -1,6 +1,7 @@
 #include "backup/operations/restore_target.hpp"
 
 #include "backup/operations/bucket_regions.hpp"
+#include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_plan.hpp"
 #include "runtime/record_parts.hpp"
 
@@ -34,6 +35,24 @@ Error cluster_replaced() {
 Error cannot_restore(const std::string& bucket, const Error& error) {
   if (error.code == ErrorCode::closed) return error;
   return {error.code, "cannot restore bucket " + bucket + ": " + error.message};
+}
+
+Result<std::vector<BucketState>> read_targets(Cluster& cluster, Environment& environment,
+                                              const std::vector<BucketBackup>& sources,
+                                              TargetQuery query) {
+  std::vector<BucketState> states(sources.size());
+  const Status read =
+      run_parallel(states.size(), query.workers, [&](std::size_t i, const auto&) -> Status {
+        if (environment.interrupted()) return interruption();
+        const std::string& name = sources[i].info.name;
+        const Result<BucketState> state =
+            with_retries(environment, [&] { return cluster.bucket(name, query.check_empty); });
+        if (!state) return cannot_restore(name, state.error());
+        states[i] = *state;
+        return {};
+      });
+  if (!read) return read.error();
+  return states;
 }
 
 Status raise_era(Cluster& cluster, Environment& environment, std::uint64_t era) {
@@ -89,6 +108,18 @@ Result<bool> RestoreTarget::has_keys(bool pending) {
   };
   if (const Status scanned = scan(note, pending); !scanned) return scanned.error();
   return found;
+}
+
+Result<bool> RestoreTarget::is_whole_bucket() {
+  bool whole = true;
+  const auto note = [this, &whole](std::string_view records) -> Result<bool> {
+    for (RecordIterator each(records); whole && each.next();)
+      whole = each.record().key.starts_with(prefix_);
+    return whole;
+  };
+  RestoreTarget all(cluster_, repository_, bucket_, "", sees_leased_);
+  if (const Status scanned = all.scan(note); !scanned) return scanned.error();
+  return whole;
 }
 
 Status RestoreTarget::check_removable() {

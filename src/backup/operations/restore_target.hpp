@@ -8,6 +8,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ouro::backup {
 
@@ -16,6 +17,15 @@ Error cluster_replaced();
 
 /// `error` with the name of the bucket, unless it is an interruption.
 Error cannot_restore(const std::string& bucket, const Error& error);
+
+struct TargetQuery {
+  unsigned workers = 1;
+  bool check_empty = false;  ///< Find out BucketState::empty.
+};
+/// The cluster's bucket for each of `sources`.
+Result<std::vector<BucketState>> read_targets(Cluster& cluster, Environment& environment,
+                                              const std::vector<BucketBackup>& sources,
+                                              TargetQuery query);
 
 /// Makes the cluster's later strong buckets exceed `era`. Does nothing for 0.
 Status raise_era(Cluster& cluster, Environment& environment, std::uint64_t era);
@@ -39,6 +49,8 @@ class RestoreTarget {
 
   /// `pending`: as PageRequest::pending.
   Result<bool> has_keys(bool pending = false);
+  /// Whether the bucket has no key without the prefix.
+  Result<bool> is_whole_bucket();
   /// Error stale_epoch if remove_keys() could miss a value. Needs feature level 5.
   Status check_removable();
   /// `lock`: as RecordBatch::lock.

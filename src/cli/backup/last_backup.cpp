@@ -2,6 +2,7 @@
 
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
+#include "client/rate_limit_wait.hpp"
 #include "cluster/state/state.hpp"
 
 #include <fmt/format.h>
@@ -44,7 +45,8 @@ void record_last_backup(const Reach& reach, const backup::Summary& summary,
   request.method = "PUT";
   Result<client::Client> client = client_for(reach);
   const Result<client::Answer> answer =
-      client ? ask(*client, reach, request) : Result<client::Answer>(client.error());
+      client ? client::send_within_rate_limit([&] { return ask(*client, reach, request); })
+             : Result<client::Answer>(client.error());
   if (answer && (answer->ok() || answer->code == "no_such_route")) return;
   say(fmt::format("warning: the backup succeeded, but the cluster's monitoring may not show it: {}",
                   answer ? fmt::format("{} ({} {})", answer->detail, answer->status, answer->code)

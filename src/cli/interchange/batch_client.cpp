@@ -1,9 +1,9 @@
 #include "cli/interchange/batch_client.hpp"
 
-#include "base/text.hpp"
 #include "cli/process.hpp"
 #include "cli/progress.hpp"
 #include "cli/response_parser.hpp"
+#include "client/rate_limit_wait.hpp"
 #include "client/sdk/retry_loop.hpp"
 #include "runtime/url.hpp"
 
@@ -15,9 +15,6 @@
 
 namespace ouro::cli {
 namespace {
-
-/// How long one request may wait for its user's rate limit.
-constexpr std::chrono::seconds rate_limit_wait_max = std::chrono::minutes(10);
 
 /// Six attempts, with pauses that add up to three seconds. Attempts that take long to fail end
 /// sooner: none begins later than `patience` after the first failure.
@@ -41,16 +38,7 @@ Result<client::Answer> BatchClient::send(sdk::Request request) {
   const Waiting waiting("waiting for " + request.method + " " + request.target);
   request.sends_timeout = false;
   request.timeout = std::max(timeout_, request.timeout.value_or(timeout_));
-  // A command's own earlier requests use up the limit, so starting it again would not help.
-  for (std::chrono::seconds waited{};;) {
-    Result<client::Answer> answer = client_.transport().try_nodes(request);
-    if (!answer || answer->code != "rate_limited") return answer;
-    const std::chrono::seconds wait(
-        std::max(1U, parse_integer<unsigned>(answer->field("Retry-After")).value_or(0)));
-    waited += wait;
-    if (waited > rate_limit_wait_max) return answer;
-    pause_for(wait);
-  }
+  return client::send_within_rate_limit([&] { return client_.transport().try_nodes(request); });
 }
 
 std::optional<Json> BatchClient::bucket_properties(const std::string& bucket) {

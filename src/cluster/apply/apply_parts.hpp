@@ -141,6 +141,10 @@ void complete_drops(State& state, const Origin& origin);
 /// there is room. Does nothing while a change runs. Call it after begin().
 void restore_odd_voters(State& state, const Origin& origin);
 
+/// Error denied if keys with `prefix` belong to a table with deletion protection. A table that a
+/// restore has locked is exempt: it is that restore's unfinished copy.
+Status check_unprotected(const State& state, const std::string& bucket, const std::string& prefix);
+
 Result<Applied> carry_out(State& state, const BeginRestore& restore, const Origin& origin);
 Result<Applied> carry_out(State& state, const EndRestore& restore, const Origin& origin);
 Result<Applied> carry_out(State& state, const ReplaceBucket& replace, const Origin& origin);

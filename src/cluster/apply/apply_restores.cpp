@@ -19,6 +19,8 @@ Result<Applied> carry_out(State& state, const BeginRestore& restore, const Origi
   bool changed = false;
   for (const std::string& name : restore.buckets) {
     if (const Status checked = check_bucket_name(name); !checked) return checked.error();
+    if (const Status allowed = check_unprotected(state, name, restore.prefix); !allowed)
+      return allowed.error();
     std::vector<RestoreLock>& locks = all[name];
     const std::vector<RestoreLock> before = locks;
     std::erase_if(locks,

@@ -254,6 +254,7 @@ void restore_odd_voters(State& state, const Origin& origin) {
 Result<Applied> drop_strong_bucket(State& state, const std::string& name, const Origin& origin) {
   const StrongBucket& known = state.strong.at(name);
   if (known.phase == StrongPhase::creating) return strong_bucket_busy(name, known);
+  if (const Status allowed = check_unprotected(state, name, ""); !allowed) return allowed.error();
   const std::string what = "strong bucket " + name + " is being dropped";
   const bool was_replaced = state.successors.erase(name) > 0;
   if (known.phase == StrongPhase::dropping && !was_replaced) return already(state, what);

@@ -1,8 +1,10 @@
 // Creating, changing and removing the definitions of tables.
 #include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/restore_locks.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/tables.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -36,6 +38,11 @@ bool may_follow(const TableDefinition& present, const TableDefinition& next) {
   return !present.ttl || !next.ttl || present.ttl->id != next.ttl->id || present.ttl == next.ttl;
 }
 
+bool is_being_restored(const State& state, const std::string& bucket, const std::string& table) {
+  const auto locks = state.restore_locks.find(bucket);
+  return locks != state.restore_locks.end() && lock_of_key(locks->second, table + '/') != nullptr;
+}
+
 /// Null removes the table.
 Result<SharedTable> next_table(const State& state, const SetTable& set,
                                const SharedTable& present) {
@@ -47,6 +54,10 @@ Result<SharedTable> next_table(const State& state, const SetTable& set,
   if (!next) return next.error();
   if (next->name != set.name || (present && !may_follow(*present, *next)))
     return invalid("the name, id and keys of a table cannot change, and a deletion is final");
+  // The restore has passed check_unprotected(), and would replace the table regardless.
+  if (present && !present->deletion_protection && next->deletion_protection &&
+      is_being_restored(state, set.bucket, set.name))
+    return refuse(ErrorCode::busy, "table " + set.name + " is being restored: try again later");
   if (const Status room = check_table_room(state, set, present); !room) return room.error();
   next->epoch = state.epoch + 1;
   return std::make_shared<const TableDefinition>(*std::move(next));
@@ -60,6 +71,23 @@ const char* table_change_text(const SharedTable& present, const SharedTable& nex
 }
 
 }  // namespace
+
+Status check_unprotected(const State& state, const std::string& bucket, const std::string& prefix) {
+  if (!state.tables.contains(bucket)) return {};
+  const auto is_protected = [&](const auto& entry) {
+    const TableDefinition& table = *entry.second;
+    const std::string keys = table.name + '/';
+    return table.deletion_protection && table.phase != TablePhase::deleting &&
+           (keys.starts_with(prefix) || prefix.starts_with(keys)) &&
+           !is_being_restored(state, bucket, table.name);
+  };
+  const auto& tables = state.tables.at(bucket)->by_name;
+  const auto found = std::ranges::find_if(tables, is_protected);
+  if (found == tables.end()) return {};
+  return refuse(ErrorCode::denied, "table " + found->first + " of bucket " + bucket +
+                                       " has deletion protection: to delete or replace it, first "
+                                       "set DeletionProtectionEnabled to false with UpdateTable");
+}
 
 Result<Applied> carry_out(State& state, const SetTable& set, const Origin& origin) {
   const auto strong = state.strong.find(set.bucket);

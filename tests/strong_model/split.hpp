@@ -50,7 +50,8 @@ class SplitModel {
     Table latest{1, 1, 0};
     Byte active = 0, applied = 0, abandoned = 0;
     Byte writes = 0, highest = 1, watched = 0, recovered = 0, unverified = 0;
-    std::array<Byte, 2> padding{};
+    Byte marker = 0;  // the parent's events that precede the marker
+    Byte padding = 0;
   };
   using Steps = std::vector<SimpleStep<State>>;
 
@@ -143,8 +144,11 @@ class SplitModel {
       send(add_step(steps, s, "the parent sends a scanned row"), scan, named);
     } else if (parent.phase == copying) {
       send(add_step(steps, s, "the parent sends the queue"), queue, parent.queued);
-      if (!parent.prepared || !has(drain_holds))
-        add_step(steps, s, "the parent proposes the cutover").parent.phase = proposed;
+      if (!parent.prepared || !has(drain_holds)) {
+        State& next = add_step(steps, s, "the parent proposes the cutover");
+        next.parent.phase = proposed;
+        if (!recovers_) next.marker = parent.shard.events;
+      }
     }
     if ((parent.phase == cutover && !s.abandoned) ||
         (parent.phase == proposed && !has(commit_cutover)))
@@ -202,18 +206,22 @@ class SplitModel {
       end_flight(steps);
     }
     State& next = add_step(steps, s, "the parent's leader changes", false);
-    if (s.parent.phase == proposed) next.parent.phase = copying;
+    if (s.parent.phase == proposed) {
+      next.parent.phase = copying;
+      next.marker = 0;
+    }
     if (s.parent.phase == cutover && !has(resend_last)) next.abandoned = 1;
     end_flight(steps);
   }
 
-  // The marker follows all of the parent's events of the moving keys.
+  // The watcher turns to the child at the marker, and must by then have all events of the parent.
   void watcher(const State& s, Steps& steps) const {
-    if (s.watched == s.parent.shard.events) return;
-    ++add_step(steps, s, "the watcher reads an event of the parent").watched;
-    if (s.child.events == 0 || has(watch_marker)) return;
+    const bool behind = s.watched < s.parent.shard.events;
+    if (behind) ++add_step(steps, s, "the watcher reads an event of the parent").watched;
+    const bool past_marker = s.parent.phase >= cutover && s.watched >= s.marker;
+    if (s.child.events == 0 || (has(watch_marker) && !past_marker)) return;
     add_step(steps, s, "the watcher reads an event of the child");
-    steps.back().violation = "watch order";
+    if (behind) steps.back().violation = "watch order";
   }
 
   void recovery(const State& s, Steps& steps) const {

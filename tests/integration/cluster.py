@@ -1,5 +1,7 @@
 """Clusters of real processes for the integration tests: `ouro demo` with verbs of the domain."""
 import base64
+import fcntl
+import functools
 import http.client
 import json
 import os
@@ -160,6 +162,13 @@ class Node:
         return self.with_token(self.token)
 
 
+@functools.cache
+def port_locks():
+    """A file with one byte lock per port, so that no other test program takes the ports of a node that is down."""
+    path = pathlib.Path(tempfile.gettempdir()) / f"ouro-ports-{os.getuid()}.lock"
+    return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+
+
 def free_ports(count):
     """The first of `count` neighbouring ports that nobody uses, below those that the system gives
     to clients."""
@@ -169,6 +178,7 @@ def free_ports(count):
             sockets = []
             for port in range(first, first + count):
                 sockets.append(socket.create_server(("127.0.0.1", port)))
+            fcntl.lockf(port_locks(), fcntl.LOCK_EX | fcntl.LOCK_NB, count, first)
             return first
         except OSError:
             continue
@@ -349,7 +359,7 @@ class Cluster:
 
     def start_node(self, name):
         done = run_ouro("demo", "start", name, "--dir", self.directory)
-        assert done.returncode == 0, done.stderr
+        assert done.returncode == 0, f"{done.stderr!r}\n{self.state()}\n{self.logs()}"
 
     def kill_all(self):
         """kill -9 of all nodes at once, and of the demo."""

@@ -176,9 +176,9 @@ def free_ports(count):
         first = random.randrange(10000, 32000 - count)
         try:
             sockets = []
+            fcntl.lockf(port_locks(), fcntl.LOCK_EX | fcntl.LOCK_NB, count, first)
             for port in range(first, first + count):
                 sockets.append(socket.create_server(("127.0.0.1", port)))
-            fcntl.lockf(port_locks(), fcntl.LOCK_EX | fcntl.LOCK_NB, count, first)
             return first
         except OSError:
             continue

@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import signal
+import socket
 import stat
 import subprocess
 import tempfile
@@ -229,6 +230,14 @@ class Words(ClusterTest):
         second = run_ouro("demo", "--dir", self.cluster.directory)
         self.assertEqual(second.returncode, FAILED)
         self.assertIn(b"is already running in", second.stderr)
+
+    def test_a_node_that_cannot_start_is_reported_with_the_reason(self):
+        self.cluster.kill("n2")
+        self.addCleanup(self.cluster.start_node, "n2")
+        with socket.create_server(("127.0.0.1", self.cluster.node("n2").port)):
+            started = run_ouro("demo", "start", "n2", "--dir", self.cluster.directory)
+        self.assertEqual((started.returncode, started.stdout), (FAILED, b""))
+        self.assertRegex(started.stderr, rb"n2 did not start: .*in use")
 
     def test_a_second_demo_on_the_same_ports_is_rejected(self):
         with tempfile.TemporaryDirectory() as other:

@@ -108,13 +108,25 @@ Status request_start(FileSystem& files, const std::string& dir, const DemoState&
 
 Status await_start(FileSystem& files, const std::string& dir, const DemoState::Member& member) {
   Pid pid = 0;
-  const bool served = wait_for(files, dir, start_max, [&](DemoState& now) {
+  bool was_started = false;  // as of before the state was read
+  bool ready = false;
+  const bool decided = wait_for(files, dir, start_max, [&](DemoState& now) {
     pid = now.member(member.name)->pid;
-    return pid != 0 && is_ready(now, member) && are_connected(now);
+    if (pid == 0 && was_started) return true;
+    was_started = !files.exists(requests_dir(dir) + "/" + member.name);
+    ready = pid != 0 && is_ready(now, member);
+    return ready && are_connected(now);
   });
-  if (!served)
+  if (!decided && ready)
+    return Error{
+        ErrorCode::timeout,
+        member.name + " is ready, but not all nodes reach each other: see the logs in " + dir};
+  if (!decided)
     return Error{ErrorCode::timeout, fmt::format("{} did not become ready: see {}", member.name,
                                                  node_log_file(dir, member.name))};
+  if (pid == 0)
+    return Error{ErrorCode::io,
+                 member.name + " did not start: " + last_line_of_log(files, dir, member.name)};
   print_text(fmt::format("started {} (pid {})\n", member.name, pid));
   return {};
 }

@@ -248,7 +248,7 @@ Status Supervisor::wait_until_ready() {
       if (member.pid == 0 && has_left(member.name)) continue;
       if (member.pid == 0)
         return Error{ErrorCode::io, fmt::format("{} did not start ({}): {}", member.name, how_,
-                                                last_line_of_log(member.name))};
+                                                last_line_of_log(files_, dir_, member.name))};
       all = all && is_ready(state_, member);
     }
     if (all && are_connected(state_)) return {};
@@ -264,13 +264,15 @@ void Supervisor::start_requested() {
   const auto names = files_.list(requests_dir(dir_));
   if (!names) return;
   for (const std::string& name : *names) {
-    (void)files_.remove(requests_dir(dir_) + "/" + name);
     DemoState::Member* const member = state_.member(name);
-    if (member == nullptr || member->pid != 0) continue;
-    const Status started = start_member(*member);
-    on_event_(*member, started ? fmt::format("{} started (pid {})", member->name, member->pid)
-                               : started.error().message);
-    (void)save_state();
+    if (member != nullptr && member->pid == 0) {
+      const Status started = start_member(*member);
+      on_event_(*member, started ? fmt::format("{} started (pid {})", member->name, member->pid)
+                                 : started.error().message);
+      (void)save_state();
+    }
+    // Removed last, so that a member with neither a request nor a process id has exited.
+    (void)files_.remove(requests_dir(dir_) + "/" + name);
   }
 }
 
@@ -302,9 +304,9 @@ bool Supervisor::has_left(const std::string& node) {
   return removed != text->npos && (started == text->npos || removed > started);
 }
 
-std::string Supervisor::last_line_of_log(const std::string& node) {
-  const std::string path = node_log_file(dir_, node);
-  Result<std::string> text = files_.read_file(path);
+std::string last_line_of_log(FileSystem& files, const std::string& dir, const std::string& node) {
+  const std::string path = node_log_file(dir, node);
+  Result<std::string> text = files.read_file(path);
   if (!text || text->empty()) return "see " + path;
   text->erase(text->find_last_not_of('\n') + 1);
   return text->substr(text->rfind('\n') + 1);

@@ -61,7 +61,6 @@ class Supervisor {
   bool any_runs() const;
   Status save_state();
   bool has_left(const std::string& node);
-  std::string last_line_of_log(const std::string& node);
 
   FileSystem& files_;
   std::string dir_;
@@ -74,6 +73,9 @@ class Supervisor {
   DemoState state_;
   std::string how_;  // the last node that ended did
 };
+
+/// The last line that a node has logged, or the log's path if there is none.
+std::string last_line_of_log(FileSystem& files, const std::string& dir, const std::string& node);
 
 /// True when the node answers that it is ready.
 bool is_ready(const DemoState& state, const DemoState::Member& member);

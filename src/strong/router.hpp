@@ -7,6 +7,7 @@
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 
+#include <functional>
 #include <string>
 
 namespace ouro::strong {
@@ -31,9 +32,10 @@ class Router {
   /// outcome is unknown. The machine's own errors are passed through.
   ///
   /// While no leader is found, at least `search_pause` passes between two rounds of attempts, as
-  /// far as the deadline allows.
+  /// far as the deadline allows. `may_send` is called before each attempt; false ends the search
+  /// with unreachable.
   virtual Task<Result<SharedBytes>> call(ShardAddress to, SharedBytes request, Instant deadline,
-                                         Duration search_pause) = 0;
+                                         Duration search_pause, std::function<bool()> may_send) = 0;
 };
 
 }  // namespace ouro::strong

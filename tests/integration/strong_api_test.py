@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """The REST API and the commands of strong buckets, on real nodes."""
+import base64
 import concurrent.futures
 import json
 import random
 import time
+from unittest import mock
 
 import cluster
 from cluster import ClusterTest, run_ouro, wait_until
@@ -59,6 +61,27 @@ class Overload(StrongTest):
         with concurrent.futures.ThreadPoolExecutor(count) as pool:
             statuses = list(pool.map(put, range(count)))
         self.assertEqual(self.get(f"k{statuses.index(201)}").body, value)
+
+
+class WaitingWrites(StrongTest):
+    def test_a_write_that_waits_for_a_leader_yields_to_a_restore_of_its_key(self):
+        self.create(shards=1, n=1)
+        [replica] = self.node.ask("GET", f"/v1/shards/{self.bucket}").json()["shards"][0]["voters"]
+        node = next(node for node in self.cluster.nodes if node.name != replica)
+        self.cluster.kill(replica)
+        wait_until(lambda: b"no reachable leader" in node.get("k", self.bucket, "?timeout=300").body, 20,
+                   "the shard has no leader")
+        locks = json.dumps({"prefix_base64": base64.b64encode(b"in/").decode(), "buckets": [{"name": self.bucket}]})
+        with mock.patch.object(cluster, "REQUEST_SECONDS", 60), concurrent.futures.ThreadPoolExecutor(2) as pool:
+            inside, outside = (pool.submit(node.clone().put, key, b"v", bucket=self.bucket, query="?timeout=50000")
+                               for key in ("in/k", "out/k"))
+            self.assertFalse(concurrent.futures.wait([inside, outside], timeout=1).done)
+            wait_until(lambda: node.ask("PUT", "/v1/backup/restores/1", locks).status == 204, 20, "the keys are locked")
+            self.cluster.start_node(replica)
+            self.assert_problem(inside.result(), 503, "restoring")
+            self.assertEqual(outside.result().status, 201)
+        self.assertEqual(node.ask("DELETE", "/v1/backup/restores/1").status, 204)
+        self.assertEqual(node.get("in/k", self.bucket).status, 404)
 
 
 class Rest(StrongTest):

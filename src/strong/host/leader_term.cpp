@@ -170,10 +170,10 @@ void LeaderTerm::finish_job(std::uint64_t job) {
 void LeaderTerm::send(unsigned shard, SharedBytes request, Instant deadline, Respond done) {
   if (stopped_) return;
   ShardAddress to{facts_.bucket, facts_.first_era, shard};
-  host_.nursery.spawn(
-      carry(weak_from_this(),
-            host_.router->call(std::move(to), std::move(request), deadline, Duration::zero()),
-            std::move(done)));
+  host_.nursery.spawn(carry(weak_from_this(),
+                            host_.router->call(std::move(to), std::move(request), deadline,
+                                               Duration::zero(), [] { return true; }),
+                            std::move(done)));
 }
 
 Task<void> LeaderTerm::carry(std::weak_ptr<LeaderTerm> term, Task<Result<SharedBytes>> call,

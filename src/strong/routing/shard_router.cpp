@@ -53,7 +53,7 @@ Result<NodeId> ShardRouter::next_node(const ShardAddress& to, NodeId hint,
 }
 
 Task<Result<SharedBytes>> ShardRouter::call(ShardAddress to, SharedBytes request, Instant deadline,
-                                            Duration search_pause) {
+                                            Duration search_pause, std::function<bool()> may_send) {
   if (request.size() > call_size_max)
     co_return Error{ErrorCode::invalid_argument, "the request to a shard is too large"};
   const ShardEndpoint::Parts& parts = endpoint_.parts();
@@ -62,7 +62,7 @@ Task<Result<SharedBytes>> ShardRouter::call(ShardAddress to, SharedBytes request
   std::vector<NodeId> tried;
   NodeId hint = raft::no_node;
   Duration pause = search_pause_min;
-  while (!closing_ && clock.now() < deadline) {
+  while (!closing_ && clock.now() < deadline && may_send()) {
     const Result<NodeId> node = next_node(to, hint, tried);
     if (!node && node.error().code != ErrorCode::unreachable) co_return node.error();
     if (!node) {

@@ -16,7 +16,7 @@ class ShardRouter final : public Router {
   explicit ShardRouter(ShardEndpoint& endpoint) : endpoint_(endpoint) {}
 
   Task<Result<SharedBytes>> call(ShardAddress to, SharedBytes request, Instant deadline,
-                                 Duration search_pause) override;
+                                 Duration search_pause, std::function<bool()> may_send) override;
   /// Calls make no further attempts.
   void shut_down() { closing_ = true; }
 

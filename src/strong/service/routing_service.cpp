@@ -76,7 +76,11 @@ class RoutingService final : public LoopService {
     ShardAddress home = route->address(home_of(txn, route->layout));
     SharedBytes request = route->encode(
         TxnCall{std::move(txn), client_.clock().wall(), {}, std::move(target.tables)});
-    return call<TxnResult>({std::move(home), std::move(request), kind, target.deadline});
+    return call<TxnResult>({.to = std::move(home),
+                            .request = std::move(request),
+                            .kind = kind,
+                            .deadline = target.deadline,
+                            .yields_to_restore = !target.restoring});
   }
 
   Task<Outcome<Lease>> grant_lease(Target target, std::uint64_t ttl_seconds,

@@ -148,12 +148,22 @@ bool ShardClient::extend(LeaderCall& call, Additions additions) const {
   return true;
 }
 
+std::optional<Failure> ShardClient::check_restore(const LeaderCall& call) const {
+  if (!call.yields_to_restore || view()->restore_locks(call.to.bucket).empty()) return std::nullopt;
+  const Outcome<BucketRoute> current = route(call.to.bucket);
+  const std::optional<ShardRequest> request = decode_shard_request(call.request);
+  const auto* const txn = request ? std::get_if<TxnCall>(&*request) : nullptr;
+  return current && txn != nullptr ? current->check_restore(txn->txn) : std::nullopt;
+}
+
 Task<ShardResponse> ShardClient::call(LeaderCall call) {
   RetryState retry(call.kind);
   unsigned extensions = 0;
   while (true) {
-    const Result<SharedBytes> result =
-        co_await router_.call(call.to, call.request, call.deadline, call.search_pause);
+    Task<Result<SharedBytes>> attempt =
+        router_.call(call.to, call.request, call.deadline, call.search_pause,
+                     [this, &call] { return !check_restore(call); });
+    const Result<SharedBytes> result = co_await std::move(attempt);
     ShardResponse response = decode_shard_response(result);
     if (auto* const additions = std::get_if<Additions>(&response)) {
       if (extensions++ < addition_rounds_max && extend(call, std::move(*additions))) continue;
@@ -167,6 +177,8 @@ Task<ShardResponse> ShardClient::call(LeaderCall call) {
       co_return retry.conclude(std::move(*failure));
     }
     const bool again = retry.may_retry(*failure);
+    if (std::optional<Failure> locked = again ? check_restore(call) : std::nullopt)
+      co_return retry.conclude(std::move(*locked));
     const std::optional<Duration> pause = retry.pause(call.deadline - clock_.now());
     if (!again || closed_ || !pause) co_return retry.conclude(std::move(*failure));
     co_await sleep_until(clock_, clock_.now() + *pause);

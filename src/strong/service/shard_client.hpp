@@ -51,6 +51,8 @@ struct LeaderCall {
   RetryState::Kind kind = RetryState::Kind::read;
   Instant deadline{};
   Duration search_pause{};  ///< See Router::call().
+  /// A client's transaction, which is not sent again once a restore has locked any of its keys.
+  bool yields_to_restore = false;
 };
 
 /// One per data loop, for use on that loop only.
@@ -94,6 +96,8 @@ class ShardClient {
   bool reroute(LeaderCall& call) const;
   /// Gives a transaction the additions that its home has asked for. False if it cannot be sent.
   bool extend(LeaderCall& call, Additions additions) const;
+  /// Fails if `call` must yield to a restore now.
+  std::optional<Failure> check_restore(const LeaderCall& call) const;
 
   Router& router_;
   const cluster::Metadata& metadata_;

@@ -108,7 +108,7 @@ Status request_start(FileSystem& files, const std::string& dir, const DemoState&
 
 Status await_start(FileSystem& files, const std::string& dir, const DemoState::Member& member) {
   Pid pid = 0;
-  bool was_started = false;  // as of before the state was read
+  bool was_started = false;  // the request was gone before this state was read
   bool ready = false;
   const bool decided = wait_for(files, dir, start_max, [&](DemoState& now) {
     pid = now.member(member.name)->pid;
@@ -125,8 +125,9 @@ Status await_start(FileSystem& files, const std::string& dir, const DemoState::M
     return Error{ErrorCode::timeout, fmt::format("{} did not become ready: see {}", member.name,
                                                  node_log_file(dir, member.name))};
   if (pid == 0)
-    return Error{ErrorCode::io,
-                 member.name + " did not start: " + last_line_of_log(files, dir, member.name)};
+    return Error{ErrorCode::io, fmt::format("{} did not start: the last line of {} is: {}",
+                                            member.name, node_log_file(dir, member.name),
+                                            last_line_of_log(files, dir, member.name))};
   print_text(fmt::format("started {} (pid {})\n", member.name, pid));
   return {};
 }

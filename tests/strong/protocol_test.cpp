@@ -290,6 +290,8 @@ TEST_CASE("after an unknown outcome only an evaluated result is definite", "[dou
        {FailureCode::no_leader, FailureCode::overloaded, FailureCode::key_busy,
         FailureCode::no_space, FailureCode::storage, FailureCode::not_strong})
     CHECK(keyed.conclude({code}).indeterminate);
+  CHECK(keyed.conclude({FailureCode::restoring, "nothing was done"}).detail ==
+        "the write may or may not take effect: a restore has since locked its keys");
   CHECK(keyed.conclude({FailureCode::fenced}).code == FailureCode::fenced);
 
   RetryState read(RetryState::Kind::read);

@@ -116,6 +116,8 @@ Failure RetryState::conclude(Failure last) const {
   if (kind_ == Kind::read) {
     last.indeterminate = false;
   } else if (in_doubt_ && !evaluated) {
+    // Its usual detail says that nothing was done.
+    if (last.code == FailureCode::restoring) last.detail = "a restore has since locked its keys";
     last = {FailureCode::timeout, "the write may or may not take effect: " + last.detail, true};
   }
   return last;

@@ -23,6 +23,12 @@ namespace {
 /// Longer than the transport needs to detect a dead connection, because a timeout makes the leaders
 /// send everything that is in flight again.
 constexpr Duration bundle_idle_timeout = std::chrono::seconds(10);
+/// A peer whose last bundle took longer is congested, and gets only one in `heartbeat_thinning`
+/// periodic heartbeats. Each heartbeat to a follower that lags also causes a probe, so at the full
+/// rate they can keep a narrow link saturated after its load has ended.
+constexpr Duration congested_round_trip = std::chrono::milliseconds(500);
+constexpr unsigned heartbeat_thinning = 3;
+static_assert(3 * heartbeat_thinning * shard_heartbeat_ticks <= shard_election_ticks);
 constexpr unsigned ticks_per_report = 5;
 constexpr unsigned ticks_per_measurement = 20;
 // A message is cut at either limit.
@@ -142,7 +148,7 @@ Task<void> Host::run() {
       replica->tick();
       due_.insert(id);
     }
-    turn();
+    turn(ticks / shard_heartbeat_ticks % heartbeat_thinning != 0);
     if (ticks % ticks_per_report == 0) publish_report();
     if (ticks % ticks_per_measurement == 0 && !measuring_) {
       measuring_ = true;
@@ -210,13 +216,13 @@ void Host::request_turn(ShardId id) {
   });
 }
 
-void Host::turn() {
+void Host::turn(bool thin) {
   std::vector<std::shared_ptr<Replica>> replicas;
   for (const ShardId id : std::exchange(due_, {}))
     if (Replica* const replica = replicas_.find(id))
       replicas.push_back(replica->shared_from_this());
   for (const auto& replica : replicas) replica->advance();
-  send_packets(replicas);
+  send_packets(replicas, thin);
   write(replicas);
   publish_leaders(replicas);
   // Most stages of a split are shorter than the interval of reports.
@@ -283,7 +289,7 @@ void Host::finish_write(const Status& outcome) {
   }
 }
 
-void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas) {
+void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas, bool thin) {
   std::map<NodeId, OpenBundle> bundles;
   const auto flush = [this](NodeId to, OpenBundle& open) {
     open.bundle.declines = context_.declines;
@@ -294,6 +300,8 @@ void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas) {
   for (const auto& replica : replicas)
     for (raft::Packet& packet : replica->take_packets()) {
       const NodeId to = packet.to;
+      if (thin && packet.kind == raft::PacketKind::heartbeat && congested_peers_.contains(to))
+        continue;
       OpenBundle& open = bundles[to];
       open.heads += 1 + packet.entries.size();
       for (const raft::Entry& entry : packet.entries) open.bytes += entry.data.size();
@@ -309,11 +317,13 @@ void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas) {
 }
 
 Task<void> Host::send(NodeId to, Message message, std::vector<ShardId> shards) {
+  const Instant sent = context_.now();
   auto call =
       call_bulk(loop().peers(), loop().clock(),
                 {to, PeerLane::consensus, bundle_idle_timeout, [this] { return context_.closing; }},
                 std::move(message));
   const Result<Message> reply = co_await std::move(call);
+  if (reply) set_membership(congested_peers_, to, context_.now() - sent > congested_round_trip);
   // After busy the earlier packets still arrive, and the follower reports the gap behind them.
   if (reply || reply.error().code == ErrorCode::busy) co_return;
   for (const ShardId id : shards)

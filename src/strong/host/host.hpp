@@ -60,10 +60,11 @@ class Host {
   void look_at_disk();
   Task<void> measure_free_space();
   void evict_stale_replicas();
-  void turn();
+  /// With `thin`, congested peers get no heartbeats in this turn.
+  void turn(bool thin = false);
   void write(const std::vector<std::shared_ptr<Replica>>& replicas);
   void finish_write(const Status& outcome);
-  void send_packets(const std::vector<std::shared_ptr<Replica>>& replicas);
+  void send_packets(const std::vector<std::shared_ptr<Replica>>& replicas, bool thin);
   Task<void> send(NodeId to, Message message, std::vector<ShardId> shards);
   void publish_leaders(const std::vector<std::shared_ptr<Replica>>& replicas);
   void publish_report();
@@ -74,6 +75,7 @@ class Host {
   std::deque<Writes> writes_;     // in the engine, oldest first
   std::size_t reserve_used_ = 0;  // since the disk became full
   std::size_t previous_batch_size_ = 0;
+  std::set<NodeId> congested_peers_;
   std::map<ShardId, NodeId> leaders_;
   Published<std::map<ShardId, NodeId>> published_leaders_;
   Published<Report> report_;

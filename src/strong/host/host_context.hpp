@@ -29,6 +29,8 @@ class Governor;
 namespace ouro::strong {
 
 constexpr Duration host_tick = std::chrono::milliseconds(50);
+constexpr unsigned shard_heartbeat_ticks = 2;
+constexpr unsigned shard_election_ticks = 20;
 
 /// All references outlive the host. The functions are called on its loop.
 struct HostParts {

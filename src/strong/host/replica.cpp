@@ -27,12 +27,11 @@ constexpr std::size_t apply_bytes_max = std::size_t{1} << 20;
 /// While a stream is this far behind, writes are admitted in one tick of four.
 constexpr std::uint64_t stream_backlog_max = std::uint64_t{1} << 30;
 constexpr Duration leaderless_after = std::chrono::seconds(5);
-constexpr unsigned shard_election_ticks = 20;
 
 raft::CoreOptions shard_core_options(NodeId self) {
   raft::CoreOptions options;
   options.self = self;
-  options.heartbeat_ticks = 2;
+  options.heartbeat_ticks = shard_heartbeat_ticks;
   options.election_ticks = shard_election_ticks;
   options.append_bytes_max = std::size_t{1} << 20;
   options.window.messages = 1024;

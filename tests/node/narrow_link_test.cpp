@@ -1,4 +1,5 @@
-// Replicas catch up over a link on which one value takes longer than any timeout.
+// Replicas catch up over a link on which one value takes longer than any timeout, and periodic
+// messages do not fill a slow link.
 #include "tests/node/region_stage.hpp"
 
 #include <cstddef>
@@ -43,6 +44,42 @@ TEST_CASE("a hint is delivered over a narrow link", "[narrow]") {
   s.pass(2 * 70s + 15s);
   CHECK(s.hints()["eu for eu"] == 0);
   CHECK((s.held(target, "k") == RegionStage::Values{large_value()}));
+}
+
+TEST_CASE("the heartbeats of shards leave room for writes on a narrow link",
+          "[narrow][heartbeats]") {
+  constexpr NodeId eu1{1};
+  SimClusterOptions options = in_regions("eu:3,us:3");
+  options.loops = 2;
+  options.region_link.delay = 90ms;
+  RegionStage s(options, "");
+  REQUIRE(s.rest(eu1, "PUT", "/v1/buckets/s",
+                 R"({"conflict":"strong","shards":16,"regions":"eu:3,us:2"})")
+              .status == 201);
+  s.pass(5s);
+  const auto eu = s.world.site_of("eu"), us = s.world.site_of("us");
+  // Less than the heartbeats need at their full rate.
+  s.world.network().narrow_sites(eu, us, 2 * link_rate, 1h);
+  s.world.network().narrow_sites(us, eu, 2 * link_rate, 1h);
+  s.pass(40s);
+  for (int key = 0; key < 16; ++key)
+    CHECK(s.rest(eu1, "PUT", "/v1/kv/s/" + std::to_string(key), "v").status == 201);
+}
+
+TEST_CASE("idle traffic does not grow on a link with a long round trip", "[narrow][idle-link]") {
+  RegionStage s(in_regions("eu:2,us:1"), "");
+  const auto eu = s.world.site_of("eu"), us = s.world.site_of("us");
+  s.pass(10s);
+  for (const NodeId from : s.world.machines_in("eu"))
+    s.world.network().set_quality(from, s.first_in("us"), {.least = 600ms, .most = 600ms});
+  const auto bytes_in = [&](Duration time) {
+    const auto before = s.world.network().site_traffic(us, eu).bytes;
+    s.pass(time);
+    return s.world.network().site_traffic(us, eu).bytes - before;
+  };
+  const auto early = bytes_in(30s);
+  s.pass(2min);
+  CHECK(bytes_in(30s) < early * 5 / 4);
 }
 
 }  // namespace ouro::node::narrow_link_test

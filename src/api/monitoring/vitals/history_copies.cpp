@@ -1,7 +1,9 @@
 #include "api/monitoring/vitals/history_copies.hpp"
 
+#include "api/monitoring/documents/documents_wire.hpp"
 #include "api/monitoring/vitals/vitals_json.hpp"
 #include "base/feature.hpp"
+#include "runtime/bulk_call.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -12,6 +14,10 @@
 
 namespace ouro::api {
 namespace {
+
+/// A fetch has no deadline. After a timeout the next response would be larger, up to some 300 KB,
+/// so on a slow link it would time out again, forever.
+constexpr Duration history_idle_timeout = std::chrono::seconds(10);
 
 /// The members next to `self` in the cyclic order of ids, after it or before it.
 std::vector<cluster::Node> history_neighbors(const cluster::View& view, NodeId self, bool after) {
@@ -43,7 +49,7 @@ Task<void> HistoryCopies::refresh() {
   const std::vector<cluster::Node> before = history_neighbors(*view, parts_.self, false);
   for (const cluster::Node& holder : before) {
     if (restored_from_.contains(holder.id)) continue;
-    const std::optional<HistoryRows> rows = co_await fetch(holder.name, self->name, 0);
+    const std::optional<HistoryRows> rows = co_await fetch(holder.id, self->name, 0);
     if (!rows) continue;
     parts_.own.prepend(*rows);
     restored_from_.insert(holder.id);
@@ -52,18 +58,18 @@ Task<void> HistoryCopies::refresh() {
   // A running member that no longer follows this node has other holders.
   std::erase_if(copies_, [&](const auto& entry) {
     const cluster::Node* const node = view->node_named(entry.first);
-    return node != nullptr && parts_.peers.reachable(node->id) &&
+    return node != nullptr && parts_.loop.peers().reachable(node->id) &&
            std::ranges::count(after, node->id, &cluster::Node::id) == 0;
   });
-  for (const cluster::Node& node : after) co_await update_copy(node.name);
+  for (const cluster::Node& node : after) co_await update_copy(node);
   drop_excess_copies();
   refreshing_ = false;
 }
 
-Task<void> HistoryCopies::update_copy(std::string node) {
-  const std::uint64_t since = copies_[node].history.last_second();
-  const std::optional<HistoryRows> rows = co_await fetch(node, node, since);
-  Copy& copy = copies_[node];
+Task<void> HistoryCopies::update_copy(const cluster::Node& node) {
+  const std::uint64_t since = copies_[node.name].history.last_second();
+  const std::optional<HistoryRows> rows = co_await fetch(node.id, node.name, since);
+  Copy& copy = copies_[node.name];
   copy.current = rows.has_value();
   if (!rows) co_return;
   for (const History::Entry& entry : rows->fine) copy.history.add(entry.second, entry.row);
@@ -75,15 +81,21 @@ void HistoryCopies::drop_excess_copies() {
   while (copies_.size() > copies_max) copies_.erase(std::ranges::min_element(copies_, {}, end_of));
 }
 
-Task<std::optional<HistoryRows>> HistoryCopies::fetch(std::string holder, std::string subject,
+Task<std::optional<HistoryRows>> HistoryCopies::fetch(NodeId holder, std::string subject,
                                                       std::uint64_t since) const {
-  DocumentRequest request{"history-copy", {{"of", subject}, {"since", std::to_string(since)}}};
-  // A whole history has some 300 KB. A fetch that times out on a slow link would repeat forever.
-  const Duration patience = since == 0 ? interval : NodeDocuments::peer_time;
-  const std::vector<NodeDocument> responses =
-      co_await parts_.documents.of_all(std::move(request), std::move(holder), patience);
-  if (responses.empty() || !responses.front().error.empty()) co_return std::nullopt;
-  co_return parse_history_rows(responses.front().text);
+  Peers& peers = parts_.loop.peers();
+  const auto cancelled = [&] { return parts_.worker.closing() || !peers.reachable(holder); };
+  if (cancelled()) co_return std::nullopt;
+  const DocumentRequest request{"history-copy",
+                                {{"of", subject}, {"since", std::to_string(since)}}};
+  auto call = call_bulk(peers, parts_.loop.clock(),
+                        {holder, PeerLane::foreground, history_idle_timeout, cancelled},
+                        encode_document_request(request));
+  const Result<Message> response = co_await std::move(call);
+  if (!response) co_return std::nullopt;
+  const NodeDocument document = decode_document({}, *response);
+  if (!document.error.empty()) co_return std::nullopt;
+  co_return parse_history_rows(document.text);
 }
 
 Task<std::string> HistoryCopies::history_document(DocumentRequest request) const {
@@ -92,7 +104,8 @@ Task<std::string> HistoryCopies::history_document(DocumentRequest request) const
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   for (const auto& [name, copy] : copies_) {
     const cluster::Node* const node = view->node_named(name);
-    const bool responds = copy.current && node != nullptr && parts_.peers.reachable(node->id);
+    const bool responds =
+        copy.current && node != nullptr && parts_.loop.peers().reachable(node->id);
     if (!responds && !copy.history.fine().empty()) silent.push_back({name, &copy.history});
   }
   co_return history_json(parts_.own, step, request.parameter("series"), silent);

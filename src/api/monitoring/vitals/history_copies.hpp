@@ -5,7 +5,8 @@
 #include "api/monitoring/vitals/history.hpp"
 #include "base/node_id.hpp"
 #include "cluster/state/view.hpp"
-#include "runtime/peers.hpp"
+#include "runtime/worker.hpp"
+#include "runtime/world.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -31,7 +32,8 @@ class HistoryCopies {
   struct Parts {
     NodeDocuments& documents;
     const cluster::Metadata& metadata;
-    const Peers& peers;
+    Loop& loop;
+    const Worker& worker;  ///< Runs refresh(). Closing it cancels a fetch.
     NodeId self;
     History& own;
   };
@@ -50,9 +52,9 @@ class HistoryCopies {
   Task<std::string> history_document(DocumentRequest request) const;
   Task<std::string> copy_document(DocumentRequest request) const;
   /// The history of `subject` after the second `since`, as `holder` has it; 0 asks for all of it.
-  Task<std::optional<HistoryRows>> fetch(std::string holder, std::string subject,
+  Task<std::optional<HistoryRows>> fetch(NodeId holder, std::string subject,
                                          std::uint64_t since) const;
-  Task<void> update_copy(std::string node);
+  Task<void> update_copy(const cluster::Node& node);
   void drop_excess_copies();
 
   Parts parts_;

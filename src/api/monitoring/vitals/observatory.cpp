@@ -22,7 +22,7 @@ Observatory::Observatory(Instruments instruments, Traffic traffic, Loop& loop,
       loop_(loop),
       recorder_(instruments_, loop, documents),
       copies_(
-          {documents, instruments_.metadata, loop.peers(), instruments_.self, recorder_.history()}),
+          {documents, instruments_.metadata, loop, *this, instruments_.self, recorder_.history()}),
       metrics_(instruments_, recorder_, std::move(traffic)),
       hub_(instruments_, documents, recorder_, loop, std::move(run)) {}
 

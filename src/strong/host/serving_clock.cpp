@@ -6,7 +6,7 @@
 namespace ouro::strong {
 namespace {
 
-/// Five heartbeats.
+/// Five heartbeats. It must also exceed their interval to a congested peer (host.cpp).
 constexpr Duration contact_lifetime = std::chrono::milliseconds(500);
 /// Five ticks.
 constexpr Duration tick_gap_max = std::chrono::milliseconds(250);

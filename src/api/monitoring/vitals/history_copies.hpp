@@ -23,7 +23,7 @@ namespace ouro::api {
 /// loop of `documents`, and borrows its parts.
 class HistoryCopies {
  public:
-  /// How often to refresh(). A crash loses the history of at most this long.
+  /// How often to refresh(). A crash loses the history of this long, or more on a slow link.
   static constexpr Duration interval = std::chrono::seconds(2);
   static constexpr std::size_t holders = 2;
   /// Includes the copies of nodes that have left. The one that ends first is dropped.

@@ -1,4 +1,5 @@
 // How long a node takes to catch up after downtime, for each background priority.
+#include "kv/flow/pace.hpp"
 #include "sim/run.hpp"
 #include "tests/scenarios/stage.hpp"
 
@@ -51,7 +52,9 @@ Duration time_to_catch_up(std::optional<BackgroundPriority> priority) {
   while (!s.world.ready(away)) write_for(20ms);
   set_priority(away);
   const Instant back = s.world.clock().now();
-  while (s.hints() > 0 && s.world.clock().now() - back < 4 * downtime) write_for(100ms);
+  // With the priority `latency`, delivery may stay at the minimum rate throughout.
+  const Duration at_minimum = 1ms * (1000 * kept * value.size() / kv::Pace::Limits().least);
+  while (s.hints() > 0 && s.world.clock().now() - back < at_minimum * 6 / 5) write_for(100ms);
   CHECK(s.hints() == 0);
   return s.world.clock().now() - back;
 }

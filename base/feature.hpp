@@ -14,7 +14,7 @@ namespace ouro {
 
 /// The lowest and the highest level that this build supports.
 inline constexpr std::uint32_t feature_level_min = 1;
-inline constexpr std::uint32_t feature_level_max = 5;
+inline constexpr std::uint32_t feature_level_max = 6;
 
 /// The values of a level begin at 100 times its number.
 /// Only levels are stored and sent, never these values. A released level gains no features.
@@ -165,6 +165,11 @@ enum class Feature : std::uint16_t {
   strong_indexes,
   /// Strong buckets hold tables for the DynamoDB API, and tokens can sign its requests.
   dynamodb,
+
+  // Level 6: release 0.6.0.
+
+  /// The identity row has a format that release 0.5.0 rejects.
+  identity_v7 = 600,
 };
 
 /// The lowest level at which `feature` may be used.

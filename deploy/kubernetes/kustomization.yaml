@@ -17,4 +17,4 @@ images:
   # Set newName to the image in your registry.
   - name: ouro
     newName: ouro
-    newTag: 0.5.0
+    newTag: 0.6.0

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import cpp_source
 
 TABLE = "base/feature.hpp"
-PAGE = "docs/operating/upgrading.md"
+RELEASES = "docs/releases"
 ENUMERATOR = re.compile(r"^  (\w+)(?: = (\d+))?,$", re.M)
 ROW = re.compile(r"^\| (\d+) \| ((?:`\w+`(?:, )?)+) \| [^|\s][^|]* \|$", re.M)
 # Tests may assert which level a cluster has.
@@ -16,15 +16,15 @@ FOLDERS = [folder for folder in cpp_source.FOLDERS if folder != "tests"]
 OPERATOR = r"\s*(?:[<>=!]=|<|>)\s*"
 
 
-def documentation_problems(levels: dict[str, str], page: str) -> Iterator[str]:
-    listed = [(name, level) for level, names in ROW.findall(page) for name in re.findall(r"\w+", names)]
+def documentation_problems(levels: dict[str, str], notes: str) -> Iterator[str]:
+    listed = [(name, level) for level, names in ROW.findall(notes) for name in re.findall(r"\w+", names)]
     for name in sorted(levels.keys() - dict(listed).keys()):
-        yield f"{PAGE}: the feature {name} has no row"
+        yield f"{RELEASES}: the feature {name} has no row"
     for name, level in listed:
         if name not in levels:
-            yield f"{PAGE}: there is no feature {name} in {TABLE}"
+            yield f"{RELEASES}: there is no feature {name} in {TABLE}"
         elif level != levels[name]:
-            yield f"{PAGE}: {name} has level {levels[name]}, not {level}"
+            yield f"{RELEASES}: {name} has level {levels[name]}, not {level}"
 
 
 def bare_comparisons(path: pathlib.Path, text: str) -> Iterator[str]:
@@ -42,7 +42,8 @@ def main(root: pathlib.Path) -> int:
     for name, given in ENUMERATOR.findall((root / TABLE).read_text()):
         value = int(given or value + 1)
         levels[name] = str(value // 100)
-    problems = list(documentation_problems(levels, (root / PAGE).read_text()))
+    notes = "".join(page.read_text() for page in sorted((root / RELEASES).glob("*.md")))
+    problems = list(documentation_problems(levels, notes))
     for path in cpp_source.files(root, *FOLDERS):
         problems += bare_comparisons(path.relative_to(root), path.read_text())
     return cpp_source.report(problems, f"{len(levels)} features, each in the manual")

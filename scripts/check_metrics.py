@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails when an alert or a board asks for a metric that docs/operating/metrics.md does not have.
+"""Fails when an alert or a board asks for a metric that docs/reference/metrics.md does not have.
 
 The table there is compared with a running node by tests/integration/metrics_test.py."""
 import pathlib
@@ -15,7 +15,7 @@ ROW = re.compile(r"^\| `([a-z0-9_]+)` \| (\w+) \|", re.M)
 def documented(root: pathlib.Path) -> set:
     """All names that samples of the documented metrics have."""
     names = set()
-    for name, kind in ROW.findall((root / "docs" / "operating" / "metrics.md").read_text()):
+    for name, kind in ROW.findall((root / "docs" / "reference" / "metrics.md").read_text()):
         parts = ("_bucket", "_sum", "_count") if kind == "histogram" else ("",)
         names.update(name + part for part in parts)
     return names
@@ -33,7 +33,7 @@ def main(root: pathlib.Path) -> int:
                 if name not in known:
                     problems.append(f"{path.relative_to(root)}:{number}: there is no metric {name}")
     if not known:
-        problems.append("docs/operating/metrics.md: its table of metrics was not found")
+        problems.append("docs/reference/metrics.md: its table of metrics was not found")
     return cpp_source.report(problems, f"{len(known)} names, {uses} uses in contrib, all known")
 
 

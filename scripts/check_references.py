@@ -12,8 +12,8 @@ from collections.abc import Iterator
 
 import cpp_source
 
-ERRORS = "docs/using/errors.md"
-LIMITS = "docs/using/limits.md"
+ERRORS = "docs/reference/errors.md"
+LIMITS = "docs/reference/limits.md"
 PRODUCT = ("base", "ring", "engine", "runtime", "net", "src")
 
 # Problem(400, "code", ...), {400, "code"} and {.status = 400, .code = "code"}.

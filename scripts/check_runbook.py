@@ -7,7 +7,7 @@ import sys
 import cpp_source
 
 RULES = "contrib/prometheus/ouro.rules.yml"
-PAGE = "docs/operating/runbook.md"
+PAGE = "docs/reference/runbook.md"
 ALERT = re.compile(r"\balert: (\w+)(?:(?!\balert:).)*?\bseverity: (\w+)|\balert: (\w+)", re.S)
 ENTRY = re.compile(r"^\| `(\w+)` \| (\w+) \| [^|\s][^|]* \| [^|\s][^|]* \|$", re.M)
 

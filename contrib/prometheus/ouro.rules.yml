@@ -1,4 +1,4 @@
-# Alerting rules for an Ouro cluster. scripts/check_metrics.py checks that every metric is in docs/operating/metrics.md.
+# Alerting rules for an Ouro cluster. scripts/check_metrics.py checks that every metric is in docs/reference/metrics.md.
 # To test them: promtool test rules contrib/prometheus/ouro.rules.test.yml
 groups:
   - name: ouro-availability

@@ -2,6 +2,7 @@
 
 Files outside docs/ that a page links to become pages under repository/, headings get the anchors that
 scripts/check_docs.py checks, and lists are adapted to Python-Markdown, which is stricter than CommonMark."""
+import json
 import logging
 import os
 import pathlib
@@ -19,6 +20,7 @@ from check_docs import anchor  # noqa: E402
 DOCS = pathlib.Path(__file__).resolve().parents[1]
 ROOT = DOCS.parent
 OUTSIDE = "repository/"
+FOR_CONTRIBUTORS = ("internals/", "formats/", "formats.", "decisions/", OUTSIDE)
 FENCE = re.compile(r"(^ *```.*?^ *```$)", re.M | re.S)
 LINK = re.compile(r"(?<=\]\()(?![a-z]+:)[^)\s#]+(?=(?:#[^)\s]*)?\))")
 ITEM = re.compile(r"( *)(?:[-*]|\d+\.) +")
@@ -113,7 +115,7 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 def on_nav(nav: Navigation, config: MkDocsConfig, files: Files) -> None:
     listed = {page.file.src_uri for page in nav.pages}
     for file in files.documentation_pages():
-        if file.src_uri not in listed and not file.src_uri.startswith(("decisions/", OUTSIDE)):
+        if file.src_uri not in listed and not file.src_uri.startswith(FOR_CONTRIBUTORS):
             log.warning(f"{file.src_uri} is missing from the navigation in mkdocs.yml")
 
 
@@ -123,3 +125,12 @@ def on_page_read_source(page: Page, config: MkDocsConfig) -> str:
     if source.suffix != ".md":
         return f"# {source.relative_to(ROOT)}\n\n````\n{text}````\n"
     return with_strict_lists(with_site_links(text, source))
+
+
+def on_post_build(config: MkDocsConfig) -> None:
+    """Removes the contributors' pages from the search. The search plugin has no option for that."""
+    path = pathlib.Path(config.site_dir) / "search/search_index.json"
+    index = json.loads(path.read_text())
+    index["docs"] = [entry for entry in index["docs"] if not entry["location"].startswith(FOR_CONTRIBUTORS)
+                     or entry["location"].startswith(OUTSIDE + "CHANGELOG.")]
+    path.write_text(json.dumps(index, separators=(",", ":")))

@@ -167,6 +167,8 @@ class Manual(unittest.TestCase):
         index = json.loads((site / "search/search_index.json").read_text())
         self.assertEqual(index["config"]["min_search_length"], 2)
         self.assertIn("operating/s3.html", [entry["location"] for entry in index["docs"]])
+        self.assertNotIn("internals/engine.html", [entry["location"] for entry in index["docs"]])
+        self.assertTrue((site / "internals/engine.html").exists())
         for name in ("mkdocs", "libjs-bootstrap4", "libjs-jquery", "libjs-lunr", "fonts-font-awesome"):
             self.assertIn("Copyright", (site / f"credits/{name}.txt").read_text())
         self.assertEqual([path for path in site.rglob("*") if path.is_symlink()], [])

@@ -1,4 +1,4 @@
-"""Restoring a cluster from copies of its data directories, as docs/operating/recovery.md has it."""
+"""Restoring a cluster from copies of its data directories, as docs/operating/snapshots.md has it."""
 import json
 import pathlib
 import shutil

@@ -333,8 +333,8 @@ class Refused(unittest.TestCase):
 
     def test_the_documentation_has_every_setting(self):
         table = run_ouro("config", "table").stdout.decode()
-        page = pathlib.Path(__file__).parents[2] / "docs" / "operating" / "configuration.md"
-        self.assertIn(table, page.read_text(), "put the output of `ouro config table` into docs/operating/configuration.md")
+        page = pathlib.Path(__file__).parents[2] / "docs" / "reference" / "settings.md"
+        self.assertIn(table, page.read_text(), "put the output of `ouro config table` into docs/reference/settings.md")
 
     def test_every_page_of_the_manual_is_installed(self):
         done = run_ouro("man", "--into", self.directory)

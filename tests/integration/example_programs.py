@@ -19,8 +19,8 @@ def run(*command, cwd=None, status=0, **environment):
 
 
 def documented(language):
-    """The code blocks of one language in the manual's page about clients."""
-    page = (ROOT / "docs" / "using" / "clients.md").read_text()
+    """The code blocks of one language in the manual's pages about clients."""
+    page = "".join((ROOT / "docs" / "using" / name).read_text() for name in ("python.md", "cpp.md"))
     return [part.partition("```")[0] for part in page.split(f"```{language}\n")[1:]]
 
 

@@ -1,4 +1,4 @@
-"""The way out of the loss of a majority of the metadata's voters, as docs/operating/recovery.md has it."""
+"""The way out of the loss of a majority of the metadata's voters, as docs/operating/forced-recovery.md has it."""
 import json
 import pathlib
 import shutil

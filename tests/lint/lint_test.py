@@ -73,7 +73,7 @@ class Features(Lint):
 
     def project(self, rows=ROWS, source=""):
         table = "  locks = 200,\n  users,\n  relay = 300,\n"
-        return {check_features.TABLE: table, check_features.PAGE: rows, "src/a.cpp": source}
+        return {check_features.TABLE: table, f"{check_features.RELEASES}/1.md": rows, "src/a.cpp": source}
 
     def test_named_features_and_other_levels_are_accepted(self):
         for source in ("supports(feature_level, Feature::relay);  // feature_level >= 3", "if (level > 1) merge();",

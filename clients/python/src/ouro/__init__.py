@@ -1,4 +1,4 @@
-"""Client for the Ouro key-value store. The manual is docs/using/clients.md."""
+"""Client for the Ouro key-value store. The manual is docs/using/python.md."""
 from .async_bucket import AsyncBucket
 from .bucket import Bucket
 from .client import AsyncClient, Client

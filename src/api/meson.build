@@ -114,6 +114,7 @@ api_units = {
     'backup/ordinary_records.cpp',
     'backup/restore_check_route.cpp',
     'backup/restore_conflicts.cpp',
+    'backup/schema_record.cpp',
     'backup/strong_records.cpp',
     'backup/typed_records.cpp',
   ) + [openapi, webui_source],

@@ -1,9 +1,11 @@
 #include "backup/http_cluster.hpp"
 
 #include "backup/environment.hpp"
+#include "backup/format/table_list.hpp"
 #include "base/base64.hpp"
 #include "client/rate_limit_wait.hpp"
 #include "client/sdk/transport.hpp"
+#include "runtime/backup_formats.hpp"
 #include "runtime/url.hpp"
 
 #include <fmt/format.h>
@@ -12,6 +14,7 @@
 #include <algorithm>
 #include <condition_variable>
 #include <mutex>
+#include <stdexcept>
 #include <utility>
 
 namespace ouro::backup {
@@ -129,10 +132,11 @@ class HttpCluster final : public Cluster {
       BucketInfo info{json.at("name"), json.at("configured"), properties.at("conflict") == "strong",
                       json.at("generation"), properties.dump()};
       if (json.contains("indexes")) info.indexes = json.at("indexes").dump();
-      for (const nlohmann::json& table : json.value("tables", nlohmann::json::array()))
-        info.tables.push_back({table.at("name"),
-                               std::stoull(table.at("id").get<std::string>(), nullptr, 16),
-                               table.at("definition")});
+      if (json.contains("tables")) {
+        Result<std::vector<SavedTable>> tables = parse_table_list(json.at("tables").dump());
+        if (!tables) throw std::invalid_argument(tables.error().message);  // see parse_response()
+        info.tables = *std::move(tables);
+      }
       return BucketState{std::move(info), json.value("bytes", std::uint64_t{0}),
                          json.value("empty", false)};
     });
@@ -291,6 +295,7 @@ class HttpCluster final : public Cluster {
                          .sends_timeout = false,
                          .timeout = cluster_request_timeout,
                          .cancelled = interrupted_};
+    request.headers.emplace_back(backup_format_header, std::to_string(backup_format_max));
     if (!body.empty()) request.headers.emplace_back("Content-Type", content_type);
     Result<client::Answer> answer = sender_(request);
     if (!answer && interrupted_()) return interruption();

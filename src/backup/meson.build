@@ -11,6 +11,7 @@ backup = declare_dependency(
     'operations/bucket_regions.cpp', 'operations/segment_plan.cpp', 'operations/pass_writer.cpp',
     'operations/small_buckets.cpp', 'operations/restore_comparison.cpp', 'operations/pass_runner.cpp',
     'operations/restore_guard.cpp', 'operations/restore_indexes.cpp', 'operations/restore_tables.cpp',
+    'format/table_list.cpp', 'operations/table_definitions.cpp',
     override_options: light_optimization + no_unity.get('backup', []),
     dependencies: [client, json, fmt, libcrypto, zstd, expat]),
   dependencies: client)

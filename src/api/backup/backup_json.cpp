@@ -32,6 +32,16 @@ std::pair<unsigned, unsigned> count_data_nodes(const cluster::State& state,
   return {nodes, down};
 }
 
+Json saved_table_array(const std::vector<cluster::SharedTable>& tables) {
+  Json list = Json::array();
+  for (const cluster::SharedTable& table : tables)
+    list.push_back(
+        Json{{"name", table->name},
+             {"id", hex16(table->id)},
+             {"definition", encode_base64(cluster::encode_table(*table), Base64::standard)}});
+  return list;
+}
+
 }  // namespace
 
 std::string backup_info_json(const cluster::State& state, const cluster::View& view, WallTime now,
@@ -79,6 +89,19 @@ std::string bucket_names_json(const kv::BucketNames& page) {
   return dump_json(document);
 }
 
+std::vector<cluster::SharedTable> live_tables(const cluster::State& state,
+                                              const std::string& bucket) {
+  std::vector<cluster::SharedTable> tables;
+  if (state.tables.contains(bucket))
+    for (const auto& [name, table] : state.tables.at(bucket)->by_name)
+      if (table->phase != cluster::TablePhase::deleting) tables.push_back(table);
+  return tables;
+}
+
+std::string saved_tables_json(const std::vector<cluster::SharedTable>& tables) {
+  return dump_json(saved_table_array(tables));
+}
+
 std::string backup_bucket_json(const cluster::State& state, const std::string& name,
                                std::uint64_t generation, const BucketContents& contents) {
   Json properties = Json::parse(bucket_json(state, name));
@@ -118,13 +141,8 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
   document["properties"] = std::move(properties);
   if (const auto indexes = cluster::indexes_of(state, name); !indexes.empty())
     document["indexes"] = Json::parse(index_definitions_json(indexes));
-  if (state.tables.contains(name))
-    for (const auto& [table_name, table] : state.tables.at(name)->by_name)
-      if (table->phase != cluster::TablePhase::deleting)
-        document["tables"].push_back(
-            Json{{"name", table_name},
-                 {"id", hex16(table->id)},
-                 {"definition", encode_base64(cluster::encode_table(*table), Base64::standard)}});
+  if (const auto tables = live_tables(state, name); !tables.empty())
+    document["tables"] = saved_table_array(tables);
   if (contents.empty) document["empty"] = *contents.empty && !document.contains("tables");
   if (contents.bytes) document["bytes"] = *contents.bytes;
   return dump_json(document);

@@ -3,6 +3,7 @@
 #include "api/backup/backup_json.hpp"
 #include "api/backup/record_transfer.hpp"
 #include "api/backup/restore_conflicts.hpp"
+#include "api/backup/schema_record.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/http/restore_id.hpp"
@@ -12,6 +13,7 @@
 #include "kv/flow/epochs.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/types/member_key.hpp"
+#include "runtime/backup_formats.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
 
@@ -40,6 +42,7 @@ struct BackupQuery {
   std::uint64_t lock = 0;
   std::optional<Epoch> since{};
   std::uint64_t restore_id = 0;
+  unsigned format = 0;  ///< See backup_format_header. 0: the command does not say.
 };
 
 /// The router has rejected the parameters that a route does not take.
@@ -49,6 +52,12 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
   range.bucket = call.name.bucket;
   range.generation = call.services.metadata.view()->bucket(range.bucket).generation;
   range.deadline = call.services.clock.now() + backup_request_time;
+  if (const std::string_view header = call.request.head.field(backup_format_header);
+      !header.empty()) {
+    const auto format = parse_integer<unsigned>(header);
+    if (!format) return bad_parameter(std::string(backup_format_header) + " must be a number");
+    query.format = *format;
+  }
   for (const auto& [name, text] : call.query) {
     if (name == "cursor") {
       range.cursor = text;
@@ -135,6 +144,21 @@ Checked<std::vector<BucketGeneration>> read_scan_body(const Call& call) {
                    "bucket " + strong->name + " is strong; read it with GET /v1/backup/records/" +
                        strong->name);
   return *std::move(buckets);
+}
+
+bool is_table_bucket(const Services& with, const std::string& bucket) {
+  return with.metadata.view()->bucket(bucket).type == cluster::BucketType::dynamodb;
+}
+
+Task<Checked<RecordPage>> read_bucket_page(const Services& with, const BackupQuery& query) {
+  const kv::RangeRead& range = query.range;
+  if (!is_strong_bucket(with, range.bucket)) return read_ordinary(with, range);
+  // Only a restore reads leased keys.
+  const bool begins_backup = range.cursor.empty() && !query.leased;
+  if (begins_backup && query.format < backup_format_with_tables &&
+      is_table_bucket(with, range.bucket))
+    return read_with_schema(with, range);
+  return read_strong(with, range, query.leased);
 }
 
 HttpResponse record_page_response(const Call& call, const RecordPage& page) {
@@ -294,7 +318,7 @@ Task<HttpResponse> get_backup_bucket(Call call) {
   }
   if (is_strong) contents.bytes = co_await strong_bucket_size(with, range.bucket, range.deadline);
   // Without a leader of the metadata, a backup takes the tables as this node knows them.
-  if (with.metadata.view()->bucket(range.bucket).type == cluster::BucketType::dynamodb)
+  if (is_table_bucket(with, range.bucket))
     static_cast<void>(co_await with.administration.catch_up(with.clock.now() + backup_record_time));
   const auto state = with.administration.state();
   if (cluster::bucket(*state, range.bucket).generation != range.generation) {
@@ -315,10 +339,7 @@ Task<HttpResponse> get_backup_records(Call call) {
   if (outdated) co_return problem_response(*outdated, call.asked);
   if (query->range.pending && is_strong_bucket(with, call.name.bucket))
     co_return problem_response(bad_parameter("a strong bucket has no pending writes"), call.asked);
-  Task<Checked<RecordPage>> reading = is_strong_bucket(with, call.name.bucket)
-                                          ? read_strong(with, query->range, query->leased)
-                                          : read_ordinary(with, query->range);
-  const Checked<RecordPage> page = co_await std::move(reading);
+  const Checked<RecordPage> page = co_await read_bucket_page(with, *query);
   count_transfer(with, kv::Operation::scan, operation_status(page));
   outdated = problem_with_restores(with, *query);
   if (!outdated) outdated = problem_with_transfer(with, query->range);
@@ -369,6 +390,8 @@ Task<HttpResponse> post_backup_records(Call call) {
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
   problem = problem_with_locks(with, batch);
+  if (!problem && is_table_bucket(with, batch.bucket))
+    problem = co_await problem_with_schema(with, batch);
   if (problem) co_return problem_response(*problem, call.asked);
   audit_restored_keys(call, batch);
   auto restore = is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary;

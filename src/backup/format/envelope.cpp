@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "runtime/backup_formats.hpp"
 
 #include <zstd.h>
 
@@ -62,7 +63,7 @@ Result<Envelope> check_object(std::string_view object, ObjectKind kind) {
     return damaged_object("its checksum is wrong");
   Reader reader(body.substr(object_magic.size()));
   const auto version = reader.fixed<std::uint8_t>();
-  if (version != 1 && (version < 2 || version > 5 || kind != ObjectKind::manifest))
+  if (version != 1 && (version < 2 || version > backup_format_max || kind != ObjectKind::manifest))
     return Error{ErrorCode::unsupported,
                  "it has format version " + std::to_string(version) + "; use a newer ouro"};
   const bool right_kind = reader.fixed<ObjectKind>() == kind;

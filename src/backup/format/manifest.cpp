@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "base/text.hpp"
+#include "runtime/backup_formats.hpp"
 #include "runtime/time_text.hpp"
 
 #include <fmt/format.h>
@@ -43,7 +44,8 @@ std::vector<std::string> read_names(Reader& reader) {
 /// The lowest that can hold the manifest, so that older releases read it if they can restore it.
 std::uint8_t version_for(const Manifest& manifest) {
   const auto has_tables = [](const BucketBackup& bucket) { return !bucket.info.tables.empty(); };
-  if (std::ranges::any_of(manifest.buckets, has_tables)) return 5;
+  if (manifest.lists_tables || std::ranges::any_of(manifest.buckets, has_tables))
+    return backup_format_with_tables;
   const auto has_indexes = [](const BucketBackup& bucket) { return !bucket.info.indexes.empty(); };
   if (manifest.has_field_expiries || std::ranges::any_of(manifest.buckets, has_indexes)) return 4;
   if (!manifest.summary.missed_regions.empty()) return 3;
@@ -200,6 +202,7 @@ Result<Manifest> open_manifest(const Envelope& envelope, const MasterKey* key) {
   const Result<std::string> content = open_object(envelope, key, content_bound(*index));
   if (!content) return content.error();
   Manifest manifest{index->summary};
+  manifest.lists_tables = envelope.version >= backup_format_with_tables;
   Reader reader(*content);
   manifest.era = reader.varint();
   manifest.access = read_text(reader, manifest_access_max);

@@ -66,6 +66,7 @@ struct BucketInfo {
   std::string properties{};          ///< A JSON object.
   std::string indexes{};             ///< A JSON array of definitions; empty if there are none.
   std::vector<SavedTable> tables{};  ///< In name order. They need version 5.
+  bool tables_unknown = false;       ///< See load_table_definitions(). Not stored.
 };
 
 struct BucketBackup {
@@ -99,6 +100,8 @@ struct Manifest {
   std::vector<BucketBackup> buckets{};  ///< In name order.
   /// Documents may have a value for each expiry, which needs version 4. Not stored otherwise.
   bool has_field_expiries = false;
+  /// A bucket for which it lists no table had none. Stored as version 5.
+  bool lists_tables = false;
 };
 
 /// Sets the summary's counts from the buckets.

@@ -162,7 +162,10 @@ class BackupRun {
     summary_.started = checkpoint->summary.started;
     missed_.insert(checkpoint->summary.missed.begin(), checkpoint->summary.missed.end());
     note_missed_regions(checkpoint->summary.missed_regions);
-    for (const BucketBackup& bucket : checkpoint->buckets) buckets_[bucket.info.name] = bucket;
+    // The checkpoint of an older command has the items of tables without their definitions.
+    for (const BucketBackup& bucket : checkpoint->buckets)
+      if (checkpoint->lists_tables || !holds_tables(bucket.info))
+        buckets_[bucket.info.name] = bucket;
     return {};
   }
 
@@ -385,6 +388,8 @@ class BackupRun {
     };
     manifest.has_field_expiries = supports(info_.feature_level, Feature::field_expiry) &&
                                   std::ranges::any_of(manifest.buckets, is_document);
+    manifest.lists_tables =
+        std::ranges::any_of(manifest.buckets, holds_tables, &BucketBackup::info);
     return manifest;
   }
 

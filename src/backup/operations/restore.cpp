@@ -13,6 +13,7 @@
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
+#include "backup/operations/table_definitions.hpp"
 #include "base/feature.hpp"
 
 #include <algorithm>
@@ -53,6 +54,9 @@ class RestoreRun {
     if (status && !report_.resumed) status = prepare_buckets();
     if (status) status = load_chunks();
     if (status) status = finish();
+    // Added last, because a repeated restore cannot solve these.
+    for (std::string& problem : missing_definitions(manifest_.buckets))
+      report_.problems.push_back(std::move(problem));
     if (status) return report_;
     if (!changed_ && !guard_.took_over()) static_cast<void>(guard_.unlock());  // else it warns
     guard_.warn_of_failure();
@@ -152,13 +156,9 @@ class RestoreRun {
   }
 
   Status open_backup(const std::string& id) {
-    Result<Manifest> manifest = repository_.read_manifest(manifest_name(id));
+    Result<Manifest> manifest = read_selection(repository_, id, options_);
     if (!manifest) return manifest.error();
-    auto selected = select_buckets(*manifest, options_.buckets, options_.rename);
-    if (selected) selected = select_table(*std::move(selected), options_);
-    if (!selected) return selected.error();
     manifest_ = *std::move(manifest);
-    manifest_.buckets = *std::move(selected);
     if (options_.first_region)
       for (BucketBackup& bucket : manifest_.buckets)
         bucket.info = in_first_region(std::move(bucket.info), info_);
@@ -229,9 +229,12 @@ class RestoreRun {
   }
 
   /// Nothing is deleted unless the user agrees and every chunk that replaces it is intact.
-  Status check_replacement(const std::vector<std::string>& occupied) {
+  Status check_replacement(const RestorePlan& planned) {
+    const std::vector<std::string>& occupied = planned.occupied;
     warn_of_unreachable_regions(environment_, info_);
     if (occupied.empty()) return {};
+    if (Status defined = check_definitions(manifest_.buckets, planned.states); !defined)
+      return defined;
     if (!options_.prefix.empty() && !supports(info_.feature_level, Feature::prefix_restore))
       return Error{ErrorCode::unsupported,
                    "replacing keys by prefix needs feature level 3; nothing was changed. Finish "
@@ -269,7 +272,7 @@ class RestoreRun {
     // A new id, because deleted counters keep the idempotency records of earlier restores.
     if (std::ranges::any_of(manifest_.buckets, holds_counters))
       journal_.restore_id = environment_.next() | 1;
-    Status status = check_replacement(first->occupied);
+    Status status = check_replacement(*first);
     if (status) status = check_writes(first->states);
     if (status) status = check_setups(cluster_, environment_, first->setups);
     if (status)
@@ -281,7 +284,7 @@ class RestoreRun {
     // Until they were locked, clients could write to the buckets that were found empty.
     Result<RestorePlan> second = plan();
     if (second && !std::ranges::includes(first->occupied, second->occupied))
-      status = check_replacement(second->occupied);
+      status = check_replacement(*second);
     return status ? second : status.error();
   }
 
@@ -383,8 +386,9 @@ class RestoreRun {
       report_.problems.push_back("bucket " + bucket + ": " + chain.error().message);
       return {};
     }
-    const Result<std::string> records = records_to_restore(std::move(chain->records), source.info,
-                                                           stored_prefix(source.info, options_));
+    ItemCounts skipped;
+    const Result<std::string> records = records_to_restore(
+        std::move(chain->records), source.info, stored_prefix(source.info, options_), &skipped);
     if (!records) return cannot_restore(bucket, records.error());
     const Result<std::vector<std::string_view>> batches = split_batches(*records);
     if (!batches) return cannot_restore(bucket, batches.error());
@@ -405,6 +409,7 @@ class RestoreRun {
     task.restored = true;
     report_.keys += keys - expired;
     report_.expired += expired;
+    for (const auto& [table, items] : skipped) report_.skipped[bucket][table] += items;
     environment_.progress("restoring", done_ += task.size, total_);
     return {};
   }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -30,20 +31,26 @@ struct RestoreOptions {
   std::string table{};
 };
 
+/// Numbers of items, by the name of their table.
+using ItemCounts = std::map<std::string, std::uint64_t>;
+
 struct RestoreReport {
   Summary backup{};
   std::vector<std::string> buckets{};
   std::uint64_t keys = 0;     ///< Written by this run.
   std::uint64_t expired = 0;  ///< Keys left out because they have expired since the backup.
   bool resumed = false;
-  /// Chunks that could not be read. All others were restored.
+  /// Chunks that could not be read, and buckets without table definitions. All else was restored.
   std::vector<std::string> problems{};
+  /// The items that this run left out because the backup does not define their table, by bucket.
+  std::map<std::string, ItemCounts> skipped{};
 };
 
 /// Continues an interrupted restore of the same selection into the same cluster, if the buckets
 /// hold exactly what it wrote. One that replaced keys needs the permission again. Errors that leave
 /// the cluster unchanged: exists for non-empty buckets that may not be replaced; corruption if a
-/// backup that would replace some is damaged; those of check_bucket_type() and check_regions().
+/// backup that would replace some is damaged or lacks table definitions; those of
+/// check_bucket_type() and check_regions().
 Result<RestoreReport> restore_backup(Cluster& cluster, Repository& repository,
                                      const RestoreOptions& options);
 

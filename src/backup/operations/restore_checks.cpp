@@ -5,6 +5,7 @@
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
+#include "backup/operations/table_definitions.hpp"
 #include "backup/operations/verify.hpp"
 #include "base/feature.hpp"
 #include "base/quorum_counts.hpp"
@@ -63,6 +64,22 @@ void add_to_survey(SelectionSurvey& survey, std::size_t bucket, const BackupReco
 }
 
 }  // namespace
+
+Result<Manifest> read_selection(Repository& repository, const std::string& id,
+                                const RestoreOptions& options) {
+  Result<Manifest> manifest = repository.read_manifest(manifest_name(id));
+  if (!manifest) return manifest;
+  auto selected = select_buckets(*manifest, options.buckets, options.rename);
+  if (!selected) return selected.error();
+  manifest->buckets = *std::move(selected);
+  const MasterKey* const key = *repository.key_of(manifest->summary);
+  if (const Status loaded = load_table_definitions(repository, *manifest, key); !loaded)
+    return loaded.error();
+  selected = select_table(std::move(manifest->buckets), options);
+  if (!selected) return selected.error();
+  manifest->buckets = *std::move(selected);
+  return manifest;
+}
 
 Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest& manifest,
                                          const RestoreOptions& options, WallTime now) {

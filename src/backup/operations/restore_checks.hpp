@@ -15,6 +15,11 @@
 
 namespace ouro::backup {
 
+/// The manifest of backup `id` with the selected buckets and tables only. Errors: those of
+/// select_buckets() and select_table(), and of the destination.
+Result<Manifest> read_selection(Repository& repository, const std::string& id,
+                                const RestoreOptions& options);
+
 /// What the selected keys of a backup are like.
 struct SelectionSurvey {
   std::uint64_t keys = 0;

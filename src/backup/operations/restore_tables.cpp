@@ -3,6 +3,8 @@
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/restore_target.hpp"
+#include "backup/operations/table_definitions.hpp"
+#include "runtime/backup_formats.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -52,13 +54,15 @@ Result<std::vector<BucketBackup>> select_table(std::vector<BucketBackup> buckets
                          "Pass --table, or select other buckets with --bucket"};
     return buckets;
   }
-  for (BucketBackup& bucket : buckets)
+  Error absent{ErrorCode::not_found,
+               "no selected bucket of the backup has a table " + options.table};
+  for (BucketBackup& bucket : buckets) {
+    if (bucket.info.tables_unknown) absent = unknown_tables(bucket.info);
     std::erase_if(bucket.info.tables,
                   [&](const SavedTable& table) { return table.name != options.table; });
+  }
   std::erase_if(buckets, [](const BucketBackup& bucket) { return bucket.info.tables.empty(); });
-  if (buckets.empty())
-    return Error{ErrorCode::not_found,
-                 "no selected bucket of the backup has a table " + options.table};
+  if (buckets.empty()) return absent;
   if (buckets.size() > 1)
     return Error{ErrorCode::invalid_argument,
                  "several buckets have a table " + options.table + "; pass one --bucket"};
@@ -68,7 +72,7 @@ Result<std::vector<BucketBackup>> select_table(std::vector<BucketBackup> buckets
 }
 
 Result<std::string> records_to_restore(std::string records, const BucketInfo& source,
-                                       std::string_view prefix) {
+                                       std::string_view prefix, ItemCounts* skipped) {
   if (!holds_tables(source)) return select_records(std::move(records), prefix);
   std::map<std::string_view, std::string_view> new_names;
   for (const SavedTable& table : source.tables)
@@ -77,12 +81,16 @@ Result<std::string> records_to_restore(std::string records, const BucketInfo& so
   RecordIterator each(records);
   while (each.next()) {
     const std::string_view key = each.record().key;
-    if (const auto table = new_names.find(key.substr(0, key.find('/'))); table != new_names.end()) {
+    if (key == schema_record_key) continue;
+    const std::string_view name = key.substr(0, key.find('/'));
+    if (const auto table = new_names.find(name); table != new_names.end()) {
       const std::string renamed =
           std::string(table->second).append(key.substr(table->first.size()));
       append_record(selected, {renamed, each.record().values});
     } else if (prefix.empty() && key.starts_with('!')) {
       selected += each.encoded();  // a transaction's token
+    } else if (prefix.empty() && skipped != nullptr) {
+      ++(*skipped)[std::string(name)];
     }
   }
   if (const Status status = each.status(); !status) return status.error();

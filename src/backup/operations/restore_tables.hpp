@@ -20,14 +20,16 @@ namespace ouro::backup {
 [[nodiscard]] std::string restored_table_name(const RestoreOptions& options);
 
 /// Narrows `buckets` to the table of such options. Errors: not_found; invalid_argument if several
-/// buckets have it, or if any other prefix would apply to tables.
+/// buckets have it, or if any other prefix would apply to tables; unknown_tables().
 [[nodiscard]] Result<std::vector<BucketBackup>> select_table(std::vector<BucketBackup> buckets,
                                                              const RestoreOptions& options);
 
 /// The records of a chunk of `source` that a restore writes, under their new keys. It leaves out
-/// the items of tables that `source` does not list. Error corruption.
+/// the items of tables that `source` does not list, and without a prefix counts them in `skipped`.
+/// Error corruption.
 [[nodiscard]] Result<std::string> records_to_restore(std::string records, const BucketInfo& source,
-                                                     std::string_view prefix);
+                                                     std::string_view prefix,
+                                                     ItemCounts* skipped = nullptr);
 
 /// Whether `target` has a table for each name in `source`.
 [[nodiscard]] bool has_tables_of(const BucketInfo& source, const BucketInfo& target);

@@ -2,6 +2,7 @@
 
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/parallel.hpp"
+#include "backup/operations/table_definitions.hpp"
 #include "runtime/backup_records.hpp"
 
 #include <mutex>
@@ -75,7 +76,7 @@ Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
   std::vector<VerifiedBackup> backups;
   std::size_t without_key = 0;
   for (const std::string& id : *ids) {
-    const Result<Manifest> manifest = repository.read_manifest(manifest_name(id));
+    Result<Manifest> manifest = repository.read_manifest(manifest_name(id));
     if (!manifest) {
       const Error& error = manifest.error();
       const bool lacks_key = error.code == ErrorCode::invalid_argument;
@@ -84,8 +85,13 @@ Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
       backups.push_back({Summary{id}, {error.message}, lacks_key});
       continue;
     }
-    auto problems = verifier.verify(manifest->buckets, *repository.key_of(manifest->summary));
+    const MasterKey* const key = *repository.key_of(manifest->summary);
+    if (const Status loaded = load_table_definitions(repository, *manifest, key); !loaded)
+      return loaded.error();
+    auto problems = verifier.verify(manifest->buckets, key);
     if (!problems) return problems.error();
+    for (std::string& problem : missing_definitions(manifest->buckets))
+      problems->push_back(std::move(problem));
     backups.push_back({manifest->summary, *std::move(problems)});
   }
   return backups;

@@ -121,17 +121,27 @@ int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json) 
   say_error(with_noun(bad, "backup") + " failed verification",
             bad == without_key ? "they were not read; pass the key file that each was made with, "
                                  "and select it with --backup"
-                               : "take a new backup, which does not depend on damaged chunks");
+                               : "take a new backup, which does not depend on damaged ones");
   return failed;
 }
 
 int print_report(const backup::RestoreReport& report, bool json) {
   warn_of_missed_nodes(report.backup);
+  Json skipped = Json::array();
+  for (const auto& [bucket, tables] : report.skipped) {
+    for (const auto& [table, items] : tables) {
+      skipped.push_back(Json{{"bucket", bucket}, {"table", table}, {"items", items}});
+      say(fmt::format(
+          "warning: skipped {} of table {} in bucket {}, which the backup does not define",
+          with_noun(items, "item"), table, bucket));
+    }
+  }
   if (json)
     print_backup_json(Json{{"backup", summary_json(report.backup)},
                            {"buckets", report.buckets},
                            {"keys", report.keys},
                            {"expired", report.expired},
+                           {"skipped", skipped},
                            {"resumed", report.resumed},
                            {"problems", report.problems}});
   else
@@ -144,9 +154,9 @@ int print_report(const backup::RestoreReport& report, bool json) {
   std::fflush(stdout);
   for (const std::string& problem : report.problems) say(problem);
   say_error(
-      "the restore is incomplete: " + with_noun(report.problems.size(), "chunk") +
-          " could not be read",
-      "repair the destination and repeat the command, or restore another backup with --backup");
+      "the restore is incomplete: " + with_noun(report.problems.size(), "part") +
+          " of the backup could not be restored",
+      "restore another backup with --backup, or repair damaged chunks and repeat the command");
   return failed;
 }
 

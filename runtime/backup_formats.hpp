@@ -1,0 +1,23 @@
+// How a node and `ouro backup` agree on what a backup can hold. See docs/formats/backups.md.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace ouro {
+
+/// A request header: the highest manifest version that the command writes and restores. Commands
+/// before release 0.6.0 do not send it.
+constexpr std::string_view backup_format_header = "Ouro-Backup-Format";
+
+constexpr std::uint8_t backup_format_max = 5;
+/// The first manifest version that lists the tables of a bucket.
+constexpr std::uint8_t backup_format_with_tables = 5;
+
+/// The key of the schema record, which carries a bucket's table definitions for a command whose
+/// manifest may not. It sorts before all stored keys.
+constexpr std::string_view schema_record_key = "!";
+/// The schema record has always expired, so no release restores it as a key or compares it.
+constexpr std::uint64_t schema_record_expiry = 1;
+
+}  // namespace ouro

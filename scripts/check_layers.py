@@ -17,7 +17,7 @@ class Layer:
     narrow: tuple = ()
 
 
-CORE = ("base", "ring", "engine", "runtime")
+CORE = ("base", "ring", "engine", "runtime", "src/json")
 JSON = (r".*json.*", ("nlohmann/",))
 CODING = (r"content_coding.*|aws_response", ("zlib.h", "zstd.h"))
 DIGEST = (r"digest", ("openssl/evp.h",))
@@ -31,6 +31,7 @@ LAYERS = {
     "runtime": Layer(("base",), ASIO, ((r"frame_compression", ("lz4",)),)),
     "net": Layer(("base", "runtime"), ("boost/", "curl/", "openssl/")),
     "sim": Layer(("base", "runtime"), ASIO),
+    "src/json": Layer(("base",), ("boost/container/small_vector.hpp",)),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/", "boost/container/small_vector.hpp")),
     "src/kv": Layer(CORE + ("src/cluster", "src/raft"), ASIO + ("fmt/", "boost/container/small_vector.hpp"),
@@ -126,6 +127,8 @@ EVERYTHING = re.compile(r"boost/(asio|beast)\.hpp$")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*(["<])([^">]+)[">]', re.M)
 OWN = {layer.removeprefix("src/"): layer for layer in LAYERS}
+# The Meson variables of the layers. `json` is the third-party library.
+LINKED = {"own_json" if name == "json" else name: layer for name, layer in OWN.items()}
 
 
 def include_problem(layer: str, path: pathlib.Path, quote: str, header: str):
@@ -208,12 +211,12 @@ def link_problems(root: pathlib.Path):
         text = re.sub(r"#.*", "", build.read_text())
         for before, inside in calls(text, "declare_dependency"):
             variable = re.search(r"(\w+)\s*=\s*$", before)
-            layer = OWN.get(variable.group(1)) if variable else None
+            layer = LINKED.get(variable.group(1)) if variable else None
             if layer is None:
                 continue
             for listed in re.findall(r"dependencies\s*:\s*(\[[^\]]*\]|\w+)", inside):
                 for name in re.findall(r"\w+", listed):
-                    linked = OWN.get(name)
+                    linked = LINKED.get(name)
                     if linked and linked != layer and linked not in LAYERS[layer].below:
                         yield f"{build.relative_to(root)}: {layer} may not link {linked}"
 

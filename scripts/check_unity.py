@@ -17,8 +17,8 @@ from collections.abc import Iterator
 import cpp_source
 
 LIBRARIES = ("base", "ring", "engine", "runtime", "net", "sim", "src/raft", "src/cluster", "src/kv", "src/api",
-             "src/client", "src/node", "src/server", "src/cli", "src/strong", "src/dynamodb", "src/security",
-             "src/backup")
+             "src/client", "src/node", "src/server", "src/cli", "src/strong", "src/dynamodb", "src/json",
+             "src/security", "src/backup")
 PROJECT_INCLUDE = re.compile(r'^#include "([^"]+)"', re.M)
 UNQUALIFIED = re.compile(r"(?<![\w.])(?<!::)(?<!->)[A-Za-z_]\w*")
 TYPE = re.compile(r"(?:struct|class|union|enum(?: class)?) (\w+)(?: final)?(?: : .*)?$|using (\w+) =")

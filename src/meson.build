@@ -1,3 +1,4 @@
+subdir('json')
 subdir('raft')
 subdir('cluster')
 subdir('kv')

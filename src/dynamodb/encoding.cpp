@@ -15,9 +15,9 @@ void fields(FieldEncoder& io, Value& v) {
   io(stored);
 }
 void fields(FieldDecoder<>& io, Value& v) {
-  kv::JsonTree tree;
+  JsonTree tree;
   std::optional<Value> value;
-  if (tree.parse(io.bytes().sized())) value = value_from_stored({tree, kv::JsonTree::root});
+  if (tree.parse(io.bytes().sized())) value = value_from_stored({tree, JsonTree::root});
   io.require(value.has_value());
   if (value) v = std::move(*value);
 }

@@ -9,7 +9,7 @@ namespace ouro::dynamodb {
 
 Json Json::operator[](std::string_view field) const {
   if (!is_object()) return {};
-  const std::optional<kv::JsonTree::Node> found = tree_->member(node_, field);
+  const std::optional<JsonTree::Node> found = tree_->member(node_, field);
   return found ? Json(*tree_, *found) : Json();
 }
 
@@ -22,7 +22,7 @@ std::size_t Json::size() const {
 Result<std::string> Json::string() const {
   if (!is_string()) return mismatch("a string");
   std::string buffer;
-  return std::string(kv::json_characters(text(), buffer));
+  return std::string(json_characters(text(), buffer));
 }
 
 Result<bool> Json::boolean() const {
@@ -41,13 +41,13 @@ Error Json::mismatch(std::string_view expected) const {
   return serialization_error(std::move(message));
 }
 
-Result<Json> parse_request(std::string_view body, kv::JsonTree& tree) {
+Result<Json> parse_request(std::string_view body, JsonTree& tree) {
   if (body.size() > request_size_max)
     return validation_error("Request size exceeded " + std::to_string(request_size_max) + " bytes");
-  if (!kv::JsonTree::begins_object(body))
-    return serialization_error("The body must be a JSON object");
-  if (tree.parse(body, request_nesting_max)) return Json(tree, kv::JsonTree::root);
-  return tree.is_nested_too_deeply() ? nested_too_deeply() : serialization_error(tree.problem());
+  if (!JsonTree::begins_object(body)) return serialization_error("The body must be a JSON object");
+  if (tree.parse(body, {request_nesting_max})) return Json(tree, JsonTree::root);
+  return tree.fault() == JsonTree::Fault::nesting ? nested_too_deeply()
+                                                  : serialization_error(tree.problem());
 }
 
 std::string excerpt(std::string_view text) {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "dynamodb/error.hpp"
-#include "kv/model/index/json_tree.hpp"
+#include "json/json_tree.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -21,18 +21,18 @@ class Json {
  public:
   class Iterator {
    public:
-    Iterator(const kv::JsonTree* tree, kv::JsonTree::Node node) : tree_(tree), node_(node) {}
+    Iterator(const JsonTree* tree, JsonTree::Node node) : tree_(tree), node_(node) {}
     Json operator*() const { return {*tree_, node_}; }
     void operator++() { node_ = tree_->after(node_); }
     bool operator==(const Iterator&) const = default;
 
    private:
-    const kv::JsonTree* tree_;
-    kv::JsonTree::Node node_;
+    const JsonTree* tree_;
+    JsonTree::Node node_;
   };
 
   Json() = default;
-  Json(const kv::JsonTree& tree, kv::JsonTree::Node node) : tree_(&tree), node_(node) {}
+  Json(const JsonTree& tree, JsonTree::Node node) : tree_(&tree), node_(node) {}
 
   explicit operator bool() const { return text().front() != 'n'; }
   bool is_object() const { return text().front() == '{'; }
@@ -60,12 +60,12 @@ class Json {
   Error mismatch(std::string_view expected) const;
 
  private:
-  const kv::JsonTree* tree_ = nullptr;
-  kv::JsonTree::Node node_ = 0;
+  const JsonTree* tree_ = nullptr;
+  JsonTree::Node node_ = 0;
 };
 
 /// Parses a body into `tree`, which borrows it, and returns its top-level object.
-Result<Json> parse_request(std::string_view body, kv::JsonTree& tree);
+Result<Json> parse_request(std::string_view body, JsonTree& tree);
 
 /// The beginning of a user's text, short enough for a message. It ends with a whole character.
 std::string excerpt(std::string_view text);

@@ -67,7 +67,7 @@ std::string empty_key_text(const Value& value) {
 }
 
 /// The attributes of a stored item that the schema names.
-Item stored_key(const KeySchema& schema, const kv::JsonTree& item) {
+Item stored_key(const KeySchema& schema, const JsonTree& item) {
   Item key;
   for (const KeyAttribute* attribute : key_attributes(schema)) {
     if (attribute == nullptr) break;
@@ -181,7 +181,7 @@ std::optional<std::string> index_term(const KeySchema& index, const Item& item) 
   return term;
 }
 
-std::optional<std::string> index_term(const KeySchema& index, const kv::JsonTree& item) {
+std::optional<std::string> index_term(const KeySchema& index, const JsonTree& item) {
   return index_term(index, stored_key(index, item));
 }
 
@@ -207,8 +207,7 @@ Status check_index_key(std::string_view index_name, const KeySchema& index, cons
   return {};
 }
 
-Status check_index_key(std::string_view index_name, const KeySchema& index,
-                       const kv::JsonTree& item) {
+Status check_index_key(std::string_view index_name, const KeySchema& index, const JsonTree& item) {
   return check_index_key(index_name, index, stored_key(index, item));
 }
 

@@ -46,11 +46,10 @@ Status check_key_value(const KeySchema& schema, std::string_view attribute, cons
 /// Nothing if the index omits the item: a key attribute is absent, or check_index_key() fails.
 /// A tree is a parsed stored item.
 std::optional<std::string> index_term(const KeySchema& index, const Item& item);
-std::optional<std::string> index_term(const KeySchema& index, const kv::JsonTree& item);
+std::optional<std::string> index_term(const KeySchema& index, const JsonTree& item);
 /// Rejects a key attribute of an index that is empty, too long or of another type.
 Status check_index_key(std::string_view index_name, const KeySchema& index, const Item& item);
-Status check_index_key(std::string_view index_name, const KeySchema& index,
-                       const kv::JsonTree& item);
+Status check_index_key(std::string_view index_name, const KeySchema& index, const JsonTree& item);
 
 /// What a Query selects.
 struct KeyCondition {

@@ -3,7 +3,7 @@
 #include "base/base64.hpp"
 #include "dynamodb/number.hpp"
 #include "dynamodb/wire.hpp"
-#include "kv/model/types/json_value.hpp"
+#include "json/json_string.hpp"
 
 #include <utility>
 
@@ -21,9 +21,9 @@ void append_stored_attributes(std::string& out, const Item& item) {
   for (const Attribute& attribute : item) {
     if (out.back() != '{') out += ',';
     if (attribute.name.starts_with('$'))
-      kv::append_json_string(out, escaped_name(attribute.name));
+      append_json_string(out, escaped_name(attribute.name));
     else
-      kv::append_json_string(out, attribute.name);
+      append_json_string(out, attribute.name);
     out += ':';
     append_stored(out, attribute.value);
   }
@@ -31,7 +31,7 @@ void append_stored_attributes(std::string& out, const Item& item) {
 }
 
 void append_unwrapped(std::string& out, const Value& value) {
-  if (value.type == Type::string) return kv::append_json_string(out, value.bytes);
+  if (value.type == Type::string) return append_json_string(out, value.bytes);
   if (value.type == Type::map) return append_stored_attributes(out, value.attributes);
   if (value.type == Type::number || value.type == Type::boolean) {
     out += value.bytes;
@@ -115,8 +115,7 @@ class Transcoder {
       out_ += '"';
       out_ += quoted.substr(1 + escape);
       out_ += ':';
-      if (size_ != nullptr)
-        *size_ += kv::json_characters(quoted, buffer_).size() - escape + overhead;
+      if (size_ != nullptr) *size_ += json_characters(quoted, buffer_).size() - escape + overhead;
       if (!value(field)) return false;
     }
     out_ += '}';
@@ -130,7 +129,7 @@ class Transcoder {
     if (type == Type::map || type == Type::list) return document(json);
     if (type == Type::string) {
       out_.append("{\"S\":").append(text).push_back('}');
-      if (size_ != nullptr) *size_ += kv::json_characters(text, buffer_).size();
+      if (size_ != nullptr) *size_ += json_characters(text, buffer_).size();
     } else if (type == Type::number && text.find('e') == std::string_view::npos) {
       out_.append("{\"N\":\"").append(text).append("\"}");
       if (size_ != nullptr) *size_ += size_of_number(text);
@@ -182,9 +181,9 @@ void append_stored(std::string& out, const Value& value) {
 }
 
 std::optional<Item> from_stored(std::string_view stored) {
-  kv::JsonTree tree;
+  JsonTree tree;
   Item item;
-  if (!tree.parse_object(stored) || !read_stored_attributes({tree, kv::JsonTree::root}, item))
+  if (!tree.parse_object(stored) || !read_stored_attributes({tree, JsonTree::root}, item))
     return std::nullopt;
   return item;
 }
@@ -195,19 +194,18 @@ std::optional<Value> value_from_stored(Json json) {
   return value;
 }
 
-std::optional<Value> stored_attribute(const kv::JsonTree& item, std::string_view attribute) {
-  const std::optional<kv::JsonTree::Node> found =
-      attribute.starts_with('$') ? item.member(kv::JsonTree::root, escaped_name(attribute))
-                                 : item.member(kv::JsonTree::root, attribute);
+std::optional<Value> stored_attribute(const JsonTree& item, std::string_view attribute) {
+  const std::optional<JsonTree::Node> found =
+      attribute.starts_with('$') ? item.member(JsonTree::root, escaped_name(attribute))
+                                 : item.member(JsonTree::root, attribute);
   if (!found) return std::nullopt;
   return value_from_stored({item, *found});
 }
 
 bool append_stored_as_wire(std::string& out, std::string_view stored, std::size_t* size) {
-  kv::JsonTree tree;
+  JsonTree tree;
   if (size != nullptr) *size = 0;
-  return tree.parse_object(stored) &&
-         Transcoder(out, size).attributes({tree, kv::JsonTree::root}, 0);
+  return tree.parse_object(stored) && Transcoder(out, size).attributes({tree, JsonTree::root}, 0);
 }
 
 }  // namespace ouro::dynamodb

@@ -21,7 +21,7 @@ std::optional<Item> from_stored(std::string_view stored);
 std::optional<Value> value_from_stored(Json json);
 
 /// One attribute of a parsed item, without decoding the others. Nothing if absent or malformed.
-std::optional<Value> stored_attribute(const kv::JsonTree& item, std::string_view attribute);
+std::optional<Value> stored_attribute(const JsonTree& item, std::string_view attribute);
 
 /// Like append_wire() of from_stored(), without building the item. False if `stored` is not a JSON
 /// object; `out` is then unspecified. `size` receives size_of() the item.

@@ -2,7 +2,7 @@
 
 #include "base/base64.hpp"
 #include "dynamodb/number.hpp"
-#include "kv/model/types/json_value.hpp"
+#include "json/json_string.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -20,7 +20,7 @@ Error empty_set(Type type) {
 Error repeating_set(Json elements) {
   std::string listed, buffer;
   for (const Json element : elements)
-    listed.append(", ").append(kv::json_characters(element.text(), buffer));
+    listed.append(", ").append(json_characters(element.text(), buffer));
   return invalid_parameter("Input collection [" + excerpt(listed.substr(2)) +
                            "] contains duplicates.");
 }
@@ -52,8 +52,7 @@ class WireReader {
     if (json && !json.is_object()) return json.mismatch("an object");
     Json content;
     for (const Json field : json) {
-      const std::optional<Type> type =
-          type_named(kv::json_characters(field.quoted_name(), buffer_));
+      const std::optional<Type> type = type_named(json_characters(field.quoted_name(), buffer_));
       if (!type || !field) continue;
       if (content) return not_one_type("has more than one datatypes set");
       content = field;
@@ -106,7 +105,7 @@ class WireReader {
 
   Status read_scalar(Json json, Value& value) {
     if (!json.is_string()) return json.mismatch("a string");
-    const std::string_view text = kv::json_characters(json.text(), buffer_);
+    const std::string_view text = json_characters(json.text(), buffer_);
     if (value.type == Type::string) {
       value.bytes = text;
     } else if (value.type == Type::number) {
@@ -126,7 +125,7 @@ class WireReader {
 };
 
 void append_wire_content(std::string& out, const Value& value) {
-  if (value.type == Type::string) return kv::append_json_string(out, value.bytes);
+  if (value.type == Type::string) return append_json_string(out, value.bytes);
   if (value.type == Type::map) return append_wire(out, value.attributes);
   if (is_ordered(value.type)) {
     out.append(1, '"').append(text_of(value)).append(1, '"');
@@ -168,7 +167,7 @@ void append_wire(std::string& out, const Item& item) {
   out += '{';
   for (const Attribute& attribute : item) {
     if (out.back() != '{') out += ',';
-    kv::append_json_string(out, attribute.name);
+    append_json_string(out, attribute.name);
     out += ':';
     append_wire(out, attribute.value);
   }

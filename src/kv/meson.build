@@ -50,7 +50,6 @@ kv_units = {
     'model/types/document.cpp',
     'model/types/document_fields.cpp',
     'model/types/document_history.cpp',
-    'model/types/json_value.cpp',
     'model/types/member_key.cpp',
     'model/types/rendered.cpp',
     'model/types/replaced_fields.cpp',
@@ -62,7 +61,6 @@ kv_units = {
     'model/index/case_folding.cpp',
     'model/index/filter.cpp',
     'model/index/index_schema.cpp',
-    'model/index/json_tree.cpp',
     'model/index/path.cpp',
     'model/index/query.cpp',
     'model/index/query_plan.cpp',
@@ -272,7 +270,7 @@ kv_units = {
 
 kv_libraries = []
 foreach name, sources : kv_units
-  kv_libraries += static_library(name, sources, dependencies: [cluster, ring, engine, runtime, icu],
+  kv_libraries += static_library(name, sources, dependencies: [cluster, ring, engine, own_json, runtime, icu],
     override_options: no_unity.get(name, []))
 endforeach
-kv = declare_dependency(link_with: kv_libraries, dependencies: [cluster, ring, engine, runtime])
+kv = declare_dependency(link_with: kv_libraries, dependencies: [cluster, ring, engine, own_json, runtime])

@@ -92,10 +92,10 @@ TEST_CASE("a batch of numbers with many zeros has a bounded DynamoDB response") 
 std::string mutated(std::string_view text, Random& random) {
   constexpr std::array<std::string_view, 9> odd{"null", "{}", "[]",   "[null]", R"("")",
                                                 "0",    "-1", "1e99", "true"};
-  kv::JsonTree tree;
+  JsonTree tree;
   REQUIRE(tree.parse(text));
   const auto any_value = [&] {
-    return tree.text(static_cast<kv::JsonTree::Node>(1 + random.below(tree.after(0) - 1)));
+    return tree.text(static_cast<JsonTree::Node>(1 + random.below(tree.after(0) - 1)));
   };
   const std::string_view old = any_value();
   return std::string(text).replace(static_cast<std::size_t>(old.data() - text.data()), old.size(),
@@ -114,7 +114,7 @@ TEST_CASE("a mutated DynamoDB request gets a well-formed response or a client er
         const Expected<std::string> response = sample.respond(body.root());
         if (mutations == 0) REQUIRE(response.has_value());
         REQUIRE((response ? !body.root().error() : response.error().problem.status == 400));
-        REQUIRE(kv::JsonTree().parse_object(response ? *response : error_json(response.error())));
+        REQUIRE(JsonTree().parse_object(response ? *response : error_json(response.error())));
       }
     }
   }

@@ -47,7 +47,7 @@ TEST_CASE("an index omits items without a valid key, and accepts only an absent 
   CHECK(!index_term(schema, item_of(R"({"p":"a"})")));
   CHECK(check_index_key("i", schema, item_of(R"({"p":"a"})")));
   for (const char* stored : {R"({"p":"a","s":""})", R"({"p":"a","s":null})", R"({"s":1})"}) {
-    kv::JsonTree tree;
+    JsonTree tree;
     REQUIRE(tree.parse(stored));
     CHECK(!index_term(schema, tree));
     CHECK(!check_index_key("i", schema, tree));

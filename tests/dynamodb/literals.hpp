@@ -4,7 +4,7 @@
 #include "dynamodb/expressions.hpp"
 #include "dynamodb/stored.hpp"
 #include "dynamodb/wire.hpp"
-#include "kv/model/types/json_value.hpp"
+#include "json/json_string.hpp"
 
 #include <string>
 #include <string_view>
@@ -14,7 +14,7 @@ namespace ouro::dynamodb::literals {
 inline Item item_of(std::string_view stored) { return from_stored(stored).value(); }
 
 inline Result<Expressions> expressions_of(std::string_view body, const ExpressionUse& use) {
-  kv::JsonTree tree;
+  JsonTree tree;
   const Result<Json> request = parse_request(body, tree);
   if (!request) return request.error();
   return parse_expressions(*request, use);
@@ -24,7 +24,7 @@ inline Result<Expressions> expressions_of(std::string_view body, const Expressio
 inline Result<Expressions> expression(std::string_view kind, std::string_view text,
                                       std::string_view values = "") {
   std::string body = std::string("{\"").append(kind).append("Expression\":");
-  kv::append_json_string(body, text);
+  append_json_string(body, text);
   const Item listed = item_of(std::string("{\"list\":[").append(values).append("]}"));
   Item named;
   for (const Value& value : listed.front().value.elements)

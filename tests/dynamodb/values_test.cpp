@@ -14,7 +14,7 @@ namespace {
 using namespace literals;
 
 Result<Item> from_wire(const std::string& text) {
-  kv::JsonTree tree;
+  JsonTree tree;
   const Result<Json> json = parse_request(text, tree);
   if (!json) return json.error();
   return parse_item(*json);
@@ -118,7 +118,7 @@ TEST_CASE("random items survive both forms, and transcoding agrees with decoding
     REQUIRE(append_stored_as_wire(transcoded, stored, &size));
     REQUIRE(transcoded == wire);
     REQUIRE(size == size_of(item));
-    kv::JsonTree tree;
+    JsonTree tree;
     REQUIRE(tree.parse(stored));
     for (const Attribute& each : item) REQUIRE((stored_attribute(tree, each.name) == each.value));
   }

@@ -74,7 +74,7 @@ void try_operations(std::string_view input) {
     if (body.parse(input)) return;
     const api::ddb::Expected<std::string> response = operation.respond(body.root());
     check(response ? !body.root().error() : response.error().problem.status == 400);
-    check(kv::JsonTree().parse_object(response ? *response : error_json(response.error())));
+    check(JsonTree().parse_object(response ? *response : error_json(response.error())));
   }
 }
 
@@ -82,13 +82,13 @@ void try_input(std::string_view input) {
   try_operations(input);
   static const Item sample =
       *from_stored(R"({"p":"a","n":5,"l":[1,[2],{"k":null}],"m":{"k":true},"s":{"$NS":[1,2]}})");
-  kv::JsonTree tree;
+  JsonTree tree;
   if (const Result<Json> request = parse_request(input, tree); is_accepted(request))
     try_request(*request, sample);
   if (const auto item = from_stored(input)) check_item(*item);
   std::string transcoded;
   if (append_stored_as_wire(transcoded, input))
-    check(tree.parse(transcoded, 2 * request_nesting_max));
+    check(tree.parse(transcoded, {2 * request_nesting_max}));
   if (const auto condition = decode_condition(input)) try_condition(*condition, sample);
   if (const auto keyed = decode_update(input)) try_update(keyed->update, sample);
 }

@@ -1,9 +1,9 @@
 // JSON values and queries, one per line. The two parsers must agree, terms must sort like exact
 // terms, and the first position of a match must be one of its rows, within the query's range.
 #include "base/check.hpp"
+#include "json/json_value.hpp"
 #include "kv/model/index/query.hpp"
 #include "kv/model/index/term.hpp"
-#include "kv/model/types/json_value.hpp"
 #include "tests/indexes/listed_rows.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
+#include "json/json_value.hpp"
 #include "kv/model/index/query.hpp"
 #include "kv/model/index/query_plan.hpp"
-#include "kv/model/types/json_value.hpp"
 #include "tests/support/catch.hpp"
 
 #include <string>

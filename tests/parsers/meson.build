@@ -38,11 +38,11 @@ if get_option('b_sanitize').contains('address')
       'kv/model/object', 'kv/model/passed', 'kv/model/record', 'kv/model/retries', 'kv/model/shown',
       'kv/model/storage_key', 'kv/scan/cursor_seal', 'kv/scan/list_cursor', 'kv/scan/page_wire', 'kv/wire/bundle',
       'kv/model/archive_row', 'kv/wire/transfer_wire', 'kv/wire/wire', 'kv/wire/wire_parts', 'kv/model/partial_record',
-      'kv/model/index/filter', 'kv/model/index/index_schema', 'kv/model/index/json_tree', 'kv/model/index/path',
+      'kv/model/index/filter', 'kv/model/index/index_schema', 'kv/model/index/path',
       'kv/model/index/query', 'kv/model/index/term', 'kv/model/index/aggregation', 'kv/model/index/case_folding',
       'kv/model/index/query_plan', 'kv/model/index/tuples',
       'kv/model/merge', 'kv/model/sessions', 'kv/model/stamp', 'kv/model/types/counter', 'kv/model/types/document',
-      'kv/model/types/json_value', 'kv/model/types/member_key', 'kv/model/types/rendered', 'kv/model/types/share',
+      'kv/model/types/member_key', 'kv/model/types/rendered', 'kv/model/types/share',
       'kv/model/types/typed_write', 'kv/model/archived_request', 'kv/model/types/document_history',
       'kv/model/types/document_fields', 'kv/model/types/replaced_fields', 'kv/model/corrections'],
   }
@@ -56,7 +56,7 @@ if get_option('b_sanitize').contains('address')
     decoder_libraries += static_library(unit, sources, override_options: unit == 'kv_decoders' ? ['unity=off'] : [],
       dependencies: [cluster, json, fmt, libcrypto, zlib, zstd, expat, icu])
   endforeach
-  decoders = declare_dependency(link_with: decoder_libraries, dependencies: cluster)
+  decoders = declare_dependency(link_with: decoder_libraries, dependencies: [cluster, own_json])
 
   parser_tests = files('../cluster/state_fixture.cpp')
   foreach name : [

@@ -13,7 +13,7 @@ namespace {
 Result<std::size_t> add_matches(std::vector<kv::Listed>& keys, const kv::QueryBody& query,
                                 std::size_t limit, kv::QueryPage& page, std::size_t& bytes) {
   std::size_t examined = 0;
-  kv::JsonTree document;
+  JsonTree document;
   for (; examined < keys.size() && page.items.size() < limit && bytes < kv::query_page_bytes_max;
        ++examined) {
     kv::Listed& listed = keys[examined];

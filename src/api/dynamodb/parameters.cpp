@@ -79,10 +79,10 @@ std::optional<ApiError> RequestBody::parse(std::string_view text) {
   return std::nullopt;
 }
 
-Parameter::Parameter(RequestBody& body, kv::JsonTree::Node node)
+Parameter::Parameter(RequestBody& body, JsonTree::Node node)
     : body_(&body), node_(node), present_(body.tree_.text(node).front() != 'n') {}
 
-const kv::JsonTree& Parameter::tree() const { return body_->tree_; }
+const JsonTree& Parameter::tree() const { return body_->tree_; }
 
 Parameter Parameter::operator[](std::string_view name) const {
   const bool is_object = is('{', "an object");
@@ -103,9 +103,9 @@ Parameter Parameter::required() const {
 void Parameter::allow(Names names, Names more) const {
   if (!is('{', "an object")) return;
   std::string buffer;
-  tree().for_each_child(node_, [&](kv::JsonTree::Node member) {
+  tree().for_each_child(node_, [&](JsonTree::Node member) {
     if (body_->fatal_ || !Parameter(*body_, member)) return;
-    const std::string_view given = kv::json_characters(tree().quoted_name(member), buffer);
+    const std::string_view given = json_characters(tree().quoted_name(member), buffer);
     if (std::ranges::find(names, given) == names.end() &&
         std::ranges::find(more, given) == more.end())
       body_->fatal_ = invalid("The parameter " + std::string(given.substr(0, quoted_size_max)) +
@@ -116,7 +116,7 @@ void Parameter::allow(Names names, Names more) const {
 std::string Parameter::text(std::size_t least, std::size_t most) const {
   if (!is('"', "a string")) return {};
   std::string buffer;
-  const std::string_view value = kv::json_characters(tree().text(node_), buffer);
+  const std::string_view value = json_characters(tree().text(node_), buffer);
   if (least > 0 || value.size() > most) {
     const auto characters = std::ranges::count_if(value, [](char c) { return (c & 0xc0) != 0x80; });
     check_length(static_cast<std::size_t>(characters), least, most);
@@ -200,7 +200,7 @@ std::vector<Parameter> Parameter::members(std::size_t least, std::size_t most) c
 std::vector<Parameter> Parameter::children(std::size_t least, std::size_t most) const {
   std::vector<Parameter> all;
   if (!check_length(size(), least, most)) return all;
-  tree().for_each_child(node_, [&](kv::JsonTree::Node child) {
+  tree().for_each_child(node_, [&](JsonTree::Node child) {
     if (const Parameter each = Parameter(*body_, child).required()) all.push_back(each);
   });
   return all;
@@ -216,7 +216,7 @@ void Parameter::violates(std::string_view constraint) const {
   if (present_) {
     std::string buffer;
     std::string_view given = tree().text(node_);
-    if (tree().is_string(node_)) given = kv::json_characters(given, buffer);
+    if (tree().is_string(node_)) given = json_characters(given, buffer);
     value = '\'' + std::string(given.substr(0, quoted_size_max));
     if (given.size() > quoted_size_max) value.append("...").append(1, given.back());
     value += '\'';
@@ -257,10 +257,10 @@ bool Parameter::check_length(std::size_t length, std::size_t least, std::size_t 
 /// Searches from the root, so that a valid request does not pay for paths.
 std::string Parameter::path() const {
   std::string steps;
-  for (kv::JsonTree::Node at = kv::JsonTree::root; at != node_;) {
-    const kv::JsonTree::Node parent = at;
+  for (JsonTree::Node at = JsonTree::root; at != node_;) {
+    const JsonTree::Node parent = at;
     std::size_t position = 0;
-    tree().for_each_child(parent, [&](kv::JsonTree::Node child) {
+    tree().for_each_child(parent, [&](JsonTree::Node child) {
       if (child > node_) return;
       at = child;
       ++position;

@@ -11,7 +11,7 @@
 
 #include "api/dynamodb/api_error.hpp"
 #include "dynamodb/json.hpp"
-#include "kv/model/index/json_tree.hpp"
+#include "json/json_tree.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -74,9 +74,9 @@ class Parameter {
 
  private:
   friend class RequestBody;
-  Parameter(RequestBody& body, kv::JsonTree::Node node);
+  Parameter(RequestBody& body, JsonTree::Node node);
 
-  const kv::JsonTree& tree() const;
+  const JsonTree& tree() const;
   /// Whether it is present and begins with `first`. Notes another type.
   bool is(char first, std::string_view type) const;
   void note_type(std::string_view type) const;
@@ -86,7 +86,7 @@ class Parameter {
   std::string path() const;
 
   RequestBody* body_;
-  kv::JsonTree::Node node_;     // of the object around it, if `missing_` is set
+  JsonTree::Node node_;         // of the object around it, if `missing_` is set
   std::string_view missing_{};  // the name of a member that the object lacks
   bool present_;
   bool orphan_ = false;  // the object around it is absent
@@ -99,13 +99,13 @@ class RequestBody {
 
   std::optional<ApiError> parse(std::string_view text);
   /// After a successful parse().
-  Parameter root() { return {*this, kv::JsonTree::root}; }
+  Parameter root() { return {*this, JsonTree::root}; }
 
  private:
   friend class Parameter;
 
   std::string_view bucket_;
-  kv::JsonTree tree_;
+  JsonTree tree_;
   std::optional<ApiError> fatal_;  // the first wrong type, unknown member or foreign ARN
   std::vector<std::string> violations_;
 };

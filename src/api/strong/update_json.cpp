@@ -14,10 +14,10 @@ Checked<UpdateRequest> parse_update(std::string_view body) {
   if (auto problem =
           problem_with_query_json(body, {"where", "prefix", "reverse", "limit", "patch", "delete"}))
     return *std::move(problem);
-  kv::JsonTree tree;
+  JsonTree tree;
   if (!tree.parse(body)) return Problem(400, "bad_body", tree.problem());
   const auto member = [&tree](std::string_view name, std::string_view absent) {
-    const auto node = tree.member(kv::JsonTree::root, name);
+    const auto node = tree.member(JsonTree::root, name);
     return std::string(node ? tree.text(*node) : absent);
   };
 

@@ -7,8 +7,8 @@
 #include "cli/exit_code.hpp"
 #include "cli/interchange/batch_client.hpp"
 #include "cli/report.hpp"
+#include "json/json_value.hpp"
 #include "kv/model/index/query.hpp"
-#include "kv/model/types/json_value.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>
@@ -27,7 +27,7 @@ struct QueryArguments {
   bool scan = false, snapshot = false;
 };
 
-Request query_request(const QueryArguments& arguments, const kv::JsonValue& query) {
+Request query_request(const QueryArguments& arguments, const JsonValue& query) {
   Request request{"POST", "/v1/query/" + percent_encode(arguments.bucket, false)};
   if (!arguments.scan) request.target += "/" + percent_encode(arguments.index, false);
   char separator = '?';
@@ -38,30 +38,29 @@ Request query_request(const QueryArguments& arguments, const kv::JsonValue& quer
   add("scope=", arguments.scope);
   add("consistency=", arguments.consistency);
   add("snapshot=", arguments.snapshot ? "1" : "");
-  kv::append_json(request.body, query);
+  append_json(request.body, query);
   request.fields.emplace_back("Content-Type", "application/json");
   return request;
 }
 
-void set_query_member(kv::JsonValue& query, const std::string& name, std::string_view json) {
-  std::erase_if(query.members, [&name](const kv::JsonMember& each) { return each.name == name; });
+void set_query_member(JsonValue& query, const std::string& name, std::string_view json) {
+  std::erase_if(query.members, [&name](const JsonMember& each) { return each.name == name; });
   query.members.push_back({name, {std::string(json), {}}});
 }
 
 /// The text of a member; empty if it is absent.
-std::string_view member_text(const kv::JsonTree& tree, kv::JsonTree::Node object,
-                             std::string_view name) {
+std::string_view member_text(const JsonTree& tree, JsonTree::Node object, std::string_view name) {
   const auto member = tree.is_object(object) ? tree.member(object, name) : std::nullopt;
   return member ? tree.text(*member) : std::string_view();
 }
 
-std::string match_line(const kv::JsonTree& page, kv::JsonTree::Node item, bool json) {
+std::string match_line(const JsonTree& page, JsonTree::Node item, bool json) {
   if (json) return for_standard_output(std::string(page.text(item))) + "\n";
   std::string buffer, key;
   if (const std::string_view text = member_text(page, item, "key"); text.starts_with('"'))
-    key = kv::json_characters(text, buffer);
+    key = json_characters(text, buffer);
   else if (const auto encoded = member_text(page, item, "key_base64"); encoded.starts_with('"'))
-    key = "base64:" + std::string(kv::json_characters(encoded, buffer));
+    key = "base64:" + std::string(json_characters(encoded, buffer));
   return for_standard_output(key) + "\t" +
          for_standard_output(std::string(member_text(page, item, "document"))) + "\n";
 }
@@ -71,7 +70,7 @@ std::string totals_text(const kv::Aggregation& wanted, const QueryTotals& totals
   const std::string text = wanted.json(totals);
   if (json) return for_standard_output(text) + "\n";
   if (wanted.only_counts()) return std::to_string(totals.overall.count) + "\n";
-  kv::JsonTree tree;
+  JsonTree tree;
   check(tree.parse(text));
   std::vector<std::string> heading{"COUNT"};
   if (!wanted.group_by.empty()) heading.insert(heading.begin(), "GROUP");
@@ -79,25 +78,24 @@ std::string totals_text(const kv::Aggregation& wanted, const QueryTotals& totals
   if (!wanted.min.empty()) heading.emplace_back("MIN");
   if (!wanted.max.empty()) heading.emplace_back("MAX");
   std::vector<std::vector<std::string>> rows(1, heading);
-  const auto add_row = [&](kv::JsonTree::Node object) {
+  const auto add_row = [&](JsonTree::Node object) {
     std::vector<std::string>& row = rows.emplace_back();
-    tree.for_each_child(object,
-                        [&](kv::JsonTree::Node cell) { row.emplace_back(tree.text(cell)); });
+    tree.for_each_child(object, [&](JsonTree::Node cell) { row.emplace_back(tree.text(cell)); });
   };
-  if (const auto groups = tree.member(kv::JsonTree::root, "groups"))
+  if (const auto groups = tree.member(JsonTree::root, "groups"))
     tree.for_each_child(*groups, add_row);
   else
-    add_row(kv::JsonTree::root);
+    add_row(JsonTree::root);
   return aligned(rows);
 }
 
-void set_page_limit(kv::JsonValue& query, std::uint64_t wanted) {
+void set_page_limit(JsonValue& query, std::uint64_t wanted) {
   set_query_member(query, "limit",
                    std::to_string(std::min<std::uint64_t>(wanted, kv::query_limit_max)));
 }
 
 /// Follows the cursor until the query's limit is reached, or to the end.
-int print_matches(client::Client& client, const QueryArguments& arguments, kv::JsonValue query,
+int print_matches(client::Client& client, const QueryArguments& arguments, JsonValue query,
                   const kv::QueryBody& parsed) {
   std::uint64_t count = 0;
   QueryTotals totals;
@@ -109,17 +107,17 @@ int print_matches(client::Client& client, const QueryArguments& arguments, kv::J
     request.only_reads = true;
     const Result<client::Answer> answer = pages.send(std::move(request));
     if (!answer || !answer->ok()) return tell_failure(answer, false);
-    kv::JsonTree page;
-    if (!page.parse_object(answer->body) || !page.member(kv::JsonTree::root, "more")) {
+    JsonTree page;
+    if (!page.parse_object(answer->body) || !page.member(JsonTree::root, "more")) {
       say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
       return failed;
     }
     // The cursor stays JSON text, as the next request needs it.
-    pager.advance(*answer, std::string(member_text(page, kv::JsonTree::root, "cursor")));
+    pager.advance(*answer, std::string(member_text(page, JsonTree::root, "cursor")));
     accept_missed(pager, false, warned);
     std::string lines;
-    if (const auto items = page.member(kv::JsonTree::root, "items"))
-      page.for_each_child(*items, [&](kv::JsonTree::Node item) {
+    if (const auto items = page.member(JsonTree::root, "items"))
+      page.for_each_child(*items, [&](JsonTree::Node item) {
         lines += match_line(page, item, arguments.reach.json);
         ++count;
       });
@@ -150,16 +148,16 @@ int run_query(const QueryArguments& given) {
   }
   if (arguments.query.empty()) arguments.query = "{}";
   // The command's limit may span several pages.
-  kv::JsonTree tree;
+  JsonTree tree;
   const std::optional<std::uint64_t> limit =
       tree.parse_object(arguments.query)
-          ? parse_integer<std::uint64_t>(member_text(tree, kv::JsonTree::root, "limit"))
+          ? parse_integer<std::uint64_t>(member_text(tree, JsonTree::root, "limit"))
           : std::nullopt;
   if (limit) {
-    kv::JsonValue first_page = *kv::parse_json_value(arguments.query);
+    JsonValue first_page = *parse_json_value(arguments.query);
     set_page_limit(first_page, *limit);
     arguments.query.clear();
-    kv::append_json(arguments.query, first_page);
+    append_json(arguments.query, first_page);
   }
   kv::Outcome<kv::QueryBody> parsed = kv::parse_query(arguments.query);
   if (!parsed) {
@@ -167,7 +165,7 @@ int run_query(const QueryArguments& given) {
     return wrong_usage;
   }
   parsed->limit = limit;
-  const kv::JsonValue query = *kv::parse_json_value(arguments.query);
+  const JsonValue query = *parse_json_value(arguments.query);
   return with_client(arguments.reach, query_request(arguments, query), [&](client::Client& client) {
     return print_matches(client, arguments, query, *parsed);
   });
@@ -175,32 +173,32 @@ int run_query(const QueryArguments& given) {
 
 /// Prints the response to an update, and returns the exit code.
 int print_updated(const std::string& body, bool json) {
-  kv::JsonTree result;
+  JsonTree result;
   const auto items =
-      result.parse_object(body) ? result.member(kv::JsonTree::root, "items") : std::nullopt;
+      result.parse_object(body) ? result.member(JsonTree::root, "items") : std::nullopt;
   if (!items) {
     say_error("cannot parse the response; the server may be a newer Ouro or another service", "");
     return indeterminate;
   }
   std::string lines;
   result.for_each_child(*items,
-                        [&](kv::JsonTree::Node item) { lines += match_line(result, item, false); });
-  if (!print_data(json ? for_standard_output(std::string(result.text(kv::JsonTree::root))) + "\n"
+                        [&](JsonTree::Node item) { lines += match_line(result, item, false); });
+  if (!print_data(json ? for_standard_output(std::string(result.text(JsonTree::root))) + "\n"
                        : lines))
     return failed;
-  if (const auto unknown = member_text(result, kv::JsonTree::root, "unknown"); unknown != "[]") {
+  if (const auto unknown = member_text(result, JsonTree::root, "unknown"); unknown != "[]") {
     say_error("these keys may or may not have been changed: " + std::string(unknown),
               "read them before you repeat the update");
     return indeterminate;
   }
-  if (const auto stopped = result.member(kv::JsonTree::root, "stopped")) {
+  if (const auto stopped = result.member(JsonTree::root, "stopped")) {
     say_error("the update stopped after the listed keys: " +
                   std::string(member_text(result, *stopped, "detail")),
               "");
     return failed;
   }
   if (!lines.empty()) return done;
-  if (member_text(result, kv::JsonTree::root, "more") == "false") {
+  if (member_text(result, JsonTree::root, "more") == "false") {
     say_error("no key matches; nothing was changed", "");
     return not_found;
   }

@@ -4,7 +4,7 @@
 #include "api/http/text.hpp"
 #include "base/decimal.hpp"
 #include "cli/interchange/json_scanner.hpp"
-#include "kv/model/index/json_tree.hpp"
+#include "json/json_tree.hpp"
 
 #include <algorithm>
 #include <array>
@@ -52,7 +52,7 @@ bool is_missing_cell(std::string_view cell) {
 
 bool looks_numeric(std::string_view cell) {
   const std::string_view text = api::trimmed(cell);
-  return Decimal::parse(text) && kv::JsonTree().parse(text);
+  return Decimal::parse(text) && JsonTree().parse(text);
 }
 
 Result<std::string> cell_as_json(std::string_view cell, ColumnType type) {
@@ -69,7 +69,7 @@ Result<std::string> cell_as_json(std::string_view cell, ColumnType type) {
     if (is_any_word(text, {"false", "f", "no", "n", "0"})) return std::string("false");
     return Error{ErrorCode::invalid_argument, "true, false, yes, no, 1 or 0"};
   }
-  kv::JsonTree tree;
+  JsonTree tree;
   if (tree.parse(text)) return single_line_json(std::string(text));
   return Error{ErrorCode::invalid_argument, "JSON (" + tree.problem() + ")"};
 }

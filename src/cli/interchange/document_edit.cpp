@@ -1,7 +1,7 @@
 #include "cli/interchange/document_edit.hpp"
 
 #include "cli/interchange/record.hpp"
-#include "kv/model/types/json_value.hpp"
+#include "json/json_value.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -9,43 +9,43 @@
 namespace ouro::cli {
 namespace {
 
-Result<kv::JsonValue> parse_document_text(std::string_view text) {
-  Result<kv::JsonValue> value = kv::parse_json_value(text);
+Result<JsonValue> parse_document_text(std::string_view text) {
+  Result<JsonValue> value = parse_json_value(text);
   if (value && !value->is_object())
     return Error{ErrorCode::invalid_argument, "a document must be a JSON object"};
   return value;
 }
 
 // Here and below, the parser's limit on nesting bounds the recursion.
-void append_indented(std::string& out, const kv::JsonValue& value, std::size_t depth) {
-  if (value.members.empty()) return kv::append_json(out, value);
+void append_indented(std::string& out, const JsonValue& value, std::size_t depth) {
+  if (value.members.empty()) return append_json(out, value);
   const char* separator = "{\n";
-  for (const kv::JsonMember& member : value.members) {
+  for (const JsonMember& member : value.members) {
     out.append(std::exchange(separator, ",\n")).append(2 * (depth + 1), ' ');
-    kv::append_json_string(out, member.name);
+    append_json_string(out, member.name);
     out += ": ";
     append_indented(out, member.value, depth + 1);
   }
   out.append("\n").append(2 * depth, ' ').append("}");
 }
 
-const kv::JsonValue* field_named(const kv::JsonValue& object, const std::string& name) {
-  const auto found = std::ranges::lower_bound(object.members, name, {}, &kv::JsonMember::name);
+const JsonValue* field_named(const JsonValue& object, const std::string& name) {
+  const auto found = std::ranges::lower_bound(object.members, name, {}, &JsonMember::name);
   return found != object.members.end() && found->name == name ? &found->value : nullptr;
 }
 
 /// `after` is an object. `before` may be any value: a patch replaces one that is no object.
-Result<kv::JsonValue> object_difference(const kv::JsonValue& before, const kv::JsonValue& after,
-                                        const std::string& path) {
-  const kv::JsonValue empty;
-  kv::JsonValue patch;
-  for (const kv::JsonMember& old_field : before.members)
+Result<JsonValue> object_difference(const JsonValue& before, const JsonValue& after,
+                                    const std::string& path) {
+  const JsonValue empty;
+  JsonValue patch;
+  for (const JsonMember& old_field : before.members)
     if (field_named(after, old_field.name) == nullptr)
       patch.members.push_back({old_field.name, {"null", {}}});
   for (const auto& [name, value] : after.members) {
-    const kv::JsonValue* const old = field_named(before, name);
+    const JsonValue* const old = field_named(before, name);
     if (value.is_object()) {
-      Result<kv::JsonValue> inner =
+      Result<JsonValue> inner =
           object_difference(old != nullptr ? *old : empty, value, path + name + ".");
       if (!inner) return inner;
       if (old == nullptr || !old->is_object() || !inner->members.empty())
@@ -57,14 +57,14 @@ Result<kv::JsonValue> object_difference(const kv::JsonValue& before, const kv::J
       patch.members.push_back({name, value});
     }
   }
-  std::ranges::sort(patch.members, {}, &kv::JsonMember::name);
+  std::ranges::sort(patch.members, {}, &JsonMember::name);
   return patch;
 }
 
 }  // namespace
 
 Result<std::string> indented_document(std::string_view document) {
-  const Result<kv::JsonValue> value = parse_document_text(document);
+  const Result<JsonValue> value = parse_document_text(document);
   if (!value) return value.error();
   std::string text;
   append_indented(text, *value, 0);
@@ -72,14 +72,14 @@ Result<std::string> indented_document(std::string_view document) {
 }
 
 Result<std::string> merge_patch_between(std::string_view before, std::string_view after) {
-  const Result<kv::JsonValue> old_value = parse_document_text(before);
+  const Result<JsonValue> old_value = parse_document_text(before);
   if (!old_value) return old_value.error();
-  const Result<kv::JsonValue> new_value = parse_document_text(after);
+  const Result<JsonValue> new_value = parse_document_text(after);
   if (!new_value) return new_value.error();
-  const Result<kv::JsonValue> patch = object_difference(*old_value, *new_value, "");
+  const Result<JsonValue> patch = object_difference(*old_value, *new_value, "");
   if (!patch) return patch.error();
   std::string text;
-  kv::append_json(text, *patch);
+  append_json(text, *patch);
   return text;
 }
 

@@ -2,8 +2,8 @@
 
 #include "base/decimal.hpp"
 #include "base/text.hpp"
+#include "json/json_value.hpp"
 #include "kv/model/index/path.hpp"
-#include "kv/model/types/json_value.hpp"
 #include "strong/model/numbers.hpp"
 
 #include <algorithm>
@@ -13,11 +13,8 @@
 namespace ouro::strong {
 namespace {
 
-using kv::JsonMember;
-using kv::JsonValue;
-
 Outcome<JsonValue> parse_json_object(std::string_view text, FailureCode code, std::string what) {
-  Result<JsonValue> value = kv::parse_json_value(text);
+  Result<JsonValue> value = parse_json_value(text);
   if (value && value->is_object()) return std::move(*value);
   what += " is not a JSON object";
   return Failure{code, value ? what : what + ": " + value.error().message};
@@ -33,7 +30,7 @@ Outcome<JsonValue> parse_patch_object(std::string_view patch) {
 
 std::string json_text_of(const JsonValue& value) {
   std::string text;
-  kv::append_json(text, value);
+  append_json(text, value);
   return text;
 }
 
@@ -93,7 +90,7 @@ std::string number_text_of(const JsonValue& field) { return field.is_null() ? "0
 bool scalars_equal(const JsonValue& a, const JsonValue& b) {
   if (a.text == b.text) return true;
   if (a.text.starts_with('"') && b.text.starts_with('"'))
-    return kv::json_string_of(a) == kv::json_string_of(b);
+    return json_string_of(a) == json_string_of(b);
   const std::optional<Decimal> number = Decimal::parse(a.text);
   return number && number == Decimal::parse(b.text);
 }
@@ -161,7 +158,7 @@ Outcome<std::string> field_number(std::string_view document, std::string_view pa
 
 Outcome<bool> field_equals(std::string_view document, std::string_view path,
                            std::string_view scalar) {
-  const Result<JsonValue> wanted = kv::parse_json_value(scalar);
+  const Result<JsonValue> wanted = parse_json_value(scalar);
   if (!wanted || wanted->is_object() || wanted->text.starts_with('['))
     return Failure{FailureCode::invalid_argument,
                    "a field can be compared with a string, a number, a boolean or null"};

@@ -1,7 +1,7 @@
 #include "kv/model/types/document.hpp"
 
 #include "base/random.hpp"
-#include "kv/model/types/json_value.hpp"
+#include "json/json_value.hpp"
 #include "tests/kv/types/typed_replica.hpp"
 #include "tests/support/catch.hpp"
 

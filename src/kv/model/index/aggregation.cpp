@@ -1,8 +1,8 @@
 #include "kv/model/index/aggregation.hpp"
 
 #include "base/text.hpp"
+#include "json/json_string.hpp"
 #include "kv/model/index/term.hpp"
-#include "kv/model/types/json_value.hpp"
 
 #include <algorithm>
 #include <cstdint>

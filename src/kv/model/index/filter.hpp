@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "kv/model/index/json_tree.hpp"
+#include "json/json_tree.hpp"
 #include "kv/model/index/path.hpp"
 
 #include <cstddef>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "kv/model/index/json_tree.hpp"
+#include "json/json_tree.hpp"
 
 #include <boost/container/small_vector.hpp>
 

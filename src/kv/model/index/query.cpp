@@ -1,8 +1,8 @@
 #include "kv/model/index/query.hpp"
 
 #include "base/text.hpp"
+#include "json/json_value.hpp"
 #include "kv/model/failure.hpp"
-#include "kv/model/types/json_value.hpp"
 
 #include <algorithm>
 #include <utility>

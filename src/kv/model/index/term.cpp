@@ -1,8 +1,8 @@
 #include "kv/model/index/term.hpp"
 
 #include "base/coding.hpp"
+#include "json/json_tree.hpp"
 #include "kv/model/index/case_folding.hpp"
-#include "kv/model/index/json_tree.hpp"
 
 #include <algorithm>
 #include <cstdint>

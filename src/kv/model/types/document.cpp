@@ -2,10 +2,10 @@
 
 #include "base/check.hpp"
 #include "base/coding.hpp"
+#include "json/json_value.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/types/document_fields.hpp"
 #include "kv/model/types/document_history.hpp"
-#include "kv/model/types/json_value.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/model/types/replaced_fields.hpp"
 

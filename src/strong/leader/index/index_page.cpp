@@ -240,7 +240,7 @@ class IndexWalk {
   kv::QueryBody query_;
   std::unique_ptr<kv::QueryPlan> plan_;    // null for a scan
   std::vector<ParsedIndexRow> oversized_;  // matches that are still ahead, the nearest last
-  kv::JsonTree document_;
+  JsonTree document_;
   std::size_t bytes_ = 0, visited_ = 0;
   Page page_;
   PagePositions found_;

@@ -44,7 +44,7 @@ Failure too_many_index_rows() {
 }
 
 Outcome<KeyEntries> entries_of_malformed(const SharedIndexes& indexes, std::string_view key,
-                                         const kv::JsonTree& document) {
+                                         const JsonTree& document) {
   if (const ShardIndex* const index = unique_index_of(indexes, key))
     return Failure{
         FailureCode::not_a_document,
@@ -80,9 +80,9 @@ class IndexUpdate {
   };
 
   Outcome<KeyEntries> new_entries(const SharedIndexes& indexes, const KeyWrite& write) const {
-    kv::JsonTree document;
+    JsonTree document;
     const std::string_view value = write.row.value.view();
-    if (write.row.etag == 0 || !kv::JsonTree::begins_object(value)) return KeyEntries();
+    if (write.row.etag == 0 || !JsonTree::begins_object(value)) return KeyEntries();
     if (!document.parse(value)) return entries_of_malformed(indexes, write.key, document);
     for (const SharedIndex& index : indexes)
       if (index->covers(write.key))

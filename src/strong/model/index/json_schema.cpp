@@ -33,7 +33,7 @@ std::shared_ptr<const JsonSchema> JsonSchema::decode(std::string_view bytes) {
 }
 
 std::vector<IndexEntry> JsonSchema::entries_of(std::string_view key,
-                                               const kv::JsonTree& document) const {
+                                               const JsonTree& document) const {
   kv::RecordRows found = rows_.rows_of_value(key, document);
   std::vector<IndexEntry> entries;
   entries.reserve(found.rows.size());
@@ -44,8 +44,8 @@ std::vector<IndexEntry> JsonSchema::entries_of(std::string_view key,
   return entries;
 }
 
-bool JsonSchema::add_claims(const KeyLayout& layout, std::string_view key,
-                            const kv::JsonTree& document, std::vector<std::string>& claims) const {
+bool JsonSchema::add_claims(const KeyLayout& layout, std::string_view key, const JsonTree& document,
+                            std::vector<std::string>& claims) const {
   const std::optional<std::string_view> partition = rows_.partition_of(key);
   if (!unique() || !partition) return true;
   const auto found = kv::unique_tuples_of(rows_.layout(), document, kv::record_rows_max);
@@ -72,7 +72,7 @@ std::optional<std::string> JsonSchema::claim_of_matches(const KeyLayout& layout,
         .append("\":")
         .append(operand);
   }
-  kv::JsonTree document;
+  JsonTree document;
   check(document.parse(operands.append("}")));
   const auto found = kv::unique_tuples_of(flat, document, 1);
   if (!found || found->tuples.empty()) return std::nullopt;

@@ -27,11 +27,10 @@ class JsonSchema final : public RowSchema {
   const kv::IndexSchema& rows() const { return rows_; }
   bool unique() const { return definition_.unique; }
 
-  std::vector<IndexEntry> entries_of(std::string_view key,
-                                     const kv::JsonTree& document) const override;
+  std::vector<IndexEntry> entries_of(std::string_view key, const JsonTree& document) const override;
 
   /// Appends the claims of a key, if the index is unique. False if they are too many.
-  bool add_claims(const KeyLayout& layout, std::string_view key, const kv::JsonTree& document,
+  bool add_claims(const KeyLayout& layout, std::string_view key, const JsonTree& document,
                   std::vector<std::string>& claims) const;
   /// The claim that every match of `filter` in the partition has, if there is one.
   std::optional<std::string> claim_of_matches(const KeyLayout& layout, std::string_view partition,

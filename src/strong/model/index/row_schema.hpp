@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro {
 class JsonTree;
 }
 
@@ -42,10 +42,10 @@ class RowSchema {
   /// The rows of a key whose value is the JSON object `document`, with distinct positions. Other
   /// values have no rows.
   virtual std::vector<IndexEntry> entries_of(std::string_view key,
-                                             const kv::JsonTree& document) const = 0;
+                                             const JsonTree& document) const = 0;
 
   /// Why a client may not write `document`; nothing if it may. A build does not ask.
-  virtual std::optional<Failure> check_write(const kv::JsonTree& /*document*/) const {
+  virtual std::optional<Failure> check_write(const JsonTree& /*document*/) const {
     return std::nullopt;
   }
 };

@@ -36,7 +36,7 @@ SharedIndex compile_index(IndexSpec spec) {
 }
 
 KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
-                      const kv::JsonTree& document) {
+                      const JsonTree& document) {
   KeyEntries entries;
   const std::uint64_t token = layout.token_of(key);
   for (const SharedIndex& index : indexes) {
@@ -54,8 +54,8 @@ KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std
 
 KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
                       std::string_view value) {
-  kv::JsonTree document;
-  if (!kv::JsonTree::begins_object(value)) return {};
+  JsonTree document;
+  if (!JsonTree::begins_object(value)) return {};
   if (!document.parse(value)) return {.unclaimable = unique_index_of(indexes, key) != nullptr};
   return entries_in(indexes, layout, key, document);
 }

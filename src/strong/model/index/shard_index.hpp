@@ -42,7 +42,7 @@ SharedIndex compile_index(IndexSpec spec);
 
 /// In those of `indexes` that cover the key.
 KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
-                      const kv::JsonTree& document);
+                      const JsonTree& document);
 /// The same for a stored value, which need not be JSON.
 KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
                       std::string_view value);

@@ -21,14 +21,14 @@ class SecondaryIndexSchema final : public RowSchema {
       : name_(std::move(name)), key_(std::move(key)) {}
 
   [[nodiscard]] std::vector<IndexEntry> entries_of(std::string_view key,
-                                                   const kv::JsonTree& document) const override {
+                                                   const JsonTree& document) const override {
     std::vector<IndexEntry> entries;
     if (std::optional<std::string> term = dynamodb::index_term(key_, document))
       entries.push_back({std::move(term->append(key))});
     return entries;
   }
 
-  [[nodiscard]] std::optional<Failure> check_write(const kv::JsonTree& document) const override {
+  [[nodiscard]] std::optional<Failure> check_write(const JsonTree& document) const override {
     const auto checked = dynamodb::check_index_key(name_, key_, document);
     if (checked) return std::nullopt;
     return Failure{FailureCode::invalid_item, checked.error().message};
@@ -58,7 +58,7 @@ class ExpirySchema final : public RowSchema {
   explicit ExpirySchema(std::string attribute) : attribute_(std::move(attribute)) {}
 
   [[nodiscard]] std::vector<IndexEntry> entries_of(std::string_view key,
-                                                   const kv::JsonTree& document) const override {
+                                                   const JsonTree& document) const override {
     std::vector<IndexEntry> entries;
     const std::optional<dynamodb::Value> value = dynamodb::stored_attribute(document, attribute_);
     if (value && value->type == dynamodb::Type::number)

@@ -14,10 +14,10 @@ Outcome<kv::Filter> filter_of(const Compare& compare) {
   if (compare.value.size() > kv::query_size_max)
     return Failure{FailureCode::invalid_argument,
                    "where may have up to " + std::to_string(kv::query_size_max) + " bytes"};
-  kv::JsonTree tree;
+  JsonTree tree;
   if (!tree.parse(compare.value.view()))
     return Failure{FailureCode::invalid_argument, "where is not valid JSON: " + tree.problem()};
-  Result<kv::Filter> filter = kv::Filter::parse(tree, kv::JsonTree::root);
+  Result<kv::Filter> filter = kv::Filter::parse(tree, JsonTree::root);
   if (!filter) return Failure{FailureCode::invalid_argument, filter.error().message};
   for (const std::string& path : compare.ignore_case) filter->ignore_case_of(kv::split_path(path));
   return *std::move(filter);
@@ -39,7 +39,7 @@ std::optional<Failure> check_where(const Compare& compare) {
 Outcome<bool> where_passes(const Compare& compare, std::string_view value) {
   const Outcome<kv::Filter> filter = filter_of(compare);
   if (!filter) return filter.error();
-  kv::JsonTree document;
+  JsonTree document;
   const bool matches = document.parse_object(value) && filter->matches(document);
   return matches == (compare.op == Compare::Op::equal);
 }

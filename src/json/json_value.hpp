@@ -4,17 +4,13 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "json/json_string.hpp"
 
-#include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-namespace ouro::kv {
-
-/// Of objects and arrays together.
-constexpr std::size_t json_nesting_max = 64;
+namespace ouro {
 
 struct JsonMember;
 
@@ -37,16 +33,10 @@ struct JsonMember {
 /// name within an object, or is nested too deeply.
 Result<JsonValue> parse_json_value(std::string_view text);
 
-/// The characters of a JSON string in UTF-8, which is given with its quotes; nothing if it is
-/// malformed.
-std::optional<std::string> parse_json_string(std::string_view quoted);
-
 /// The characters of a string. Requires that `value` is one, as parse_json_value() returned it.
 std::string json_string_of(const JsonValue& value);
 
 /// Appends the value without white space.
 void append_json(std::string& out, const JsonValue& value);
-/// Appends `text`, which is UTF-8, in quotes and with the escapes that JSON requires.
-void append_json_string(std::string& out, std::string_view text);
 
-}  // namespace ouro::kv
+}  // namespace ouro

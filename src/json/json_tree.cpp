@@ -1,35 +1,15 @@
-#include "kv/model/index/json_tree.hpp"
+#include "json/json_tree.hpp"
 
-#include "base/check.hpp"
 #include "base/text.hpp"
-#include "kv/model/types/json_value.hpp"
+#include "json/plain_run.hpp"
 
 #include <algorithm>
-#include <bit>
-#include <cstring>
 #include <limits>
 #include <utility>
 #include <vector>
 
-namespace ouro::kv {
+namespace ouro {
 namespace {
-
-/// The first quote, backslash, control character or byte beyond ASCII from `at` on, or `end`.
-const char* skip_plain_characters(const char* at, const char* end) {
-  static_assert(std::endian::native == std::endian::little);
-  constexpr std::uint64_t ones = 0x0101010101010101, high_bits = 0x80 * ones;
-  for (std::uint64_t word = 0; end - at >= std::ptrdiff_t{sizeof word}; at += sizeof word) {
-    std::memcpy(&word, at, sizeof word);
-    // A subtraction sets the high bit of a byte that it finds. Its borrow affects only later bytes.
-    const std::uint64_t found = (word | (word - 0x20 * ones) | ((word ^ '"' * ones) - ones) |
-                                 ((word ^ '\\' * ones) - ones)) &
-                                high_bits;
-    if (found != 0) return at + std::countr_zero(found) / 8;
-  }
-  return std::find_if(at, end, [](unsigned char byte) {
-    return byte < 0x20 || byte >= 0x80 || byte == '"' || byte == '\\';
-  });
-}
 
 /// One of 64 bits. Equal names without escapes have the same.
 std::uint64_t bit_of_name(std::string_view quoted) {
@@ -52,31 +32,36 @@ constexpr bool is_json_space(char c) {
 /// malformed.
 class JsonTree::Parser {
  public:
-  Parser(JsonTree& tree, std::size_t nesting_max)
-      : tree_(tree),
-        nesting_max_(nesting_max),
-        at_(tree.text_.data()),
-        end_(at_ + tree.text_.size()) {}
+  /// `on_item` may be null.
+  Parser(JsonTree& tree, const JsonOptions& options, const ItemHandler* on_item)
+      : tree_(tree), options_(options), on_item_(on_item), nodes_max_(options.values_max) {}
 
-  bool parse() {
-    if (tree_.text_.size() > std::numeric_limits<std::uint32_t>::max()) return fail("too long");
+  bool parse(std::string_view text) {
+    constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+    tree_.text_ = text;
+    tree_.nodes_.clear();
+    at_ = text.data();
+    end_ = at_ + text.size();
+    if (text.size() > std::numeric_limits<std::uint32_t>::max()) return fail("too long");
+    if (options_.lenient && text.starts_with(byte_order_mark)) at_ += byte_order_mark.size();
     if (!read_value(Entry(), 0)) return false;
     skip_space();
-    if (at_ != end_) return fail("expected the end of the text");
-    return is_ascii_ || is_utf8(tree_.text_);
+    return at_ == end_ || (options_.lenient && *at_ == '\0') ||
+           fail("expected the end of the text");
   }
 
  private:
-  bool fail(const char* problem) {
+  bool fail(const char* problem, Fault fault = Fault::syntax, std::size_t limit = 0) {
     tree_.problem_ = problem;
     tree_.problem_offset_ = offset();
+    tree_.fault_ = fault;
+    tree_.exceeded_limit_ = limit;
     return false;
   }
 
   bool may_nest(std::size_t depth) {
-    if (depth < nesting_max_) return true;
-    tree_.exceeded_nesting_ = static_cast<std::uint32_t>(nesting_max_);
-    return fail(" levels of nesting");
+    return depth < options_.nesting_max ||
+           fail(" levels of nesting", Fault::nesting, options_.nesting_max);
   }
 
   std::uint32_t offset() const { return static_cast<std::uint32_t>(at_ - tree_.text_.data()); }
@@ -120,26 +105,33 @@ class JsonTree::Parser {
   }
 
   bool skip_string(bool& has_escapes) {
-    const char* const begin = at_;
-    for (const char* at = begin + 1; (at = skip_plain_characters(at, end_)) != end_; ++at) {
-      if (*at == '"') {
-        at_ = at + 1;
-        return !has_escapes || parse_json_string({begin, at_}).has_value() ||
-               fail("the string that ends here has an unknown escape or an unpaired surrogate");
+    const char* const at = end_of_plain_run<true>(at_ + 1, end_);
+    if (at == end_ || *at != '"') return skip_rest_of_string({at, end_}, has_escapes);
+    at_ = at + 1;
+    return true;
+  }
+
+  [[gnu::noinline]] bool skip_rest_of_string(std::string_view rest, bool& has_escapes) {
+    for (; !rest.empty(); rest = {end_of_plain_run<true>(rest.data(), end_), end_}) {
+      if (rest.front() == '"') {
+        at_ = rest.data() + 1;
+        return true;
       }
-      if (static_cast<unsigned char>(*at) >= 0x80) {
-        is_ascii_ = false;
+      if (rest.front() == '\\') {
+        has_escapes = true;
+        if (!take_json_escape(rest))
+          return fail("a string has an unknown escape or an unpaired surrogate");
         continue;
       }
-      if (*at != '\\') return fail("a control character in a string must be escaped");
-      if (++at == end_) break;
-      has_escapes = true;
+      const std::string_view run(rest.data(), end_of_plain_run(rest.data(), end_));
+      if (run.empty()) return fail("a control character in a string must be escaped");
+      if (!is_utf8(run)) return fail("a string is not UTF-8");
+      rest.remove_prefix(run.size());
     }
     return fail("a string is not closed");
   }
 
-  bool skip_scalar() {
-    bool has_escapes = false;
+  bool skip_scalar(bool& has_escapes) {
     switch (peek()) {
       case '"':
         return skip_string(has_escapes);
@@ -154,20 +146,23 @@ class JsonTree::Parser {
     }
   }
 
-  // NOLINTBEGIN(misc-no-recursion): the depth is limited to nesting_max_.
+  // NOLINTBEGIN(misc-no-recursion): the depth is limited by the options.
   /// `entry` has the value's name, if it is a member.
   bool read_value(Entry entry, std::size_t depth) {
     skip_space();
     const auto node = static_cast<Node>(tree_.nodes_.size());
+    if (node == nodes_max_)
+      return fail(" values", node == options_.values_max ? Fault::values : Fault::item_values,
+                  options_.values_max);
     entry.begin = offset();
     tree_.nodes_.push_back(entry);
     bool read = false;
     if (accept('{'))
       read = may_nest(depth) && read_object(node, depth + 1);
     else if (accept('['))
-      read = may_nest(depth) && read_array(depth + 1);
+      read = may_nest(depth) && read_array(node, depth + 1);
     else
-      read = skip_scalar();
+      read = skip_scalar(tree_.nodes_[node].has_escapes);
     tree_.nodes_[node].end = offset();
     tree_.nodes_[node].next = static_cast<Node>(tree_.nodes_.size());
     return read;
@@ -184,9 +179,11 @@ class JsonTree::Parser {
       if (peek() != '"') return fail("expected a name in double quotes");
       if (!skip_string(member.name_has_escapes)) return false;
       member.name_size = offset() - member.name_begin;
-      const std::uint64_t bit = bit_of_name({at_ - member.name_size, member.name_size});
-      may_repeat = may_repeat || member.name_has_escapes || (name_bits & bit) != 0;
-      name_bits |= bit;
+      if (!options_.lenient) {
+        const std::uint64_t bit = bit_of_name({at_ - member.name_size, member.name_size});
+        may_repeat = may_repeat || member.name_has_escapes || (name_bits & bit) != 0;
+        name_bits |= bit;
+      }
       if (!accept_token(':')) return fail("expected ':'");
       if (!read_value(member, depth)) return false;
     } while (accept_token(','));
@@ -195,12 +192,23 @@ class JsonTree::Parser {
     return !may_repeat || !repeats_name(object) || fail("the object that ends here repeats a name");
   }
 
-  bool read_array(std::size_t depth) {
+  bool read_array(Node array, std::size_t depth) {
     if (accept_token(']')) return true;
+    const bool is_list = on_item_ != nullptr && depth == 2 && tree_.is_object(root);
     do {
-      if (!read_value(Entry(), depth)) return false;
+      if (!(is_list ? read_item(array, depth) : read_value(Entry(), depth))) return false;
     } while (accept_token(','));
     return accept_token(']') || fail("expected ',' or ']'");
+  }
+
+  bool read_item(Node list, std::size_t depth) {
+    const Node item = list + 1;
+    nodes_max_ = item + options_.values_max;
+    if (!read_value(Entry(), depth)) return false;
+    if (!(*on_item_)(list, item)) return fail("an item was rejected", Fault::stopped);
+    tree_.nodes_.erase(tree_.nodes_.begin() + item, tree_.nodes_.end());
+    nodes_max_ = options_.values_max;
+    return true;
   }
   // NOLINTEND(misc-no-recursion)
 
@@ -225,25 +233,26 @@ class JsonTree::Parser {
   }
 
   JsonTree& tree_;
-  std::size_t nesting_max_;
-  const char* at_;
-  const char* end_;
-  bool is_ascii_ = true;  // so far
+  const JsonOptions options_;
+  const ItemHandler* on_item_;
+  std::size_t nodes_max_;
+  const char* at_ = nullptr;
+  const char* end_ = nullptr;
 };
 
-bool JsonTree::parse(std::string_view text) { return parse(text, json_nesting_max); }
+bool JsonTree::parse(std::string_view text, const JsonOptions& options) {
+  return Parser(*this, options, nullptr).parse(text);
+}
 
-bool JsonTree::parse(std::string_view text, std::size_t nesting_max) {
-  text_ = text;
-  nodes_.clear();
-  exceeded_nesting_ = 0;
-  return Parser(*this, nesting_max).parse();
+bool JsonTree::parse_items(std::string_view text, const JsonOptions& options,
+                           const ItemHandler& on_item) {
+  return Parser(*this, options, &on_item).parse(text);
 }
 
 std::string JsonTree::problem() const {
   if (!is_utf8(text_)) return "invalid JSON: it is not UTF-8";
   const std::string limit =
-      is_nested_too_deeply() ? "more than " + std::to_string(exceeded_nesting_) : "";
+      exceeded_limit_ != 0 ? "more than " + std::to_string(exceeded_limit_) : "";
   return "invalid JSON at byte " + std::to_string(problem_offset_) + ": " + limit + problem_;
 }
 
@@ -267,15 +276,7 @@ bool JsonTree::begins_object(std::string_view text) {
 
 std::string JsonTree::name(Node member) const {
   std::string buffer;
-  return std::string(json_characters(quoted_name(member), buffer));
+  return std::string(name(member, buffer));
 }
 
-std::string_view json_characters(std::string_view quoted, std::string& buffer) {
-  if (quoted.find('\\') == std::string_view::npos) return quoted.substr(1, quoted.size() - 2);
-  std::optional<std::string> decoded = parse_json_string(quoted);
-  check(decoded.has_value());
-  buffer = *std::move(decoded);
-  return buffer;
-}
-
-}  // namespace ouro::kv
+}  // namespace ouro

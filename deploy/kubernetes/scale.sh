@@ -44,4 +44,4 @@ if ((${#leaving[@]} > 0)); then
 fi
 
 kube scale statefulset ouro --current-replicas "$current" --replicas "$wanted"
-echo "set replicas to $wanted in your manifests too, or the next apply will undo this"
+echo "set replicas to $wanted in your manifests too: update.sh keeps this number, but kubectl apply does not"

@@ -6,6 +6,8 @@
 # A pod is replaced only when all others have been ready for 30 seconds, and through the Eviction
 # API, so that the disruption budget also holds against a concurrent drain. It is safe to interrupt
 # the script and run it again.
+#
+# The number of pods stays as it is, whatever `replicas` the manifests have: scale.sh changes it.
 set -euo pipefail
 
 manifests=${1:-$(dirname "$0")}
@@ -62,9 +64,32 @@ evict() {
   [[ $output == *TooManyRequests* ]]
 }
 
+# Applies the manifests without the StatefulSet's `replicas`. kubectl resets a field that the last
+# applied configuration had and this one lacks, so the field is first removed from that record.
+apply_without_replicas() {
+  local applied
+  kubectl kustomize "$manifests" >"$overlay/rendered.yaml"
+  cat >"$overlay/kustomization.yaml" <<'YAML'
+resources: [rendered.yaml]
+patches:
+  - target: {kind: StatefulSet, name: ouro}
+    patch: '{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: ouro}, spec: {replicas: null}}'
+YAML
+  applied=$(kube get statefulset ouro -o \
+    'jsonpath={.metadata.annotations.kubectl\.kubernetes\.io/last-applied-configuration}')
+  if [[ -n $applied ]]; then
+    kube patch --local --type merge --patch '{"spec":{"replicas":null}}' -o json -f - <<<"$applied" |
+      kube apply set-last-applied -f - >/dev/null
+  fi
+  kube apply --kustomize "$overlay"
+}
+
+overlay=$(mktemp -d)
+trap 'rm -r "$overlay"' EXIT
+
 # `kubectl apply` cannot remove the rollingUpdate that Kubernetes adds to older manifests.
 kube patch statefulset ouro --patch '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'
-kube apply --kustomize "$manifests"
+apply_without_replicas
 
 candidate="" polls=0 reported=""
 while true; do
@@ -81,4 +106,4 @@ while true; do
   fi
   sleep "$poll_seconds"
 done
-echo "all pods are up to date and ready"
+echo "all pods are up to date and ready; scale.sh changes their number"

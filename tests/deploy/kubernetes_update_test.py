@@ -14,7 +14,8 @@ import unittest
 
 SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "deploy/kubernetes/update.sh"
 RESTART_STEPS = 3
-STEPS_MAX = 50
+STEPS_MAX = 60
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 DISCOVERY = {
     "/api": {"versions": ["v1"]},
     "/apis": {"groups": [{"name": "apps", "versions": [{"groupVersion": "apps/v1", "version": "v1"}]}]},
@@ -24,12 +25,28 @@ DISCOVERY = {
 }
 
 
-class Model:
-    """A StatefulSet of three pods with OnDelete, whose template has changed from `old` to `new`."""
+def manifest(revision, replicas):
+    return {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "ouro", "namespace": "ouro"},
+            "spec": {"template": {"metadata": {"labels": {"revision": revision}}},
+                     **({"replicas": replicas} if replicas else {})}}
 
-    def __init__(self):
+
+def merged(target, patch):
+    """RFC 7396, which equals a strategic merge for documents without lists."""
+    if not isinstance(patch, dict):
+        return patch
+    result = {**target, **{name: merged(target.get(name, {}), value) for name, value in patch.items()}}
+    return {name: value for name, value in result.items() if value is not None}
+
+
+class Model:
+    """A StatefulSet with OnDelete that was applied with three pods, and whose template changes from `old` to `new`."""
+
+    def __init__(self, pods=3):
+        self.stored = merged(manifest("old", pods), {
+            "metadata": {"generation": 2, "annotations": {LAST_APPLIED: json.dumps(manifest("old", 3))}}})
         self.step, self.patches, self.evictions = 0, [], []
-        self.revision = {f"ouro-{ordinal}": "old" for ordinal in range(3)}
+        self.revision = {f"ouro-{ordinal}": "old" for ordinal in range(pods)}
         self.ready_from = dict.fromkeys(self.revision, 0)
         self.evicted_at = {}
         self.rejections = []  # the statuses and reasons of the next evictions
@@ -58,10 +75,12 @@ class Model:
         if path in DISCOVERY:
             return 200, DISCOVERY[path]
         if path == "/apis/apps/v1/namespaces/ouro/statefulsets/ouro":
-            self.patches += [json.loads(body)] if method == "PATCH" else []
+            if method == "PATCH":
+                self.patches.append(json.loads(body))
+                self.stored = merged(self.stored, self.patches[-1])
+                self.stored["spec"].setdefault("replicas", 1)
             seen = self.step > 0  # the controller takes a step to see the new template
-            return 200, {"apiVersion": "apps/v1", "kind": "StatefulSet", "spec": {"replicas": 3},
-                         "metadata": {"name": "ouro", "namespace": "ouro", "generation": 2},
+            return 200, {**self.stored,
                          "status": {"observedGeneration": 1 + seen, "updateRevision": "new" if seen else "old"}}
         if path == "/api/v1/namespaces/ouro/pods" and self.step < STEPS_MAX:
             self.step += 1
@@ -104,16 +123,21 @@ class Update(unittest.TestCase):
     def setUp(self):
         self.model = Model()
 
-    def update(self):
-        """Runs the script without its pauses and its `apply`, and returns the finished process."""
+    def update(self, replicas=3):
+        """Runs the script without its pauses on a manifest with `replicas`, and returns the finished process."""
         with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server, tempfile.TemporaryDirectory() as home:
             server.model = self.model
             threading.Thread(target=server.serve_forever, daemon=True).start()
+            pathlib.Path(home, "nodes.json").write_text(json.dumps(manifest("new", replicas)))
+            pathlib.Path(home, "kustomization.yaml").write_text("resources: [nodes.json]")
             functions = f"""
                 sleep() {{ :; }}
-                kubectl() {{ [ "$3" = apply ] || command kubectl -s http://127.0.0.1:{server.server_port} "$@"; }}
+                kubectl() {{
+                    [ "${{4:-}}" != --kustomize ] || set -- "$@" --validate=false  # the model has no schema
+                    command kubectl -s http://127.0.0.1:{server.server_port} "$@"
+                }}
                 export -f sleep kubectl
-                exec "$0"
+                exec "$0" "$HOME"
             """
             done = subprocess.run(["bash", "-c", functions, SCRIPT], capture_output=True, text=True, timeout=600,
                                   env={"PATH": os.environ["PATH"], "HOME": home, "KUBECONFIG": os.devnull}, check=False)
@@ -129,8 +153,17 @@ class Update(unittest.TestCase):
     def test_pods_are_replaced_one_at_a_time_and_the_budget_is_waited_for(self):
         self.model.rejections = [(429, "TooManyRequests")]
         self.assert_replaced(self.update(), [2, 1, 0])
-        self.assertEqual([patch["spec"] for patch in self.model.patches],
-                         [{"updateStrategy": {"type": "OnDelete", "rollingUpdate": None}}])
+        self.assertEqual(self.model.patches[0]["spec"], {"updateStrategy": {"type": "OnDelete", "rollingUpdate": None}})
+
+    def test_the_number_of_pods_never_changes(self):
+        for replicas, was_applied in (3, True), (None, True), (7, False):
+            with self.subTest(replicas=replicas):
+                self.model = Model(pods=4)
+                if not was_applied:
+                    del self.model.stored["metadata"]["annotations"]
+                self.assert_replaced(self.update(replicas), [3, 2, 1, 0])
+                self.assertEqual(self.model.stored["spec"]["template"], manifest("new", 4)["spec"]["template"])
+                self.assertEqual([patch for patch in self.model.patches if "replicas" in patch.get("spec", {})], [])
 
     def test_an_outdated_pod_that_is_down_goes_first(self):
         self.model.ready_from["ouro-0"] = STEPS_MAX + 1

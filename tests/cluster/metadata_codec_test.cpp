@@ -113,7 +113,7 @@ std::string sealed(std::string body) {
 
 TEST_CASE("every command is read as it was written") {
   const std::vector<CommandBody> bodies = every_command();
-  REQUIRE(bodies.size() == std::variant_size_v<CommandBody>);
+  REQUIRE(bodies.size() == std::variant_size_v<CommandVariant>);
   for (std::size_t kind = 0; kind < bodies.size(); ++kind) {
     CAPTURE(kind);
     CHECK(bodies[kind].index() == kind);
@@ -172,7 +172,7 @@ TEST_CASE("a command cut short, drawn out or of bad numbers is damaged") {
 
 TEST_CASE("a kind or form that this build does not know stops the node") {
   std::string bytes = encode_command(command(Abort{300}));
-  const int next_kind = std::variant_size_v<CommandBody> + 1;
+  const int next_kind = std::variant_size_v<CommandVariant> + 1;
   for (const auto& [at, value] : {std::pair(0, 0), std::pair(0, next_kind), std::pair(0, 255),
                                   std::pair(1, 0), std::pair(1, 2)}) {
     std::string newer = bytes;

@@ -141,7 +141,7 @@ std::string encode_command(const Command& command) {
 }
 
 Result<Command> decode_command(std::string_view bytes) {
-  constexpr std::size_t kinds = std::variant_size_v<CommandBody>;
+  constexpr std::size_t kinds = std::variant_size_v<CommandVariant>;
   if (bytes.size() < 2)
     return Error{ErrorCode::corruption, "a command of the metadata log is too short"};
   const auto kind = load_fixed<std::uint8_t>(bytes.data());

@@ -15,7 +15,7 @@ struct Kind {
   Feature feature;  // what a node must support to read it
 };
 
-constexpr std::array<Kind, std::variant_size_v<CommandBody>> kinds = {
+constexpr std::array<Kind, std::variant_size_v<CommandVariant>> kinds = {
     {{"join", Feature::initial},
      {"register", Feature::initial},
      {"stage_leave", Feature::initial},
@@ -124,6 +124,13 @@ bool grants_route(const ChangeAccess& change) {
 }
 
 }  // namespace
+
+CommandBody::CommandBody() = default;
+CommandBody::CommandBody(const CommandBody& other) = default;
+CommandBody::CommandBody(CommandBody&& other) noexcept = default;
+CommandBody& CommandBody::operator=(const CommandBody& other) = default;
+CommandBody& CommandBody::operator=(CommandBody&& other) noexcept = default;
+CommandBody::~CommandBody() = default;
 
 std::string_view name(const Command& command) { return kinds[command.body.index()].name; }
 

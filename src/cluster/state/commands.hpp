@@ -387,7 +387,7 @@ struct SetTable {
   std::string definition{};  ///< From encode_table(). Empty: it is removed.
 };
 
-using CommandBody =
+using CommandVariant =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
                  DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
@@ -397,6 +397,18 @@ using CommandBody =
                  DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
                  ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers, GrowShards,
                  ReportSplit, SetTable>;
+
+/// One of the commands. Its special members are defined out of line, because those of so large a
+/// variant take seconds to compile in each unit that uses them.
+struct CommandBody : CommandVariant {
+  using CommandVariant::CommandVariant;
+  CommandBody();
+  CommandBody(const CommandBody& other);
+  CommandBody(CommandBody&& other) noexcept;
+  CommandBody& operator=(const CommandBody& other);
+  CommandBody& operator=(CommandBody&& other) noexcept;
+  ~CommandBody();
+};
 
 struct Command {
   CommandBody body;

@@ -44,7 +44,16 @@ LIST
   esac
 }
 
-# Prints "package reason" lines: what the tests need beyond that.
+# Prints "package reason" lines: what the default run of scripts/test needs beyond that.
+core_packages() {
+  echo "curl talks to the servers under test"
+  echo "python3-requests is an ordinary HTTP client in tests"
+  echo "python3-boto3 is the DynamoDB client in tests"
+  echo "jq reads JSON in the manual's examples"
+  echo "openssl makes and checks certificates in tests"
+}
+
+# Prints "package reason" lines: what the other stages need beyond those.
 test_packages() {
   case "$1" in
     debian-12)
@@ -53,11 +62,6 @@ test_packages() {
       ;;
     *) echo "clang the second compiler" ;;
   esac
-  echo "curl talks to the servers under test"
-  echo "python3-requests is an ordinary HTTP client in tests"
-  echo "python3-boto3 is the DynamoDB client in tests"
-  echo "jq reads JSON in the manual's examples"
-  echo "openssl makes and checks certificates in tests"
   echo "git lists the files to lint, and holds the previous release"
   command -v node >/dev/null ||
     printf '%s\n' "nodejs checks the contract and builds the dashboard" "npm fetches what these need"
@@ -203,6 +207,8 @@ fi
 # With these and -ffile-prefix-map (meson.build), ccache finds what a clone in another folder compiled.
 CCACHE_BASEDIR=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 export CCACHE_BASEDIR CCACHE_NOHASHDIR=1
+# Without this, ccache ignores units with a precompiled header.
+export CCACHE_SLOPPINESS=pch_defines,time_macros
 
 # Compilers that may run at once: one per core, and for each 2 GB of memory, at least one.
 default_jobs() {

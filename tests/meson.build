@@ -4,6 +4,8 @@ catch2 = declare_dependency(dependencies: dependency('catch2-with-main', 'catch2
 catch_main = static_library('catch_main', 'support/catch_main.cpp', dependencies: catch2,
   override_options: ['optimization=0'])
 
+python = find_program('python3')
+
 # Each folder adds its suites: name: [sources, what it may link]. A unit test links its own layer and
 # none above it.
 suites = {}
@@ -35,15 +37,26 @@ subdir('fuzz')
 
 # The layers under test are optimised. The tests themselves are, lightly, only where they compute much.
 computing_suites = ['cluster', 'engine', 'fuzz', 'indexes', 'many', 'node', 'raft', 'ring', 'scenarios', 'shards']
+# With some integration tests, these are the suite `core`, which scripts/test runs by default.
+core_suites = ['base', 'engine', 'raft', 'ring']
+core_units = []
 foreach name, suite : suites
   optimization = name in computing_suites ? light_optimization : ['optimization=0']
   # Units of equal size: a small last one would compile the same headers for little.
   units = (suite[0].length() - 1) / get_option('unity_size') + 1
   unity = no_unity.get(name + '_test', ['unity_size=@0@'.format(suite[0].length() / units + 1)])
-  test(name, executable(name + '_test', suite[0], link_with: catch_main, include_directories: here,
-      dependencies: [catch2, suite[1]], override_options: optimization + unity),
-    suite: name, priority: name in computing_suites ? 1 : 0, timeout: 900)
+  program = executable(name + '_test', suite[0], link_with: catch_main, include_directories: here,
+    dependencies: [catch2, suite[1]], override_options: optimization + unity)
+  core_units += name in core_suites ? [program] : []
+  test(name, program, suite: [name, 'unit'] + (name in core_suites ? ['core'] : []),
+    priority: name in computing_suites ? 1 : 0, timeout: 1800)
 endforeach
+
+# A few seeds of the random runs of the suite `node`, in a program that compiles much sooner.
+core_units += executable('smoke_test', link_whole: catch_main, dependencies: [catch2, random_runs])
+test('smoke', core_units[-1], env: ['OURO_SIM_LENGTH=smoke'], suite: ['smoke', 'unit', 'core'], priority: 2,
+  timeout: 1800)
+alias_target('core_units', core_units)
 
 subdir('compat')
 subdir('integration')

@@ -21,6 +21,7 @@ import unittest
 OURO = os.environ.get("OURO_BINARY", "build/ouro")
 START_SECONDS = 60
 REQUEST_SECONDS = 15
+SLOWDOWN_MAX = 5
 BUCKET = "test"
 
 
@@ -210,10 +211,19 @@ def path_with_ouro(directory):
     return f"{link.parent}:{os.environ['PATH']}"
 
 
+def slowdown():
+    """How many runnable threads share each core now, from 1 to SLOWDOWN_MAX."""
+    runnable = int(pathlib.Path("/proc/loadavg").read_text().split()[3].partition("/")[0])
+    return min(max(1, (runnable - 1) / len(os.sched_getaffinity(0))), SLOWDOWN_MAX)
+
+
 def wait_until(holds, seconds, what):
-    end = time.monotonic() + seconds
+    """`seconds` are those of an idle machine: while threads wait for a core, they pass more slowly."""
+    left, last = seconds, time.monotonic()
     while not holds():
-        if time.monotonic() > end:
+        now = time.monotonic()
+        left, last = left - (now - last) / slowdown(), now
+        if left < 0:
             raise AssertionError(f"not within {seconds} s: {what}")
         time.sleep(0.02)
 
@@ -425,7 +435,23 @@ class ClusterTest(unittest.TestCase):
         return problem
 
 
+class ExcludingLoader(unittest.TestLoader):
+    """Loads all cases but those of `excluded`, which is CLASS or CLASS.METHOD."""
+
+    def __init__(self, excluded):
+        super().__init__()
+        self.excluded = excluded
+
+    def getTestCaseNames(self, cases):
+        return [name for name in super().getTestCaseNames(cases)
+                if self.excluded not in (cases.__name__, f"{cases.__name__}.{name}")]
+
+
 def main():
+    """Takes the arguments of unittest, after an optional `--except CLASS[.METHOD]`."""
     if not pathlib.Path(OURO).exists():
         sys.exit(f"{OURO} is missing: build it, or name it in OURO_BINARY")
-    unittest.main(verbosity=2)
+    if sys.argv[1:2] == ["--except"]:
+        unittest.main(verbosity=2, argv=[sys.argv[0], *sys.argv[3:]], testLoader=ExcludingLoader(sys.argv[2]))
+    else:
+        unittest.main(verbosity=2)

@@ -1,135 +1,162 @@
-# The suites of a test that needs the machine to itself: scripts/test compiles nothing beside it.
-exclusive = ['integration', 'exclusive']
+# The steps of a user on real processes; each NAME_test.py starts clusters of its own on free ports.
 
-# The steps of a user on real processes; each file starts clusters of its own on free ports.
-foreach name : ['access', 'backup', 'buckets', 'command', 'config', 'contract', 'crash', 'encryption', 'engine', 'founding', 'hostile', 'http_client', 'interchange', 'many', 'metrics', 'notify', 'online_backup', 'process', 'proxy', 'readme', 'recover', 'refusal', 'repair', 'rolling', 'scenarios',
-    'storage', 'store', 'secure_cluster', 'secure_rollout', 'tls', 'told', 'topology', 'trace', 'types', 'watch', 'watch_command']
-  test(name + '_test', find_program('python3'),
-    args: ['-B', files(name + '_test.py')],
-    env: ['OURO_BINARY=' + ouro.full_path()],
-    # Its plan is computed at the lowest priority, and times out beside tests that keep all cores busy.
-    is_parallel: name != 'contract',
-    depends: ouro, suite: name == 'contract' ? exclusive : 'integration', timeout: 600)
-endforeach
+# In the suite `core`. They need only `core_programs` and the core packages of scripts/packages.sh.
+core_tests = [
+  'audit',
+  'autopilot',
+  'backup',
+  'config',
+  'consistency',
+  'dashboard_data',
+  'dynamodb',
+  'encryption',
+  'founding',
+  'hostile',
+  'indexes',
+  'kill',
+  'lock',
+  'many',
+  'repair',
+  'rolling',
+  's3_mock',
+  'shop',
+  'storage',
+  'store',
+  'strong_features',
+  'strong_growth',
+  'strong_indexes',
+  'tenants',
+  'tls',
+  'topology',
+  'types',
+  'value_files',
+  'watch',
+  'workers',
+]
 
-# JWTs, names in client certificates, revocations and renewed token files.
-test('identity_test', find_program('python3'), args: ['-B', files('identity_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+other_tests = [
+  'access',
+  'backup_clock',
+  'backup_destination',
+  'backup_rate_limit',
+  'bounds',
+  'browser_requests',
+  'buckets',
+  'command',
+  'cpp_client',
+  'crash',
+  'delete_prefix',
+  'disk_recovery',
+  'disk_usage',
+  'doctor',
+  'documents',
+  'dynamodb_access',
+  'dynamodb_balancer',
+  'dynamodb_tables',
+  'engine',
+  'holders',
+  'http_client',
+  'hung_node',
+  'identity',
+  'interchange',
+  'jwt_providers',
+  'key_report',
+  'key_update',
+  'last_backup',
+  'metrics',
+  'notify',
+  'online_backup',
+  'openapi_examples',
+  'operations',
+  'ordinary_clients',
+  'process',
+  'proxy',
+  'python_application',
+  'python_asyncio',
+  'python_client',
+  'python_connections',
+  'python_documents',
+  'python_http',
+  'python_queries',
+  'python_recipes',
+  'python_sessions',
+  'python_token',
+  'python_types',
+  'readme',
+  'recover',
+  'refusal',
+  'routing',
+  'scenarios',
+  'secure_cluster',
+  'secure_rollout',
+  'strong_api',
+  'strong_backup',
+  'strong_disk',
+  'strong_queries',
+  'strong_split_watch',
+  'text',
+  'told',
+  'trace',
+  'types_backup',
+  'types_cli',
+  'values',
+  'watch_command',
+] + (get_option('b_sanitize') == 'none' ? ['examples'] : [])
 
-test('jwt_providers_test', find_program('python3'), args: ['-B', files('jwt_providers_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+# These need the machine to themselves, so scripts/test compiles nothing beside them.
+exclusive_tests = [
+  'contract',  # its plan is computed at the lowest priority
+  'network',  # deadlines of seconds
+  'regions',  # up to seven nodes
+]
 
-test('audit_test', find_program('python3'), args: ['-B', files('audit_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
+# Single cases of the other tests that are in the suite `core`.
+core_cases = {
+  'readme': 'Readme.test_the_readme_and_the_tutorial_do_what_they_show',
+  'regions': 'TwoRegions.test_both_regions_serve_during_a_cut_and_after_a_restart_and_then_converge',
+}
 
-# Clients that are not Ouro's own: fetch, requests and browsers.
-foreach name : ['browser_requests', 'ordinary_clients']
-  test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
-    env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-endforeach
-
-# Awkward names in output, logs and printed commands.
-test('text_test', find_program('python3'), args: ['-B', files('text_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-
-# The ouro command on documents, counters and sets.
-test('types_cli_test', find_program('python3'), args: ['-B', files('types_cli_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-
-foreach name : ['autopilot', 'delete_prefix', 'dynamodb', 'dynamodb_access', 'dynamodb_balancer', 'dynamodb_tables', 'holders', 'hung_node', 'tenants', 'workers']
-  test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
-    env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-endforeach
-
-# Watches with values, and Ouro-TTL: keep.
-test('values_test', find_program('python3'), args: ['-B', files('values_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-
-# Backup destinations: S3 and STS as mocks on loopback, and directories.
-foreach name : ['backup_destination', 's3_mock']
-  test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
-    env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-endforeach
-
-# What monitoring shows of clients' operations.
-test('operations_test', find_program('python3'), args: ['-B', files('operations_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-
-test('bounds_test', find_program('python3'), args: ['-B', files('bounds_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-test('dashboard_data_test', find_program('python3'), args: ['-B', files('dashboard_data_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-
-test('types_backup_test', find_program('python3'), args: ['-B', files('types_backup_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-test('last_backup_test', find_program('python3'), args: ['-B', files('last_backup_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-
-test('disk_recovery_test', find_program('python3'), args: ['-B', files('disk_recovery_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-foreach name : ['backup_clock', 'backup_rate_limit', 'disk_usage', 'value_files', 'doctor', 'documents', 'key_report', 'key_update']
-  test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
-    env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-endforeach
-
-# Indexes and queries, the Python client's JSON operations, and the shop that uses both.
-foreach name : ['indexes', 'python_documents', 'python_queries', 'shop', 'strong_indexes', 'strong_queries']
-  test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
-    env: ['OURO_BINARY=' + ouro.full_path()], depends: ouro, suite: 'integration', timeout: 600)
-endforeach
-
-# Strong buckets.
 process_campaign = executable('process_campaign', 'process_campaign.cpp', include_directories: here,
   dependencies: [campaign, net], override_options: ['optimization=0'])
-foreach name : ['consistency', 'lock', 'strong_api', 'strong_backup', 'strong_disk', 'strong_growth', 'strong_split_watch',
-                'strong_features']
-  test(name + '_test', find_program('python3'),
-    args: ['-B', files(name + '_test.py')],
-    env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_CAMPAIGN=' + process_campaign.full_path()],
-    depends: [ouro, process_campaign], suite: 'integration', timeout: 600)
-endforeach
-
-# Delayed and cut links. It has deadlines of seconds, so it runs alone.
-test('network_test', find_program('python3'), args: ['-B', files('network_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], is_parallel: false,
-  depends: ouro, suite: exclusive, timeout: 600)
-
-# Several regions, with a delayed link that is cut. Up to seven nodes, so it runs alone.
-test('regions_test', find_program('python3'), args: ['-B', files('regions_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path()], is_parallel: false,
-  depends: ouro, suite: exclusive, timeout: 600)
-
-# Every change of a cluster while clients write: nothing may be lost, or fail for good.
-test('churn_test', find_program('python3'),
-  args: ['-B', files('../../bench/churn.py'), '--quick'],
-  env: ['OURO_BINARY=' + ouro.full_path()],
-  depends: ouro, suite: 'integration', timeout: 600)
-
-# The engine alone, killed on the real disk.
+# The engine alone, which kill_test.py kills on the real disk.
 engine_writer = executable('engine_writer', 'engine_writer.cpp', include_directories: here,
   dependencies: [engine, net])
-test('kill_test', find_program('python3'), args: ['-B', files('kill_test.py')],
-  env: ['OURO_ENGINE_WRITER=' + engine_writer.full_path()],
-  depends: engine_writer, suite: 'integration', timeout: 600)
-
-# The client libraries. client_packaging_test.py is slow, and is the stage `clients` of scripts/test.
 routing_driver = executable('routing_driver', 'routing_driver.cpp', dependencies: ouro_client_dep)
 sdk_cases = executable('sdk_cases', 'sdk_cases.cpp', 'sdk_failover_cases.cpp', 'sdk_feature_cases.cpp',
   'sdk_token_cases.cpp', 'sdk_application_cases.cpp', 'sdk_type_cases.cpp', 'sdk_connection_cases.cpp',
   'sdk_session_cases.cpp', 'sdk_routing_cases.cpp',
   link_with: catch_main,
   dependencies: [catch2, ouro_client_dep], override_options: ['optimization=0'])
-foreach name : ['cpp_client', 'python_client', 'python_token', 'python_asyncio', 'python_application', 'python_http',
-    'python_connections', 'python_recipes', 'python_sessions', 'python_types', 'openapi_examples'] + (get_option('b_sanitize') == 'none' ? ['examples'] : [])
-  test(name + '_test', find_program('python3'), args: ['-B', files(name + '_test.py')],
-    env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_SDK_CASES=' + sdk_cases.full_path(),
-      'OURO_BUILD=' + meson.project_build_root()],
-    depends: [ouro, sdk_cases, engine_library], suite: 'integration', timeout: 600)
+
+# What the tests run or install.
+core_programs = [ouro, process_campaign, engine_writer]
+integration_programs = core_programs + [sdk_cases, routing_driver, engine_library]
+alias_target('core_programs', core_programs)
+alias_target('integration_programs', integration_programs)
+integration = {'timeout': 900, 'env': [
+  'OURO_BINARY=' + ouro.full_path(),
+  'OURO_BUILD=' + meson.project_build_root(),
+  'OURO_CAMPAIGN=' + process_campaign.full_path(),
+  'OURO_ENGINE_WRITER=' + engine_writer.full_path(),
+  'OURO_ROUTING_DRIVER=' + routing_driver.full_path(),
+  'OURO_SDK_CASES=' + sdk_cases.full_path(),
+]}
+
+foreach name : core_tests
+  test(name + '_test', python, args: ['-B', files(name + '_test.py')],
+    depends: core_programs, suite: ['integration', 'core'], kwargs: integration)
+endforeach
+foreach name, case : core_cases
+  test(name + '_core_test', python, args: ['-B', files(name + '_test.py'), case],
+    depends: core_programs, suite: ['integration', 'core'], kwargs: integration)
+endforeach
+foreach name : other_tests + exclusive_tests
+  test(name + '_test', python,
+    args: ['-B', files(name + '_test.py')] + (name in core_cases ? ['--except', core_cases[name]] : []),
+    depends: integration_programs, suite: ['integration'] + (name in exclusive_tests ? ['exclusive'] : []),
+    is_parallel: name not in exclusive_tests, kwargs: integration)
 endforeach
 
-test('routing_test', find_program('python3'), args: ['-B', files('routing_test.py')],
-  env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_ROUTING_DRIVER=' + routing_driver.full_path()],
-  depends: [ouro, routing_driver], suite: 'integration', timeout: 600)
-
-# Everything that the tests above run or install.
-alias_target('integration_programs', ouro, process_campaign, engine_writer, sdk_cases, routing_driver, engine_library)
+# Every change of a cluster while clients write: nothing may be lost, or fail for good.
+test('churn_test', python, args: ['-B', files('../../bench/churn.py'), '--quick'],
+  depends: ouro, suite: 'integration', kwargs: integration)

@@ -1,5 +1,4 @@
 # Checks of the sources as tests, and a test that they find what they look for.
-python = find_program('python3')
 scripts = meson.project_source_root() / 'scripts'
 foreach name : ['coroutines', 'docs', 'features', 'layers', 'metrics', 'mutants', 'runbook', 'sources', 'unity']
   test('check_' + name, python,

@@ -6,7 +6,7 @@ sim_cluster = declare_dependency(
     'sim_encryption.cpp',
     'backup_workload.cpp', 'request_scope.cpp',
     'typed_clients.cpp', 'bucket_mirror.cpp', 'typed_history.cpp',
-    dependencies: [node, sim, catch2, spdlog],
+    dependencies: [precompiled, node, sim, catch2, spdlog],
     override_options: light_optimization + no_unity.get('sim_cluster', [])),
   dependencies: [allocator, node, sim, client])
 
@@ -16,9 +16,17 @@ sim_clients = declare_dependency(
     'index_audit.cpp', 'query_clients.cpp', 'query_oracle.cpp', 'quota_clients.cpp',
     'region_audit.cpp', 'region_disasters.cpp', 'region_operator.cpp', 'region_stage.cpp',
     'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
-    dependencies: [sim_cluster, catch2, json],
+    dependencies: [precompiled, sim_cluster, catch2, json],
     override_options: light_optimization + no_unity.get('sim_clients', [])),
   dependencies: sim_cluster)
+
+# Random runs of eventual buckets, strong buckets and regions, shared with the suite smoke.
+random_runs = declare_dependency(
+  link_whole: static_library('random_runs', 'cluster_sim_test.cpp', 'consistency_sim_test.cpp', 'region_sim_test.cpp',
+    'access_workload.cpp', 'dead_member.cpp', 'keyed_world.cpp', 'operator.cpp', 'security_workload.cpp',
+    dependencies: [precompiled, sim_clients, campaign, backup, catch2, json],
+    override_options: light_optimization + no_unity.get('random_runs', [])),
+  dependencies: [sim_cluster, sim_clients, campaign, backup])
 
 suites += {'node': [
   files(
@@ -30,10 +38,8 @@ suites += {'node': [
     'change_sim_test.cpp',
     'change_steps_test.cpp',
     'change_test.cpp',
-    'cluster_sim_test.cpp',
     'cluster_test.cpp',
     'hint_test.cpp',
-    'dead_member.cpp',
     'holders_test.cpp',
     'key_report_test.cpp',
     'late_write_test.cpp',
@@ -45,7 +51,6 @@ suites += {'node': [
     'readiness_test.cpp',
     'registration_test.cpp',
     'observe_test.cpp',
-    'operator.cpp',
     'overload_test.cpp',
     'recovery_test.cpp',
     'repaired_meta_test.cpp',
@@ -74,14 +79,10 @@ suites += {'node': [
     'backup_read_test.cpp',
     'encryption_test.cpp',
     'consistency_scenarios_test.cpp',
-    'consistency_sim_test.cpp',
     'split_sim_test.cpp',
     'key_history_test.cpp',
     'typed_history_test.cpp',
     'types_test.cpp',
-    'access_workload.cpp',
-    'keyed_world.cpp',
-    'security_workload.cpp',
     'cached_read_test.cpp',
     'write_pipeline_test.cpp',
     'boot_consent_test.cpp',
@@ -92,9 +93,8 @@ suites += {'node': [
     'region_read_test.cpp',
     'region_recovery_test.cpp',
     'region_repair_test.cpp',
-    'region_sim_test.cpp',
     'region_write_test.cpp',
     'narrow_link_test.cpp',
     'change_progress_test.cpp',
     'workers_test.cpp',
-  ), [sim_cluster, sim_clients, campaign, backup, json]]}
+  ), [random_runs, json]]}

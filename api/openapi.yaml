@@ -24,6 +24,9 @@ info:
     A node that requires authentication responds with 401 to a request without a valid token or client certificate, with 403 if
     the user lacks a grant, and with 429 beyond the user's rate limit. Only the probes and the dashboard's page are open.
 
+    Any request may name its cluster in the header `Ouro-Cluster`. A node of another cluster rejects it with 421 wrong_cluster,
+    before authentication.
+
     Web pages of other origins get 403 foreign_origin unless the setting cors_origins lists them. For those it lists, every path
     answers a CORS preflight (OPTIONS) with 204 and without authentication, and every response exposes its headers.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
@@ -56,6 +59,7 @@ x-shared:
     Ouro-May-Return: { schema: { enum: ["true"] }, description: "Of a delete without a context that reached no majority of the primaries, or may have missed a value from before its bucket was configured: an earlier value can come back. In a batch, the field may_return." }
     Ouro-Time: &time { schema: { type: string, pattern: "^[0-9]+$" }, description: "The cluster's time in microseconds since 1970, for a batch and for a write with an Idempotency-Key." }
     Ouro-Missed: &missed { schema: { type: string }, example: "n3, n6", description: "Of a scan or a set: nodes that could not be consulted and are enough to hold all copies of a write, so keys may be missing." }
+    Ouro-Cluster: &cluster_id { schema: { type: string, pattern: '^[0-9a-f]{16}(\.[0-9a-f]{16})?$' }, description: "The value that names this cluster, if the request had `Ouro-Cluster: *`." }
     Ouro-Epoch: { required: true, schema: { type: string, pattern: "^[0-9]+$" } }
     Ouro-Siblings: { schema: { type: string, pattern: "^[0-9]+$" }, description: "The number of concurrent values, if there are several." }
     Server-Timing: { schema: { type: string, pattern: "(^|, )total;dur=[0-9.]+$" }, description: "Latency in milliseconds for the stages queue, coordinate, replica, storage and total. The stages overlap." }
@@ -1184,11 +1188,13 @@ paths:
       operationId: get_ring
       tags: [ring]
       summary: Get the owner of each arc
+      parameters: [{ $ref: "#/components/parameters/cluster" }]
       responses:
         "200":
           description: The ring.
           headers:
             Ouro-Region: { schema: { type: string }, description: The region of the node that responded. }
+            Ouro-Cluster: *cluster_id
             Ouro-Routes: { schema: { enum: [allowed] }, description: Present if the caller may read routing tables. }
           content: { application/json: { schema: { $ref: "#/components/schemas/Ring" } } }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1857,6 +1863,7 @@ components:
     if_none_match: { name: If-None-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed if the key has one of these ETags; * is any." }
     expected_type: { name: Ouro-Type, in: header, schema: { enum: [document, counter, set] }, description: "The bucket rejects the request with 409 wrong_type if it has another type. Send it with the PATCH of a set, which is also a valid patch of a document." }
     idempotency: { name: Idempotency-Key, in: header, schema: { type: string }, description: "A write that is retried with the same key is applied only once. A key of the form o1.SESSION.BIRTH gets 409 attempt_too_old if it may have been forgotten." }
+    cluster: { name: Ouro-Cluster, in: header, schema: { type: string }, description: "CLUSTER or CLUSTER.FOUNDING, with the ids of /v1/ring. `*` matches any cluster, and the response then names it. Every operation honors it." }
     retry: { name: Ouro-Retry, in: header, schema: { enum: ["1"] }, description: An earlier attempt with this idempotency key may have been applied. }
 
   responses:
@@ -2486,6 +2493,7 @@ components:
       required: [cluster, epoch, as_of, n, arcs, nodes, owners]
       properties:
         cluster: { $ref: "#/components/schemas/Hex16" }
+        founding: { $ref: "#/components/schemas/Hex16", description: "The founding id, which differs after the cluster is rebuilt. Absent while a cluster that release 0.1.0 founded is at feature level 1." }
         epoch: { $ref: "#/components/schemas/Count" }
         as_of: { $ref: "#/components/schemas/Time" }
         n: { $ref: "#/components/schemas/Count" }

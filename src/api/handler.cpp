@@ -3,6 +3,7 @@
 #include "api/http/access_gate.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/body_admission.hpp"
+#include "api/http/cluster_check.hpp"
 #include "api/http/content_coding.hpp"
 #include "api/http/meter.hpp"
 #include "api/http/metered_stream.hpp"
@@ -119,6 +120,11 @@ Continuation followed(Continuation rest, const HttpResponse& response, OpenSpan 
   span.end();
 }
 
+Continuation with_cluster_header(Continuation rest, HttpResponse& response, std::string value) {
+  if (rest.valid()) co_await std::move(rest);
+  response.set(cluster_header, value);
+}
+
 /// 15 digits: the longest string that needs no allocation.
 std::string new_request_id(std::uint64_t random) {
   std::string id(15, '0');
@@ -206,8 +212,10 @@ std::optional<Problem> Handler::admit_signed(const HttpRequest& request, const C
 HttpHandler::Admission Handler::admit(const HttpHead& head) {
   Admission admission;
   const Checked<Match> match = find_route(head.method, head.target);
-  std::optional<Problem> problem =
-      problem_with_origin(head, *services_.metadata.view(), services_.names, cors_);
+  const auto view = services_.metadata.view();
+  std::optional<Problem> problem = problem_with_origin(head, *view, services_.names, cors_);
+  // Before authentication, whose 401 for another cluster's token would end the client's call.
+  if (!problem) problem = problem_with_cluster(head, *view);
   if (match) admission.route = match->route;
   if (!problem && gate_ != nullptr && gate_->enabled()) {
     if (std::optional<HttpResponse> refusal = refuse_access(head, match)) {
@@ -281,6 +289,9 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
             unpacking_, unsent_, *std::move(caller)};
   audit_route_access(call);
   Continuation rest = start_metered(route, call, response);
+  if (head.field(cluster_header) == any_cluster)
+    rest = with_cluster_header(std::move(rest), response,
+                               cluster_header_value(*services_.metadata.view()));
   if (span) rest = followed(std::move(rest), response, std::move(span));
   if (route.protocol == Protocol::dynamodb) return rest;  // its checksum is that of the plain body
   const Coding coding = preferred_coding(joined_field(head, "Accept-Encoding"));

@@ -28,6 +28,7 @@ api_units = {
     'http/meta_json.cpp',
     'http/negotiation.cpp',
     'http/origin.cpp',
+    'http/cluster_check.cpp',
     'http/probe_response.cpp',
     'http/problem.cpp',
     'http/read_only.cpp',

@@ -181,6 +181,8 @@ std::string ring_json(const cluster::View& view, const cluster::State& state,
                 {"arcs", view.ring().arc_count()},
                 {"nodes", std::move(nodes)},
                 {"owners", owners_of(view, view.ring())}};
+  if (const std::uint64_t founding = view.founding_mark().founding_id(); founding != 0)
+    document["founding"] = hex16(founding);
   if (view.target()) {
     document["target"] = owners_of(view, *view.target());
     document["phases"] = phases_of(view);

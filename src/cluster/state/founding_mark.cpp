@@ -22,7 +22,8 @@ FoundingMark::Tag tag_of_cursor(std::string_view cursor) {
 
 }  // namespace
 
-FoundingMark::FoundingMark(std::uint64_t founding_id, std::uint32_t feature_level, bool required) {
+FoundingMark::FoundingMark(std::uint64_t founding_id, std::uint32_t feature_level, bool required)
+    : founding_id_(founding_id) {
   if (founding_id == 0) return;
   own_ = static_cast<std::uint32_t>(founding_id ^ (founding_id >> 32));
   issues_ = supports(feature_level, Feature::founded_tokens);

@@ -22,6 +22,8 @@ class FoundingMark {
   /// `required`: the cluster has issued tags since it was founded.
   FoundingMark(std::uint64_t founding_id, std::uint32_t feature_level, bool required);
 
+  /// As State::founding_id.
+  std::uint64_t founding_id() const { return founding_id_; }
   Tag issued() const { return issues_ ? own_ : std::nullopt; }
   /// A node accepts its cluster's tag before it has learned of the level that issues it. If release
   /// 0.1.0 founded the cluster, it learns the founding id only then, and accepts any tag before.
@@ -32,6 +34,7 @@ class FoundingMark {
   bool accepts_cursor(std::string_view cursor) const;
 
  private:
+  std::uint64_t founding_id_ = 0;
   Tag own_;
   bool issues_ = false;
   bool required_ = false;

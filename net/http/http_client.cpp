@@ -110,6 +110,20 @@ int limit_unsent_bytes(void*, curl_socket_t socket, curlsocktype) {
   return CURL_SOCKOPT_OK;
 }
 
+curl_socket_t refuse_socket(void*, curlsocktype, curl_sockaddr*) { return CURL_SOCKET_BAD; }
+
+/// How long the connection may be idle after `response`. Later, a NAT may have dropped it silently.
+std::chrono::seconds idle_limit_of(const HttpClientResponse& response) {
+  constexpr unsigned seconds_max = 55;  // what a node announces; many proxies close after 60
+  constexpr std::string_view parameter = "timeout=";
+  const std::string_view announced = response.field("Keep-Alive");
+  unsigned seconds = seconds_max;
+  if (const std::size_t at = announced.find(parameter); at != announced.npos)
+    std::from_chars(announced.data() + at + parameter.size(), announced.data() + announced.size(),
+                    seconds);
+  return std::chrono::seconds(std::min(seconds, seconds_max));
+}
+
 std::string bracketed(const std::string& host) {
   return host.find(':') != host.npos ? "[" + host + "]" : host;
 }
@@ -246,7 +260,20 @@ class HttpClient::Impl {
     const std::string detail = code == CURLE_OK ? "" : detail_of(code);
     curl_easy_reset(handle_);  // drops the pointers to this request and keeps the connection
     if (code != CURLE_OK || !transfer.head_complete) return failure_of(transfer, code, detail);
+    idle_since_ = std::chrono::system_clock::now();
+    idle_limit_ = idle_limit_of(transfer.response);
     return std::move(transfer.response);
+  }
+
+  /// An idle connection is readable once the server has closed it. libcurl takes a pending TLS
+  /// close_notify for a sign of life, and a write on such a connection has an unknown outcome.
+  bool is_connected() const {
+    if (std::chrono::abs(std::chrono::system_clock::now() - idle_since_) >= idle_limit_)
+      return false;
+    curl_socket_t socket = CURL_SOCKET_BAD;
+    curl_easy_getinfo(handle_, CURLINFO_ACTIVESOCKET, &socket);
+    pollfd idle{socket, POLLIN, 0};
+    return socket != CURL_SOCKET_BAD && ::poll(&idle, 1, 0) == 0;
   }
 
  private:
@@ -255,15 +282,6 @@ class HttpClient::Impl {
   void set(CURLoption option, Value value) {
     const CURLcode code = curl_easy_setopt(handle_, option, value);
     if (code != CURLE_OK) rejected_ = code;
-  }
-
-  /// An idle connection is readable once the server has closed it. libcurl takes a pending TLS
-  /// close_notify for a sign of life, and a write on such a connection has an unknown outcome.
-  bool idle_connection_closed() const {
-    curl_socket_t socket = CURL_SOCKET_BAD;
-    curl_easy_getinfo(handle_, CURLINFO_ACTIVESOCKET, &socket);
-    pollfd idle{socket, POLLIN, 0};
-    return socket != CURL_SOCKET_BAD && ::poll(&idle, 1, 0) != 0;
   }
 
   void set_connection(const HttpClientRequest& request) {
@@ -276,7 +294,8 @@ class HttpClient::Impl {
     set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_MAXCONNECTS, 1L);
-    set(CURLOPT_FRESH_CONNECT, idle_connection_closed() ? 1L : 0L);
+    set(CURLOPT_FRESH_CONNECT, is_connected() ? 0L : 1L);
+    if (!request.may_connect) set(CURLOPT_OPENSOCKETFUNCTION, refuse_socket);
     set(CURLOPT_TIMEOUT_MS, std::max<long>(request.timeout.count(), 1));
   }
 
@@ -334,6 +353,9 @@ class HttpClient::Impl {
   }
 
   CURL* handle_ = nullptr;
+  // Wall time, because the steady clock stops while the machine is suspended.
+  std::chrono::system_clock::time_point idle_since_{};
+  std::chrono::seconds idle_limit_{};
   CURLcode rejected_ = CURLE_OK;
   std::array<char, CURL_ERROR_SIZE> detail_{};
 };
@@ -350,6 +372,8 @@ Result<HttpClientResponse> HttpClient::send(const HttpClientRequest& request) {
                  "allow there"};
   return impl_->send(request);
 }
+
+bool HttpClient::is_connected() const { return impl_->is_connected(); }
 
 bool is_tls_file_error(const Error& error) {
   return error.code == ErrorCode::invalid_argument &&

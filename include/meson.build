@@ -28,7 +28,7 @@ client_library = static_library('ouro-client',
     '../src/client/sdk/creation.cpp', '../src/client/sdk/lease_keeper.cpp', '../src/client/sdk/members.cpp',
     '../src/client/sdk/sets.cpp', '../src/client/sdk/limiter.cpp', '../src/client/sdk/failover.cpp',
     '../src/client/sdk/query.cpp', '../src/client/sdk/pager.cpp', '../src/client/sdk/discovery.cpp',
-    '../src/client/sdk/router.cpp', '../src/client/sdk/routing_table.cpp'),
+    '../src/client/sdk/router.cpp', '../src/client/sdk/routing_table.cpp', '../src/client/sdk/cluster_identity.cpp'),
   link_whole: [runtime_url, net_client], dependencies: [base, curl, json, threads],
   override_options: light_optimization + no_unity.get('ouro-client', []),
   build_by_default: installs, install: installs, install_tag: 'devel')

@@ -1,5 +1,7 @@
 // The C++ client's choice of nodes. routing_test.py checks it on real clusters.
+#include "client/sdk/cluster_identity.hpp"
 #include "client/sdk/json_codec.hpp"
+#include "client/sdk/retry.hpp"
 #include "client/sdk/router.hpp"
 #include "client/sdk/routing_table.hpp"
 #include "client/sdk/target.hpp"
@@ -77,10 +79,39 @@ TEST_CASE("a client that reaches no member stays with its seed, and probes ever 
   CHECK(routed.router.preferred().at(0).host == "balancer");
 }
 
-TEST_CASE("a probe rejects another cluster, a read-only node and an isolated one") {
+TEST_CASE("only a seed decides the cluster, and an older node matches without a founding") {
+  ClusterIdentity identity;
+  CHECK_FALSE(identity.observe("b.1", 0, false));
+  CHECK(identity.observe("a", 0, true));
+  CHECK(identity.current().needs_verification(true));
+  CHECK(identity.observe("a.1", 0, false));
+  CHECK(identity.observe("a", 0, false));
+  for (const char* const other : {"a.2", "b.1", "b", ""})
+    CHECK_FALSE(identity.observe(other, 0, true));
+  CHECK(identity.current().id == "a.1");
+  CHECK_FALSE(identity.current().needs_verification(true));
+  CHECK(identity.current().needs_verification(false));
+}
+
+TEST_CASE("a late response does not lead back to a cluster that the client has left") {
+  ClusterIdentity identity;
+  CHECK(identity.observe("a.1", 0, true));
+  CHECK(identity.leave(0));
+  CHECK_FALSE(identity.observe("a.1", 0, true));
+  CHECK(identity.observe("a.2", 1, true));
+  CHECK_FALSE(identity.leave(0));
+}
+
+TEST_CASE("a routed attempt leaves time for the node in use") {
+  CHECK(routed_attempt_limit(30s, true, 10ms).count() == 540);
+  CHECK(routed_attempt_limit(200ms, true, 10ms).count() == 50);
+  CHECK(routed_attempt_limit(3s, false, 10ms).count() == 1500);
+  CHECK(routed_attempt_limit(1ms, false, 10ms).count() == 1);
+}
+
+TEST_CASE("a probe rejects a read-only node and an isolated one") {
   Routed routed;
   Topology seen = routed.topology;
-  SECTION("another cluster") { seen.cluster = "2"; }
   SECTION("read-only") { seen.read_only = true; }
   SECTION("isolated") {
     for (ClusterMember& member : seen.members) member.reachable = member.name == "c";

@@ -62,7 +62,7 @@ class Client {
   Bucket bucket(std::string name) const { return {transport_, std::move(name)}; }
 
   /// Creates the bucket unless it is configured already. A configured bucket is not changed; if it
-  /// differs in one of `properties`, the call fails with bucket_exists.
+  /// differs in one of `properties`, the call fails with bucket_exists. It may have more `shards`.
   [[nodiscard]] Outcome<Bucket> create_bucket(std::string name,
                                               const BucketProperties& properties = {}) const;
 

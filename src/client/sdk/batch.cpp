@@ -4,6 +4,7 @@
 #include "client/sdk/transport.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -53,6 +54,7 @@ struct BatchChunk {
 struct ChunkResponse {
   client::Endpoint node;
   std::vector<BatchItemResult> items;
+  std::shared_ptr<Transport> same_cluster;
 };
 
 using PendingOperations = std::vector<PendingOperation*>;
@@ -81,7 +83,7 @@ Outcome<ChunkResponse> send_chunk(Transport& transport, const PendingOperations&
       if (each->write) each->write->fail(true);
   Outcome<std::vector<BatchItemResult>> items = decode_batch_results(response->body);
   if (items && items->size() == pending.size())
-    return ChunkResponse{response->node, *std::move(items)};
+    return ChunkResponse{response->node, *std::move(items), transport.pinned_to(*response)};
   return Failure{Failure::Kind::outcome_unknown, "bad_response",
                  "the response does not have one result per operation"};
 }
@@ -90,13 +92,15 @@ Outcome<ChunkResponse> send_chunk(Transport& transport, const PendingOperations&
 std::optional<Failure> run_rounds(Transport& transport, PendingOperations pending) {
   const TimePoint deadline = std::chrono::steady_clock::now() + transport.timeout();
   bool reconnect = false;
+  std::shared_ptr<Transport> for_retries;
   for (unsigned round = 1; !pending.empty(); ++round) {
-    Outcome<ChunkResponse> response =
-        send_chunk(transport, pending, std::exchange(reconnect, false));
+    Outcome<ChunkResponse> response = send_chunk(for_retries ? *for_retries : transport, pending,
+                                                 std::exchange(reconnect, false));
     if (!response) {
       for (PendingOperation* const each : pending) each->fail(response.error());
       return response.error();
     }
+    for_retries = response->same_cluster;
     PendingOperations again;
     for (std::size_t i = 0; i < pending.size(); ++i) {
       BatchItemResult& item = response->items[i];

@@ -9,6 +9,13 @@
 namespace ouro::sdk {
 namespace {
 
+/// `shards` is a minimum, because a bucket can grow.
+bool satisfies_property(const std::string& property, const BucketProperties::mapped_type& present,
+                        const BucketProperties::mapped_type& wanted) {
+  return property == "shards" && present.index() == wanted.index() ? present >= wanted
+                                                                   : present == wanted;
+}
+
 Outcome<bool> is_configured(Transport& transport, const std::string& bucket,
                             const BucketProperties& properties) {
   const Outcome<Response> response =
@@ -21,7 +28,7 @@ Outcome<bool> is_configured(Transport& transport, const std::string& bucket,
   std::string others;
   for (const auto& [property, value] : properties) {
     const auto present = state->properties.find(property);
-    if (present == state->properties.end() || present->second != value)
+    if (present == state->properties.end() || !satisfies_property(property, present->second, value))
       others.append(others.empty() ? "" : ", ").append(property);
   }
   if (others.empty()) return true;

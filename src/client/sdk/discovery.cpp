@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <set>
@@ -30,6 +31,11 @@ bool is_read_only(const net::HttpClientResponse& response) {
   return response.field("Ouro-Access") == "read";
 }
 
+bool is_wrong_cluster(const net::HttpClientResponse& response) {
+  return response.status == 421 &&
+         decode_error(response.status, response.body).code == "wrong_cluster";
+}
+
 std::string sorted_urls(const std::vector<client::Endpoint>& nodes) {
   std::set<std::string> urls;
   for (const client::Endpoint& node : nodes) urls.insert(node.url());
@@ -52,14 +58,20 @@ Discovery::Discovery(const ClientOptions& options, std::vector<client::Endpoint>
     : options_(options),
       pool_(pool),
       router_(std::move(seeds), options.region, net::SystemRandom().next()),
-      bootstrapped_(!options.discover || (router_.seeds().size() == 1 && options.region.empty())) {}
+      bootstrapped_(!needs_bootstrap()) {}
+
+bool Discovery::needs_bootstrap() const {
+  return options_.discover && (router_.seeds().size() > 1 || !options_.region.empty());
+}
 
 Result<Discovery::Sample> Discovery::sample(const Call& call, const client::Endpoint& node,
                                             Milliseconds timeout) {
   const TimePoint start = std::chrono::steady_clock::now();
-  const Result<net::HttpClientResponse> response = call.get(node, "/v1/ring", timeout);
+  const Result<net::HttpClientResponse> response = call.get(node, topology_path, timeout);
   if (!response) return response.error();
   if (response->status >= 500) return Error{ErrorCode::busy, "the node is unavailable"};
+  if (is_wrong_cluster(*response))
+    return Error{ErrorCode::not_found, "the node is in another cluster"};
   const auto time = std::chrono::round<Milliseconds>(std::chrono::steady_clock::now() - start);
   Outcome<Topology> topology = decode_topology(response->body);
   if (!topology) return Error{ErrorCode::denied, topology.error().message};
@@ -165,7 +177,10 @@ void Discovery::report_response(const Call& call, const client::Endpoint& node,
   if (call.route.kind == Route::Kind::change) router_.report_change(now);
   if (call.urgent) return;
   if (pool_.claim_discovery(now, discovery_retry_interval)) {
-    if (const Result<Sample> latest = sample(call, node, discovery_timeout)) adopt(*latest);
+    if (const Result<Sample> latest = sample(call, node, discovery_timeout))
+      adopt(*latest);
+    else if (latest.error().code == ErrorCode::not_found)
+      call.report_wrong_cluster(node);
   } else if (served && options_.routing && call.route.has_key() && router_.has_choice()) {
     refresh_table(call, node, response);
   }
@@ -185,6 +200,26 @@ void Discovery::refresh_table(const Call& call, const client::Endpoint& node,
 
 void Discovery::report_failure(const client::Endpoint& node) {
   router_.report_failure(node, std::chrono::steady_clock::now());
+}
+
+bool Discovery::seeds_have_changed_cluster(const Call& call) const {
+  std::size_t changed = 0;
+  for (const client::Endpoint& seed : router_.seeds()) {
+    const Result<Sample> seen = sample(call, seed, discovery_timeout);
+    if (seen || seen.error().code == ErrorCode::denied) return false;
+    if (seen.error().code == ErrorCode::not_found) ++changed;
+  }
+  return 2 * changed > router_.seeds().size();
+}
+
+void Discovery::reset() {
+  const TimePoint now = std::chrono::steady_clock::now();
+  router_.set_topology({.read_only = true});
+  tables_.expire(false, now);
+  pool_.set_members({}, {});
+  pool_.prefer({});
+  pool_.schedule_discovery(now);
+  bootstrapped_ = !needs_bootstrap();
 }
 
 }  // namespace ouro::sdk

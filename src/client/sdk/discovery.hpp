@@ -31,6 +31,8 @@ class Discovery {
     std::function<Result<net::HttpClientResponse>(const client::Endpoint&, std::string,
                                                   Milliseconds)>
         get{};
+    /// Called if a node turns out to be in another cluster.
+    std::function<void(const client::Endpoint&)> report_wrong_cluster{};
     Route route{};
     TimePoint deadline{};
     bool urgent = false;  ///< It must not wait for any request but its own.
@@ -48,6 +50,13 @@ class Discovery {
   void report_response(const Call& call, const client::Endpoint& node,
                        const net::HttpClientResponse& response);
   void report_failure(const client::Endpoint& node);
+  Milliseconds round_trip() const { return round_trip_; }
+
+  /// Asks the seeds. True if none is in the client's cluster, and most are in another one: a seed
+  /// that does not respond may only be restarting.
+  bool seeds_have_changed_cluster(const Call& call) const;
+  /// Forgets the members, the home region and the routing tables.
+  void reset();
 
  private:
   struct Sample {
@@ -55,7 +64,9 @@ class Discovery {
     Milliseconds time{};
   };
 
-  /// The error is `denied` if the node responded, but not with a topology.
+  bool needs_bootstrap() const;
+  /// The error is `not_found` for a node of another cluster, and `denied` for any other response
+  /// without a topology.
   static Result<Sample> sample(const Call& call, const client::Endpoint& node,
                                Milliseconds timeout);
   Sample nearest_seed(const Call& call, const Sample& first) const;

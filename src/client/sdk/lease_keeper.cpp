@@ -29,9 +29,9 @@ Outcome<std::shared_ptr<LeaseKeeper>> LeaseKeeper::grant(
   if (!response) return response.error();
   Outcome<std::string> granted = decode_id(response->body, "lease");
   if (!granted) return granted.error();
-  return std::shared_ptr<LeaseKeeper>(
-      new LeaseKeeper(transport, bucket, *std::move(granted), options, response->sent),
-      OwnerOnlyDelete());
+  return std::shared_ptr<LeaseKeeper>(new LeaseKeeper(transport->pinned_to(*response), bucket,
+                                                      *std::move(granted), options, response->sent),
+                                      OwnerOnlyDelete());
 }
 
 LeaseKeeper::LeaseKeeper(std::shared_ptr<Transport> transport, const std::string& bucket,
@@ -57,7 +57,7 @@ bool LeaseKeeper::wait_until_invalid(Milliseconds wait) const {
   std::unique_lock guard(mutex_);
   for (;;) {
     const TimePoint now = std::chrono::steady_clock::now();
-    if (now >= valid_until_) return true;
+    if (now >= valid_until_ || transport_->has_left_pinned_cluster()) return true;
     if (now >= end) return false;
     const TimePoint wake = std::min(end, valid_until_);
     invalidated_.wait_until(guard, wake);
@@ -86,7 +86,8 @@ Outcome<void> LeaseKeeper::revoke() {
                         .accepted_code = "lease_not_found",
                         .timeout = std::min(ttl_, transport_->timeout())});
   if (renewer_.joinable()) renewer_.join();
-  return revoked_.emplace(response ? Outcome<void>() : Outcome<void>(response.error()));
+  const bool ended = response || transport_->has_left_pinned_cluster();
+  return revoked_.emplace(ended ? Outcome<void>() : Outcome<void>(response.error()));
 }
 
 bool LeaseKeeper::invalidate() {
@@ -99,6 +100,7 @@ Outcome<TimePoint> LeaseKeeper::send_renewal(Milliseconds timeout) {
   if (!valid()) return lease_lost();
   const Outcome<Response> response =
       transport_->send({.method = "PUT", .target = target_, .timeout = timeout});
+  if (transport_->has_left_pinned_cluster()) return lease_lost();
   if (!response) {
     if (response.error().code == "lease_not_found") abandon("the cluster has ended it");
     return response.error();
@@ -119,7 +121,8 @@ void LeaseKeeper::keep_renewing(TimePoint granted) {
     const Outcome<TimePoint> sent = send_renewal(timeout);
     due = sent ? *sent + ttl_ / 4 : std::chrono::steady_clock::now() + retry_pause;
   }
-  abandon("no renewal has succeeded for one TTL");
+  abandon(transport_->has_left_pinned_cluster() ? "its cluster was replaced"
+                                                : "no renewal has succeeded for one TTL");
 }
 
 }  // namespace ouro::sdk

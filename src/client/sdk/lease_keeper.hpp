@@ -34,6 +34,8 @@ class LeaseKeeper {
   LeaseKeeper& operator=(const LeaseKeeper&) = delete;
 
   const std::string& id() const { return id_; }
+  /// Pinned to the cluster that granted the lease. Another one issues the same ids and tokens.
+  const std::shared_ptr<Transport>& transport() const { return transport_; }
   bool valid() const { return !wait_until_invalid(Milliseconds()); }
   /// Returns true as soon as the lease is invalid, or false after `wait`.
   bool wait_until_invalid(Milliseconds wait) const;

@@ -56,8 +56,9 @@ Outcome<Lock> Lock::acquire(const Bucket& bucket, const std::string& name,
   if (!granted) return granted.error();
   Lock lock(bucket);  // from here on, a failure revokes the lease and so leaves the queue
   lock.fenced_.fence_ = {name, {}, *granted};
+  lock.fenced_.transport_ = (*granted)->transport();
   Outcome<std::string> acquired = queue_for_lock(
-      *bucket.transport_, key_path("locks", bucket.name_, name), **granted, options.wait);
+      *lock.fenced_.transport_, key_path("locks", bucket.name_, name), **granted, options.wait);
   if (!acquired) return acquired.error();
   lock.fenced_.fence_.token = *std::move(acquired);
   return lock;

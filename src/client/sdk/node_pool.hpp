@@ -33,6 +33,8 @@ class NodePool {
   struct Connection {
     ProcessLocal<net::HttpClient> http{};
     std::uint64_t generation = 0;
+    /// The generation of the ClusterIdentity that the other end has shown.
+    std::optional<std::uint64_t> verified{};
   };
 
   /// `seeds` is not empty. Its first node is used first. All nodes together keep at most twice
@@ -44,6 +46,7 @@ class NodePool {
   void report_failure(const client::Endpoint& node);
   void report_success();
   std::vector<client::Endpoint> nodes() const;
+  bool is_seed(const client::Endpoint& node) const { return seed_urls_.contains(node.url()); }
 
   /// Records whether the last attempt on `node` got a response.
   void report_responsive(const client::Endpoint& node, bool responsive);

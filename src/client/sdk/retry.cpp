@@ -19,7 +19,8 @@ FailedAttempt classify(const ErrorDocument& document) {
     failure.message = "HTTP status " + std::to_string(status) + " without an Ouro error document";
   }
   if (document.code == "attempt_too_old") return {std::move(failure), Retry::never, document.birth};
-  if (unknown || document.retryable || status == 408 || status == 429)
+  if (unknown || document.retryable || status == 408 || status == 429 ||
+      document.code == "wrong_cluster")
     return {std::move(failure), Retry::later};
   const bool this_node_only =
       !from_node || document.code == "read_only" || document.code == "foreign_host";
@@ -46,7 +47,8 @@ bool suggests_cut_off(const Failure& failure) {
 }
 
 bool needs_reconnect(const Failure& failure, bool long_poll) {
-  return suggests_cut_off(failure) || (long_poll && failure.code == "overloaded");
+  return suggests_cut_off(failure) || failure.code == "wrong_cluster" ||
+         (long_poll && failure.code == "overloaded");
 }
 
 bool suspends_node(const Failure& failure, bool long_poll) {
@@ -58,6 +60,13 @@ bool suspends_node(const Failure& failure, bool long_poll) {
 
 Milliseconds backoff_limit(unsigned failures) {
   return std::min(Milliseconds(10 << std::min(failures, 7U)), Milliseconds(1000));
+}
+
+Milliseconds routed_attempt_limit(Milliseconds call_timeout, bool reads_key,
+                                  Milliseconds round_trip) {
+  const Milliseconds limit =
+      reads_key ? std::min(call_timeout / 4, Milliseconds(500) + 4 * round_trip) : call_timeout / 2;
+  return std::max(limit, Milliseconds(1));
 }
 
 Failure invalid_call(std::string message) {

@@ -54,6 +54,11 @@ bool suspends_node(const Failure& failure, bool long_poll);
 /// The upper bound of the pause after `failures` failures in a row: 20 ms, doubling up to 1 s.
 Milliseconds backoff_limit(unsigned failures);
 
+/// The time for an attempt that routing sends past the node in use, so that a member that hangs
+/// leaves time for that node. The read of a key is cheap to repeat, and gives up sooner.
+Milliseconds routed_attempt_limit(Milliseconds call_timeout, bool reads_key,
+                                  Milliseconds round_trip);
+
 /// A failure that the client finds before it sends anything.
 Failure invalid_call(std::string message);
 

@@ -38,7 +38,6 @@ Router::Router(std::vector<client::Endpoint> seeds, std::string region, std::siz
 
 void Router::set_topology(const Topology& topology) {
   const std::lock_guard guard(mutex_);
-  cluster_ = topology.cluster;
   if (!region_is_given_ &&
       std::ranges::count(topology.members, home_, &ClusterMember::region) == 0) {
     home_ = topology.region;
@@ -106,8 +105,6 @@ std::optional<Router::Choice> Router::choose(const Route& route, const RoutingTa
 
 bool Router::report_probe(const client::Endpoint& node, const Topology& seen) {
   const std::lock_guard guard(mutex_);
-  // Behind NAT, the address may belong to another cluster.
-  if (seen.cluster != cluster_) return false;
   probe_succeeded_ = true;
   if (seen.read_only || is_isolated(seen)) return false;
   note_writable(node);

@@ -72,7 +72,6 @@ class Router {
   const bool region_is_given_;
   const std::size_t offset_;
   mutable std::mutex mutex_;  // guards everything below
-  std::string cluster_;
   std::string home_;
   client::Endpoint home_source_;  // the address through which the home region was chosen
   std::vector<client::Endpoint> home_members_;  // the reachable ones; none if regions do not matter

@@ -37,6 +37,11 @@ void SessionSource::release(const Session& session) {
   pool_.release(session);
 }
 
+void SessionSource::reset() {
+  const std::lock_guard guard(mutex_);
+  pool_ = SessionPool();
+}
+
 void SessionSource::observe(std::string_view time, TimePoint sent) {
   const std::optional<std::uint64_t> parsed = parse_integer<std::uint64_t>(time);
   if (!parsed || *parsed > session_birth_max) return;

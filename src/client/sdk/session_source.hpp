@@ -17,6 +17,8 @@ class SessionSource {
  public:
   Session acquire();
   void release(const Session& session);
+  /// Forgets the idle sessions and the cluster's time.
+  void reset();
 
   /// `time` is the header Ouro-Time, or empty, of a response that has just arrived.
   void observe(std::string_view time, TimePoint sent);

@@ -9,6 +9,8 @@
 
 namespace ouro::sdk {
 
+inline constexpr const char* topology_path = "/v1/ring";
+
 struct ClusterMember {
   client::Endpoint node{};
   std::string name{};
@@ -18,7 +20,7 @@ struct ClusterMember {
 };
 
 struct Topology {
-  std::string cluster{};  ///< Its id.
+  std::string cluster{};  ///< Its id, as in the header Ouro-Cluster.
   std::vector<ClusterMember> members{};
   client::Endpoint source{};  ///< The address that responded; it may be a load balancer's.
   std::string region{};       ///< Of the node that responded. Empty if it is not known.

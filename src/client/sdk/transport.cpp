@@ -53,6 +53,20 @@ Failure queue_timeout(std::size_t max_connections) {
               "at once"};
 }
 
+Failure cluster_changed() {
+  return {
+      Failure::Kind::not_applied, "cluster_changed",
+      "the given nodes are now in another cluster, to which leases and retries do not carry over"};
+}
+
+/// What a node that ignores Ouro-Cluster should have responded.
+net::HttpClientResponse wrong_cluster_response() {
+  return {421,
+          {},
+          R"({"code":"wrong_cluster","detail":"the node is in another cluster",)"
+          R"("status":421,"retryable":false,"indeterminate":false})"};
+}
+
 /// Keeps the idempotency key and Ouro-Retry of a request up to date through its attempts.
 class RequestKey {
  public:
@@ -143,6 +157,12 @@ std::shared_ptr<Transport> Transport::with_timeout(Milliseconds timeout) const {
   return copy;
 }
 
+std::shared_ptr<Transport> Transport::pinned_to(const Response& response) const {
+  auto copy = std::make_shared<Transport>(*this);
+  copy->pinned_ = response.generation;
+  return copy;
+}
+
 void Transport::close() {
   ++shared_->closes;
   shared_->pool.close_connections();
@@ -153,59 +173,101 @@ void Transport::log(LogLevel level, std::string_view message) const {
 }
 
 Outcome<Response> Transport::send(Request request) {
-  const Milliseconds timeout = request.timeout.value_or(timeout_);
-  const TimePoint deadline = std::chrono::steady_clock::now() + timeout + request.hold;
-  // The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
-  const Milliseconds each_timeout = std::min(timeout, options().attempt_timeout);
-  bool indeterminate = request.sent_before;
-  bool reconnect = request.reconnect;
-  std::set<std::string> excluded;
+  const TimePoint deadline =
+      std::chrono::steady_clock::now() + request.timeout.value_or(timeout_) + request.hold;
+  Progress progress{request.sent_before, request.reconnect,
+                    pinned_.value_or(shared_->identity.generation())};
+  bool& indeterminate = progress.indeterminate;
   std::optional<Failure> last;
-  unsigned failures = 0;
   RequestKey key(request, shared_->sessions);
   const Discovery::Call call = discovery_call(request, deadline);
   shared_->discovery.bootstrap(call);
   while (std::optional<Limiter::Permit> permit = admit(request, deadline)) {
     // Picked only now: while the request waited, another one may have found that a node hangs.
-    std::optional<client::Endpoint> node;
-    if (failures == 0) node = shared_->discovery.route(call);
-    if (!node) node = shared_->pool.pick(excluded);
-    if (!node) break;
+    std::optional<Plan> plan = plan_attempt(request, call, progress);
+    if (!plan) break;
+    const client::Endpoint& node = plan->node;
+    const std::uint64_t generation = plan->cluster.emplace(shared_->identity.current()).generation;
+    if (std::exchange(progress.generation, generation) != generation &&
+        (indeterminate || pinned_)) {
+      last = cluster_changed();
+      break;
+    }
     key.prepare();
     const TimePoint sent = std::chrono::steady_clock::now();
-    auto [response, failed] = attempt(*node, request, each_timeout, reconnect);
+    Attempt latest = attempt(*plan, request);
+    auto& [response, failed] = latest;
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
       shared_->pool.report_success();
-      if (response) shared_->discovery.report_response(call, *node, *response);
+      if (response) shared_->discovery.report_response(call, node, *response);
     }
     if (!failed) {
       key.finish();
-      return Response{*std::move(response), *node, sent, indeterminate, request.idempotency_key};
+      return Response{*std::move(response),    node,      sent, indeterminate,
+                      request.idempotency_key, generation};
     }
     const bool renewed = key.fail(*failed);
     indeterminate = indeterminate || (request.writes && failed->failure.outcome_unknown());
-    last = std::move(failed->failure);
+    last = failed->failure;
     if (renewed && std::chrono::steady_clock::now() < deadline) continue;
     if (failed->retry == FailedAttempt::Retry::never) break;
     if (request.cancelled && request.cancelled()) break;
     log(LogLevel::warning,
-        request.method + " " + path_of(request) + " failed on " + node->url() + ": " + last->code);
-    report_failure(*node, *last, request.long_poll);
+        request.method + " " + path_of(request) + " failed on " + node.url() + ": " + last->code);
+    report_failure(node, *last, request.long_poll);
+    if (last->code == "wrong_cluster") follow_seeds(node, call);
     if (indeterminate && request.at_most_once) break;
     permit.reset();
-    reconnect = needs_reconnect(*last, request.long_poll);
-    if (failed->retry == FailedAttempt::Retry::elsewhere) excluded.insert(node->url());
-    // Retry-After speaks for one node, so the others get their turn first. A rate limit is not
-    // evaded that way.
-    const bool waits = response && (response->status == 429 || failures + 1 >= nodes().size());
-    const Milliseconds least = waits ? retry_after(*response) : Milliseconds();
-    if (!back_off(++failures, deadline, least, request.cancelled)) break;
+    ++progress.failures;
+    if (failed->retry == FailedAttempt::Retry::elsewhere) progress.excluded.insert(node.url());
+    if (plan->rerouted && !response) continue;  // the node in use has not failed
+    progress.reconnect = needs_reconnect(*last, request.long_poll);
+    if (!pause_for_retry(request, latest, progress.failures, deadline)) break;
+    if (shared_->identity.generation() != generation) shared_->discovery.bootstrap(call);
   }
   key.finish();
   Failure failure = last ? *std::move(last) : queue_timeout(options().max_connections);
   failure.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
   if (indeterminate) failure.idempotency_key = request.idempotency_key;
   return failure;
+}
+
+std::optional<Transport::Plan> Transport::plan_attempt(const Request& request,
+                                                       const Discovery::Call& call,
+                                                       const Progress& progress) {
+  std::optional<client::Endpoint> routed;
+  // A request that cannot be repeated could not recover from a member that hangs.
+  if (progress.failures == 0 && !request.at_most_once) routed = shared_->discovery.route(call);
+  std::optional<client::Endpoint> in_use = shared_->pool.pick(progress.excluded);
+  if (!in_use) return std::nullopt;
+  const Milliseconds call_timeout = request.timeout.value_or(timeout_);
+  // The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
+  const Milliseconds full = std::min(call_timeout, options().attempt_timeout);
+  if (!routed || routed->url() == in_use->url())
+    return Plan{*std::move(in_use), full, progress.reconnect};
+  const Milliseconds limit = routed_attempt_limit(
+      call_timeout, call.route.kind == Route::Kind::read, shared_->discovery.round_trip());
+  return Plan{*std::move(routed), std::min(full, limit), progress.reconnect, true};
+}
+
+bool Transport::pause_for_retry(const Request& request, const Attempt& last, unsigned failures,
+                                TimePoint deadline) const {
+  // Retry-After speaks for one node, so the others get their turn first. A rate limit is not
+  // evaded that way.
+  const bool waits = last.response && (last.response->status == 429 || failures >= nodes().size());
+  return back_off(failures, deadline, waits ? retry_after(*last.response) : Milliseconds(),
+                  request.cancelled);
+}
+
+void Transport::follow_seeds(const client::Endpoint& node, const Discovery::Call& call) {
+  const ClusterIdentity::Snapshot former = shared_->identity.current();
+  if (!shared_->pool.is_seed(node) || !shared_->discovery.seeds_have_changed_cluster(call) ||
+      !shared_->identity.leave(former.generation))
+    return;
+  shared_->discovery.reset();
+  shared_->sessions.reset();
+  log(LogLevel::warning, "the given nodes are no longer in cluster " + former.id +
+                             "; continuing with their new cluster");
 }
 
 std::optional<Limiter::Permit> Transport::admit(const Request& request, TimePoint deadline) {
@@ -244,7 +306,7 @@ Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t 
 
 Result<client::Answer> Transport::try_node(const client::Endpoint& node, const Request& request) {
   Result<net::HttpClientResponse> response =
-      attempt(node, request, timeout_with_grace(request), request.reconnect).response;
+      attempt({node, timeout_with_grace(request), request.reconnect}, request).response;
   if (!response) return response.error();
   return client::read_answer(*std::move(response));
 }
@@ -274,8 +336,41 @@ void Transport::report_failure(const client::Endpoint& node, const Failure& fail
     shared_->pool.drop_connections(node, std::chrono::steady_clock::now());
 }
 
-Transport::Attempt Transport::attempt(const client::Endpoint& node, const Request& request,
-                                      Milliseconds timeout, bool reconnect) {
+Transport::Attempt Transport::attempt(const Plan& plan, const Request& request) {
+  NodePool::Connection connection = shared_->pool.take_connection(plan.node, plan.reconnect);
+  Attempt result = exchange_verified(connection, plan, request);
+  if (result.response && request.keep_alive &&
+      !(result.failed && needs_reconnect(result.failed->failure, request.long_poll)))
+    shared_->pool.return_connection(plan.node, std::move(connection));
+  return result;
+}
+
+Transport::Attempt Transport::exchange_verified(NodePool::Connection& connection, const Plan& plan,
+                                                const Request& request) {
+  if (!plan.cluster || request.target == topology_path ||
+      !plan.cluster->needs_verification(shared_->pool.is_seed(plan.node)))
+    return exchange(connection, plan, request, true);
+  if (connection.verified != plan.cluster->generation || !connection.http->is_connected()) {
+    const Request lookup{
+        .target = topology_path, .sends_timeout = false, .cancelled = request.cancelled};
+    Attempt verification = exchange(connection, plan, lookup, true);
+    if (std::optional<FailedAttempt>& failed = verification.failed; failed) {
+      failed->failure.kind = Failure::Kind::not_applied;
+      // The rejection may come from another cluster.
+      if (failed->retry == FailedAttempt::Retry::never)
+        failed->retry = FailedAttempt::Retry::elsewhere;
+      return verification;
+    }
+  }
+  // A seed may be a proxy that closes every connection after one response.
+  return exchange(connection, plan, request,
+                  shared_->pool.is_seed(plan.node) && !connection.http->is_connected());
+}
+
+Transport::Attempt Transport::exchange(NodePool::Connection& connection, const Plan& plan,
+                                       const Request& request, bool may_connect) {
+  const client::Endpoint& node = plan.node;
+  const Milliseconds timeout = plan.timeout;
   net::HttpClientRequest http = request_to(node);
   http.method = request.method;
   http.target = request.target;
@@ -286,22 +381,38 @@ Transport::Attempt Transport::attempt(const client::Endpoint& node, const Reques
   if (!request.idempotency_key.empty())
     http.fields.emplace_back("Idempotency-Key", request.idempotency_key);
   if (request.is_retry) http.fields.emplace_back("Ouro-Retry", "1");
+  if (plan.cluster)
+    http.fields.emplace_back("Ouro-Cluster", plan.cluster->id.empty() ? "*" : plan.cluster->id);
   http.body = request.body;
+  http.may_connect = may_connect;
+  if (may_connect) connection.verified.reset();
   http.timeout = timeout + request.hold;
   http.response_body_max = response_size_max;
   http.cancelled = request.cancelled;
   const TimePoint start = std::chrono::steady_clock::now();
-  NodePool::Connection connection = shared_->pool.take_connection(node, reconnect);
   Result<net::HttpClientResponse> response = send_with_token(*connection.http, std::move(http));
+  if (response && plan.cluster) {
+    const auto& [id, generation] = *plan.cluster;
+    if (request.target == topology_path && response->status <= 300) {
+      const Outcome<Topology> topology = decode_topology(response->body);
+      if (!topology)
+        response = Error{ErrorCode::corruption, topology.error().message};
+      else if (shared_->identity.observe(topology->cluster, generation,
+                                         shared_->pool.is_seed(node)))
+        connection.verified = generation;
+      else
+        response = wrong_cluster_response();
+    } else if (id.empty()) {
+      shared_->identity.observe(response->field("Ouro-Cluster"), generation,
+                                shared_->pool.is_seed(node));
+    }
+  }
   if (response) shared_->sessions.observe(response->field("Ouro-Time"), start);
   if (response && node.tls) shared_->tls_files_worked = true;
   // Files that worked before are being renewed: one is missing, or the key is still the old one.
   if (!response && shared_->tls_files_worked && net::is_tls_file_error(response.error()))
     response = Error{ErrorCode::unreachable, response.error().message};
   std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
-  if (response && request.keep_alive &&
-      !(failed && needs_reconnect(failed->failure, request.long_poll)))
-    shared_->pool.return_connection(node, std::move(connection));
   if (options().log) {
     const auto time = std::chrono::round<Milliseconds>(std::chrono::steady_clock::now() - start);
     log(LogLevel::debug, request.method + " " + node.url() + path_of(request) + ": " +
@@ -336,9 +447,16 @@ Discovery::Call Transport::discovery_call(const Request& request, TimePoint dead
                                     Milliseconds limit) {
     const Request lookup{
         .target = std::move(target), .sends_timeout = false, .cancelled = request.cancelled};
-    return attempt(node, lookup, std::min(limit, attempt_timeout()), false).response;
+    const Plan plan{
+        .node = node,
+        .timeout = std::min({limit, attempt_timeout(), request.timeout.value_or(limit)}),
+        .cluster = shared_->identity.current()};
+    return attempt(plan, lookup).response;
   };
-  return {get, route_of(request.method, request.target, request.body_key), deadline,
+  const auto follow = [this, &request](const client::Endpoint& node) {
+    follow_seeds(node, discovery_call(request, {}));
+  };
+  return {get, follow, route_of(request.method, request.target, request.body_key), deadline,
           request.timeout.has_value()};
 }
 

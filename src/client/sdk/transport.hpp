@@ -3,6 +3,7 @@
 
 #include "client/client.hpp"
 #include "client/credentials.hpp"
+#include "client/sdk/cluster_identity.hpp"
 #include "client/sdk/discovery.hpp"
 #include "client/sdk/limiter.hpp"
 #include "client/sdk/node_pool.hpp"
@@ -20,6 +21,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -71,6 +73,7 @@ struct Response : net::HttpClientResponse {
   TimePoint sent{};                  ///< When the successful attempt began.
   bool after_indeterminate = false;  ///< An earlier attempt may have been applied as well.
   std::string idempotency_key{};     ///< Of that attempt.
+  std::uint64_t generation = 0;      ///< Of the ClusterIdentity under which it was sent.
 };
 
 /// 128 random bits as text.
@@ -93,6 +96,12 @@ class Transport {
 
   /// A transport that shares everything else with this one.
   std::shared_ptr<Transport> with_timeout(Milliseconds timeout) const;
+  /// The same, for requests that make sense only in the cluster that sent `response`. They fail
+  /// with cluster_changed once the client has left it.
+  std::shared_ptr<Transport> pinned_to(const Response& response) const;
+  bool has_left_pinned_cluster() const {
+    return pinned_ && *pinned_ != shared_->identity.generation();
+  }
 
   /// The first response that is a success, has siblings, or has the accepted code. Once an attempt
   /// of a write was indeterminate, the failure is outcome_unknown whatever later attempts return.
@@ -141,6 +150,7 @@ class Transport {
     const ClientOptions options;
     TokenSource tokens;
     NodePool pool;
+    ClusterIdentity identity;
     Discovery discovery;
     SessionSource sessions;
     Limiter limiter;
@@ -154,8 +164,38 @@ class Transport {
     std::optional<FailedAttempt> failed;  ///< Absent if the response is the result of the call.
   };
 
-  Attempt attempt(const client::Endpoint& node, const Request& request, Milliseconds timeout,
-                  bool reconnect);
+  /// Where and how one attempt is sent.
+  struct Plan {
+    client::Endpoint node{};
+    Milliseconds timeout{};
+    bool reconnect = false;
+    bool rerouted = false;  ///< Without routing, it would have gone to another node.
+    std::optional<ClusterIdentity::Snapshot> cluster{};  ///< Absent: any cluster will do.
+  };
+
+  /// What the attempts of one send() have left behind.
+  struct Progress {
+    bool indeterminate = false;
+    bool reconnect = false;
+    std::uint64_t generation = 0;  ///< Of the latest attempt, or of the call's start.
+    unsigned failures = 0;
+    std::set<std::string> excluded{};  ///< URLs.
+  };
+
+  /// Nothing if no node is left.
+  std::optional<Plan> plan_attempt(const Request& request, const Discovery::Call& call,
+                                   const Progress& progress);
+  /// Pauses after a failed attempt. False if the call must end instead.
+  bool pause_for_retry(const Request& request, const Attempt& last, unsigned failures,
+                       TimePoint deadline) const;
+  Attempt attempt(const Plan& plan, const Request& request);
+  /// One request on `connection`, and before it the verification of the cluster if that is needed.
+  Attempt exchange_verified(NodePool::Connection& connection, const Plan& plan,
+                            const Request& request);
+  Attempt exchange(NodePool::Connection& connection, const Plan& plan, const Request& request,
+                   bool may_connect);
+  /// After `node` has turned out to be in another cluster: leaves the client's own, if it is gone.
+  void follow_seeds(const client::Endpoint& node, const Discovery::Call& call);
   /// Waits for the request's turn. Nothing if the deadline passes first.
   std::optional<Limiter::Permit> admit(const Request& request, TimePoint deadline);
   net::HttpClientRequest request_to(const client::Endpoint& node) const;
@@ -168,6 +208,7 @@ class Transport {
 
   std::shared_ptr<Shared> shared_;
   Milliseconds timeout_;
+  std::optional<std::uint64_t> pinned_;  // a generation of the ClusterIdentity
 };
 
 }  // namespace ouro::sdk

@@ -1,0 +1,39 @@
+// Which cluster a client belongs to. It has no I/O.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <string_view>
+
+namespace ouro::sdk {
+
+/// The cluster of the first seed that responded. Thread-safe.
+class ClusterIdentity {
+ public:
+  struct Snapshot {
+    std::string id{};              ///< CLUSTER or CLUSTER.FOUNDING. Empty if it is not known yet.
+    std::uint64_t generation = 0;  ///< How many clusters the client has left.
+
+    /// Whether a new connection must show its cluster before it gets a request. Nodes before
+    /// release 0.6.0 ignore Ouro-Cluster, and report no founding.
+    bool needs_verification(bool is_seed) const {
+      return !is_seed || (!id.empty() && id.find('.') == id.npos);
+    }
+  };
+
+  Snapshot current() const;
+  std::uint64_t generation() const;
+
+  /// Takes the id in the response to a request of `generation`, and returns whether it is that of
+  /// the client's cluster.
+  bool observe(std::string_view id, std::uint64_t generation, bool is_seed);
+  /// Leaves the cluster of `generation`. False if the client has left it already.
+  bool leave(std::uint64_t generation);
+
+ private:
+  mutable std::mutex mutex_;
+  Snapshot current_;
+};
+
+}  // namespace ouro::sdk

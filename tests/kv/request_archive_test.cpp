@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,7 +17,9 @@ constexpr std::uint32_t written = 1'700'000'000;
 
 std::uint64_t after(std::uint32_t seconds) { return std::uint64_t{written + seconds} * 1'000'000; }
 
-std::string busy_key(ring::Token token = 0) { return data_key({token, "b", 0, "k"}); }
+std::string busy_key(ring::Token token = 0, std::string_view bucket = "b") {
+  return data_key({token, bucket, 0, "k"});
+}
 
 ArchiveRetention in_all_arcs(const Retention& retention) {
   return {retention.now, [retention](ring::Token) { return retention.synced; }};
@@ -27,13 +30,13 @@ struct SmallArchive {
   SmallArchive() { REQUIRE(archive.load(hosts.a().db(), 8 * RequestArchive::record_bytes)); }
 
   void add(std::uint64_t first, std::uint64_t last, bool opaque, const Retention& retention,
-           ring::Token token = 0) {
+           ring::Token token = 0, std::string_view bucket = "b") {
     std::vector<ArchivedRequest> records;
     const auto time = static_cast<std::uint32_t>(retention.now / 1'000'000);
     for (std::uint64_t key = first; key <= last; ++key)
       records.push_back({{key, 1}, {{NodeId(1), 1}, key}, time, opaque});
     engine::Batch batch;
-    archive.add(busy_key(token), records, retention.now, batch);
+    archive.add(busy_key(token, bucket), records, retention.now, batch);
     const auto committed = hosts.a().db().commit_sync(std::move(batch), engine::Durability::disk);
     REQUIRE(committed);
   }
@@ -82,6 +85,20 @@ TEST_CASE("a full archive has warned, and drops the keys of the window last", "[
   CHECK((!t.pressure(later).unsynced && !t.pressure(later).retries));
   t.archive.note_long_history(after(2));
   CHECK(t.pressure(later).unsynced);
+}
+
+TEST_CASE("a full archive evicts from the bucket that fills it", "[archive]") {
+  const bool opaque = GENERATE(false, true);
+  SmallArchive t;
+  t.add(1, 3, opaque, {after(0)});
+  t.add(4, 30, true, {after(1)}, 0, "flood");
+  CHECK(t.pressure({after(1)}).retries);
+  t.add(31, 31, opaque, {after(2)});
+  CHECK((t.has(1) && t.has(2) && t.has(3) && t.has(31)));
+  CHECK_FALSE(t.archive.find(busy_key(0, "flood"), 26).has_value());
+  CHECK(t.archive.find(busy_key(0, "flood"), 27).has_value());
+  t.archive.trim(t.hosts.a().db(), in_all_arcs({after(5000), after(4000)}));
+  CHECK(t.archive.empty());
 }
 
 TEST_CASE("an arc that is not synced keeps only its own archived records", "[archive]") {

@@ -1,5 +1,6 @@
 #include "kv/storage/request_archive.hpp"
 
+#include "base/check.hpp"
 #include "base/hash.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/tables.hpp"
@@ -19,17 +20,34 @@ Status RequestArchive::load(engine::Db& db, std::size_t capacity_bytes) {
   for (rows->seek_to_first(); rows->valid(); rows->next()) {
     const Result<ArchiveRow> row = decode_archive_row(rows->key(), rows->value());
     if (!row) return row.error();
-    insert(*row, row->record.opaque ? answering_ : others_);
+    insert(*row, row->record.opaque);
   }
-  for (Queue* const queue : {&answering_, &others_})
-    std::ranges::stable_sort(queue->rows, {}, &ArchiveRowKey::time);
+  for (auto& [name, bucket] : buckets_)
+    for (Queue* const queue : {&bucket.answering, &bucket.others})
+      std::ranges::stable_sort(queue->rows, {}, &ArchiveRowKey::time);
   return rows->status();
 }
 
-void RequestArchive::insert(const ArchiveRow& row, Queue& queue) {
+void RequestArchive::insert(const ArchiveRow& row, bool answering) {
+  auto bucket = buckets_.find(row.bucket);
+  if (bucket == buckets_.end()) {
+    bucket = buckets_.try_emplace(std::string(row.bucket)).first;
+    by_size_.emplace(0, bucket->first);
+  }
   latest_[row.key.id] = row.record;
-  queue.rows.push_back(row.key);
+  (answering ? bucket->second.answering : bucket->second.others).rows.push_back(row.key);
   ++size_;
+  resized(bucket, bucket->second.size() - 1);
+}
+
+void RequestArchive::resized(Buckets::iterator bucket, std::size_t old_size) {
+  auto entry = by_size_.extract({old_size, bucket->first});
+  check(!entry.empty());
+  entry.value().first = bucket->second.size();
+  if (bucket->second.size() > 0)
+    by_size_.insert(std::move(entry));
+  else
+    buckets_.erase(bucket);
 }
 
 // If the engine rejects the batch, the record is offered again, so a known one is written again.
@@ -37,7 +55,7 @@ void RequestArchive::insert(const ArchiveRow& row, Queue& queue) {
 void RequestArchive::store(const ArchiveRow& row, std::uint64_t now, engine::Batch& batch) {
   const auto known = latest_.find(row.key.id);
   if (known == latest_.end() || known->second.time < row.key.time)
-    insert(row, row.record.answers_retries(now) ? answering_ : others_);
+    insert(row, row.record.answers_retries(now));
   ArchiveRow kept = row;
   kept.record = latest_.at(row.key.id);
   kept.key.time = kept.record.time;
@@ -68,14 +86,17 @@ void RequestArchive::drop(const ArchiveRowKey& key, engine::Batch& batch) {
 }
 
 void RequestArchive::drop_oldest(std::uint64_t now, engine::Batch& batch) {
+  const auto fullest = buckets_.find(by_size_.rbegin()->second);
+  auto& [answering, others] = fullest->second;
   const bool spares_answering =
-      !others_.rows.empty() &&
-      (answering_.rows.empty() || answers_retries(answering_.rows.front(), now) ||
-       others_.rows.front().time < answering_.rows.front().time);
-  Queue& queue = spares_answering ? others_ : answering_;
+      !others.rows.empty() &&
+      (answering.rows.empty() || answers_retries(answering.rows.front(), now) ||
+       others.rows.front().time < answering.rows.front().time);
+  Queue& queue = spares_answering ? others : answering;
   drop(queue.rows.front(), batch);
   queue.rows.pop_front();
   if (queue.swept > 0) --queue.swept;
+  resized(fullest, fullest->second.size() + 1);
 }
 
 void RequestArchive::add(std::string_view data_key, std::span<const ArchivedRequest> evicted,
@@ -120,8 +141,17 @@ void RequestArchive::trim(engine::Db& db, const ArchiveRetention& retention) {
   {
     const std::lock_guard lock(mutex_);
     const std::size_t before = size_;
-    sweep(answering_, retention, batch);
-    sweep(others_, retention, batch);
+    std::size_t examined = 0;
+    for (std::size_t left = buckets_.size(); left > 0 && examined < trimmed_at_once; --left) {
+      auto bucket = buckets_.upper_bound(swept_bucket_);
+      if (bucket == buckets_.end()) bucket = buckets_.begin();
+      swept_bucket_ = bucket->first;
+      const std::size_t size = bucket->second.size();
+      examined += size;
+      sweep(bucket->second.answering, retention, batch);
+      sweep(bucket->second.others, retention, batch);
+      resized(bucket, size);
+    }
     // The bound may be lower than before the restart.
     while (size_ > capacity_ && before - size_ < trimmed_at_once) drop_oldest(retention.now, batch);
     if (size_ == before) return;
@@ -146,15 +176,24 @@ ArchivePressure RequestArchive::pressure(const ArchiveRetention& retention,
   const std::lock_guard lock(mutex_);
   // Unneeded records stay until trim() reaches them, so a sample is counted.
   const std::size_t stride = capacity_ / 256 + 1;
-  std::size_t answering = 0, needed = 0;
-  for (const Queue* const queue : {&answering_, &others_}) {
-    for (std::size_t i = 0; i < queue->rows.size(); i += stride) {
-      if (answers_retries(queue->rows[i], retention.now)) answering += stride;
-      if (is_needed(queue->rows[i], retention)) needed += stride;
+  std::size_t answering = 0, needed = 0, next = 0;
+  bool crowded = false;  // the bucket that a full archive evicts from has little else to lose
+  for (const auto& [name, bucket] : buckets_) {
+    std::size_t own = 0;
+    for (const Queue* const queue : {&bucket.answering, &bucket.others}) {
+      for (; next < queue->rows.size(); next += stride) {
+        if (answers_retries(queue->rows[next], retention.now)) own += stride;
+        if (is_needed(queue->rows[next], retention)) needed += stride;
+      }
+      next -= queue->rows.size();
     }
+    answering += own;
+    const std::size_t room = bucket.size() + capacity_ - std::min(capacity_, size_.load());
+    if (name == by_size_.rbegin()->second) crowded = own > room * 3 / 4;
   }
   const std::size_t high = capacity_ / 4 * 3;
-  return {answering > high, needed > high || long_history_at_.load() > all_synced};
+  return {answering > high || (needed > high && crowded),
+          needed > high || long_history_at_.load() > all_synced};
 }
 
 }  // namespace ouro::kv

@@ -17,11 +17,15 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <span>
+#include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 namespace ouro::kv {
 
@@ -42,14 +46,15 @@ class RequestArchive {
  public:
   /// The memory that one record is charged for.
   static constexpr std::size_t record_bytes = 128;
-  /// The records of each kind that one trim() examines.
+  /// The records of one queue that a trim() examines. It starts no queue of a further bucket once
+  /// it has examined as many.
   static constexpr std::size_t trimmed_at_once = 2048;
 
   /// Sets the bound and reads the stored records. Call it before any other method.
   Status load(engine::Db& db, std::size_t capacity_bytes);
 
   /// Archives a key's evicted records, and adds their rows to `batch`. A full archive drops as many
-  /// old ones, those that answer retries last.
+  /// old ones of the bucket that has the most, those that answer retries last.
   void add(std::string_view data_key, std::span<const ArchivedRequest> evicted, std::uint64_t now,
            engine::Batch& batch);
   /// The same for the rows of another replica.
@@ -71,7 +76,16 @@ class RequestArchive {
     std::size_t swept = 0;           ///< Where sweep() continues.
   };
 
-  void insert(const ArchiveRow& row, Queue& queue);
+  struct Bucket {
+    Queue answering, others;  ///< By whether a record answered retries when it arrived.
+
+    std::size_t size() const { return answering.rows.size() + others.rows.size(); }
+  };
+  using Buckets = std::map<std::string, Bucket, std::less<>>;
+
+  void insert(const ArchiveRow& row, bool answering);
+  /// Updates `by_size_`, and erases the bucket if it is empty.
+  void resized(Buckets::iterator bucket, std::size_t old_size);
   void store(const ArchiveRow& row, std::uint64_t now, engine::Batch& batch);
   /// Null if a later record has the same ID.
   const ArchivedRequest* record_of(const ArchiveRowKey& key) const;
@@ -84,7 +98,9 @@ class RequestArchive {
 
   mutable std::mutex mutex_;
   std::size_t capacity_ = 0;  // in records
-  Queue answering_, others_;  // by whether a record answered retries when it arrived
+  Buckets buckets_;
+  std::set<std::pair<std::size_t, std::string_view>> by_size_;  // borrows the names of `buckets_`
+  std::string swept_bucket_;                                    // trim() continues after it
   std::unordered_map<std::uint64_t, ArchivedRequest> latest_;
   std::atomic<std::size_t> size_ = 0;
   std::atomic<std::uint64_t> long_history_at_ = 0;

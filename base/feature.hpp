@@ -170,6 +170,8 @@ enum class Feature : std::uint16_t {
 
   /// The identity row has a format that release 0.5.0 rejects.
   identity_v7 = 600,
+  /// Nodes look up idempotency records in each other's archives, which keep the amounts of adds.
+  archive_lookups,
 };
 
 /// The lowest level at which `feature` may be used.

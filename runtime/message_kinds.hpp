@@ -106,6 +106,9 @@ enum class FeedKind : std::uint16_t {
 
 enum class FormerKind : std::uint16_t { edit = 74, edit_reply = 75, list = 76, list_reply = 77 };
 
+/// From feature level 6.
+enum class ArchiveKind : std::uint16_t { lookup = 78, lookup_reply = 79 };
+
 }  // namespace kv
 
 namespace api {

@@ -1,6 +1,7 @@
 #include "node/dispatcher.hpp"
 
 #include "base/check.hpp"
+#include "kv/archive/archive_lookup.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/hint_wire.hpp"
 #include "kv/rebuild/refill_door.hpp"
@@ -45,6 +46,9 @@ Dispatcher::Dispatcher(Parts parts) : parts_(parts), handlers_{refuse_kind} {
   add(kv::FeedSource::is_request, ignoring_sender(parts_.many.feed_source()));
   add(kv::BackupPath::is_request, ignoring_sender(parts_.many.backup_source()));
   add(kv::FormerReplicas::is_request, ignoring_sender(parts_.former));
+  add(kv::is_archive_query, [this](NodeId /*from*/, Message request, Instant /*deadline*/) {
+    return kv::answer_archive_query(parts_.with.reader.archive(), std::move(request));
+  });
   add(kv::is_hint_request, ignoring_sender(parts_.with.hints));
   add(is_transfer_or_refill, std::bind_front(&Dispatcher::answer_transfer, this));
   add(strong::is_shard_message, std::bind_front(&PeerHandler::answer, &parts_.shards));

@@ -326,15 +326,16 @@ void LoopServices::build_background(const kv::HintCollaborators& with) {
       kv::SyncBarrier::Parts{with, parts_.hint_arrivals, parts_.horizon, *former_keys,
                              parts_.repair.interval, parts_.db, parts_.transfer_lane});
   leftovers = std::make_unique<kv::LeftoverReporter>(with, parts_.administration);
+  archive_comparer = std::make_unique<kv::ArchiveComparer>(with, parts_.db, parts_.transfer_lane);
   verifier = std::make_unique<kv::KeyVerifier>(
       kv::KeyVerifier::Parts{with, parts_.db, parts_.transfer_lane});
 }
 
 void LoopServices::list_workers() {
-  workers_ =
-      WorkerSet({sync_barrier.get(), leftovers.get(), verifier.get(), hint_sender.get(),
-                 lost_dots.get(), closer.get(), name_closer.get(), sweep.get(), indexes.get(),
-                 &scrub, &repair, bucket_sizes.get(), &heartbeat_, &arc_upkeep_, &queue_monitor_});
+  workers_ = WorkerSet({sync_barrier.get(), leftovers.get(), archive_comparer.get(), verifier.get(),
+                        hint_sender.get(), lost_dots.get(), closer.get(), name_closer.get(),
+                        sweep.get(), indexes.get(), &scrub, &repair, bucket_sizes.get(),
+                        &heartbeat_, &arc_upkeep_, &queue_monitor_});
 }
 
 Task<void> LoopServices::change(Terms terms) {

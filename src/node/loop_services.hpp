@@ -13,6 +13,7 @@
 #include "cluster/administration.hpp"
 #include "cluster/liveness.hpp"
 #include "cluster/state/view.hpp"
+#include "kv/archive/archive_comparer.hpp"
 #include "kv/flow/governor.hpp"
 #include "kv/flow/hot_keys.hpp"
 #include "kv/flow/peer_watch.hpp"
@@ -178,6 +179,7 @@ class LoopServices {
   kv::FormerProgress former_progress;
   std::unique_ptr<kv::SyncBarrier> sync_barrier;
   std::unique_ptr<kv::LeftoverReporter> leftovers;
+  std::unique_ptr<kv::ArchiveComparer> archive_comparer;
   std::unique_ptr<kv::KeyVerifier> verifier;
   std::shared_ptr<api::AccessGate> gate;
   std::unique_ptr<api::Handler> http;

@@ -5,7 +5,8 @@ suites += {'wire_schema': [
   files('wire_schema_test.cpp') + [wire_generator.process(wire_schema)],
   [kv, protobuf]]}
 
-suites += {'types': [files('types/counter_test.cpp', 'types/document_expiry_test.cpp',
+suites += {'types': [files('types/archived_adds_test.cpp',
+  'types/counter_test.cpp', 'types/document_expiry_test.cpp',
   'types/document_history_test.cpp', 'types/document_retries_test.cpp', 'types/document_test.cpp'), [kv, json]]}
 
 suites += {'kv': [

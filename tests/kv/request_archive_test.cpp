@@ -2,6 +2,7 @@
 #include "kv/storage/request_archive.hpp"
 
 #include "kv/transfer/archive_chunk.hpp"
+#include "kv/wire/archive_wire.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 #include <cstdint>
@@ -111,6 +112,38 @@ TEST_CASE("an arc that is not synced keeps only its own archived records", "[arc
   t.add(4, 4, true, {after(5000)});
   CHECK(t.archive.find(busy_key(waiting), 1).has_value());
   CHECK((!t.has(2) && !t.has(3) && t.has(4)));
+}
+
+TEST_CASE("a gap keeps the records of its key until its latest version is removed", "[archive]") {
+  SmallArchive t;
+  engine::Db& db = t.hosts.a().db();
+  ArchiveGaps& gaps = t.archive.gaps();
+  const auto add_gap = [&] {
+    engine::Batch batch;
+    gaps.add(busy_key(), batch);
+    const auto committed = db.commit_sync(std::move(batch), engine::Durability::disk);
+    REQUIRE(committed);
+    return gaps.next("").value();
+  };
+  t.add(1, 1, true, {after(0)});
+  const ArchiveGap first = add_gap(), second = add_gap();
+  ArchiveGaps restarted;
+  REQUIRE(restarted.load(db));
+  CHECK((restarted.has_position(0) && !restarted.has_position(1)));
+  for (const ArchiveGap& gap : {first, second}) {
+    CHECK_FALSE(t.archive.empty());
+    REQUIRE(gaps.remove(db, gap));
+    t.archive.trim(db, in_all_arcs({after(5000), after(4000)}));
+  }
+  CHECK(t.archive.empty());
+}
+
+TEST_CASE("a lookup in an archive has a bounded number of IDs", "[archive]") {
+  ArchiveQuery query{std::vector<std::uint64_t>(ArchiveQuery::ids_max, 7)};
+  const Result<ArchiveQuery> decoded = decode_archive_query(encode(query));
+  CHECK((decoded && decoded->ids == query.ids));
+  query.ids.push_back(7);
+  CHECK_FALSE(decode_archive_query(encode(query)).has_value());
 }
 
 TEST_CASE("old records of another replica do not displace those of the window", "[archive]") {

@@ -76,6 +76,7 @@ suites += {'node': [
     'restore_sim_test.cpp',
     'restore_test.cpp',
     'access_sim_test.cpp',
+    'archive_read_test.cpp',
     'backup_read_test.cpp',
     'encryption_test.cpp',
     'consistency_scenarios_test.cpp',

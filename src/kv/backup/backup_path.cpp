@@ -13,6 +13,7 @@
 #include "kv/scan/lister.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/scan/silent_arcs.hpp"
+#include "kv/scan/unmerged_keys.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -120,6 +121,9 @@ class WindowRead {
       if (failure) co_return failure;
     }
     if (std::optional<Failure> failure = check_quorums()) co_return failure;
+    const Outcome<bool> corrected = co_await apply_archives();
+    if (!corrected) co_return corrected.error();
+    if (!*corrected) co_return std::nullopt;
     const Status merged = walk.advance(std::move(window_), selection_, output);
     if (!merged) co_return local_failure(merged.error());
     co_return std::nullopt;
@@ -128,6 +132,27 @@ class WindowRead {
  private:
   enum class Round : std::uint8_t { leaving, hints, versions, values };
   using Plan = std::map<NodeId, std::vector<ArcId>>;
+
+  /// R25. False if a replica has stopped responding, so that the window must be read without it.
+  Task<Outcome<bool>> apply_archives() {
+    const Clock& clock = parts_.with.loop.clock();
+    for (const ring::Arc arc : window_.arcs) {
+      if (!window_.reaches(arc)) break;
+      std::vector<MergedKey>& keys = window_.keys(arc, selection_);
+      if (std::ranges::none_of(keys, &MergedKey::diverged)) continue;
+      std::vector<NodeId> nodes;
+      for (const cluster::Node& node : view_.nodes())
+        if (read_.contains({node.id, arc})) nodes.push_back(node.id);
+      const Instant deadline = std::min(request_.deadline, clock.now() + backup_peer_timeout);
+      const auto silent = co_await correct_diverged(parts_.with, std::move(nodes), keys, deadline);
+      if (!silent) co_return local_failure(silent.error());
+      if (silent->empty()) continue;
+      if (clock.now() >= request_.deadline) co_return too_late(0, 1, false);
+      for (const NodeId node : *silent) missed_.add(node);
+      co_return false;
+    }
+    co_return true;
+  }
 
   std::optional<Failure> check_quorums() {
     for (const ring::Arc arc : window_.arcs) {

@@ -203,6 +203,12 @@ bool RangeWindow::add(const std::vector<ArcId>& asked, Page page, bool from_repl
   return true;
 }
 
+std::vector<MergedKey>& RangeWindow::keys(ring::Arc arc, const BucketSelection& selection) {
+  const auto [entry, is_new] = merged.try_emplace(arc);
+  if (is_new) entry->second = merge_families(*this, arc, selection);
+  return entry->second;
+}
+
 Result<RangeWalk> RangeWalk::resume(const RangeRead& request) {
   RangeWalk walk;
   walk.position_ = token_bytes(request.first);
@@ -256,7 +262,7 @@ Status RangeWalk::advance(RangeWindow window, const BucketSelection& selection, 
   for (const ring::Arc arc : window.arcs) {
     if (!window.reaches(arc)) break;
     ++arcs;
-    for (const MergedKey& key : merge_families(window, arc, selection)) {
+    for (const MergedKey& key : window.keys(arc, selection)) {
       if (!window.end.empty() && key.data_key >= window.end) break;
       all_values_ = std::ranges::any_of(key.live, lacks_bytes);
       if (all_values_ && had_all_values)

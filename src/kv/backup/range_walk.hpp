@@ -5,6 +5,7 @@
 #include "kv/backup/backup_source.hpp"
 #include "kv/backup/bucket_selection.hpp"
 #include "kv/scan/coverage.hpp"
+#include "kv/scan/merge_pages.hpp"
 #include "kv/scan/page.hpp"
 
 #include <cstddef>
@@ -32,6 +33,7 @@ struct RangeWindow {
   std::set<std::string> skipped{};                ///< Returned data keys of other buckets.
   std::map<ArcId, std::size_t> replica_pages{};  ///< How many of the last `pages` are not of hints.
   bool only_pending = false;                     ///< See RangeRead::pending.
+  std::map<ring::Arc, std::vector<MergedKey>> merged{};  ///< The results of keys().
 
   /// Whether some of the arc lies before `end`.
   bool reaches(ring::Arc arc) const;
@@ -39,6 +41,8 @@ struct RangeWindow {
   /// A request for hints names each arc once, in any family.
   bool add(const std::vector<ArcId>& asked, Page page, bool from_replica,
            const BucketSelection& selection);
+  /// The merged keys of an arc, in order. No response may be added afterwards.
+  std::vector<MergedKey>& keys(ring::Arc arc, const BucketSelection& selection);
 };
 
 /// The position of a range read, and the size of its next step. It travels in the cursor.

@@ -1,7 +1,9 @@
 #include "kv/coordinator/quorum_read.hpp"
 
 #include "base/check.hpp"
+#include "kv/archive/archive_lookup.hpp"
 #include "kv/coordinator/partial_read.hpp"
+#include "kv/coordinator/read_order.hpp"
 #include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/stand_ins.hpp"
@@ -38,6 +40,8 @@ using namespace std::chrono_literals;
 constexpr Duration patience_with_slow = 200ms;
 // How long a read waits for further primaries because one that answered has not caught up yet.
 constexpr Duration witness_patience = 1s;
+// How long a read that needs no primaries waits for their archives.
+constexpr Duration archive_patience = 1s;
 // Repairs are worth as much as a write and have nobody waiting for them.
 constexpr Duration repair_time = 5s;
 
@@ -98,50 +102,6 @@ Task<void> repair(HintCollaborators with, NodeId node, ArcId arc, ApplyOrder ord
     repaired.status = reply ? decode_apply_reply(*reply) : Status(reply.error());
   }
   answers->send(std::move(repaired));
-}
-
-// Appends the primaries, and who may have stood in for those that are away: before these, which are
-// asked all the same if nobody else can answer.
-void add_replicas(const HintCollaborators& with, const ReadQuestion& question,
-                  std::span<const NodeId> primaries, std::vector<ReadReplica>& order) {
-  const Placed& placed = question.placed;
-  const cluster::View& view = *placed.view;
-  const auto reachable = [&with](NodeId node) { return with.loop.peers().reachable(node); };
-  const auto expected = [&](NodeId node) {
-    if (node != with.self) return with.watch.expected(node);
-    return question.at_hand ? Duration() : with.watch.expected(PeerWatch::own_disk);
-  };
-  const auto behind = [&with](NodeId node) { return with.hints.reader().keeps_for(node); };
-  const auto is_away = [&](NodeId node) { return node != with.self && !reachable(node); };
-  NodeList nodes = order_for_read(primaries, with.self, reachable, expected, behind);
-  const auto away = std::ranges::find_if(nodes, is_away);
-  if (view.has_regions())
-    std::stable_partition(nodes.begin(), away,
-                          [&](NodeId node) { return view.same_region(node, with.self); });
-  for (auto node = nodes.begin(); node != away; ++node)
-    order.push_back({*node, true, *node == with.self});
-  if (away == nodes.end()) return;
-  for (const std::span<const NodeId> part : view.by_region(primaries)) {
-    if (!placed.bucket->sloppy || std::ranges::none_of(part, is_away)) continue;
-    for (const NodeId node : fallbacks_of(view, placed.arc, view.region_of(part.front())))
-      if (!is_away(node)) order.push_back({node, false, node == with.self});
-  }
-  for (auto node = away; node != nodes.end(); ++node) order.push_back({*node, true, false});
-}
-
-/// The replicas that are asked at once come first.
-std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with, const ReadQuestion& question) {
-  std::vector<ReadReplica> order;
-  order.reserve(question.placed.replicas.reads.size());
-  const auto& lists = question.quorums.lists;
-  for (std::size_t list = 0; list < lists.size(); ++list) {
-    const std::size_t first = order.size();
-    add_replicas(with, question, lists[list].replicas, order);
-    for (ReadReplica& replica : std::span(order).subspan(first))
-      replica.list = static_cast<std::uint8_t>(list);
-  }
-  if (lists.size() > 1) put_quorums_first(order, read_needs(question.quorums));
-  return order;
 }
 
 /// What a client is shown of `object`, for which replicas vouch with `context`.
@@ -249,7 +209,9 @@ class Reading {
     if (state == ReadState::lost) co_return unmet(quorum_not_met);
     if (needs_whole_values()) co_return start_over();
     repair_others();
-    co_return found();
+    if (quorum_.answer().live.size() < 2 || quorum_.differing().empty())
+      co_return found(quorum_.answer());
+    co_return co_await found_with_archives();
   }
 
  private:
@@ -427,9 +389,26 @@ class Reading {
     return failure;
   }
 
-  Found found() const {
+  // R25. A read that needs no primaries may be stale anyway, so it does without a silent archive.
+  Task<Outcome<Found>> found_with_archives() {
+    const bool strict = quorum_.needs().front().pr > 0;
+    const Instant now = with_.loop.clock().now();
+    const Instant deadline = strict
+                                 ? question_.deadline
+                                 : now + std::min(archive_patience, (question_.deadline - now) / 2);
+    UnmergedKey key{question_.placed.data_key, quorum_.answer().live};
+    const std::span<UnmergedKey> keys(&key, 1);
+    const std::vector<NodeId> silent =
+        co_await consult_archives(with_, quorum_.differing(), keys, deadline);
+    if (strict && !silent.empty())
+      co_return archives_unavailable(silent.size(), quorum_.answered());
+    const Object object{std::move(key.live), {}};
+    co_return found(object);
+  }
+
+  Found found(const Object& object) const {
     check(quorum_.answered() >= question_.r);
-    Found found = found_of(question_.placed, quorum_.answer(), quorum_.context(), question_.as_of);
+    Found found = found_of(question_.placed, object, quorum_.context(), question_.as_of);
     found.answered = static_cast<unsigned>(quorum_.answered());
     found.primaries = static_cast<unsigned>(quorum_.primaries_answered());
     with_.statistics.siblings_per_read.record(siblings_in(question_.placed, quorum_.answer()));

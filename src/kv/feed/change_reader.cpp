@@ -250,6 +250,10 @@ Task<std::optional<std::vector<KeyChange>>> ChangeReader::look_up(Round& round, 
       order.data_keys.push_back(last->first);
     Outcome<MergedArc> looked = co_await reader.look(view_, std::move(order), deadline);
     if (!looked) co_return std::nullopt;
+    if (!etag_needs_records(properties().type)) {
+      const auto failure = co_await reader.resolve(view_, properties().family(), *looked, deadline);
+      if (failure) co_return std::nullopt;
+    }
     for (auto found = looked->keys.begin(); next != last; ++next) {
       auto& [data_key, dots] = *next;
       MergedKey key;
@@ -316,7 +320,16 @@ Task<void> ChangeReader::list_some() {
     order.arcs.push_back(*arc++);
   const KeyFilter filter = order.filter;
   ArcReader reader({context_.with, context_.pages}, ArcReader::local_majority());
-  auto pages = co_await reader.read(view_, std::move(order), context_.now() + feed_silence_max);
+  const bool records = order.records;
+  const Instant deadline = context_.now() + feed_silence_max;
+  auto pages = co_await reader.read(view_, std::move(order), deadline);
+  for (std::size_t i = 0; !records && pages && i < pages->size(); ++i) {
+    const auto failure =
+        co_await reader.resolve(view_, properties().family(), (*pages)[i], deadline);
+    if (!failure) continue;
+    pages->resize(i);  // the others are listed again
+    if (i == 0) pages = *failure;
+  }
   if (!pages) {
     note_failure(first);
     co_return co_await sleep_until(context_.clock(), context_.now() + feed_retry_pause);

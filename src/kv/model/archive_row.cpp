@@ -1,9 +1,18 @@
 #include "kv/model/archive_row.hpp"
 
 #include "base/coding.hpp"
+#include "base/hash.hpp"
 #include "ring/token.hpp"
 
 namespace ouro::kv {
+
+std::uint16_t archive_position(ring::Token token) {
+  return static_cast<std::uint16_t>(ring::arc_of(token, ring::arc_count_max));
+}
+
+std::uint64_t archive_id(std::string_view data_key, std::uint64_t request_key) {
+  return hash64(data_key, request_key);
+}
 
 std::string encode_archive_key(const ArchiveRowKey& key) {
   std::string bytes(archive_prefix);

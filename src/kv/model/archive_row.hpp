@@ -3,6 +3,7 @@
 
 #include "base/result.hpp"
 #include "kv/model/archived_request.hpp"
+#include "ring/token.hpp"
 
 #include <cstdint>
 #include <string>
@@ -27,6 +28,11 @@ struct ArchiveRow {
   std::uint64_t generation = 0;
   ArchivedRequest record{};
 };
+
+/// ArchiveRowKey::position of a key's records.
+std::uint16_t archive_position(ring::Token token);
+/// ArchiveRowKey::id of a key's record with this RequestId::key.
+std::uint64_t archive_id(std::string_view data_key, std::uint64_t request_key);
 
 std::string encode_archive_key(const ArchiveRowKey& key);
 std::string encode_archive_value(const ArchiveRow& row);

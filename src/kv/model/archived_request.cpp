@@ -7,16 +7,10 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 namespace ouro::kv {
 namespace {
-
-/// An entry evicts nothing before it has receipts_least records.
-bool may_have_evicted(const Sibling& entry) {
-  constexpr std::size_t attempt_size_min = 18;
-  return entry.kind == EntryKind::share ? entry.value.size() >= receipts_least * attempt_size_min
-                                        : entry.receipts.size() >= receipts_least;
-}
 
 bool has_entry(const std::vector<Sibling>& live, const Sibling& entry) {
   const auto at = std::ranges::lower_bound(live, entry.dot, {}, &Sibling::dot);
@@ -47,6 +41,8 @@ void collect_requests(const Sibling& entry, const Wanted& wanted,
         attempt.removes ? counter_content({}) : counter_content(attempt.amount);
     const RequestId request{attempt.request, content};
     out.push_back({request, entry.dot, attempt.time, !attempt.tag, attempt.slot, attempt.sequence});
+    if (const auto amount = static_cast<std::int64_t>(attempt.amount); amount == attempt.amount)
+      out.back().amount = amount;
   }
 }
 
@@ -98,13 +94,14 @@ bool ArchivedRequest::matches(const RequestId& other, std::uint64_t seconds) con
 std::string encode_archived(const ArchivedRequest& record) {
   std::string bytes;
   {
-    Writer out(bytes, write_id_size_max + 5 * varint_size_max);
+    Writer out(bytes, write_id_size_max + 6 * varint_size_max);
     put_write_id(out, {record.dot, record.request});
     out.fixed(record.time);
     out.varint(record.opaque ? 1 : 0);
     out.varint(record.slot);
     out.varint(record.sequence.epoch);
     out.varint(record.sequence.counter);
+    if (record.amount != 0) out.varint(static_cast<std::uint64_t>(record.amount));
   }
   return bytes;
 }
@@ -118,6 +115,11 @@ Result<ArchivedRequest> decode_archived(std::string_view bytes) {
   record.slot = reader.varint();
   record.sequence.epoch = reader.varint();
   record.sequence.counter = reader.varint();
+  if (reader.ok() && !reader.finished()) {
+    record.amount = static_cast<std::int64_t>(reader.varint());
+    if (record.request.content != counter_content(record.amount) || record.amount == 0)
+      reader.fail();
+  }
   if (!reader.finished() || !write)
     return Error{ErrorCode::corruption, "an archived idempotency record is malformed"};
   return record;
@@ -125,6 +127,12 @@ Result<ArchivedRequest> decode_archived(std::string_view bytes) {
 
 std::uint64_t counter_content(std::optional<CounterValue> amount) {
   return amount ? hash64(decimal(*amount)) : 0;
+}
+
+bool may_have_evicted(const Sibling& entry) {
+  constexpr std::size_t attempt_size_min = 18;
+  return entry.kind == EntryKind::share ? entry.value.size() >= receipts_least * attempt_size_min
+                                        : entry.receipts.size() >= receipts_least;
 }
 
 std::vector<ArchivedRequest> evicted_requests(const std::vector<Sibling>& before,
@@ -146,7 +154,31 @@ std::optional<ArchivedRequest> recorded_request(const std::vector<Sibling>& live
   const auto has_key = [key](std::uint64_t other, const SessionTag&) { return other == key; };
   for (const Sibling& entry : live) collect_requests(entry, has_key, found);
   if (found.empty()) return std::nullopt;
+  found.front().amount = 0;  // a retry does not need it, and release 0.5.0 cannot decode it
   return found.front();
+}
+
+bool has_record_gap(const std::vector<Sibling>& before, const std::vector<Sibling>& after) {
+  if (after.size() < 2 || after.front().kind != EntryKind::share) return false;
+  const auto is_opaque = [](const CounterAttempt& attempt) { return !attempt.tag; };
+  return std::ranges::any_of(after, [&](const Sibling& entry) {
+    if (!may_have_evicted(entry) || has_entry(before, entry)) return false;
+    const CounterEntry next = counter_part_of(entry);
+    // Records are evicted oldest first, so none was missed if the oldest that remains is known.
+    bool misses_opaque =
+        std::cmp_greater_equal(std::ranges::count_if(next.recent, is_opaque), receipts_least);
+    std::uint64_t known_birth = 0;
+    for (const Sibling& old : before) {
+      if (has_entry(after, old)) continue;
+      const CounterEntry replaced = counter_part_of(old);
+      known_birth = std::max(known_birth, replaced.horizon);
+      for (const CounterAttempt& attempt : replaced.recent) {
+        known_birth = std::max(known_birth, attempt.tag.birth);
+        misses_opaque = misses_opaque && attempt.request != next.recent.front().request;
+      }
+    }
+    return misses_opaque || next.horizon > known_birth;
+  });
 }
 
 }  // namespace ouro::kv

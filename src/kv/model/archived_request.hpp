@@ -25,6 +25,7 @@ struct ArchivedRequest {
   bool opaque = false;
   std::uint64_t slot = 0;    ///< As in CounterAttempt.
   ShareSequence sequence{};  ///< As in CounterAttempt.
+  std::int64_t amount = 0;   ///< Of an add, from Feature::archive_lookups; otherwise 0.
 
   /// Whether a retry at `now` (TimeSpan::steady) is recognized by it.
   bool answers_retries(std::uint64_t now) const;
@@ -34,6 +35,12 @@ struct ArchivedRequest {
   bool matches(const RequestId& other, std::uint64_t seconds) const;
 
   bool operator==(const ArchivedRequest&) const = default;
+};
+
+/// Two attempts of one add.
+struct RepeatedAdd {
+  CounterAttempt one{};
+  CounterAttempt other{};
 };
 
 std::string encode_archived(const ArchivedRequest& record);
@@ -47,8 +54,15 @@ std::uint64_t counter_content(std::optional<CounterValue> amount);
 std::optional<ArchivedRequest> recorded_request(const std::vector<Sibling>& live,
                                                 std::uint64_t key);
 
+/// False if the entry has too few records to have evicted any.
+bool may_have_evicted(const Sibling& entry);
+
 /// The records that a key loses to eviction when its entries change from `before` to `after`.
 std::vector<ArchivedRequest> evicted_requests(const std::vector<Sibling>& before,
                                               const std::vector<Sibling>& after);
+
+/// Whether a counter has skipped versions of an entry, so that records may have come and gone
+/// without ever being in `before` or `after`. False if `after` has nothing concurrent with them.
+bool has_record_gap(const std::vector<Sibling>& before, const std::vector<Sibling>& after);
 
 }  // namespace ouro::kv

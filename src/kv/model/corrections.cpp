@@ -10,6 +10,7 @@
 #include "kv/model/types/share.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace ouro::kv {
@@ -31,8 +32,9 @@ Sibling correction_entry(const std::vector<Sibling>& live, std::uint64_t now) {
   return entry;
 }
 
-Replacement document_correction(const std::vector<Sibling>& live, const ArchiveLookup& archive,
-                                const Retention& retention) {
+/// The archived other attempts of the writes that set the fields of a document.
+std::vector<WriteId> archived_sources(const std::vector<Sibling>& live,
+                                      const ArchiveLookup& archive) {
   std::vector<WriteId> archived;
   WriteId last;
   for (const Sibling& entry : live) {
@@ -41,7 +43,12 @@ Replacement document_correction(const std::vector<Sibling>& live, const ArchiveL
     if (const auto other = other_attempt(archive(last.request.key), last, entry))
       archived.push_back({other->dot, other->request});
   }
-  ReplacedFields dead = replaced_fields(live, archived);
+  return archived;
+}
+
+Replacement document_correction(const std::vector<Sibling>& live, const ArchiveLookup& archive,
+                                const Retention& retention) {
+  ReplacedFields dead = replaced_fields(live, archived_sources(live, archive));
   Replacement correction = renew_concurrent_fields(live, dead.entries, retention.now);
   ExpiryLimits limits(live);
   const auto copy = [&](const Sibling& entry) {
@@ -73,35 +80,57 @@ Replacement document_correction(const std::vector<Sibling>& live, const ArchiveL
   return correction;
 }
 
-/// Whether an entry of `live` already lists `attempt` as repeated.
-bool is_paired(const std::vector<Sibling>& live, const CounterAttempt& attempt) {
-  const auto is_it = [&attempt](const CounterAttempt& known) {
-    return known.slot == attempt.slot && known.sequence == attempt.sequence;
-  };
-  return std::ranges::any_of(live, [&is_it](const Sibling& entry) {
-    const std::optional<CounterEntry> part = decode_counter_entry(entry.value);
-    return part && std::ranges::any_of(part->repeated, is_it);
-  });
+std::optional<RepeatedAdd> pair_with(const CounterAttempt& attempt, const ArchivedRequest& other) {
+  if (attempt.removes || (other.slot == attempt.slot && other.sequence == attempt.sequence) ||
+      !other.matches({attempt.request, counter_content(attempt.amount)}, attempt.time))
+    return std::nullopt;
+  return RepeatedAdd{attempt,
+                     {attempt.request, other.slot, other.sequence, attempt.amount, other.time,
+                      false, attempt.tag}};
 }
 
-/// Pairs the attempts that have arrived with archived ones, so that readers subtract one of each.
-Replacement counter_correction(const std::vector<Sibling>& before, const std::vector<Sibling>& live,
-                               const ArchiveLookup& archive, std::uint64_t now) {
-  CounterEntry pairs;
+/// The recent adds of `live` whose other attempt is archived, or is evicted by this merge.
+std::vector<RepeatedAdd> archived_adds(const std::vector<Sibling>& before,
+                                       const std::vector<Sibling>& live,
+                                       const ArchiveLookup& archive) {
+  std::vector<RepeatedAdd> adds;
+  const auto note = [&adds](const CounterAttempt& attempt, const ArchivedRequest& other) {
+    if (const std::optional<RepeatedAdd> add = pair_with(attempt, other)) adds.push_back(*add);
+  };
+  const std::vector<ArchivedRequest> evicted = evicted_requests(before, live);
   for (const Sibling& entry : live) {
-    if (std::ranges::binary_search(before, entry.dot, {}, &Sibling::dot)) continue;
+    const bool looks_up =
+        archive && !std::ranges::binary_search(before, entry.dot, {}, &Sibling::dot);
+    if (!looks_up && evicted.empty()) continue;
     const CounterEntry part = decode_counter_entry(entry.value).value_or(CounterEntry());
     for (const CounterAttempt& attempt : part.recent) {
-      const std::optional<ArchivedRequest> other = archive(attempt.request);
-      if (!other || attempt.removes || pairs.repeated.size() + 2 > repeated_attempts_max ||
-          (other->slot == attempt.slot && other->sequence == attempt.sequence) ||
-          !other->matches({attempt.request, counter_content(attempt.amount)}, attempt.time) ||
-          is_paired(live, attempt))
-        continue;
-      pairs.repeated.push_back(attempt);
-      pairs.repeated.push_back({attempt.request, other->slot, other->sequence, attempt.amount,
-                                other->time, false, attempt.tag});
+      for (const ArchivedRequest& other : evicted)
+        if (other.request.key == attempt.request) note(attempt, other);
+      if (!looks_up) continue;
+      if (const std::optional<ArchivedRequest> other = archive(attempt.request))
+        note(attempt, *other);
     }
+  }
+  return adds;
+}
+
+/// Lists the attempts of `adds` as repeated unless `live` does, so that readers count one of each.
+Replacement counter_correction(const std::vector<Sibling>& live, std::span<const RepeatedAdd> adds,
+                               std::uint64_t now) {
+  if (adds.empty()) return {};
+  std::set<std::pair<std::uint64_t, ShareSequence>> listed;
+  for (const Sibling& entry : live) {
+    const CounterEntry part = decode_counter_entry(entry.value).value_or(CounterEntry());
+    for (const CounterAttempt& attempt : part.repeated)
+      listed.emplace(attempt.slot, attempt.sequence);
+  }
+  CounterEntry pairs;
+  for (const auto& [one, other] : adds) {
+    if (pairs.repeated.size() + 2 > repeated_attempts_max) break;
+    if (listed.contains({one.slot, one.sequence}) && listed.contains({other.slot, other.sequence}))
+      continue;
+    pairs.repeated.push_back(one);
+    pairs.repeated.push_back(other);
   }
   Replacement correction;
   if (pairs.repeated.empty()) return correction;
@@ -146,17 +175,62 @@ DotSet archived_attempts(const std::vector<Sibling>& live, const ArchiveLookup& 
 }
 
 Replacement typed_correction(const std::vector<Sibling>& before, const std::vector<Sibling>& live,
-                             const ArchiveLookup& archive, const Retention& retention) {
+                             const ArchiveLookup& archive, const Retention& retention,
+                             std::span<const RepeatedAdd> compared) {
   if (has_concurrent_histories(live)) return document_correction(live, archive, retention);
-  if (live.size() < 2 || live.front().kind != EntryKind::share) return {};
-  Replacement pairs =
-      archive ? counter_correction(before, live, archive, retention.now) : Replacement();
+  if (live.empty() || live.front().kind != EntryKind::share) return {};
+  if (live.size() < 2 && compared.empty()) return {};
+  std::vector<RepeatedAdd> adds = archived_adds(before, live, archive);
+  adds.insert(adds.end(), compared.begin(), compared.end());
+  Replacement pairs = counter_correction(live, adds, retention.now);
   if (pairs.entries.empty()) return repeated_delete(live, retention);
   std::vector<Sibling> paired = live;
   paired.push_back(pairs.entries.front());
   paired.back().dot = live.back().dot;  // it has none yet, and the delete must name only live dots
   Replacement deleted = repeated_delete(paired, retention);
   return deleted.entries.empty() ? std::move(pairs) : std::move(deleted);
+}
+
+std::optional<RepeatedAdd> repeated_add(const ArchivedRequest& one, const ArchivedRequest& other) {
+  if (one.amount == 0 || !one.matches(other.request, other.time)) return std::nullopt;
+  return pair_with({one.request.key, one.slot, one.sequence, one.amount, one.time}, other);
+}
+
+std::vector<std::uint64_t> requests_to_look_up(const std::vector<Sibling>& live) {
+  std::vector<std::uint64_t> requests;
+  if (live.size() < 2 || std::ranges::none_of(live, may_have_evicted)) return requests;
+  const ArchiveLookup note = [&requests](std::uint64_t request) {
+    requests.push_back(request);
+    return std::nullopt;
+  };
+  if (has_concurrent_histories(live))
+    archived_sources(live, note);
+  else if (live.front().kind == EntryKind::share)
+    archived_adds({}, live, note);
+  else
+    archived_attempts(live, note, 0);
+  return requests;
+}
+
+bool apply_archive(std::vector<Sibling>& live, const ArchiveLookup& archive, std::uint64_t now) {
+  if (live.size() < 2) return false;
+  std::vector<Sibling> hidden;
+  if (has_concurrent_histories(live)) {
+    for (const WriteId& attempt : archived_sources(live, archive)) {
+      if (hidden.empty() || hidden.back().receipts.size() == receipts_max)
+        hidden.push_back(correction_entry(live, now));
+      hidden.back().receipts.push_back({attempt.request.key, attempt.request.content, attempt.dot});
+    }
+  } else if (live.front().kind == EntryKind::share) {
+    hidden = counter_correction(live, archived_adds({}, live, archive), now).entries;
+  } else {
+    const DotSet cancelled = archived_attempts(live, archive, now);
+    return std::erase_if(live,
+                         [&](const Sibling& value) { return cancelled.contains(value.dot); }) > 0;
+  }
+  for (Sibling& entry : hidden) entry.dot = live.back().dot;
+  live.insert(live.end(), hidden.begin(), hidden.end());
+  return !hidden.empty();
 }
 
 }  // namespace ouro::kv

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <vector>
 
 namespace ouro::kv {
@@ -25,8 +26,20 @@ DotSet archived_attempts(const std::vector<Sibling>& live, const ArchiveLookup& 
                          std::uint64_t now);
 
 /// The correction of a document or a counter that a merge has changed from `before` to `live`. It
-/// has no entries if none is needed.
+/// has no entries if none is needed. `compared` has the results of repeated_add().
 Replacement typed_correction(const std::vector<Sibling>& before, const std::vector<Sibling>& live,
-                             const ArchiveLookup& archive, const Retention& retention);
+                             const ArchiveLookup& archive, const Retention& retention,
+                             std::span<const RepeatedAdd> compared = {});
+
+/// Nothing unless the records of two archives are different attempts of one add.
+std::optional<RepeatedAdd> repeated_add(const ArchivedRequest& one, const ArchivedRequest& other);
+
+/// The RequestId::key of each record that apply_archive() may look up. Empty unless the key has
+/// concurrent entries and is busy enough to have evicted records.
+std::vector<std::uint64_t> requests_to_look_up(const std::vector<Sibling>& live);
+
+/// Makes `live` read as it will once the replica with this archive has merged it, and returns
+/// whether it has changed. The result is for readers only: a hidden entry may repeat a dot.
+bool apply_archive(std::vector<Sibling>& live, const ArchiveLookup& archive, std::uint64_t now);
 
 }  // namespace ouro::kv

@@ -195,6 +195,15 @@ std::size_t ReadQuorum::holders() const {
   }));
 }
 
+std::vector<NodeId> ReadQuorum::differing() const {
+  std::vector<NodeId> nodes;
+  for (const Reply& reply : replies_)
+    if (reply.progress == Progress::known && reply.replica.primary &&
+        reply.digest != merged_digest_)
+      nodes.push_back(reply.replica.node);
+  return nodes;
+}
+
 // A replica that never had the key has as little of it as one that knows that it was deleted. But
 // the next who asks it, and another that still has the old value, would be shown that.
 bool ReadQuorum::holds_answer(const Reply& reply) const {

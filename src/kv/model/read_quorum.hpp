@@ -97,6 +97,8 @@ class ReadQuorum {
   std::size_t primaries_answered() const;
   /// Primaries that are known to hold the answer.
   std::size_t holders() const;
+  /// The primaries whose response was not answer(), whether or not they were repaired since.
+  std::vector<NodeId> differing() const;
 
   /// What to send to the primaries that answered with less or other than answer(), and to whom
   /// nothing is on its way. Empty before the states need_repair and done.

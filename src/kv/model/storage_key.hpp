@@ -114,6 +114,7 @@ std::string inherited_prefix();
 Result<ArcId> parse_inherited_key(std::string_view bytes);
 
 // Table `clocks`, 'b': see kv/storage/bucket_places.hpp.
+// Table `clocks`, 'a': see kv/storage/archive_gaps.hpp.
 // Table `clocks`, 'q': see kv/storage/request_archive.hpp.
 
 /// Table `changes`, the dot log: its value is the data key that the dot's write changed; empty, if

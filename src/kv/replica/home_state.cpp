@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <span>
 
 namespace ouro::kv {
 namespace {
@@ -162,16 +163,18 @@ void HomeState::note_minted(ArcState& arc, Dot dot, const std::string& key) {
 /// delete like any other, with a dot of its own: who has that has its effect. Each replica may make
 /// one.
 Result<std::vector<Dot>> HomeState::reconcile_retries(ArcState& arc, HeldKey key, Object& object,
-                                                      DotSet& seen, const Change& merged) {
+                                                      DotSet& seen, const Change& merged,
+                                                      const std::vector<RepeatedAdd>* repeated) {
   std::vector<Dot> minted;
-  if (merged.replaced.empty() && object.live.size() < 2) return minted;
+  const bool settled = object.live.size() < 2 && repeated == nullptr;
+  if (merged.replaced.empty() && settled) return minted;
   const WallTime now = parts.clock.wall();
   const Retention kept = retention(key->first, now);
   std::optional<LateRecords> late;
   if (!merged.replaced.empty()) late = late_records(object.live, merged.replaced, kept);
-  if (!late && object.live.size() < 2) return minted;
+  if (!late && settled) return minted;
   if (parts.fence != nullptr && !parts.fence->may_mint()) {
-    if (!late) return minted;  // readers are not shown such values meanwhile
+    if (!late && repeated == nullptr) return minted;  // readers are not shown such values meanwhile
     return Error{ErrorCode::busy, "this boot of the node is not registered yet: try again later"};
   }
   const std::uint64_t last = last_counter(arc, seen);
@@ -196,7 +199,10 @@ Result<std::vector<Dot>> HomeState::reconcile_retries(ArcState& arc, HeldKey key
     coordinate_remove(object, seen, mint(), DotSet());
   }
   if (!minted.empty()) cancel_attempts(object.live, replaced, minted.front(), kept);
-  Replacement correction = typed_correction(key->second.object.live, object.live, archive, kept);
+  std::span<const RepeatedAdd> compared;
+  if (repeated != nullptr) compared = *repeated;
+  Replacement correction =
+      typed_correction(key->second.object.live, object.live, archive, kept, compared);
   std::erase_if(object.live,
                 [&](const Sibling& old) { return correction.replaced.contains(old.dot); });
   for (Sibling& entry : correction.entries) {
@@ -220,11 +226,15 @@ void HomeState::archive_evicted(HeldKey key, const Object& object, engine::Batch
     has_records = has_records || !entry.receipts.empty() || entry.kind == EntryKind::share;
   }
   if (!has_records || parts.expiry == nullptr) return;
+  if (has_record_gap(key->second.object.live, object.live) && supports(Feature::archive_lookups))
+    archive.gaps().add(key->first, batch);
   std::vector<ArchivedRequest> evicted = evicted_requests(key->second.object.live, object.live);
   std::erase_if(evicted, [&](const ArchivedRequest& record) {
     return !record.is_needed(retention(key->first, parts.expiry->time()));
   });
   if (evicted.empty() || !supports(Feature::request_archive)) return;
+  for (ArchivedRequest& record : evicted)
+    if (record.amount != 0 && !supports(Feature::archive_lookups)) record.amount = 0;
   archive.add(key->first, evicted, parts.expiry->time(), batch);
 }
 

@@ -155,10 +155,12 @@ struct HomeState {
   /// After a merge has turned the key's object into `object`: stores late_records(), takes away
   /// what replaced_attempts() names, and applies kv/model/corrections.hpp. Returns the dots of
   /// these changes. Error busy: the merge would lose records that this run may not write yet, and
-  /// must be given up.
+  /// must be given up. `repeated` is as in AddressedFrame.
   Result<std::vector<Dot>> reconcile_retries(ArcState& arc, HeldKey key, Object& object,
-                                             DotSet& seen, const Change& merged);
-  /// Moves the idempotency records that the key loses by becoming `object` to the archive (R25).
+                                             DotSet& seen, const Change& merged,
+                                             const std::vector<RepeatedAdd>* repeated = nullptr);
+  /// Moves the idempotency records that the key loses by becoming `object` to the archive, and
+  /// notes if it has missed some (R25).
   void archive_evicted(HeldKey key, const Object& object, engine::Batch& batch) const;
 
   /// Counts the values that a merge discarded.

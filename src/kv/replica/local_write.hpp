@@ -104,6 +104,8 @@ struct AddressedFrame {
   /// encode_record_head() of `frame.live` without a rest, or empty. If the merge leaves exactly
   /// these values, it is stored as it came.
   SharedBytes record_head{};
+  /// What a comparison of archives has found; usually null. Borrowed until the frame has ended.
+  const std::vector<RepeatedAdd>* repeated = nullptr;
 };
 
 /// What became of a frame.

@@ -554,7 +554,8 @@ Result<bool> WriteRules::merge_frame(const AddressedFrame& told, HeldKey key,
       (has_partial(draft.object.live) || state_.is_indexed(key->first)))
     return values_needed();
   draft.learned = std::move(merged.learned);
-  const auto minted = state_.reconcile_retries(arc, key, draft.object, draft.seen, merged);
+  const auto minted =
+      state_.reconcile_retries(arc, key, draft.object, draft.seen, merged, told.repeated);
   if (!minted) return minted.error();
   draft.minted = minted->size();
   draft.learned.insert(draft.learned.end(), minted->begin(), minted->end());

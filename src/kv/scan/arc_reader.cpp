@@ -1,10 +1,14 @@
 #include "kv/scan/arc_reader.hpp"
 
+#include "kv/archive/archive_lookup.hpp"
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/read_scope.hpp"
 #include "kv/scan/fan_out.hpp"
+#include "kv/scan/list_items.hpp"
 #include "kv/scan/silent_arcs.hpp"
+#include "kv/scan/unmerged_keys.hpp"
+#include "kv/scan/wanted_keys.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -25,6 +29,18 @@ PageOrder part_of(const PageOrder& order, const std::vector<ring::Arc>& arcs, bo
 }
 LookOrder part_of(const LookOrder& order, const std::vector<ring::Arc>&, bool) { return order; }
 
+/// Replaces `key` by what a page without values would list of its records in `later`.
+Status take_later_state(const MergedArc& later, MergedKey& key) {
+  key = {std::move(key.data_key), {}, later.seen};
+  const auto found = std::ranges::find(later.keys, key.data_key, &MergedKey::data_key);
+  if (found == later.keys.end()) return {};
+  Result<std::vector<Sibling>> entries = entries_of(found->live);
+  if (!entries) return entries.error();
+  key.live = page_key({}, {std::move(*entries), {}}, false).live;
+  key.rest.add(found->rest);
+  return {};
+}
+
 }  // namespace
 
 /// The arcs of one read, and who has told what of them.
@@ -33,7 +49,8 @@ struct ArcReader::Window {
     ring::Arc arc = 0;
     ScanQuorums open;  // the replicas that have not responded yet, and how many more are needed
     std::vector<ArcPage> told;
-    bool short_of = false;  // replicas: it makes do with fewer
+    bool short_of = false;            // replicas: it makes do with fewer
+    std::vector<NodeId> responded{};  // the replicas behind `told`
 
     std::size_t missing() const {
       std::size_t sum = 0;
@@ -103,6 +120,7 @@ struct ArcReader::Window {
         const auto replica = std::ranges::find(replicas, node);
         if (replica == replicas.end()) continue;
         replicas.erase(replica);
+        at->responded.push_back(node);
         if (needed > 0) --needed;
       }
       at->told.push_back(std::move(told));
@@ -187,7 +205,7 @@ Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const clus
     arc.short_of = arc.short_of || verdict == Completeness::lacking;
     may_have_missed_ = may_have_missed_ || verdict == Completeness::unknown;
   }
-  const bool backwards = order.backwards;
+  const bool backwards = order.backwards, records = order.records;
   made_do_ = made_do_ || std::ranges::any_of(window.arcs, &Window::Wanted::short_of);
   if (terms_.kept)
     for (Window::Wanted& arc : window.arcs) arc.short_of = true;
@@ -195,10 +213,22 @@ Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const clus
     const bool all = co_await add_kept(window, *view, std::move(order), deadline);
     if (terms_.kept && !all) co_return quorum_not_met(0, 1, false);
   }
+  co_return co_await merge_window(window, backwards, records, deadline);
+}
+
+Task<Outcome<std::vector<MergedArc>>> ArcReader::merge_window(Window& window, bool backwards,
+                                                              bool records, Instant deadline) {
   std::vector<MergedArc> merged;
   for (Window::Wanted& arc : window.arcs) {
     if (arc.told.empty()) arc.told.emplace_back().arc = arc.arc;  // nobody is there
     merged.push_back(merge_pages(std::move(arc.told), backwards));
+    std::vector<MergedKey>& keys = merged.back().keys;
+    if (!records || std::ranges::none_of(keys, &MergedKey::diverged)) continue;
+    const auto silent = co_await correct_diverged(parts_.with, arc.responded, keys, deadline);
+    if (!silent) co_return local_failure(silent.error());
+    if (silent->empty()) continue;
+    if (!terms_.make_do) co_return archives_unavailable(silent->size(), arc.responded.size());
+    made_do_ = true;
   }
   co_return merged;
 }
@@ -245,7 +275,37 @@ Task<Outcome<MergedArc>> ArcReader::look(std::shared_ptr<const cluster::View> vi
   Window window(std::span(&order.arc, 1), quorums);
   std::optional<Failure> failure = co_await fill(window, order, deadline);
   if (failure) co_return std::move(*failure);
-  co_return merge_pages(std::move(window.arcs.front().told), false);
+  auto merged = co_await merge_window(window, false, order.records, deadline);
+  if (!merged) co_return merged.error();
+  co_return std::move(merged->front());
+}
+
+Task<std::optional<Failure>> ArcReader::resolve(std::shared_ptr<const cluster::View> view,
+                                                unsigned n, MergedArc& arc, Instant deadline) {
+  constexpr std::size_t keys_max = 32;
+  for (auto next = arc.keys.begin(); next != arc.keys.end();) {
+    LookOrder order;
+    order.n = n;
+    order.arc = arc.arc;
+    order.records = true;
+    std::vector<MergedKey*> keys;
+    for (std::size_t bytes = 0;
+         next != arc.keys.end() && keys.size() < keys_max && bytes < loop_read_bytes_max; ++next) {
+      if (!next->diverged) continue;
+      keys.push_back(&*next);
+      order.data_keys.push_back(next->data_key);
+      for (const PageValue& value : next->live) bytes += value.size;
+    }
+    if (keys.empty()) break;
+    const Outcome<MergedArc> later = co_await look(view, std::move(order), deadline);
+    if (!later) co_return later.error();
+    // Other replicas may have responded, and `arc.seen` must not cover a value that they lack.
+    if (!later->seen.covers(arc.seen)) co_return quorum_not_met(0, 1, false);
+    for (MergedKey* const key : keys)
+      if (const Status taken = take_later_state(*later, *key); !taken)
+        co_return local_failure(taken.error());
+  }
+  co_return std::nullopt;
 }
 
 }  // namespace ouro::kv

@@ -54,10 +54,17 @@ class ArcReader {
   Task<Outcome<MergedArc>> look(std::shared_ptr<const cluster::View> view, LookOrder order,
                                 Instant deadline);
 
+  /// For an arc of family `n` that was read without records or values: reads the keys that have
+  /// diverged again, and leaves in each only the entries that a GET would show.
+  Task<std::optional<Failure>> resolve(std::shared_ptr<const cluster::View> view, unsigned n,
+                                       MergedArc& arc, Instant deadline);
+
  private:
   struct Window;
   template <class Order>
   Task<std::optional<Failure>> fill(Window& window, const Order& order, Instant deadline);
+  Task<Outcome<std::vector<MergedArc>>> merge_window(Window& window, bool backwards, bool records,
+                                                     Instant deadline);
   Task<bool> add_kept(Window& window, const cluster::View& view, PageOrder order, Instant deadline);
 
   Parts parts_;

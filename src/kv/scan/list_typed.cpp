@@ -41,7 +41,8 @@ Task<std::optional<Failure>> ListPath::take_typed(Run& run, MergedArc& arc, bool
     std::vector<SetCandidate> members;
     members.reserve(arc.keys.size());
     for (MergedKey& key : arc.keys)
-      members.push_back({std::move(key.data_key), has_live_value(key.live, run.now)});
+      members.push_back(
+          {std::move(key.data_key), !key.diverged && has_live_value(key.live, run.now)});
     const SetRows layout = SetRows::in_data(run.request.bucket, run.bucket.generation);
     SetCandidates found = group_by_set(layout, members, std::move(arc.end), backwards);
     auto failure = co_await take_sets(run, layout, found, backwards, items);
@@ -125,9 +126,21 @@ Task<void> ListPath::probe_set(Run& run, std::string prefix, SetCandidate& set,
     }
     MergedArc& arc = read->front();
     parts_.with.statistics.scanned_keys.add(arc.keys.size());
-    for (const MergedKey& key : arc.keys)
-      set.exists = set.exists || has_live_value(key.live, run.now);
-    order.start = std::move(arc.end);
+    for (const MergedKey& key : arc.keys) {
+      if (!order.records) {
+        set.exists = set.exists || (!key.diverged && has_live_value(key.live, run.now));
+        continue;
+      }
+      const Result<std::optional<FoundValue>> member = rendered_records(key.live, run.now);
+      if (!member) {
+        failure = local_failure(member.error());
+        co_return;
+      }
+      set.exists = set.exists || member->has_value();
+    }
+    // Only their records decide about members that have diverged, so the page is read again.
+    order.records = !order.records && std::ranges::any_of(arc.keys, &MergedKey::diverged);
+    if (!order.records) order.start = std::move(arc.end);
   }
 }
 

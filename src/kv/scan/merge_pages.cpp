@@ -49,7 +49,8 @@ void merge_live(const std::vector<PageCursor>& cursors, MergedKey& merged) {
   }
 }
 
-/// Whether a replica that lacks one of the merged values has another of them, or a hidden entry.
+/// Whether a replica lacks one of several merged values, or lacks the only one and has a hidden
+/// entry.
 bool has_diverged(const std::vector<PageCursor>& cursors, const MergedKey& merged) {
   return std::ranges::any_of(cursors, [&merged](const PageCursor& cursor) {
     const PageKey* const key = cursor.key_if(merged.data_key);
@@ -57,7 +58,7 @@ bool has_diverged(const std::vector<PageCursor>& cursors, const MergedKey& merge
     const auto held = std::ranges::count_if(merged.live, [key](const PageValue& value) {
       return value_of(*key, value.dot) != nullptr;
     });
-    return held < std::ssize(merged.live) && (held > 0 || key->live.empty());
+    return held < std::ssize(merged.live) && (merged.live.size() > 1 || key->live.empty());
   });
 }
 

@@ -1,7 +1,6 @@
 #include "kv/storage/request_archive.hpp"
 
 #include "base/check.hpp"
-#include "base/hash.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/tables.hpp"
 #include "ring/token.hpp"
@@ -25,7 +24,8 @@ Status RequestArchive::load(engine::Db& db, std::size_t capacity_bytes) {
   for (auto& [name, bucket] : buckets_)
     for (Queue* const queue : {&bucket.answering, &bucket.others})
       std::ranges::stable_sort(queue->rows, {}, &ArchiveRowKey::time);
-  return rows->status();
+  if (Status read = rows->status(); !read) return read;
+  return gaps_.load(db);
 }
 
 void RequestArchive::insert(const ArchiveRow& row, bool answering) {
@@ -76,7 +76,8 @@ bool RequestArchive::answers_retries(const ArchiveRowKey& key, std::uint64_t now
 bool RequestArchive::is_needed(const ArchiveRowKey& key, const ArchiveRetention& retention) const {
   const ArchivedRequest* const record = record_of(key);
   const ring::Token token = ring::first_token(key.position, ring::arc_count_max);
-  return record != nullptr && record->is_needed({retention.now, retention.synced(token)});
+  return record != nullptr && (record->is_needed({retention.now, retention.synced(token)}) ||
+                               gaps_.has_position(key.position));
 }
 
 void RequestArchive::drop(const ArchiveRowKey& key, engine::Batch& batch) {
@@ -103,10 +104,10 @@ void RequestArchive::add(std::string_view data_key, std::span<const ArchivedRequ
                          std::uint64_t now, engine::Batch& batch) {
   const Result<DataKey> key = parse_data_key(data_key);
   if (!key) return;  // no request can name it
-  const auto position = static_cast<std::uint16_t>(ring::arc_of(key->token, ring::arc_count_max));
+  const auto position = archive_position(key->token);
   const std::lock_guard lock(mutex_);
   for (const ArchivedRequest& record : evicted) {
-    const ArchiveRowKey row{position, record.time, hash64(data_key, record.request.key)};
+    const ArchiveRowKey row{position, record.time, archive_id(data_key, record.request.key)};
     store({row, key->bucket, key->generation, record}, now, batch);
   }
 }
@@ -164,10 +165,14 @@ void RequestArchive::trim(engine::Db& db, const ArchiveRetention& retention) {
 std::optional<ArchivedRequest> RequestArchive::find(std::string_view data_key,
                                                     std::uint64_t request_key) const {
   if (request_key == 0 || empty()) return std::nullopt;
-  const std::uint64_t id = hash64(data_key, request_key);
+  const std::optional<ArchivedRequest> found = find(archive_id(data_key, request_key));
+  return found && found->request.key == request_key ? found : std::nullopt;
+}
+
+std::optional<ArchivedRequest> RequestArchive::find(std::uint64_t id) const {
   const std::lock_guard lock(mutex_);
   const auto found = latest_.find(id);
-  if (found == latest_.end() || found->second.request.key != request_key) return std::nullopt;
+  if (found == latest_.end()) return std::nullopt;
   return found->second;
 }
 
@@ -193,7 +198,7 @@ ArchivePressure RequestArchive::pressure(const ArchiveRetention& retention,
   }
   const std::size_t high = capacity_ / 4 * 3;
   return {answering > high || (needed > high && crowded),
-          needed > high || long_history_at_.load() > all_synced};
+          needed > high || gaps_.is_nearly_full() || long_history_at_.load() > all_synced};
 }
 
 }  // namespace ouro::kv

@@ -10,6 +10,7 @@
 #include "engine/db.hpp"
 #include "kv/model/archive_row.hpp"
 #include "kv/model/archived_request.hpp"
+#include "kv/storage/archive_gaps.hpp"
 #include "ring/token.hpp"
 
 #include <atomic>
@@ -32,7 +33,7 @@ namespace ouro::kv {
 /// Which needed records take more than three quarters of their room.
 struct ArchivePressure {
   bool retries = false;   ///< The opaque keys of the retry window.
-  bool unsynced = false;  ///< All archived records, or the history of some document.
+  bool unsynced = false;  ///< All archived records, the gaps, or the history of some document.
 };
 
 /// The Retention of each arc.
@@ -63,6 +64,10 @@ class RequestArchive {
   void trim(engine::Db& db, const ArchiveRetention& retention);
   /// `request_key` is RequestId::key. Nothing for 0.
   std::optional<ArchivedRequest> find(std::string_view data_key, std::uint64_t request_key) const;
+  /// By ArchiveRowKey::id.
+  std::optional<ArchivedRequest> find(std::uint64_t id) const;
+  /// trim() keeps the records of these keys.
+  ArchiveGaps& gaps() { return gaps_; }
   bool empty() const { return size_.load(std::memory_order_relaxed) == 0; }
 
   /// Notes that the history of a document was nearly full at `now`.
@@ -98,6 +103,7 @@ class RequestArchive {
 
   mutable std::mutex mutex_;
   std::size_t capacity_ = 0;  // in records
+  ArchiveGaps gaps_;
   Buckets buckets_;
   std::set<std::pair<std::size_t, std::string_view>> by_size_;  // borrows the names of `buckets_`
   std::string swept_bucket_;                                    // trim() continues after it

@@ -1,0 +1,43 @@
+// Lets a reader decide about unmerged entries as the replicas will when they merge them (R25).
+//
+// A replica that holds all the entries has already applied its archive, so only a read whose
+// replicas differ needs this.
+#pragma once
+
+#include "kv/model/object.hpp"
+#include "kv/replica/part.hpp"
+#include "kv/request.hpp"
+#include "kv/wire/archive_wire.hpp"
+#include "runtime/task.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+namespace ouro::kv {
+
+/// The joined responses for one key.
+struct UnmergedKey {
+  std::string_view data_key{};
+  std::vector<Sibling> live{};
+  bool changed = false;  ///< Set by consult_archives().
+};
+
+/// Calls apply_archive() on each key with the archive of each node, and returns the nodes that did
+/// not respond. Sends nothing if no key has requests_to_look_up().
+Task<std::vector<NodeId>> consult_archives(Collaborators with, std::vector<NodeId> nodes,
+                                           std::span<UnmergedKey> keys, Instant deadline);
+
+/// The failure of a read for which `silent` of its `replicas` did not respond to that.
+Failure archives_unavailable(std::size_t silent, std::size_t replicas);
+
+/// `node` may be this one. Below Feature::archive_lookups, the archives of others appear empty.
+Task<Result<ArchiveReply>> query_archive(Collaborators with, NodeId node, ArchiveQuery query,
+                                         Instant deadline);
+
+bool is_archive_query(std::uint16_t kind);
+Task<Message> answer_archive_query(const RequestArchive& archive, Message request);
+
+}  // namespace ouro::kv

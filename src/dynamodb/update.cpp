@@ -64,15 +64,13 @@ class UpdateRun {
       return validation_error(
           "The document path provided in the update expression is invalid for update");
     const Value* const old = resolve(item_, action.path);
-    const bool takes_away =
-        action.kind == Action::Kind::remove || action.kind == Action::Kind::subtract;
-    if (old == nullptr && takes_away) return {};
+    if (old == nullptr && action.takes_away()) return {};
     if (old == nullptr || action.kind == Action::Kind::set)
       return plan_write(action.path, **argument);
     if (action.kind != Action::Kind::remove) {
       Result<Value> merged = merge(action.kind, *old, **argument);
       if (!merged) return merged.error();
-      if (!takes_away || !merged->elements.empty())
+      if (!action.takes_away() || !merged->elements.empty())
         return plan_write(action.path, std::move(*merged));
     }
     removals_.push_back(action.path);
@@ -177,6 +175,11 @@ class UpdateRun {
 };
 
 }  // namespace
+
+Update make_update(std::vector<Action> actions, std::vector<Value> values) {
+  const bool creates = actions.empty() || !std::ranges::all_of(actions, &Action::takes_away);
+  return {std::move(actions), std::move(values), creates};
+}
 
 Status check_update(const Update& update, const KeySchema& schema) {
   for (const Action& action : update.actions)

@@ -23,6 +23,8 @@ struct Action {
   Kind kind = Kind::set;
   Path path{};
   std::vector<Term> terms{};  ///< Its argument in postfix order. Empty for `remove`.
+
+  bool takes_away() const { return kind == Kind::remove || kind == Kind::subtract; }
 };
 
 /// The default changes no attribute, and creates a missing item.
@@ -31,6 +33,9 @@ struct Update {
   std::vector<Value> values{};
   bool creates = true;  ///< False: a missing item stays missing.
 };
+
+/// As in DynamoDB, it creates a missing item unless it has actions, and all of them take away.
+Update make_update(std::vector<Action> actions, std::vector<Value> values);
 
 /// Rejects an update of a key attribute.
 Status check_update(const Update& update, const KeySchema& schema);

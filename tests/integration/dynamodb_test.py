@@ -61,6 +61,20 @@ class Api(DynamoDBTest):
             response = self.client.update_item(**add(table, "a", 2, ReturnValues=mode))
             self.assertEqual(response.get("Attributes"), expected, mode)
 
+    def test_an_update_that_only_takes_away_creates_no_item(self):
+        table, key = self.table(), {"id": "a"}
+        values = {"ExpressionAttributeValues": {":s": {"x"}}}
+        for change in ({"UpdateExpression": "REMOVE a"}, {"UpdateExpression": "DELETE s :s REMOVE a", **values}):
+            self.assertNotIn("Attributes", table.update_item(Key=key, ReturnValues="ALL_NEW", **change))
+            self.client.transact_write_items(
+                TransactItems=[{"Update": {"TableName": table.name, "Key": key, **change}}])
+        self.assert_error(INVALID, table.update_item, Key=key, UpdateExpression="REMOVE a.b")
+        self.assertEqual(items(table.scan), [])
+        table.update_item(Key=key, UpdateExpression="ADD s :s REMOVE a", **values)
+        table.update_item(Key=key, UpdateExpression="REMOVE s")
+        table.update_item(Key={"id": "b"})
+        self.assertCountEqual(items(table.scan), [key, {"id": "b"}])
+
     def test_a_retry_on_another_node_counts_once(self):
         table = self.table()
         request = add(table, {"S": "a"}, {"N": "1"}, ReturnValues="UPDATED_NEW")

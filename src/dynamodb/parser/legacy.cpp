@@ -235,16 +235,13 @@ Result<Update> translate_attribute_updates(Json parameter) {
   constexpr std::array<std::string_view, 2> members{"Action", "Value"};
   if (const Status valid = check_entries(parameter, members); !valid) return valid.error();
   Constants constants;
-  Update update{.creates = parameter.empty()};
+  std::vector<Action> actions;
   for (const Json entry : entries_by_name(parameter)) {
     Result<Action> action = translate_action(entry, constants);
     if (!action) return action.error();
-    if (action->kind != Action::Kind::remove && action->kind != Action::Kind::subtract)
-      update.creates = true;
-    update.actions.push_back(std::move(*action));
+    actions.push_back(std::move(*action));
   }
-  update.values = std::move(constants.values);
-  return update;
+  return make_update(std::move(actions), std::move(constants.values));
 }
 
 Result<Projection> translate_attributes_to_get(Json parameter) {

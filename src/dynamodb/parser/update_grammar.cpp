@@ -35,7 +35,7 @@ class UpdateParser {
     std::vector<Path> paths(actions_.size());
     std::ranges::transform(actions_, paths.begin(), &Action::path);
     if (auto collision = find_collision(paths)) in_.reject(std::move(*collision));
-    return {std::move(actions_), in_.take_values()};
+    return make_update(std::move(actions_), in_.take_values());
   }
 
  private:

@@ -2162,6 +2162,7 @@ components:
         duplicates: { type: array, items: { type: string }, description: "If it has failed: two keys with the same value, or one with invalid JSON or too many values, written as in oversized. Empty unless the user may list and read the bucket." }
         bucket: { type: string, description: Only in the list of all buckets' indexes. }
         version: { type: integer, description: "1 if it was created below feature level 5, otherwise 2." }
+        unchecked: { type: array, items: { type: string }, description: "Present if a unique index cannot check stored keys, which have a byte order mark or an object in an indexed field. Listed as in oversized." }
         oversized: { type: array, items: { type: string }, description: "Present if keys exceed the limits of the index. The first 10, or none if the user may not list the bucket. A key that is not UTF-8 is written as base64: and its encoding." }
         state: { enum: [building, ready, failed], description: "ready: all reachable replicas, or all shards, have built it. Only a unique index can fail." }
         percent: { type: integer, minimum: 0, maximum: 100 }

@@ -172,6 +172,8 @@ enum class Feature : std::uint16_t {
   identity_v7 = 600,
   /// Nodes look up idempotency records in each other's archives, which keep the amounts of adds.
   archive_lookups,
+  /// Unique indexes reject values that they cannot check, and mark the stored keys that have them.
+  unchecked_keys,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -53,6 +53,7 @@ struct IndexProgress {
   /// If it has failed: two keys with the same unique value, or one whose values cannot be listed.
   std::vector<std::string> duplicates{};
   std::vector<std::string> oversized{};  ///< As kv::IndexReport::oversized.
+  std::vector<std::string> unchecked{};  ///< As many of the keys that a unique index cannot check.
 };
 
 }  // namespace ouro::strong

@@ -45,6 +45,7 @@ strong_units = {
     'model/index/json_schema.cpp',
     'model/index/page_merge.cpp',
     'model/index/shard_index.cpp',
+    'model/index/unchecked.cpp',
     'model/index/where.cpp',
   ),
   # The tables of the DynamoDB API.

@@ -202,6 +202,9 @@ struct Txn {
   /// Of a single get without conditions, from feature level 5: only this much of a large value is
   /// wanted.
   ByteSlice slice{};
+  /// Its values were stored before, so a unique index accepts those that it cannot check. The
+  /// Service clears it without Feature::unchecked_keys.
+  bool restores = false;
 };
 
 /// A version of a key.

@@ -43,6 +43,11 @@ class UniqueWorkload final : public Workload {
               (response.status == 200 && Json::parse(response.body).at("succeeded") == false),
           "every stored value is claimed", key + ": " + response.body);
     }
+    Json nested;
+    nested["then"][0] = put("member/intruder", R"({"email":{"at":"home"}})");
+    const RestResponse refusal = co_await client_.send_until_answered(client_.transaction(nested));
+    client_.expect(refusal.status == 409 && error_code_of(refusal) == "not_a_document",
+                   "a value that cannot be checked is refused", refusal.body);
   }
 
  private:

@@ -258,6 +258,23 @@ class Backups(BackupTest):
             self.assertEqual(put(node, f"{bucket}/user/new", {"phone": 7}).status, 409)
             self.assertEqual(count(node, f"{bucket}/email"), 100)
 
+    def test_keys_that_a_unique_index_cannot_check_are_restored_and_named(self):
+        (node, flags), destination = self.single_node("only"), self.root / "backups"
+        values = {"user/mark": '\ufeff{"email":"a"}'.encode(), "user/object": b'{"email":{"at":"a"}}'}
+        create_bucket(node, "app", {})
+        for key, value in values.items():
+            node.ask("PUT", f"/v1/kv/app/{key}", value)
+        create(node, "app/email", EMAIL)
+        self.backup("create", destination, *flags)
+        for options in ([], ["--prefix", "user/"]):
+            for key, value in values.items():
+                node.delete(key, "app")
+                self.assertEqual(node.ask("PUT", f"/v1/kv/app/{key}", value).json()["code"], "not_a_document")
+            self.assertNotIn("unchecked", ok(node, "GET", "/v1/indexes/app/email"))
+            self.backup("restore", destination, "--bucket", "app", "--yes", *options, *flags)
+            self.assertEqual(ok(node, "GET", "/v1/indexes/app/email")["unchecked"], list(values))
+        self.assertIn(b'"user/mark", "user/object"', run_ouro("doctor", *flags).stdout)
+
 
 if __name__ == "__main__":
     main()

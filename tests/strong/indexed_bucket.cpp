@@ -92,8 +92,9 @@ std::set<std::string> IndexedBucket::wrong_rows() {
       if (kind == RowKind::index || kind == RowKind::claim) toggle(shard, row, stored.view());
       if (kind != RowKind::key) continue;
       const std::string key = row.substr(1);
-      const KeyEntries entries = entries_in(indexes, layout(), key,
-                                            decode_key_row(stored).value_or(KeyRow()).value.view());
+      KeyEntries entries = entries_in(indexes, layout(), key,
+                                      decode_key_row(stored).value_or(KeyRow()).value.view());
+      entries.merge_markers();
       for (const RowChange& entry : entries.rows)
         toggle(shard, entry.key, entry.value.value_or(SharedBytes()).view());
       for (const std::string& claim : entries.claims)

@@ -14,7 +14,8 @@ namespace ouro::strong::fake {
 
 class IndexedBucket : public FakeBucket {
  public:
-  explicit IndexedBucket(unsigned shards) : FakeBucket(shards, false, {.feature_level = 5}) {}
+  explicit IndexedBucket(unsigned shards, std::uint32_t level = 6)
+      : FakeBucket(shards, false, {.feature_level = level}) {}
 
   /// Sets its name, id and version. Leaders notice it at their next tick.
   void declare(cluster::IndexDefinition index);

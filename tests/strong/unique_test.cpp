@@ -46,6 +46,72 @@ TEST_CASE("an object that cannot be parsed does not bypass a unique index") {
   CHECK(bucket.put("b", "plain text") == "ok");
 }
 
+std::string behind_mark(const std::string& text) { return "\xef\xbb\xbf" + text; }
+
+TEST_CASE("a unique index rejects a value in which it would miss a field") {
+  IndexedBucket bucket(1);
+  bucket.build(unique_u());
+  for (const std::string& value :
+       {behind_mark(with_u("1")), behind_mark("\r\n" + with_u("1")),
+        std::string("\xff\xfe{\0}\0", 6), std::string("\xfe\xff\0{\0}", 6),
+        with_u(R"({"$oid":"a"})"), with_u("[1,[{}]]"), with_u(R"(null,"\u0075":1)")}) {
+    CAPTURE(value);
+    CHECK(bucket.put("a", value) == "not_a_document");
+  }
+  for (const std::string& value : {behind_mark("text"), behind_mark(""), with_u(R"([],"x":{})")})
+    CHECK(bucket.put("a", value) == "ok");
+}
+
+TEST_CASE("a value that a unique index exempts need not be checkable") {
+  IndexedBucket bucket(1);
+  cluster::IndexDefinition index = unique_u();
+  index.fields.emplace_back("v");
+  index.delimiter = "/";
+  index.prefix = "t";
+  bucket.build(index);
+  const std::string both = with_u(R"({},"v":1)");
+  CHECK(bucket.put("t/a", both) == "not_a_document");
+  CHECK(bucket.put("t/a", with_u("{}")) == "ok");
+  CHECK(bucket.put("t/a", with_u(R"({},"v":null)")) == "ok");
+  CHECK(bucket.put("t", both) == "ok");
+  CHECK(bucket.put("other/a", behind_mark(both)) == "ok");
+}
+
+TEST_CASE("stored keys that a unique index cannot check are listed until they change") {
+  IndexedBucket bucket(2, 5);
+  const std::string a = bucket.key_in(0), b = bucket.key_in(1);
+  Txn txn = txn_of(
+      {put_op(a, behind_mark(with_u("1"))), put_op(b, with_u("{}")), put_op("c", with_u("1"))});
+  SECTION("from before the index") {
+    bucket.around.feature_level = 6;
+    REQUIRE(bucket.write(txn) == "ok");
+    bucket.build(unique_u());
+  }
+  SECTION("from a restore") {
+    bucket.around.feature_level = 6;
+    bucket.build(unique_u());
+    txn.restores = true;
+    REQUIRE(bucket.write(txn) == "ok");
+  }
+  SECTION("from an earlier feature level") {
+    bucket.build(unique_u());
+    REQUIRE(bucket.write(txn) == "ok");
+    bucket.advance(std::chrono::seconds(1));
+    CHECK(bucket.progress().unchecked.empty());
+    bucket.around.feature_level = 6;
+    bucket.advance(std::chrono::seconds(1));
+  }
+  CHECK(bucket.progress().state == IndexProgress::State::ready);
+  CHECK((bucket.progress().unchecked == std::vector{std::min(a, b), std::max(a, b)}));
+  CHECK(bucket.query("{}") == b + " c ");
+  CHECK(bucket.wrong_rows().empty());
+  CHECK(bucket.put(a, with_u("1")) == "unique_violation");
+  CHECK(bucket.write(txn_of({put_op(a, with_u("2")), Operation{Operation::Kind::remove, b}})) ==
+        "ok");
+  CHECK(bucket.progress().unchecked.empty());
+  CHECK(bucket.wrong_rows().empty());
+}
+
 TEST_CASE("uniqueness is judged by the final state of a transaction") {
   IndexedBucket bucket(2);
   bucket.build(unique_u());

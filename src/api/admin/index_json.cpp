@@ -30,6 +30,9 @@ Json status_object(const IndexStatus& index) {
   if (index.oversized) object["oversized"] = Json::array();
   for (const std::string& key : index.oversized_keys)
     object["oversized"].push_back(key_in_list(key));
+  if (index.unchecked) object["unchecked"] = Json::array();
+  for (const std::string& key : index.unchecked_keys)
+    object["unchecked"].push_back(key_in_list(key));
   if (index.failed) object["duplicates"] = Json::array();
   for (const std::string& key : index.duplicates) object["duplicates"].push_back(key_in_list(key));
   if (!index.bucket.empty()) object["bucket"] = index.bucket;
@@ -53,8 +56,8 @@ void read_ignore_case(JsonReader& reader, cluster::IndexDefinition& index) {
 Checked<cluster::IndexDefinition> parse_index(std::string_view name, std::string_view body) {
   JsonReader reader(body);
   // So that the response to a GET can be sent back.
-  for (const char* const shown :
-       {"name", "state", "percent", "waiting_for", "version", "oversized", "duplicates", "bucket"})
+  for (const char* const shown : {"name", "state", "percent", "waiting_for", "version", "oversized",
+                                  "unchecked", "duplicates", "bucket"})
     reader.ignore(shown);
   cluster::IndexDefinition index{std::string(name), reader.texts("fields")};
   if (reader.has("delimiter")) index.delimiter = reader.text("delimiter");

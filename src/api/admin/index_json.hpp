@@ -21,6 +21,8 @@ struct IndexStatus {
   std::string bucket{};                       ///< Only in the list of all buckets' indexes.
   bool failed = false;                        ///< A unique index could not be built.
   std::vector<std::string> duplicates{};      ///< The keys that made it fail.
+  bool unchecked = false;  ///< A unique index cannot check the values of some keys.
+  std::vector<std::string> unchecked_keys{};  ///< Like `oversized_keys`.
 };
 
 /// The body of a PUT. Problem: bad_body.

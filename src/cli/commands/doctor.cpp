@@ -98,8 +98,8 @@ void look_at_indexes(client::Client& client, const Reach& reach, Findings& findi
   const Json all = Json::parse(answer->body, nullptr, false);
   if (!all.is_object()) return;
   for (const Json& index : all.value("indexes", Json::array()))
-    if (const auto found = index_finding(index.value("bucket", ""), index))
-      findings.push_back({Grade::warning, found->what, found->fix});
+    for (const IndexFinding& found : index_findings(index.value("bucket", ""), index))
+      findings.push_back({Grade::warning, found.what, found.fix});
 }
 
 /// The first request makes the nodes measure their arcs, unless they have done so recently.

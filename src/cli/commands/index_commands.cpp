@@ -57,9 +57,28 @@ IndexFinding failed_finding(const std::string& bucket, const Json& index) {
           "change or delete those keys, then drop the index and create it again"};
 }
 
+IndexFinding oversized_finding(const std::string& bucket, const Json& index) {
+  const std::string what = "index " + index.value("name", "") + " of " + bucket +
+                           " has oversized keys, which every query must read" +
+                           such_as_keys(index.at("oversized"));
+  return IndexFinding{escaped(what), index.value("version", 1) == 1
+                                         ? "create the index again at feature level 5, where only "
+                                           "its fields count toward the limits"
+                                         : "shorten their indexed arrays, or delete them"};
+}
+
+IndexFinding unchecked_finding(const std::string& bucket, const Json& index) {
+  return {escaped("unique index " + index.value("name", "") + " of " + bucket +
+                  " cannot check some keys, which may be duplicates" +
+                  such_as_keys(index.at("unchecked"))),
+          "write them again without a byte order mark, and with no object in an indexed field"};
+}
+
 std::string index_warning(const std::string& bucket, const Json& index) {
-  const std::optional<IndexFinding> found = index_finding(bucket, index);
-  return found ? "warning: " + found->what + "; " + found->fix + "\n" : std::string();
+  std::string text;
+  for (const IndexFinding& found : index_findings(bucket, index))
+    text += "warning: " + found.what + "; " + found.fix + "\n";
+  return text;
 }
 
 std::string index_fields_text(const Json& index) {
@@ -156,16 +175,12 @@ int drop_index(const IndexArguments& arguments) {
 
 }  // namespace
 
-std::optional<IndexFinding> index_finding(const std::string& bucket, const Json& index) {
-  if (state_of_index(index) == "failed") return failed_finding(bucket, index);
-  if (!index.contains("oversized")) return std::nullopt;
-  const std::string what = "index " + index.value("name", "") + " of " + bucket +
-                           " has oversized keys, which every query must read" +
-                           such_as_keys(index.at("oversized"));
-  return IndexFinding{escaped(what), index.value("version", 1) == 1
-                                         ? "create the index again at feature level 5, where only "
-                                           "its fields count toward the limits"
-                                         : "shorten their indexed arrays, or delete them"};
+std::vector<IndexFinding> index_findings(const std::string& bucket, const Json& index) {
+  if (state_of_index(index) == "failed") return {failed_finding(bucket, index)};
+  std::vector<IndexFinding> findings;
+  if (index.contains("oversized")) findings.push_back(oversized_finding(bucket, index));
+  if (index.contains("unchecked")) findings.push_back(unchecked_finding(bucket, index));
+  return findings;
 }
 
 void add_indexes(CLI::App& app, Chosen& chosen) {

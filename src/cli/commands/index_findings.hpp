@@ -3,8 +3,8 @@
 
 #include "cli/commands/command_set.hpp"
 
-#include <optional>
 #include <string>
+#include <vector>
 
 namespace ouro::cli {
 
@@ -13,8 +13,8 @@ struct IndexFinding {
   std::string fix;
 };
 
-/// `index` is the status of an index of `bucket`. Nothing unless it has failed or has oversized
-/// keys.
-std::optional<IndexFinding> index_finding(const std::string& bucket, const Json& index);
+/// `index` is the status of an index of `bucket`. Empty unless it has failed, or has oversized
+/// or unchecked keys.
+std::vector<IndexFinding> index_findings(const std::string& bucket, const Json& index);
 
 }  // namespace ouro::cli

@@ -15,6 +15,7 @@ Task<kv::Outcome<bool>> create_strong_key(strong::Service& service, kv::Put put)
                       .content_type = put.content_type,
                       .meta = put.meta,
                       .ttl_seconds = put.ttl_seconds});
+  txn.restores = true;
   txn.idempotency_key = put.terms.idempotency_key;
   strong::Target target{.bucket = put.name.bucket, .deadline = put.deadline, .direct = true};
   const auto result = co_await service.execute(std::move(target), std::move(txn));

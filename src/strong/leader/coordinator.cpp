@@ -168,7 +168,8 @@ void Coordinator::decide(Attempt attempt) {
                                 std::move(attempt.ended),
                                 term_.host.is_over_quota(),
                                 limits_of(bucket),
-                                &term_.layout};
+                                &term_.layout,
+                                unchecked_policy(attempt.request.txn, term_.host.feature_level())};
   Evaluation evaluation;
   ShardResponse response;
   if (attempt.claims.tasks.empty()) {

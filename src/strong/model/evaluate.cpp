@@ -477,8 +477,9 @@ class TxnRun {
                              [](const ShardRead& read) { return read.indexed.has_value(); }))
       return std::nullopt;
     check(environment_.layout != nullptr);
-    Outcome<Additions> needs = add_index_changes({plan_, reads_, environment_.ended},
-                                                 *environment_.layout, branch, evaluation.parts);
+    Outcome<Additions> needs =
+        add_index_changes({plan_, reads_, environment_.ended}, *environment_.layout,
+                          {branch, environment_.unchecked}, evaluation.parts);
     std::size_t size = returned_size_;
     for (const Part& part : evaluation.parts) {
       size += index_entry_size(part);

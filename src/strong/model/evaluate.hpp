@@ -1,6 +1,7 @@
 // Decides a transaction from the rows that it has read. Pure.
 #pragma once
 
+#include "strong/model/index/index_changes.hpp"
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
 #include "strong/model/messages.hpp"
@@ -26,6 +27,7 @@ struct Environment {
   bool over_quota = false;  ///< A transaction must not add more bytes than it removes.
   TxnLimits limits{};
   const KeyLayout* layout = nullptr;  ///< Required if a ShardRead has indexes.
+  Unchecked unchecked = Unchecked::accept;
 };
 
 struct Attachment {

@@ -151,9 +151,10 @@ void fields(auto& io, FeedPosition& v) { io(v.recovered_era, v.count); }
 void fields(auto& io, TxnCall& v) {
   io(v.txn, v.wall);
   ByteSlice& slice = v.txn.slice;
-  if (io.trailing(!slice.is_whole() || !v.additions.empty()))
+  if (io.trailing(!slice.is_whole() || !v.additions.empty() || v.txn.restores))
     io(slice.offset, slice.size, slice.from_end);
-  if (io.trailing(!v.additions.empty())) io(v.additions);
+  if (io.trailing(!v.additions.empty() || v.txn.restores)) io(v.additions);
+  if (io.trailing(v.txn.restores)) io(v.txn.restores);
 }
 void fields(auto& io, PrepareCall& v) {
   io(v.attempt, v.reads, v.grows);

@@ -73,6 +73,7 @@ class RoutingService final : public LoopService {
     if (kind != CallKind::read && !target.direct && !target.restoring && interceptor_ != nullptr &&
         interceptor_->intercepts(target.bucket))
       return interceptor_->execute(std::move(target), std::move(txn));
+    txn.restores = (txn.restores || target.restoring) && route->supports(Feature::unchecked_keys);
     ShardAddress home = route->address(home_of(txn, route->layout));
     SharedBytes request = route->encode(
         TxnCall{std::move(txn), client_.clock().wall(), {}, std::move(target.tables)});

@@ -29,6 +29,8 @@ void set_progress(IndexStatus& status, strong::IndexProgress progress) {
       status.waiting_for.push_back("shard " + std::to_string(shard));
   status.oversized = !progress.oversized.empty();
   status.oversized_keys = std::move(progress.oversized);
+  status.unchecked = !progress.unchecked.empty();
+  status.unchecked_keys = std::move(progress.unchecked);
   status.duplicates = std::move(progress.duplicates);
 }
 
@@ -83,7 +85,10 @@ Task<std::vector<IndexStatus>> statuses_of(const Call& call) {
     for (IndexStatus& status : statuses) {
       const bool may_list = call.caller.may_bucket(Verb::list, bucket);
       if (wanted.bucket.empty()) status.bucket = bucket;
-      if (!may_list) status.oversized_keys.clear();
+      if (!may_list) {
+        status.oversized_keys.clear();
+        status.unchecked_keys.clear();
+      }
       if (!may_list || !call.caller.may_bucket(Verb::read, bucket)) status.duplicates.clear();
       listed.push_back(std::move(status));
     }

@@ -1,10 +1,10 @@
 #include "strong/leader/index/index_builder.hpp"
 
+#include "base/feature.hpp"
 #include "kv/model/storage_key.hpp"
 #include "strong/leader/head_rows.hpp"
 #include "strong/leader/index/row_keys.hpp"
 #include "strong/model/encoding.hpp"
-#include "strong/model/index/json_schema.hpp"
 #include "strong/model/key_head.hpp"
 
 #include <algorithm>
@@ -40,15 +40,18 @@ Result<KeyRange> first_piece(const Rows& rows, KeyRange keys) {
 }  // namespace
 
 void IndexBuilder::tick() {
-  const std::set<std::uint64_t>& building = term_.indexes.in_phase(IndexPhase::building);
-  if (building.empty() || term_.host.now() < resume_at_ || term_.journal.check_writable(true))
-    return;
+  if (term_.host.now() < resume_at_) return;
+  only_marks_ = term_.indexes.in_phase(IndexPhase::building).empty() &&
+                supports(term_.host.feature_level(), Feature::unchecked_keys);
+  const std::set<std::uint64_t>& building =
+      only_marks_ ? term_.indexes.unmarked() : term_.indexes.in_phase(IndexPhase::building);
+  if (building.empty() || term_.journal.check_writable(true)) return;
   const auto next = building.upper_bound(index_ ? index_->spec.id : 0);
   const IndexStateRow& state =
       term_.indexes.all().at(next == building.end() ? *building.begin() : *next);
   index_ = state.index;
   resume_at_ = Instant::max();
-  if (state.next.empty() && state.recovered_era != 0)
+  if (!only_marks_ && state.next.empty() && state.recovered_era != 0)
     return delete_old_rows(row_key(RowKind::index, index_->spec.id));
   find_piece(state.next);
 }
@@ -85,14 +88,14 @@ void IndexBuilder::find_piece(const std::string& start) {
 
 bool IndexBuilder::is_building() const {
   const IndexStateRow* const state = term_.indexes.find(index_->spec.id);
-  return state != nullptr && state->index == index_ && state->phase == IndexPhase::building;
+  return state != nullptr && state->index == index_ &&
+         state->phase == (only_marks_ ? IndexPhase::ready : IndexPhase::building);
 }
 
 // A writer that is ahead of this hold may not know the index. Every later one does. For a
 // unique index that also matters of readers, which would find the claims of these keys stale.
 void IndexBuilder::hold(KeyRange keys) {
-  const bool unique = index_->json() != nullptr && index_->json()->unique();
-  Claims claims{.ranges = {{rows_of(keys), unique}}};
+  Claims claims{.ranges = {{rows_of(keys), index_->is_unique() && !only_marks_}}};
   hold_ = term_.holds.acquire(std::move(claims), term_.host.now() + piece_hold_timeout,
                               [this, piece = std::move(keys)](bool held) {
                                 if (held)
@@ -128,6 +131,7 @@ Result<IndexBuilder::Piece> IndexBuilder::read_piece(
     piece.bytes += entries.bytes() + entries.claims.size() * key.size();
     if (entries.unclaimable) piece.unclaimable = key;
     std::ranges::move(entries.rows, std::back_inserter(piece.rows));
+    std::ranges::move(entries.markers, std::back_inserter(piece.markers));
     for (std::string& claim : entries.claims)
       piece.claims.push_back({std::move(claim), std::string(key)});
     return ScanStep::next;
@@ -140,6 +144,9 @@ Result<IndexBuilder::Piece> IndexBuilder::read_piece(
 void IndexBuilder::store(Result<Piece> piece) {
   term_.holds.release(hold_);  // its waiters run only after this has returned
   if (!piece || !is_building()) return pause();
+  if (!piece->markers.empty() && (only_marks_ || term_.indexes.all().at(index_->spec.id).marked))
+    term_.journal.write(std::exchange(piece->markers, {}));
+  if (only_marks_) return advance(*piece, {});
   if (!piece->unclaimable.empty()) return advance(*piece, {piece->unclaimable});
   if (!piece->rows.empty()) term_.journal.write(std::exchange(piece->rows, {}));
   std::vector<ClaimTask> tasks = std::exchange(piece->claims, {});
@@ -151,9 +158,13 @@ void IndexBuilder::store(Result<Piece> piece) {
 
 void IndexBuilder::advance(const Piece& piece, std::vector<std::string> duplicates) {
   IndexStateRow state = term_.indexes.all().at(index_->spec.id);
-  if (piece.end == keys_of({index_->spec.key_prefix}).end) state.phase = IndexPhase::built;
+  const bool last = piece.end == keys_of({index_->spec.key_prefix}).end;
+  if (only_marks_)
+    state.marked = last;
+  else if (last)
+    state.phase = IndexPhase::built;
   if (!duplicates.empty()) state.phase = IndexPhase::failed;
-  state.next = state.phase == IndexPhase::building ? piece.end : std::string();
+  state.next = last || !duplicates.empty() ? std::string() : piece.end;
   state.duplicates = std::move(duplicates);
   term_.journal.write({term_.indexes.set(std::move(state))});
   const auto resume = [this] {

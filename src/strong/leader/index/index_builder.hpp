@@ -1,4 +1,4 @@
-// Gives the keys that are older than an index their rows and claims (rules I2 and U4).
+// Gives the keys that are older than an index their rows, claims and markers (rules I2, U4, U5).
 #pragma once
 
 #include "strong/leader/index/claim_sender.hpp"
@@ -22,6 +22,7 @@ class IndexBuilder {
  private:
   struct Piece {
     RowChanges rows{};
+    RowChanges markers{};
     std::vector<ClaimTask> claims{};
     std::string unclaimable{};  // a key with KeyEntries::unclaimable
     std::string end{};          // of the keys that were read, as in KeyRange
@@ -42,7 +43,8 @@ class IndexBuilder {
 
   TermContext& term_;
   ClaimSender claims_;
-  SharedIndex index_;  // of the current or last piece
+  SharedIndex index_;        // of the current or last piece
+  bool only_marks_ = false;  // that index is one of IndexCatalog::unmarked()
   HoldId hold_ = 0;
   Instant resume_at_{};  // the maximum while a piece is in progress
 };

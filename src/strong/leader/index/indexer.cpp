@@ -1,6 +1,7 @@
 #include "strong/leader/index/indexer.hpp"
 
 #include "base/check.hpp"
+#include "base/feature.hpp"
 #include "kv/model/index/index_report.hpp"
 #include "kv/model/storage_key.hpp"
 #include "strong/model/index/index_rows.hpp"
@@ -8,8 +9,8 @@
 #include "strong/model/index/table_schema.hpp"
 
 #include <chrono>
-#include <map>
 #include <utility>
+#include <vector>
 
 namespace ouro::strong {
 namespace {
@@ -25,16 +26,32 @@ std::vector<IndexSpec> declared_indexes(const Leadership& host) {
   return specs;
 }
 
+IndexStateRow new_build(const TermContext& term, SharedIndex index) {
+  IndexStateRow state{std::move(index), IndexPhase::building,
+                      term.journal.position().recovered_era};
+  check(state.index != nullptr);  // the metadata has validated it
+  state.marked =
+      state.index->is_unique() && supports(term.host.feature_level(), Feature::unchecked_keys);
+  return state;
+}
+
+/// The marker rows whose keys go into a list of the report at `place`.
+struct MarkerScan {
+  std::size_t place = 0;
+  std::vector<std::string> ShardIndexReport::*list = nullptr;
+  engine::Range range{};
+};
+
 /// The part of IndexReports that needs the disk.
 struct ReportJob {
   IndexReports reports{};
-  std::map<std::size_t, engine::Range> oversized{};  // the marker rows, by place in the reports
+  std::vector<MarkerScan> markers{};
   std::string claim{};
   OwnerFilter owned{};
 
   ShardResponse operator()(const Rows& rows) {
-    for (const auto& [place, range] : oversized) {
-      std::vector<std::string>& keys = reports.indexes[place].oversized;
+    for (const auto& [place, list, range] : markers) {
+      std::vector<std::string>& keys = reports.indexes[place].*list;
       const auto visit = [&](std::string_view key, const SharedBytes& value) {
         const std::optional<ParsedIndexRow> row = parse_index_row(key, value.view());
         if (!row) return ScanStep::corrupt;
@@ -61,7 +78,7 @@ void Indexer::start() {
   for (const auto& [id, state] : term_.indexes.all())
     if (state.is_maintained() && state.recovered_era != recovered_era)
       outdated.push_back(state.index);
-  for (SharedIndex& index : outdated) log({std::move(index), IndexPhase::building, recovered_era});
+  for (SharedIndex& index : outdated) log(new_build(term_, std::move(index)));
   follow_metadata();
 }
 
@@ -87,9 +104,7 @@ void Indexer::follow_metadata() {
       if (known->phase == IndexPhase::dropping) followed_.reset();
       continue;
     }
-    changed.push_back({compile_index(std::move(spec)), IndexPhase::building,
-                       term_.journal.position().recovered_era});
-    check(changed.back().index != nullptr);  // the metadata has validated it
+    changed.push_back(new_build(term_, compile_index(std::move(spec))));
   }
   for (const auto& [id, state] : term_.indexes.all())
     if (!declared.contains(id) && state.phase != IndexPhase::dropping)
@@ -133,7 +148,7 @@ void Indexer::conclude_poll() {
            {},
            std::move(progress.duplicates)});
     else if (state->phase == IndexPhase::built && progress.state == IndexProgress::State::ready)
-      log({state->index, IndexPhase::ready, state->recovered_era});
+      log({state->index, IndexPhase::ready, state->recovered_era, {}, {}, state->marked});
   }
   responses_.clear();
   poll_at_ = term_.host.now() + index_poll_interval;
@@ -153,11 +168,15 @@ void Indexer::report(CallHandle call, const IndexStateCall& request) {
     report = {state->phase, state->duplicates};
     const JsonSchema* const json = state->index->json();
     if (!request.oversized || json == nullptr || !term_.indexes.is_ready(id)) continue;
-    const std::string marker = json->rows().oversized_prefix().substr(kv::index_prefix_size);
-    job.oversized[job.reports.indexes.size() - 1] =
-        index_rows_between(id, marker, kv::prefix_end(marker));
+    const auto scan = [&](auto list, const std::string& marker) {
+      job.markers.push_back({job.reports.indexes.size() - 1, list,
+                             index_rows_between(id, marker, kv::prefix_end(marker))});
+    };
+    scan(&ShardIndexReport::oversized,
+         json->rows().oversized_prefix().substr(kv::index_prefix_size));
+    if (json->unique()) scan(&ShardIndexReport::unchecked, json->unchecked_prefix());
   }
-  if (job.oversized.empty() && job.claim.empty())
+  if (job.markers.empty() && job.claim.empty())
     return term_.calls.respond_read(call, term_.journal.last(), std::move(job.reports));
   term_.journal.after_apply([this, call, waiting = std::move(job)]() mutable {
     term_.effects.offload(std::move(waiting), [this, call](const ShardResponse& response) {

@@ -69,6 +69,8 @@ RowChange IndexCatalog::set_epoch(Epoch epoch) {
 void IndexCatalog::link(IndexStateRow state) {
   const IndexSpec& spec = state.index->spec;
   phases_.at(static_cast<std::size_t>(state.phase)).insert(spec.id);
+  if (state.phase == IndexPhase::ready && state.index->is_unique() && !state.marked)
+    unmarked_.insert(spec.id);
   if (state.is_maintained())
     maintained_[spec.key_prefix.size()][spec.key_prefix].push_back(state.index);
   states_.emplace(spec.id, std::move(state));
@@ -79,6 +81,7 @@ void IndexCatalog::unlink(std::uint64_t id) {
   if (node.empty()) return;
   const IndexStateRow& state = node.mapped();
   phases_.at(static_cast<std::size_t>(state.phase)).erase(id);
+  unmarked_.erase(id);
   if (!state.is_maintained()) return;
   const std::string& prefix = state.index->spec.key_prefix;
   auto& groups = maintained_.at(prefix.size());

@@ -29,6 +29,8 @@ class IndexCatalog {
   const std::set<std::uint64_t>& in_phase(IndexPhase phase) const {
     return phases_.at(static_cast<std::size_t>(phase));
   }
+  /// The unique indexes that are ready, but were built without markers.
+  const std::set<std::uint64_t>& unmarked() const { return unmarked_; }
   /// Whether all keys of this shard have their rows.
   bool is_ready(std::uint64_t id) const;
 
@@ -46,6 +48,7 @@ class IndexCatalog {
   Epoch epoch_ = 0;
   std::map<std::uint64_t, IndexStateRow> states_;
   std::array<std::set<std::uint64_t>, static_cast<std::size_t>(IndexPhase::dropping) + 1> phases_;
+  std::set<std::uint64_t> unmarked_;
   // The maintained indexes by the length of their prefix, and then by the prefix.
   std::map<std::size_t, std::map<std::string, SharedIndexes, std::less<>>> maintained_;
 };

@@ -3,8 +3,19 @@
 #include "kv/model/index/index_report.hpp"
 
 #include <algorithm>
+#include <string>
+#include <vector>
 
 namespace ouro::strong {
+namespace {
+
+void add_examples(std::vector<std::string>& keys, const std::vector<std::string>& more) {
+  keys.insert(keys.end(), more.begin(), more.end());
+  std::ranges::sort(keys);
+  keys.resize(std::min(keys.size(), kv::oversized_keys_listed));
+}
+
+}  // namespace
 
 IndexProgress progress_of(std::span<const ShardReports> shards, std::size_t place) {
   IndexProgress progress;
@@ -25,8 +36,8 @@ IndexProgress progress_of(std::span<const ShardReports> shards, std::size_t plac
     else
       progress.waiting_for.push_back(shard);
     if (progress.duplicates.empty()) progress.duplicates = report.duplicates;
-    progress.oversized.insert(progress.oversized.end(), report.oversized.begin(),
-                              report.oversized.end());
+    add_examples(progress.oversized, report.oversized);
+    add_examples(progress.unchecked, report.unchecked);
   }
   if (confirmed && built == responded) built = shards.size();
   if (built == shards.size()) progress.state = IndexProgress::State::ready;
@@ -34,8 +45,6 @@ IndexProgress progress_of(std::span<const ShardReports> shards, std::size_t plac
   if (progress.state != IndexProgress::State::building) progress.waiting_for.clear();
   progress.percent = static_cast<unsigned>(100 * built / shards.size());
   std::ranges::sort(progress.waiting_for);
-  std::ranges::sort(progress.oversized);
-  progress.oversized.resize(std::min(progress.oversized.size(), kv::oversized_keys_listed));
   return progress;
 }
 

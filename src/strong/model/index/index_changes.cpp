@@ -1,5 +1,6 @@
 #include "strong/model/index/index_changes.hpp"
 
+#include "base/feature.hpp"
 #include "kv/model/index/index_schema.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/index_rows.hpp"
@@ -54,9 +55,13 @@ Outcome<KeyEntries> entries_of_malformed(const SharedIndexes& indexes, std::stri
 
 class IndexUpdate {
  public:
-  IndexUpdate(const HeldRows& rows, const KeyLayout& layout, std::span<const Operation> branch,
+  IndexUpdate(const HeldRows& rows, const KeyLayout& layout, IndexedWrites writes,
               std::vector<Part>& parts)
-      : rows_(rows), layout_(layout), branch_(branch), parts_(parts) {}
+      : rows_(rows),
+        layout_(layout),
+        branch_(writes.branch),
+        unchecked_(writes.unchecked),
+        parts_(parts) {}
 
   Outcome<Additions> run() {
     for (std::size_t part = 0; part < parts_.size(); ++part) {
@@ -82,7 +87,8 @@ class IndexUpdate {
   Outcome<KeyEntries> new_entries(const SharedIndexes& indexes, const KeyWrite& write) const {
     JsonTree document;
     const std::string_view value = write.row.value.view();
-    if (write.row.etag == 0 || !JsonTree::begins_object(value)) return KeyEntries();
+    if (write.row.etag == 0) return KeyEntries();
+    if (!JsonTree::begins_object(value)) return entries_in(indexes, layout_, write.key, value);
     if (!document.parse(value)) return entries_of_malformed(indexes, write.key, document);
     for (const SharedIndex& index : indexes)
       if (index->covers(write.key))
@@ -99,6 +105,9 @@ class IndexUpdate {
     if (keys_++ == 0 && rows_.truncated()) return too_many_index_rows();
     Outcome<KeyEntries> after = new_entries(indexes, write);
     if (!after) return after.error();
+    if (unchecked_ == Unchecked::reject && !after->markers.empty())
+      return Failure{FailureCode::not_a_document, std::move(after->unchecked)};
+    if (unchecked_ == Unchecked::mark) after->merge_markers();
     const IndexedKey* const before = find_indexed(rows_.reads[part], write.key);
     RowChanges& changes = parts_[part].rows;
     const std::size_t first = changes.size();
@@ -143,6 +152,7 @@ class IndexUpdate {
   const HeldRows& rows_;
   const KeyLayout& layout_;
   std::span<const Operation> branch_;
+  Unchecked unchecked_;
   std::vector<Part>& parts_;
   std::size_t keys_ = 0;
   std::size_t size_ = 0;
@@ -152,9 +162,15 @@ class IndexUpdate {
 
 }  // namespace
 
+Unchecked unchecked_policy(const Txn& txn, std::uint32_t feature_level) {
+  if (txn.restores) return Unchecked::mark;
+  // At an earlier level, a restore cannot identify itself.
+  return supports(feature_level, Feature::unchecked_keys) ? Unchecked::reject : Unchecked::accept;
+}
+
 Outcome<Additions> add_index_changes(const HeldRows& rows, const KeyLayout& layout,
-                                     std::span<const Operation> branch, std::vector<Part>& parts) {
-  return IndexUpdate(rows, layout, branch, parts).run();
+                                     IndexedWrites writes, std::vector<Part>& parts) {
+  return IndexUpdate(rows, layout, writes, parts).run();
 }
 
 bool delete_index_rows(const ShardRead& read, Part& part) {

@@ -3,16 +3,26 @@
 
 #include "strong/model/index/claims.hpp"
 
+#include <cstdint>
 #include <span>
 #include <vector>
 
 namespace ouro::strong {
 
+/// What happens to a value that a unique index cannot check (rule U5).
+enum class Unchecked : std::uint8_t { accept, mark, reject };
+Unchecked unchecked_policy(const Txn& txn, std::uint32_t feature_level);
+
+struct IndexedWrites {
+  std::span<const Operation> branch{};
+  Unchecked unchecked = Unchecked::accept;
+};
+
 /// Fills Part::rows. Unless the result is empty Additions, the parts must be discarded. Failures:
-/// unique_violation, txn_too_large, and those of RowSchema::check_write(), with the place of the
-/// key in `branch`.
+/// unique_violation, not_a_document, txn_too_large, and those of RowSchema::check_write(), with the
+/// place of the key in the branch.
 Outcome<Additions> add_index_changes(const HeldRows& rows, const KeyLayout& layout,
-                                     std::span<const Operation> branch, std::vector<Part>& parts);
+                                     IndexedWrites writes, std::vector<Part>& parts);
 
 /// The same for a part that only deletes keys, which `read` has as exclusive. It removes the writes
 /// whose rows do not fit, and returns false if there are any. A single key always fits.

@@ -22,6 +22,7 @@ void fields(auto& io, SharedIndex& v) {
 }
 void fields(auto& io, IndexStateRow& v) {
   io(v.index, v.phase, v.recovered_era, v.next, v.duplicates);
+  if (io.trailing(v.marked)) io(v.marked);
 }
 void fields(auto& io, IndexedKey& v) {
   io(v.key, v.etag, v.lease, v.entries.rows, v.entries.claims);
@@ -47,6 +48,11 @@ void fields(auto& io, IndexStateCall& v) {
   io.require(v.claim.empty() || is_claim_row(v.claim));
 }
 void fields(auto& io, ShardIndexReport& v) { io(v.phase, v.duplicates, v.oversized); }
-void fields(auto& io, IndexReports& v) { io(v.recovered_era, v.indexes, v.owner); }
+void fields(auto& io, IndexReports& v) {
+  io(v.recovered_era, v.indexes, v.owner);
+  const auto has_unchecked = [](const ShardIndexReport& each) { return !each.unchecked.empty(); };
+  if (io.trailing(std::ranges::any_of(v.indexes, has_unchecked)))
+    for (ShardIndexReport& report : v.indexes) io(report.unchecked);
+}
 
 }  // namespace ouro::strong

@@ -23,8 +23,11 @@ struct IndexStateRow {
   SharedIndex index{};
   IndexPhase phase = IndexPhase::building;
   Era recovered_era = 0;                  ///< The last recovery before its build began.
-  std::string next{};                     ///< While building: the first key that may lack rows.
+  std::string next{};                     ///< The first key that may lack rows, or markers.
   std::vector<std::string> duplicates{};  ///< As in IndexProgress.
+  /// Of a unique index: unchecked keys have their markers, or get them from the running build.
+  /// Needs Feature::unchecked_keys.
+  bool marked = false;
 
   bool is_maintained() const { return phase <= IndexPhase::ready; }
 };
@@ -95,7 +98,7 @@ constexpr std::size_t index_reports_max = 1024;
 /// Response: IndexReports.
 struct IndexStateCall {
   std::vector<std::uint64_t> indexes{};  ///< Up to index_reports_max.
-  bool oversized = false;                ///< Whether to look for oversized keys.
+  bool oversized = false;                ///< Whether to look for oversized and unchecked keys.
   std::string claim{};                   ///< If not empty, its owner is wanted.
 };
 
@@ -103,6 +106,7 @@ struct ShardIndexReport {
   IndexPhase phase = IndexPhase::building;  ///< Also if the shard does not know the index.
   std::vector<std::string> duplicates{};
   std::vector<std::string> oversized{};
+  std::vector<std::string> unchecked{};
 };
 
 struct IndexReports {

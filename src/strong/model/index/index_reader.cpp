@@ -65,6 +65,7 @@ Status read_indexed(SharedIndexes indexes, const ReadSet& reads, const IndexSour
     const Result<SharedBytes> value = whole_value(key, *wanted.state, source);
     if (!value) return value.error();
     KeyEntries entries = entries_in(indexed.indexes, source.layout, key, value->view());
+    entries.merge_markers();
     if (!wanted.exclusive) entries.rows.clear();
     size += entries.bytes();
     const KeyRow& row = wanted.state->row;

@@ -29,6 +29,10 @@ class JsonSchema final : public RowSchema {
 
   std::vector<IndexEntry> entries_of(std::string_view key, const JsonTree& document) const override;
 
+  /// The positions with this prefix end in the keys that are unchecked (rule U5). No query reads
+  /// them.
+  std::string unchecked_prefix() const { return definition_.delimiter + "\xff\x03"; }
+
   /// Appends the claims of a key, if the index is unique. False if they are too many.
   bool add_claims(const KeyLayout& layout, std::string_view key, const JsonTree& document,
                   std::vector<std::string>& claims) const;

@@ -3,9 +3,11 @@
 #include "strong/model/index/index_rows.hpp"
 #include "strong/model/index/json_schema.hpp"
 #include "strong/model/index/table_schema.hpp"
+#include "strong/model/index/unchecked.hpp"
 #include "strong/model/plan.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace ouro::strong {
@@ -16,6 +18,23 @@ std::shared_ptr<const RowSchema> make_schema(const IndexSpec& spec) {
   return make_table_schema(spec);
 }
 
+/// `reason_of` returns the unchecked_reason() for a kv::TupleLayout.
+KeyEntries markers_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
+                      const auto& reason_of) {
+  KeyEntries entries;
+  for (const SharedIndex& index : indexes) {
+    if (!index->is_unique() || !index->covers(key)) continue;
+    const JsonSchema& schema = *index->json();
+    const std::string_view reason = reason_of(schema.rows().layout());
+    if (reason.empty() || !schema.rows().partition_of(key)) continue;
+    entries.markers.push_back(index_row(index->spec.id, key, layout.token_of(key),
+                                        {schema.unchecked_prefix().append(key)}));
+    entries.unchecked = "the unique index " + index->spec.name + " cannot check the value: ";
+    entries.unchecked += reason;
+  }
+  return entries;
+}
+
 }  // namespace
 
 std::size_t KeyEntries::bytes() const {
@@ -23,6 +42,15 @@ std::size_t KeyEntries::bytes() const {
   for (const RowChange& row : rows) size += logged_size(row);
   return size;
 }
+
+void KeyEntries::merge_markers() {
+  if (markers.empty()) return;
+  std::ranges::move(markers, std::back_inserter(rows));
+  markers.clear();
+  std::ranges::sort(rows, {}, &RowChange::key);
+}
+
+bool ShardIndex::is_unique() const { return json() != nullptr && json()->unique(); }
 
 const JsonSchema* ShardIndex::json() const {
   return spec.kind == IndexSpec::Kind::json ? static_cast<const JsonSchema*>(schema.get())
@@ -37,7 +65,9 @@ SharedIndex compile_index(IndexSpec spec) {
 
 KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
                       const JsonTree& document) {
-  KeyEntries entries;
+  KeyEntries entries = markers_in(indexes, layout, key, [&document](const kv::TupleLayout& tuple) {
+    return unchecked_reason(tuple, document);
+  });
   const std::uint64_t token = layout.token_of(key);
   for (const SharedIndex& index : indexes) {
     if (!index->covers(key)) continue;
@@ -55,7 +85,9 @@ KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std
 KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
                       std::string_view value) {
   JsonTree document;
-  if (!JsonTree::begins_object(value)) return {};
+  if (!JsonTree::begins_object(value))
+    return markers_in(indexes, layout, key,
+                      [value](const kv::TupleLayout&) { return unchecked_reason(value); });
   if (!document.parse(value)) return {.unclaimable = unique_index_of(indexes, key) != nullptr};
   return entries_in(indexes, layout, key, document);
 }
@@ -68,8 +100,7 @@ std::size_t index_entry_size(const Part& part) {
 
 const ShardIndex* unique_index_of(const SharedIndexes& indexes, std::string_view key) {
   for (const SharedIndex& index : indexes)
-    if (index->covers(key) && index->json() != nullptr && index->json()->unique())
-      return index.get();
+    if (index->covers(key) && index->is_unique()) return index.get();
   return nullptr;
 }
 

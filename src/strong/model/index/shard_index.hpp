@@ -21,8 +21,14 @@ struct KeyEntries {
   RowChanges rows{};                  ///< Sorted by key.
   std::vector<std::string> claims{};  ///< The keys of claim rows, sorted.
   bool unclaimable = false;           ///< A unique index cannot list its values.
+  /// A row for each unique index that cannot check the value (rule U5). Logging them needs
+  /// Feature::unchecked_keys.
+  RowChanges markers{};
+  std::string unchecked{};  ///< If there are markers: why a client may not write the value.
 
   std::size_t bytes() const;
+  /// Moves the markers into `rows`.
+  void merge_markers();
 };
 
 /// Immutable, and used by any thread.
@@ -32,6 +38,7 @@ struct ShardIndex {
 
   /// Null for other kinds.
   const JsonSchema* json() const;
+  bool is_unique() const;
   bool covers(std::string_view key) const { return key.starts_with(spec.key_prefix); }
 };
 using SharedIndex = std::shared_ptr<const ShardIndex>;

@@ -751,14 +751,19 @@ paths:
       tags: [buckets]
       summary: Get the effective properties of a bucket
       responses:
-        "200": &bucket { description: Its properties., content: { application/json: { schema: { $ref: "#/components/schemas/Bucket" } } } }
+        "200":
+          description: Its properties.
+          headers: &accept_patch
+            Accept-Patch: { schema: { type: string }, description: "Present from feature level 6, at which PATCH is available." }
+          content: { application/json: { schema: { $ref: "#/components/schemas/Bucket" } } }
         4XX: { $ref: "#/components/responses/Problem" }
     put:
       operationId: put_bucket
       tags: [buckets]
       summary: Configure a bucket
       description: >-
-        Omitted properties take the default values. If the bucket has keys, a new n, or quorums that could miss an acknowledged write, take
+        Omitted properties take the default values, with an Ouro-Warning if that lifts quota, value_max or siblings_max. shards, shard_mib and
+        every property that is newer than release 0.5.0 are kept instead. If the bucket has keys, a new n, or quorums that could miss an acknowledged write, take
         effect arc by arc after the replicas have caught up; see the change field of the response. Only one change runs at a time (409).
         placement and type can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
         bucket that appears empty cannot change n or placement (409, naming the node), because that node may hold keys.
@@ -766,11 +771,27 @@ paths:
       parameters:
         - *plan_or_warnings
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
-      responses:
+      responses: &bucket_edited
         "200": { description: "Its properties, or the plan of a dry run.", content: { application/json: { schema: { anyOf: [{ $ref: "#/components/schemas/Bucket" }, { $ref: "#/components/schemas/BucketPlan" }, { $ref: "#/components/schemas/Warnings" }] } } } }
-        "201": *bucket
+        "201": &bucket { description: Its properties., content: { application/json: { schema: { $ref: "#/components/schemas/Bucket" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
+    patch:
+      operationId: patch_bucket
+      tags: [buckets]
+      summary: Change some properties of a bucket
+      description: >-
+        Like PUT, but omitted properties are kept, also if other requests change them concurrently. Null resets a property other than shards
+        and shard_mib to its default. Needs feature level 6 (422).
+      parameters:
+        - *plan_or_warnings
+      requestBody: &property_patch
+        required: true
+        description: A JSON merge patch with any of the properties that PUT takes.
+        content:
+          application/merge-patch+json: { schema: { type: object } }
+          application/json: { schema: { type: object } }
+      responses: *bucket_edited
     delete:
       operationId: delete_bucket
       tags: [buckets]
@@ -1645,17 +1666,30 @@ paths:
       tags: [auth]
       summary: Get a user
       responses:
-        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+        "200": { description: Success., headers: *accept_patch, content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
     put:
       operationId: put_user
       tags: [auth]
       summary: Create or replace a user
+      description: An omitted rate_limit or byte_rate_limit is removed, with an Ouro-Warning. Every property that is newer than release 0.5.0 is kept unless it is named.
       requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
       responses:
         "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
         "201": { description: Created., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    patch:
+      operationId: patch_user
+      tags: [auth]
+      summary: Change some properties of a user
+      description: >-
+        Omitted properties are kept, also if other requests change them concurrently. Null removes a limit, and roles replaces the whole list.
+        The user must exist (404). Needs feature level 6 (422).
+      requestBody: *property_patch
+      responses:
+        "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
     delete:

@@ -174,6 +174,8 @@ enum class Feature : std::uint16_t {
   archive_lookups,
   /// Unique indexes reject values that they cannot check, and mark the stored keys that have them.
   unchecked_keys,
+  /// A change of a bucket or a user can require that nothing else has changed it.
+  property_patches,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -102,6 +102,7 @@ api_units = {
     'admin/hints_routes.cpp',
     'admin/liveness_json.cpp',
     'admin/node_routes.cpp',
+    'admin/property_edit_json.cpp',
     'admin/region_plan_json.cpp',
     'admin/shard_sizes.cpp',
     'admin/region_status.cpp',

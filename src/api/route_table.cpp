@@ -114,6 +114,8 @@ constexpr std::array table{
     Route{get, "/v1/buckets/{bucket}", allow::bucket_member, get_bucket},
     Route{put, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), put_bucket, "dry_run",
           operator_body_max},
+    Route{patch, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), put_bucket, "dry_run",
+          operator_body_max},
     Route{del, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), delete_bucket,
           "keep dry_run"},
 
@@ -185,6 +187,7 @@ constexpr std::array table{
     Route{get, "/v1/auth/users", access_admins, get_users},
     Route{get, "/v1/auth/users/{name}", access_admins, get_user},
     Route{put, "/v1/auth/users/{name}", access_admins, put_user, "", operator_body_max},
+    Route{patch, "/v1/auth/users/{name}", access_admins, put_user, "", operator_body_max},
     Route{del, "/v1/auth/users/{name}", access_admins, delete_user},
     Route{get, "/v1/auth/tokens", access_admins, get_tokens, "user"},
     Route{post, "/v1/auth/tokens", access_admins, create_token, "", operator_body_max},

@@ -66,6 +66,7 @@ cluster_units = {
     'planning/what_if.cpp',
     'state/command_codec.cpp',
     'state/commands.cpp',
+    'state/edit_basis.cpp',
     'state/counter_slots.cpp',
     'state/plan_hash.cpp',
     'state/state.cpp',

@@ -72,6 +72,7 @@ struct AdminRequest {
   std::string bucket{};
   std::string who{};  ///< For the audit of the metadata.
   Instant deadline{};
+  std::uint64_t basis = 0;  ///< Of a creation: cluster::CreateStrong::basis.
 };
 
 /// Whether the name has eventually consistent keys or hints on any member. An error if too many

@@ -32,6 +32,7 @@ suites += {'api': [
     'overload_test.cpp',
     'overview_test.cpp',
     'preconditions_test.cpp',
+    'property_edit_test.cpp',
     'read_only_test.cpp',
     'regions_test.cpp',
     'repair_routes_test.cpp',

@@ -2,6 +2,8 @@
 #include "cluster/planning/bucket_edit.hpp"
 
 #include "cluster/planning/bucket_trial.hpp"
+#include "cluster/state/command_codec.hpp"
+#include "cluster/state/edit_basis.hpp"
 #include "tests/cluster/region_fixture.hpp"
 
 namespace ouro::cluster::bucket_edit_test {
@@ -55,6 +57,40 @@ TEST_CASE("a trial replaces buckets of either kind with either kind") {
     CHECK((now.conflicts == next.conflicts && now.generation > generation));
     generation = now.generation;
   }
+}
+
+/// The body as the log holds it.
+Command logged(CommandBody body) { return *decode_command(encode_command({std::move(body), {}})); }
+
+TEST_CASE("an edit is rejected if its bucket has changed since it was derived") {
+  State state = founded_at(6, 3);
+  BucketEdit edit{.name = "b", .basis = bucket_basis(state, "b")};
+  SECTION("eventual") { edit.properties.ttl_seconds = 5; }
+  SECTION("strong") {
+    edit.properties.conflicts = Conflicts::strong;
+    edit.properties.shards = 1;
+  }
+  const auto command = [&] { return logged(next_bucket_step(state, edit, {})->command); };
+  CHECK(!check_level(command(), 5).has_value());
+  BucketProperties limited;
+  limited.quota = 1 << 20;
+  REQUIRE(cluster::apply(state, logged(SetBucket{"b", limited})).has_value());
+  CHECK(cluster::apply(state, command()).error().code == ErrorCode::stale_epoch);
+  edit.basis = bucket_basis(state, "b");
+  REQUIRE(cluster::apply(state, logged(SetBucket{"other", limited})).has_value());
+  CHECK(cluster::apply(state, command()).has_value());
+}
+
+TEST_CASE("an edit does not bring back a user that was deleted since it was derived") {
+  State state = founded_at(6, 3);
+  ChangeAccess edit, removal;
+  edit.users["ann"] = User();
+  removal.users["ann"] = std::nullopt;
+  edit.basis = users_basis(state, edit);
+  REQUIRE(cluster::apply(state, logged(edit)).has_value());
+  edit.basis = users_basis(state, edit);
+  REQUIRE(cluster::apply(state, logged(removal)).has_value());
+  CHECK(cluster::apply(state, logged(edit)).error().code == ErrorCode::stale_epoch);
 }
 
 }  // namespace

@@ -53,7 +53,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   cluster::ChangeAccess change;
   if (const auto imported = api::parse_access_import(text)) change = *imported;
   if (const auto role = api::parse_role(text, "r")) change.roles["r"] = *role;
-  if (const auto user = api::parse_user(text, "u")) change.users["u"] = *user;
+  for (const api::EditMethod method : {api::EditMethod::put, api::EditMethod::patch})
+    if (const auto user = api::parse_user(text, "u", {}, method))
+      change.users["u"] = user->properties;
   try_access_command({change, {}});
   const Result<cluster::Command> command = cluster::decode_command(text);
   if (command && std::holds_alternative<cluster::ChangeAccess>(command->body))

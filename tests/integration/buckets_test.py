@@ -157,7 +157,7 @@ class Warnings(Case):
         self.addCleanup(os.close, keyboard)
         self.addCleanup(os.close, terminal)
         for fault, reply, code, ttl in ("internal", b"n\n", 1, 0), ("garble", b"n\n", 1, 0), ("garble", b"y\n", 0, 9):
-            proxy.script(fault + "*", only="PUT /v1/buckets/b?dry_run=warnings")
+            proxy.script(fault + "*", only="PATCH /v1/buckets/b?dry_run=warnings")
             os.write(keyboard, reply)
             done = subprocess.run([cluster.OURO, "bucket", "set", "b", "ttl=9", "--node", proxy.url],
                                   stdin=terminal, capture_output=True, timeout=60)

@@ -70,6 +70,7 @@ other_tests = [
   'operations',
   'ordinary_clients',
   'process',
+  'properties',
   'proxy',
   'python_application',
   'python_asyncio',

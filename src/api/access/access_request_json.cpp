@@ -1,16 +1,23 @@
 #include "api/access/access_request_json.hpp"
 
+#include "api/access/access_json.hpp"
+#include "api/admin/property_edit_json.hpp"
 #include "api/http/json_reader.hpp"
 #include "base/base64.hpp"
 #include "cluster/state/access_rules.hpp"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 #include <vector>
 
 namespace ouro::api {
 namespace {
+
+/// For keep_omitted(). Never add to it.
+constexpr std::array<std::string_view, 3> released_user_properties{"roles", "rate_limit",
+                                                                   "byte_rate_limit"};
 
 /// A list of strings that must be present, and may be empty.
 std::vector<std::string> read_strings(JsonReader& reader, const char* name) {
@@ -165,12 +172,18 @@ Checked<cluster::Role> parse_role(std::string_view body, std::string_view name) 
   return role;
 }
 
-Checked<cluster::User> parse_user(std::string_view body, std::string_view name) {
+Checked<Edited<cluster::User>> parse_user(std::string_view body, std::string_view name,
+                                          const cluster::User& present, EditMethod method) {
   JsonReader reader(body);
   skip_echoed(reader, name);
-  cluster::User user = read_user(reader);
+  keep_omitted(reader, nlohmann::json::parse(user_json(name, present)), method,
+               released_user_properties);
+  const cluster::User user = read_user(reader);
   if (auto problem = reader.problem()) return *std::move(problem);
-  return user;
+  return Edited<cluster::User>{
+      user, lifted_limits(reader, method,
+                          {{"rate_limit", present.rate_limit, user.rate_limit},
+                           {"byte_rate_limit", present.byte_rate_limit, user.byte_rate_limit}})};
 }
 
 Checked<TokenRequest> parse_token_request(std::string_view body) {

@@ -2,6 +2,7 @@
 // metadata log decides whether names, grants and references are valid.
 #pragma once
 
+#include "api/admin/property_edit.hpp"
 #include "api/http/problem.hpp"
 #include "cluster/state/access.hpp"
 
@@ -17,7 +18,8 @@ inline constexpr std::uint64_t token_ttl_max = std::uint64_t{100} * 365 * 24 * 3
 
 /// Both accept what GET returned for `name`.
 Checked<cluster::Role> parse_role(std::string_view body, std::string_view name);
-Checked<cluster::User> parse_user(std::string_view body, std::string_view name);
+Checked<Edited<cluster::User>> parse_user(std::string_view body, std::string_view name,
+                                          const cluster::User& present, EditMethod method);
 
 struct TokenRequest {
   std::string user;

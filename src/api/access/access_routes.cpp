@@ -4,11 +4,14 @@
 #include "api/access/access_json.hpp"
 #include "api/access/access_request_json.hpp"
 #include "api/admin/cluster_problem.hpp"
+#include "api/admin/metadata_change.hpp"
+#include "api/admin/risks_json.hpp"
 #include "api/http/access_gate.hpp"
 #include "api/http/authorize.hpp"
 #include "api/monitoring/documents/documents_json.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
 #include "cluster/state/access_rules.hpp"
+#include "cluster/state/edit_basis.hpp"
 #include "runtime/coroutine.hpp"
 #include "security/token.hpp"
 
@@ -134,6 +137,26 @@ std::optional<Problem> problem_with_user(const std::string& name, const cluster:
   return access_problem(valid.error());
 }
 
+Task<Checked<HttpResponse>> configure_user(const Call& call, EditMethod method) {
+  const std::string& name = call.name.key;
+  const auto state = call.services.administration.state();
+  const bool exists = state->access.users.contains(name);
+  if (!exists && method == EditMethod::patch) co_return no_such_entry(call, "user");
+  const Checked<Edited<cluster::User>> user =
+      parse_user(call.request.body.view(), name,
+                 exists ? state->access.users.at(name) : cluster::User(), method);
+  if (!user) co_return user.error();
+  if (auto problem = problem_with_user(name, user->properties)) co_return *std::move(problem);
+  cluster::ChangeAccess change;
+  change.users[name] = user->properties;
+  change.basis = cluster::users_basis(*state, change);
+  const Checked<AccessChanged> changed = co_await change_access(call, std::move(change));
+  if (!changed) co_return changed.error();
+  std::string document = with_pending(user_json(name, user->properties), changed->pending);
+  co_return with_warnings(json_response(call.asked, std::move(document), exists ? 200 : 201),
+                          user->warnings);
+}
+
 Task<HttpResponse> delete_entry(Call call, cluster::ChangeAccess change, std::string_view kind) {
   if (!cluster::check_access_name(kind, call.name.key)) co_return no_such_entry(call, kind);
   std::string document = "{}";
@@ -222,21 +245,10 @@ HttpResponse get_user(const Call& call) {
   const auto state = call.services.administration.state();
   const auto user = state->access.users.find(call.name.key);
   if (user == state->access.users.end()) return no_such_entry(call, "user");
-  return json_response(call.asked, user_json(user->first, user->second));
+  return offering_patch(json_response(call.asked, user_json(user->first, user->second)), *state);
 }
 
-Task<HttpResponse> put_user(Call call) {
-  const std::string name = call.name.key;
-  Checked<cluster::User> user = parse_user(call.request.body.view(), name);
-  if (!user) return refuse_change(user.error(), call.asked);
-  if (auto problem = problem_with_user(name, *user)) return refuse_change(*problem, call.asked);
-  const bool exists = call.services.administration.state()->access.users.contains(name);
-  std::string document = user_json(name, *user);
-  cluster::ChangeAccess change;
-  change.users[name] = *std::move(user);
-  return respond_to_change(std::move(call), std::move(change), std::move(document),
-                           exists ? 200 : 201);
-}
+Task<HttpResponse> put_user(Call call) { return edit_properties(std::move(call), configure_user); }
 
 Task<HttpResponse> delete_user(Call call) {
   cluster::ChangeAccess change;

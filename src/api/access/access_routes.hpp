@@ -15,7 +15,7 @@ Task<HttpResponse> delete_role(Call call);
 
 HttpResponse get_users(const Call& call);
 HttpResponse get_user(const Call& call);
-Task<HttpResponse> put_user(Call call);
+Task<HttpResponse> put_user(Call call);  ///< Also serves PATCH.
 Task<HttpResponse> delete_user(Call call);
 
 HttpResponse get_tokens(const Call& call);

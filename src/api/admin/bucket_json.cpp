@@ -1,18 +1,22 @@
 #include "api/admin/bucket_json.hpp"
 
+#include "api/admin/property_edit_json.hpp"
 #include "api/data/kv_terms.hpp"
 #include "api/http/json_parts.hpp"
 #include "api/http/json_reader.hpp"
 #include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "base/feature.hpp"
+#include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/counter_slots.hpp"
 #include "cluster/state/layouts.hpp"
+#include "cluster/state/rules.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -21,6 +25,16 @@ namespace ouro::api {
 namespace {
 
 using cluster::BucketProperties;
+
+/// For keep_omitted(). Never add to it.
+constexpr auto released_bucket_properties =
+    std::to_array<std::string_view>({"n",          "r",         "w",
+                                     "pr",         "pw",        "conflict",
+                                     "durability", "sloppy",    "require_context",
+                                     "watch",      "ttl",       "siblings_max",
+                                     "value_max",  "placement", "type",
+                                     "quota",      "shards",    "shard_mib",
+                                     "regions",    "scope",     "home"});
 
 std::string_view name_of(cluster::Durability durability) {
   switch (durability) {
@@ -357,11 +371,41 @@ std::string bucket_json(const cluster::State& state, std::string_view name) {
   return dump_json(document);
 }
 
+Checked<Edited<BucketProperties>> parse_bucket_edit(std::string_view body,
+                                                    const cluster::State& state,
+                                                    std::string_view name, EditMethod method) {
+  JsonReader reader(body.empty() && method == EditMethod::put ? "{}" : body);
+  skip_told(reader);
+  // These have defaults only at the creation, so a patch cannot reset them.
+  for (const char* const count : {"shards", "shard_mib"})
+    if (reader.has(count)) reader.number(count);
+  nlohmann::json shown = nlohmann::json::object();
+  const bool configured = cluster::is_configured(state, std::string(name));
+  if (configured) shown = nlohmann::json::parse(bucket_json(state, name));
+  for (const std::string& property : superseded_properties(shown, reader)) shown.erase(property);
+  keep_omitted(reader, std::move(shown), method, released_bucket_properties);
+  const BucketProperties present = cluster::bucket(state, name);
+  const Checked<BucketProperties> wanted = read_properties(reader, state, present, false);
+  if (!wanted) return wanted.error();
+  BucketProperties stored = *wanted;
+  if (stored.conflicts == cluster::Conflicts::strong) {
+    stored = cluster::within_strong_limits(std::move(stored));
+    stored.siblings_max = present.siblings_max;  // it has no siblings
+  }
+  Edited<BucketProperties> edited{*wanted};
+  if (configured)
+    edited.warnings = lifted_limits(reader, method,
+                                    {{"quota", present.quota, stored.quota},
+                                     {"value_max", present.value_max, stored.value_max},
+                                     {"siblings_max", present.siblings_max, stored.siblings_max}});
+  return edited;
+}
+
 Checked<BucketProperties> parse_properties(std::string_view body, const cluster::State& state,
                                            std::string_view name) {
-  JsonReader reader(body.empty() ? "{}" : body);
-  skip_told(reader);
-  return read_properties(reader, state, cluster::bucket(state, name), false);
+  Checked<Edited<BucketProperties>> edited = parse_bucket_edit(body, state, name, EditMethod::put);
+  if (!edited) return edited.error();
+  return std::move(edited->properties);
 }
 
 Checked<BucketProperties> parse_defaults(std::string_view body, const cluster::State& state) {

@@ -3,6 +3,7 @@
 // Pure.
 #pragma once
 
+#include "api/admin/property_edit.hpp"
 #include "api/http/problem.hpp"
 #include "cluster/state/state.hpp"
 
@@ -17,8 +18,14 @@ std::string buckets_json(const cluster::State& state);
 /// {"name","configured",…}: of a bucket that never was, the defaults, by which it works.
 std::string bucket_json(const cluster::State& state, std::string_view name);
 
-/// The properties that a PUT wants: what it leaves out is as in the defaults. Problems: bad_body,
-/// unknown_region; whether the combination is possible the cluster decides.
+/// The properties that a PUT or a PATCH wants. Those that it neither names nor keeps are as in the
+/// defaults. Problems: bad_body, unknown_region; the cluster decides whether the combination is
+/// valid.
+Checked<Edited<cluster::BucketProperties>> parse_bucket_edit(std::string_view body,
+                                                             const cluster::State& state,
+                                                             std::string_view name,
+                                                             EditMethod method);
+/// The same for a PUT, without the warnings.
 Checked<cluster::BucketProperties> parse_properties(std::string_view body,
                                                     const cluster::State& state,
                                                     std::string_view name);

@@ -15,6 +15,7 @@
 #include "cluster/planning/command_risks.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/access_rules.hpp"
+#include "cluster/state/edit_basis.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
 
@@ -36,10 +37,14 @@ constexpr Duration announcing_time = 1s;
 constexpr Duration strong_change_time = 30s;
 constexpr Duration sealing_poll = 50ms;
 
-HttpResponse problem_with_bucket(const Error& error, const Asked& asked) {
+Problem bucket_change_problem(const Error& error) {
   Problem problem = problem_of(error, true);
   if (error.code == ErrorCode::not_found) problem.code = "unknown_bucket";
-  return problem_response(problem, asked);
+  return problem;
+}
+
+HttpResponse problem_with_bucket(const Error& error, const Asked& asked) {
+  return problem_response(bucket_change_problem(error), asked);
 }
 
 /// Does a DELETE want the keys only? Nothing if it says something else.
@@ -112,8 +117,8 @@ Task<Result<cluster::BucketContent>> has_eventual_keys(const Services& with, std
   co_return cluster::content_of(*state, bucket, search, unseen);
 }
 
-strong::AdminRequest strong_admin_request(const Call& call) {
-  return {call.name.bucket, origin_of(call), call.services.clock.now() + strong_change_time};
+strong::AdminRequest strong_admin_request(const Call& call, std::uint64_t basis = 0) {
+  return {call.name.bucket, origin_of(call), call.services.clock.now() + strong_change_time, basis};
 }
 
 /// A creation or drop that times out may be recorded already, and then continues.
@@ -173,7 +178,7 @@ Task<Status> take_steps(const Call& call, const cluster::BucketEdit& edit,
     Result<cluster::BucketStep> step = cluster::next_bucket_step(*state, edit, progress);
     if (!step) co_return step.error();
     if (step->kind == Kind::create_strong)
-      co_return co_await create_strong_bucket(call, edit.properties);
+      co_return co_await create_strong_bucket(call, edit.properties, edit.basis);
     if (step->kind == Kind::seal && edit.kind == cluster::BucketEdit::Kind::drop)
       co_return co_await drop_strong_bucket(call);
     if (step->kind == Kind::seal) co_return co_await replace_strong_bucket(call, step->command);
@@ -251,15 +256,53 @@ Checked<bool> wants_plan(const Call& call) {
   return dry_run;
 }
 
+Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method) {
+  const Services& with = call.services;
+  cluster::BucketEdit edit{cluster::BucketEdit::Kind::configure, call.name.bucket};
+  if (const std::string* const restore = query_value(call, "replace")) {
+    const Checked<std::uint64_t> id = read_restore_id(*restore);
+    if (!id) co_return id.error();
+    edit.kind = cluster::BucketEdit::Kind::replace;
+    edit.restore = *id;
+  }
+  const auto before = with.administration.state();
+  if (edit.restore == 0) edit.basis = cluster::bucket_basis(*before, edit.name);
+  // A replacement inherits nothing from the bucket, so it is read like one without a name.
+  Checked<Edited<cluster::BucketProperties>> wanted = parse_bucket_edit(
+      call.request.body.view(), *before, edit.restore != 0 ? std::string() : edit.name, method);
+  if (!wanted) co_return wanted.error();
+  edit.properties = std::move(wanted->properties);
+  std::vector<std::string> risks = risks_of(with, edit);
+  if (wants_warnings(call) && !risks.empty() && !is_strong_bucket(with, edit.name)) {
+    // The CLI would otherwise prompt for an empty bucket, which has nothing at risk.
+    const cluster::KeySearch search = co_await search_keys(with, edit.name);
+    if (!search.found && !search.failure && search.silent.empty()) risks.clear();
+  }
+  risks.insert(risks.end(), wanted->warnings.begin(), wanted->warnings.end());
+  if (wants_warnings(call)) co_return *warnings_response(call, risks);
+  const Checked<bool> dry_run = wants_plan(call);
+  if (!dry_run) co_return dry_run.error();
+  if (*dry_run) co_return co_await plan_bucket(call, std::move(edit), risks);
+  const bool creates = !cluster::is_configured(*with.administration.state(), edit.name) ||
+                       (edit.properties.conflicts == cluster::Conflicts::strong &&
+                        !is_strong_bucket(with, edit.name));
+  const Status edited = co_await edit_bucket(call, std::move(edit));
+  if (!edited) co_return bucket_change_problem(edited.error());
+  const auto state = with.administration.state();
+  co_return with_warnings(
+      json_response(call.asked, bucket_json(*state, call.name.bucket), creates ? 201 : 200), risks);
+}
+
 }  // namespace
 
-Task<Status> create_strong_bucket(const Call& call, cluster::BucketProperties properties) {
+Task<Status> create_strong_bucket(const Call& call, cluster::BucketProperties properties,
+                                  std::uint64_t basis) {
   const Services& with = call.services;
   strong::KeyCheck has_keys = [&with, bucket = call.name.bucket, properties] {
     return has_eventual_keys(with, bucket, properties);
   };
   const Status created = co_await with.strong_admin->create(
-      strong_admin_request(call), std::move(properties), std::move(has_keys));
+      strong_admin_request(call, basis), std::move(properties), std::move(has_keys));
   if (!created) co_return strong_change_error(created.error());
   call.caller.describe_change("strong bucket " + call.name.bucket + " was created");
   co_return Status();
@@ -278,7 +321,7 @@ HttpResponse get_buckets(const Call& call) {
 
 HttpResponse get_bucket(const Call& call) {
   const auto state = call.services.administration.state();
-  return json_response(call.asked, bucket_json(*state, call.name.bucket));
+  return offering_patch(json_response(call.asked, bucket_json(*state, call.name.bucket)), *state);
 }
 
 Task<HttpResponse> put_defaults(Call call) {
@@ -298,38 +341,7 @@ Task<HttpResponse> put_defaults(Call call) {
 }
 
 Task<HttpResponse> put_bucket(Call call) {
-  const Services& with = call.services;
-  cluster::BucketEdit edit{cluster::BucketEdit::Kind::configure, call.name.bucket};
-  if (const std::string* const restore = query_value(call, "replace")) {
-    const Checked<std::uint64_t> id = read_restore_id(*restore);
-    if (!id) co_return problem_response(id.error(), call.asked);
-    edit.kind = cluster::BucketEdit::Kind::replace;
-    edit.restore = *id;
-  }
-  // A replacement inherits nothing from the bucket, so it is read like one without a name.
-  Checked<cluster::BucketProperties> wanted =
-      parse_properties(call.request.body.view(), *with.administration.state(),
-                       edit.restore != 0 ? std::string() : edit.name);
-  if (!wanted) co_return problem_response(wanted.error(), call.asked);
-  edit.properties = *std::move(wanted);
-  std::vector<std::string> risks = risks_of(with, edit);
-  if (wants_warnings(call) && !risks.empty() && !is_strong_bucket(with, edit.name)) {
-    // The CLI would otherwise prompt for an empty bucket, which has nothing at risk.
-    const cluster::KeySearch search = co_await search_keys(with, edit.name);
-    if (!search.found && !search.failure && search.silent.empty()) risks.clear();
-  }
-  if (wants_warnings(call)) co_return *warnings_response(call, risks);
-  const Checked<bool> dry_run = wants_plan(call);
-  if (!dry_run) co_return problem_response(dry_run.error(), call.asked);
-  if (*dry_run) co_return co_await plan_bucket(call, std::move(edit), risks);
-  const bool creates = !cluster::is_configured(*with.administration.state(), edit.name) ||
-                       (edit.properties.conflicts == cluster::Conflicts::strong &&
-                        !is_strong_bucket(with, edit.name));
-  const Status edited = co_await edit_bucket(call, std::move(edit));
-  if (!edited) co_return problem_with_bucket(edited.error(), call.asked);
-  const auto state = with.administration.state();
-  co_return with_warnings(
-      json_response(call.asked, bucket_json(*state, call.name.bucket), creates ? 201 : 200), risks);
+  return edit_properties(std::move(call), configure_bucket);
 }
 
 Task<HttpResponse> delete_bucket(Call call) {

@@ -1,6 +1,8 @@
 #include "api/admin/metadata_change.hpp"
 
+#include "api/admin/cluster_problem.hpp"
 #include "api/http/authorize.hpp"
+#include "base/feature.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -9,11 +11,17 @@
 #include <utility>
 
 namespace ouro::api {
+namespace {
+
+constexpr Duration metadata_change_time = std::chrono::seconds(10);
+/// An attempt is stale only if another request has succeeded.
+constexpr unsigned edit_attempts_max = 64;
+
+}  // namespace
 
 Task<Result<cluster::Applied>> carry_out(const Call& call, cluster::CommandBody command) {
-  constexpr Duration command_time = std::chrono::seconds(10);
   const Services& with = call.services;
-  const Instant deadline = with.clock.now() + command_time;
+  const Instant deadline = with.clock.now() + metadata_change_time;
   std::string who = origin_of(call);
   Task<Result<cluster::Applied>> carried =
       with.administration.carry_out(std::move(command), std::move(who), deadline);
@@ -21,6 +29,34 @@ Task<Result<cluster::Applied>> carry_out(const Call& call, cluster::CommandBody 
   if (applied) call.caller.describe_change(applied->what);
   if (applied) co_await kv::reach_epoch(with.metadata, with.clock, applied->epoch, deadline);
   co_return applied;
+}
+
+Task<HttpResponse> edit_properties(Call call, EditAttempt attempt) {
+  const Services& with = call.services;
+  const Instant deadline = with.clock.now() + metadata_change_time;
+  const bool patches = call.request.head.method == HttpMethod::patch;
+  const EditMethod method = patches ? EditMethod::patch : EditMethod::put;
+  // A node that lags could reject a valid patch. A dry run also works without a leader.
+  const bool reads_latest = patches && query_value(call, "dry_run") == nullptr;
+  for (unsigned attempts = 1;; ++attempts) {
+    Status ready;
+    if (reads_latest || attempts > 1) ready = co_await with.administration.catch_up(deadline);
+    if (ready && patches)
+      ready =
+          require(with.administration.state()->feature_level, Feature::property_patches, "PATCH");
+    if (!ready) co_return problem_response(problem_of(ready.error(), false), call.asked);
+    Checked<HttpResponse> response = co_await attempt(call, method);
+    if (response) co_return std::move(*response);
+    if (response.error().code != "stale" || attempts == edit_attempts_max ||
+        with.clock.now() >= deadline)
+      co_return problem_response(response.error(), call.asked);
+  }
+}
+
+HttpResponse offering_patch(HttpResponse response, const cluster::State& state) {
+  if (supports(state.feature_level, Feature::property_patches))
+    response.set("Accept-Patch", "application/merge-patch+json");
+  return response;
 }
 
 }  // namespace ouro::api

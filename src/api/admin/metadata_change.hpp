@@ -1,6 +1,8 @@
 // Changes of the cluster metadata on behalf of a request.
 #pragma once
 
+#include "api/admin/property_edit.hpp"
+#include "api/http/problem.hpp"
 #include "api/http/route.hpp"
 #include "cluster/apply/apply.hpp"
 
@@ -9,5 +11,14 @@ namespace ouro::api {
 /// Carries out a command, and waits until this node works by it: who reads the answer may count on
 /// it here.
 Task<Result<cluster::Applied>> carry_out(const Call& call, cluster::CommandBody command);
+
+/// Derives a change from this node's metadata, and commits it with its basis (edit_basis.hpp).
+using EditAttempt = Task<Checked<HttpResponse>> (*)(const Call& call, EditMethod method);
+
+/// Serves a PUT or a PATCH of properties. Repeats `attempt` while its basis turns out to be stale.
+Task<HttpResponse> edit_properties(Call call, EditAttempt attempt);
+
+/// Adds Accept-Patch (RFC 5789) to the response to a GET of such properties, if PATCH is available.
+HttpResponse offering_patch(HttpResponse response, const cluster::State& state);
 
 }  // namespace ouro::api

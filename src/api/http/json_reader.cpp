@@ -107,7 +107,12 @@ JsonReader::JsonReader(nlohmann::json object) : object_(std::move(object)) {
 
 bool JsonReader::has(const char* name) {
   known_.insert(name);
-  return object_.is_object() && object_.contains(name);
+  return object_.is_object() && object_.contains(name) &&
+         !(skips_nulls_ && object_[name].is_null());
+}
+
+void JsonReader::inherit(const nlohmann::json& others) {
+  if (object_.is_object()) object_.insert(others.begin(), others.end());
 }
 
 const nlohmann::json* JsonReader::find(const char* name) {

@@ -38,6 +38,10 @@ class JsonReader {
   const nlohmann::json* find(const char* name);
   /// Accepts the member without reading it, and does not offer it as valid in errors.
   void ignore(const char* name) { ignored_.insert(name); }
+  /// Adds the members of `others` that the object lacks.
+  void inherit(const nlohmann::json& others);
+  /// From now on, a member that is null counts as absent. Its name must still be known.
+  void skip_nulls() { skips_nulls_ = true; }
   /// Is it that string?
   bool is_text(const char* name, std::string_view text);
 
@@ -65,6 +69,7 @@ class JsonReader {
   std::set<std::string, std::less<>> known_;
   std::set<std::string, std::less<>> ignored_;
   std::optional<Problem> problem_;
+  bool skips_nulls_ = false;
 };
 
 }  // namespace ouro::api

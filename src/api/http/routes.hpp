@@ -29,7 +29,7 @@ Task<HttpResponse> serve_typed_key(Call call, cluster::BucketType type);
 HttpResponse get_buckets(const Call& call);
 HttpResponse get_bucket(const Call& call);
 Task<HttpResponse> put_defaults(Call call);
-Task<HttpResponse> put_bucket(Call call);
+Task<HttpResponse> put_bucket(Call call);  ///< Also serves PATCH.
 Task<HttpResponse> delete_bucket(Call call);
 
 // scan_routes.cpp

@@ -114,26 +114,43 @@ std::optional<int> confirm_loss_of_admin(const AccessArguments& arguments) {
                  fact + "; pass --yes to leave the cluster without one");
 }
 
-int run_user_set(const AccessArguments& arguments) {
-  const CurrentUser current = current_user(arguments);
-  if (current.code != done) return current.code;
-  const bool keeps_roles = arguments.words.empty() && !arguments.no_roles;
-  Json user{{"roles", keeps_roles ? current.document.at("roles") : Json(arguments.words)}};
-  const std::uint32_t limit =
-      arguments.rate_limit.value_or(current.document.value("rate_limit", std::uint32_t{0}));
-  if (limit != 0) user["rate_limit"] = limit;
-  const std::optional<std::uint64_t> bytes =
-      arguments.byte_rate_limit ? parse_byte_size(*arguments.byte_rate_limit)
-                                : current.document.value("byte_rate_limit", std::uint64_t{0});
+/// Reports an error if it returns nothing.
+std::optional<Json> user_changes(const AccessArguments& arguments) {
+  Json changes = Json::object();
+  if (!arguments.words.empty() || arguments.no_roles) changes["roles"] = arguments.words;
+  if (arguments.rate_limit) changes["rate_limit"] = *arguments.rate_limit;
+  if (!arguments.byte_rate_limit) return changes;
+  const std::optional<std::uint64_t> bytes = parse_byte_size(*arguments.byte_rate_limit);
   if (!bytes) {
     say_error("--byte-rate-limit must be a size, such as 500000, 20MB or 1GiB", "ouro user set -h");
-    return wrong_usage;
+    return std::nullopt;
   }
-  if (*bytes != 0) user["byte_rate_limit"] = *bytes;
+  changes["byte_rate_limit"] = *bytes;
+  return changes;
+}
+
+int run_user_set(const AccessArguments& arguments) {
+  const std::optional<Json> changes = user_changes(arguments);
+  if (!changes) return wrong_usage;
+  const CurrentUser current = current_user(arguments);
+  if (current.code != done) return current.code;
+  Json user = current.document;
+  user.update(*changes);
   if (current.only_admin && !lists_admin(user.at("roles")))
     if (const auto code = confirm_loss_of_admin(arguments)) return *code;
-  return send_access_change(arguments.reach, json_request("PUT", arguments.target("users"), user),
-                            "user " + arguments.name + " was saved");
+  // An older node may not know a limit.
+  for (const char* const limit : {"rate_limit", "byte_rate_limit"})
+    if (user.value(limit, std::uint64_t{0}) == 0) user.erase(limit);
+  const std::string target = arguments.target("users");
+  Request request = json_request("PUT", target, user);
+  if (const bool exists = user.contains("name"); exists) {
+    Result<client::Client> client = client_for(arguments.reach);
+    if (!client) return tell_failure(client.error(), false);
+    const Result<client::Answer> shown = ask(*client, arguments.reach, {"GET", target});
+    if (!shown || !shown->ok()) return tell_failure(shown, false);
+    if (!shown->field("Accept-Patch").empty()) request = json_request("PATCH", target, *changes);
+  }
+  return send_access_change(arguments.reach, request, "user " + arguments.name + " was saved");
 }
 
 int run_user_delete(const AccessArguments& arguments) {

@@ -1,4 +1,5 @@
 // `ouro bucket`: how buckets keep their keys.
+#include "api/admin/property_edit_json.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/region_report.hpp"
 #include "cli/commands/risks.hpp"
@@ -242,22 +243,22 @@ int set_bucket(const BucketArguments& arguments) {
   for (const char* const told :
        {"name", "configured", "change", "warnings", "default_regions", "as_of", "epoch"})
     properties.erase(told);
-  if (changes.value("conflict", Json()) == "strong" || changes.value("type", Json()) == "dynamodb")
-    for (const char* const eventual :
-         {"r", "w", "pr", "pw", "durability", "sloppy", "require_context", "siblings_max", "scope"})
-      properties.erase(eventual);
-  if (changes.contains("regions") &&
-      (changes.at("regions") != "" || properties.value("regions", "") != ""))
-    properties.erase("n");
+  api::JsonReader patch{nlohmann::json(changes)};
+  for (const std::string& name : api::superseded_properties(nlohmann::json(properties), patch))
+    properties.erase(name);
   properties.update(changes);
-  const Request request = put_request(target_of(arguments.name), properties);
+  // A PUT can undo a concurrent change, but is all that an older cluster has.
+  const bool patches = !present->field("Accept-Patch").empty();
+  Request request = put_request(target_of(arguments.name), patches ? changes : properties);
+  if (patches) request.method = "PATCH";
   if (arguments.dry_run && changes.contains("regions"))
     return show_layout_plan(arguments, request, properties);
   const bool asks = !arguments.yes && !arguments.dry_run;
   if (const auto code = confirm_risks(arguments.reach, request, !asks)) return *code;
   if (arguments.dry_run && is_strong) {
     // Few of its properties can change. Release 0.2.0 has no dry runs, and rejects the parameter.
-    const Request trial = put_request(target_of(arguments.name) + "?dry_run=1", properties);
+    Request trial = request;
+    trial.target += "?dry_run=1";
     const Result<client::Answer> answer = ask(*client, arguments.reach, trial);
     if (!answer || (!answer->ok() && answer->code != "bad_parameter"))
       return tell_failure(answer, false);

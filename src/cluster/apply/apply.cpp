@@ -1,6 +1,7 @@
 #include "cluster/apply/apply.hpp"
 
 #include "cluster/apply/apply_parts.hpp"
+#include "cluster/state/edit_basis.hpp"
 #include "cluster/state/rules.hpp"
 
 #include <variant>
@@ -9,6 +10,7 @@ namespace ouro::cluster {
 
 Result<Applied> apply(State& state, const Command& command) {
   if (const Status checked = check_origin(command.origin); !checked) return checked.error();
+  if (const Status current = check_basis(state, command.body); !current) return current.error();
   return std::visit(
       [&](const auto& body) { return apply_parts::carry_out(state, body, command.origin); },
       command.body);

@@ -29,15 +29,6 @@ Error strong_bucket_busy(const std::string& name, const StrongBucket& bucket) {
                                      (creating ? "created" : "dropped") + ": try again later");
 }
 
-BucketProperties within_strong_limits(BucketProperties properties) {
-  properties.value_max = std::min(properties.value_max, StateLimits::strong_value_bytes);
-  if (properties.type == BucketType::dynamodb) {
-    properties.value_max = StateLimits::table_item_bytes;
-    properties.placement = ":";
-  }
-  return properties;
-}
-
 std::string strong_summary(const State& state, const std::string& name,
                            const BucketProperties& properties) {
   std::string text =

@@ -39,7 +39,7 @@ bool becomes_strong(const State& state, const BucketEdit& edit) {
 
 BucketStep creation_step(const BucketEdit& edit) {
   return {StepKind::create_strong,
-          CreateStrong{edit.name, CreateStep::suspend, 0, edit.properties}};
+          CreateStrong{edit.name, CreateStep::suspend, 0, edit.properties, edit.basis}};
 }
 
 /// Rejects an impossible type before the bucket is searched for keys and its writes are suspended.
@@ -53,7 +53,7 @@ Status check_typed_bucket(const State& state, const SetBucket& set) {
 // suspended, because a key that arrived in between would be lost.
 Result<BucketStep> configuration_step(const State& state, const BucketEdit& edit,
                                       const EditProgress& progress) {
-  SetBucket set{edit.name, edit.properties, BucketContent::unknown, progress.hold};
+  SetBucket set{edit.name, edit.properties, BucketContent::unknown, progress.hold, edit.basis};
   if (const Status possible = check_typed_bucket(state, set); !possible) return possible.error();
   if (becomes_strong(state, edit)) return creation_step(edit);
   const BucketProperties present = bucket(state, edit.name);

@@ -21,6 +21,7 @@ struct BucketEdit {
   std::string name{};
   BucketProperties properties{};  ///< Not of a drop.
   std::uint64_t restore = 0;      ///< Of a replacement: the restore that has locked the bucket.
+  std::uint64_t basis = 0;        ///< Of a configuration: bucket_basis() when it was derived.
 };
 
 /// The result of searching the reachable nodes for any key or hint of a bucket.

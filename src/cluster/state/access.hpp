@@ -151,6 +151,7 @@ struct ChangeAccess {
   bool enroll = false;
   std::uint64_t expired_until = 0;  ///< Deletes the tokens that expired at or before this time.
   Changes<Revocation> revocations;  ///< Needs feature level 3.
+  std::uint64_t basis = 0;          ///< See edit_basis.hpp.
 };
 
 }  // namespace ouro::cluster

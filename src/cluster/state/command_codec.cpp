@@ -42,8 +42,9 @@ void fields(auto& io, ForgetLost& v) {
 }
 void fields(auto& io, SetBucket& v) {
   io(bucket_name_field(v.name), v.properties);
-  if (io.trailing(v.content != BucketContent::unknown || v.hold != 0))
+  if (io.trailing(v.content != BucketContent::unknown || v.hold != 0 || v.basis != 0))
     io(at_most(v.content, BucketContent::unseen), v.hold);
+  if (io.trailing(v.basis != 0)) io(fixed_width(v.basis));
 }
 void fields(auto& io, DropBucket& v) { io(bucket_name_field(v.name)); }
 void fields(auto& io, SetDefaults& v) { io(v.properties); }
@@ -63,6 +64,7 @@ void fields(auto& io, SetNodeKey& v) { io(v.node, at_most(v.key, StateLimits::no
 void fields(auto& io, CreateStrong& v) {
   io(bucket_name_field(v.name), at_most(v.step, CreateStep::activate_without_all), v.since,
      v.properties);
+  if (io.trailing(v.basis != 0)) io(fixed_width(v.basis));
 }
 void fields(auto& io, ReportShard& v) {
   io(bucket_name_field(v.name), v.shard, v.group, v.wanted_at, v.sealed);

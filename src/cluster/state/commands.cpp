@@ -1,6 +1,7 @@
 #include "cluster/state/commands.hpp"
 
 #include "base/feature.hpp"
+#include "cluster/state/edit_basis.hpp"
 #include "cluster/state/layouts.hpp"
 
 #include <algorithm>
@@ -163,6 +164,7 @@ Status check_level(const Command& command, std::uint32_t level) {
       needed = Feature::shard_growth;
     if (properties->type == BucketType::dynamodb) needed = Feature::dynamodb;
   }
+  if (basis_in(command.body) != 0) needed = Feature::property_patches;
   return require(level, needed,
                  "the cluster is at feature level " + std::to_string(level) + ", and this");
 }

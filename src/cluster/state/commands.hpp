@@ -142,6 +142,7 @@ struct SetBucket {
   BucketProperties properties;
   BucketContent content = BucketContent::unknown;
   Epoch hold = 0;  ///< Of the HoldBucket since which `content` is known; 0: there was none.
+  std::uint64_t basis = 0;  ///< See edit_basis.hpp.
 };
 
 /// What it held is seen no more. The name goes back to the defaults, and loses its restore locks.
@@ -226,6 +227,7 @@ struct CreateStrong {
   CreateStep step = CreateStep::suspend;
   Epoch since = 0;  ///< The epoch of `suspend`, in the later steps.
   BucketProperties properties{};
+  std::uint64_t basis = 0;  ///< Of `suspend`. See edit_basis.hpp.
 };
 
 /// A shard's leader reports that the group has exactly the voters wanted at `wanted_at`, or that it

@@ -255,4 +255,13 @@ Status check_features(const Features& features, std::uint32_t level) {
   return {};
 }
 
+BucketProperties within_strong_limits(BucketProperties properties) {
+  properties.value_max = std::min(properties.value_max, StateLimits::strong_value_bytes);
+  if (properties.type == BucketType::dynamodb) {
+    properties.value_max = StateLimits::table_item_bytes;
+    properties.placement = ":";
+  }
+  return properties;
+}
+
 }  // namespace ouro::cluster

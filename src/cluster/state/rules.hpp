@@ -32,4 +32,7 @@ Status check_registration(const Registration& registration);
 /// Whether a build can be in a cluster of the level; Error unsupported if it cannot.
 Status check_features(const Features& features, std::uint32_t level);
 
+/// The properties as a strong bucket stores them.
+BucketProperties within_strong_limits(BucketProperties properties);
+
 }  // namespace ouro::cluster

@@ -142,8 +142,8 @@ Task<Census> ShardAdmin::survey_nodes(std::set<NodeId> nodes, Era bucket, Instan
 
 Task<Status> ShardAdmin::create(AdminRequest request, cluster::BucketProperties properties,
                                 KeyCheck has_keys) {
-  cluster::CreateStrong step{request.bucket, cluster::CreateStep::suspend, 0,
-                             std::move(properties)};
+  cluster::CreateStrong step{request.bucket, cluster::CreateStep::suspend, 0, std::move(properties),
+                             request.basis};
   {
     // A request that breaks a rule says so, whatever the bucket holds.
     cluster::State trial = *administration_.state();
@@ -157,6 +157,7 @@ Task<Status> ShardAdmin::create(AdminRequest request, cluster::BucketProperties 
   const Result<Epoch> suspended = co_await propose(request, step);
   if (!suspended) co_return suspended.error();
   step.since = *suspended;
+  step.basis = 0;
   const Result<Epoch> active = co_await activate(request, step, has_keys);
   if (!active) {
     // If this fails too, the leader of the metadata cancels it later.

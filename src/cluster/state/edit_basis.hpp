@@ -1,0 +1,23 @@
+// Optimistic concurrency for buckets and users. A command that was derived from their properties
+// carries a hash of those, its *basis*, and the log rejects it if they have changed.
+#pragma once
+
+#include "cluster/state/commands.hpp"
+#include "cluster/state/state.hpp"
+
+#include <cstdint>
+#include <string_view>
+
+namespace ouro::cluster {
+
+/// Both return 0, which is no condition, exactly if the cluster lacks Feature::property_patches.
+std::uint64_t bucket_basis(const State& state, std::string_view name);
+/// Of the users that `change` names, whether they exist or not.
+std::uint64_t users_basis(const State& state, const ChangeAccess& change);
+
+/// 0 if the command has none.
+std::uint64_t basis_in(const CommandBody& command);
+/// Error stale_epoch if the command has another basis than the state.
+Status check_basis(const State& state, const CommandBody& command);
+
+}  // namespace ouro::cluster

@@ -34,11 +34,11 @@ class Access(Users, DynamoDBTest):
         self.add_user(name, [{"bucket": "dynamodb", "prefix": f"{table}/", "verbs": list(verbs)}], **more)
         return self.keys_of(name)
 
-    def signed_headers(self, keys, path="/", service="dynamodb", minutes=0):
+    def signed_headers(self, keys, path="/", service="dynamodb", minutes=0, headers=None):
         """Those of a ListTables with the body {}, signed by botocore."""
         request = botocore.awsrequest.AWSRequest(
             "POST", f"https://127.0.0.1:{self.admin.port}{path}", data=b"{}",
-            headers={"X-Amz-Target": "DynamoDB_20120810.ListTables", "X-Note": "two  blanks"})
+            headers={"X-Amz-Target": "DynamoDB_20120810.ListTables", "X-Note": "two  blanks", **(headers or {})})
         now = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(minutes=minutes)
         signer = botocore.auth.SigV4Auth(botocore.credentials.Credentials(*keys), service, "anywhere")
         with unittest.mock.patch("botocore.auth.SIGV4_TIMESTAMP", now.strftime("%Y%m%dT%H%M%SZ")):
@@ -127,8 +127,10 @@ class Access(Users, DynamoDBTest):
         self.assertEqual({self.outcome(forged) for _ in range(20)}, {"InvalidSignatureException"})
         self.assertEqual(self.outcome(valid), "ok")
         self.assertIn("ThrottlingException", [self.outcome(valid) for _ in range(10)])
-        retries = {self.outcome({**valid, "amz-sdk-request": "attempt=2; max=3"}) for _ in range(10)}
-        self.assertEqual(retries - {"ok"}, {"ServiceUnavailable"})
+        for operation, error in (("ListTables", "ThrottlingException"), ("DeleteTable", "ServiceUnavailable")):
+            retry = self.signed_headers(keys, headers={"X-Amz-Target": f"DynamoDB_20120810.{operation}",
+                                                       "amz-sdk-request": "attempt=2; max=3"})
+            self.assertEqual({self.outcome(retry) for _ in range(10)} - {"ok", "ValidationException"}, {error})
 
 
 if __name__ == "__main__":

@@ -247,7 +247,7 @@ void set_protocol(const HttpHead& head, Asked& asked) {
   const Route* const route = head.method == HttpMethod::post ? route_of(head) : nullptr;
   if (route == nullptr || route->protocol == Protocol::native) return;
   asked.protocol = route->protocol;
-  asked.retried = is_aws_retry(head);
+  asked.retried = is_aws_retry(head) && !is_aws_read(head);
 }
 
 HttpResponse refuse_request(HttpHandler& handler, const HttpHead& head, const Problem& problem) {

@@ -6,7 +6,9 @@
 #include <algorithm>
 #include <forward_list>
 #include <iterator>
+#include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace ouro::dynamodb {
@@ -52,6 +54,34 @@ Result<Value> merge(Action::Kind kind, const Value& old, const Value& argument) 
   return set;
 }
 
+/// Paths with the same parent are equivalent. A parent follows everything that it contains.
+struct InnerParentsFirst {
+  bool operator()(const Path& a, const Path& b) const {
+    return std::lexicographical_compare(b.begin(), b.end() - 1, a.begin(), a.end() - 1);
+  }
+};
+/// The changes of each map or list are made together, so that its entries move only once.
+template <class Changes>
+using ByParent = std::map<Path, Changes, InnerParentsFirst>;
+
+/// Both are sorted, and have no name in common.
+void merge_attributes(Item& item, Item added) {
+  const auto middle = item.insert(item.end(), std::make_move_iterator(added.begin()),
+                                  std::make_move_iterator(added.end()));
+  std::ranges::inplace_merge(item, middle, {}, &Attribute::name);
+}
+
+void remove_elements(std::vector<Value>& list, const std::set<PathStep>& indexes) {
+  std::uint32_t kept = std::get<std::uint32_t>(*indexes.begin());
+  for (std::uint32_t at = kept + 1; at < list.size(); ++at)
+    if (!indexes.contains(at)) list[kept++] = std::move(list[at]);
+  list.resize(kept);
+}
+
+void remove_attributes(Item& item, const std::set<PathStep>& names) {
+  std::erase_if(item, [&names](const Attribute& each) { return names.contains(each.name); });
+}
+
 /// Plans all changes from the unchanged item, and then makes them.
 class UpdateRun {
  public:
@@ -73,7 +103,7 @@ class UpdateRun {
       if (!action.takes_away() || !merged->elements.empty())
         return plan_write(action.path, std::move(*merged));
     }
-    removals_.push_back(action.path);
+    removals_[action.path].insert(action.path.back());
     return {};
   }
 
@@ -81,29 +111,31 @@ class UpdateRun {
   Projection write() {
     std::ranges::sort(writes_, {}, &Write::path);
     Projection written;
+    ByParent<Item> added;
     for (auto& [path, value] : writes_) {
       if (auto* const index = std::get_if<std::uint32_t>(&path.back())) {
         std::vector<Value>& list = resolve_parent(item_, path)->elements;
         *index = std::min(*index, static_cast<std::uint32_t>(list.size()));
         (*index < list.size() ? list[*index] : list.emplace_back()) = std::move(value);
+      } else if (Value* const old = find(map_around(path), std::get<std::string>(path.back()))) {
+        *old = std::move(value);
       } else {
-        assign(map_around(path), std::get<std::string>(path.back()), std::move(value));
+        added[path].push_back({std::get<std::string>(path.back()), std::move(value)});
       }
       written.paths.push_back(std::move(path));
     }
+    for (auto& [path, attributes] : added)
+      merge_attributes(map_around(path), std::move(attributes));
     return written;
   }
 
-  /// In descending order, so that no removal shifts the index of another.
+  /// From the inside out, so that no removal shifts the index of another.
   void remove() {
-    std::ranges::sort(removals_, std::greater());
-    for (const Path& path : removals_) {
-      if (const auto* const index = std::get_if<std::uint32_t>(&path.back())) {
-        std::vector<Value>& list = resolve_parent(item_, path)->elements;
-        list.erase(list.begin() + *index);
-      } else {
-        dynamodb::erase(map_around(path), std::string_view(std::get<std::string>(path.back())));
-      }
+    for (const auto& [path, steps] : removals_) {
+      if (std::holds_alternative<std::uint32_t>(path.back()))
+        remove_elements(resolve_parent(item_, path)->elements, steps);
+      else
+        remove_attributes(map_around(path), steps);
     }
   }
 
@@ -169,7 +201,7 @@ class UpdateRun {
   Item& item_;
   std::forward_list<Value> computed_;
   std::vector<Write> writes_;
-  std::vector<Path> removals_;
+  ByParent<std::set<PathStep>> removals_;
   std::size_t computed_size_ = 0;
   std::size_t written_size_ = 0;
 };

@@ -55,11 +55,6 @@ void assign(Item& item, std::string_view attribute, Value value) {
     item.insert(at, {std::string(attribute), std::move(value)});
 }
 
-void erase(Item& item, std::string_view attribute) {
-  const auto at = place_of(item, attribute);
-  if (at != item.end() && at->name == attribute) item.erase(at);
-}
-
 void sort_attributes(Item& item) {
   if (!std::ranges::is_sorted(item, {}, &Attribute::name))
     std::ranges::sort(item, {}, &Attribute::name);

@@ -75,7 +75,6 @@ const Value* find(const Item& item, std::string_view attribute);
 Value* find(Item& item, std::string_view attribute);
 /// Adds or replaces an attribute.
 void assign(Item& item, std::string_view attribute, Value value);
-void erase(Item& item, std::string_view attribute);
 Status check_attribute_name(std::string_view attribute);
 
 void sort_attributes(Item& item);

@@ -35,6 +35,8 @@ TEST_CASE("all actions of an update read the old item") {
       {R"({"s":{"$NS":[2,10]}})", "ADD s :0", R"({"$NS":[10,3]})", R"({"s":{"$NS":[2,3,10]}})"},
       {R"({"s":{"$NS":[1]},"t":{"$NS":[1,2]}})", "DELETE s :0, t :0, u :0", R"({"$NS":[1]})",
        R"({"t":{"$NS":[2]}})"},
+      {R"({"b":{"b":1,"d":1},"d":1,"f":1})", "SET e = d, b.c = d, a = d, b.a = d REMOVE f, b.d, d",
+       "", R"({"a":1,"b":{"a":1,"b":1,"c":1},"e":1})"},
       {R"({"l":[0,[1,2]]})", "REMOVE l[0], l[1][0]", "", R"({"l":[[2]]})"}};
   for (const auto& [item, text, values, expected] : cases)
     CHECK(updated(item, text, values) == expected);

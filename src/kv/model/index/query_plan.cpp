@@ -108,6 +108,7 @@ QueryPlan::QueryPlan(Filter filter, const IndexSchema& index, bool reverse)
       std::ranges::sort(test.terms);
       row_tests_[i].tests.push_back(std::move(test));
     }
+    std::ranges::sort(row_tests_[i].truncated);
   }
 }
 
@@ -171,7 +172,7 @@ QueryPlan::Fit QueryPlan::fit_of(std::string_view tuple, const FieldConditions& 
       term = inverted;
     }
     const auto holds = [term](const ScalarTest& test) { return test.holds_for(term); };
-    if (std::ranges::count(row_tests_[i].truncated, term) > 0)
+    if (std::binary_search(row_tests_[i].truncated.begin(), row_tests_[i].truncated.end(), term))
       fit = Fit::unknown;
     else if (!std::ranges::all_of(row_tests_[i].tests, holds))
       return Fit::no;

@@ -59,7 +59,7 @@ class QueryPlan {
   /// The tests of a field, with the terms that rows have instead of exact ones.
   struct RowTests {
     std::vector<ScalarTest> tests;
-    std::vector<std::string> truncated;  // terms of operands that other values may share
+    std::vector<std::string> truncated;  // sorted terms of operands that other values may share
   };
 
   Fit fit_of(std::string_view tuple, const FieldConditions& conditions) const;

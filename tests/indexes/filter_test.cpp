@@ -168,5 +168,14 @@ TEST_CASE("the range of a filter has the first row of every match, and few other
   }
 }
 
+TEST_CASE("several conditions on a long array are judged independently") {
+  std::string json = R"({"b":1,"a":[{"x":1})";
+  for (int i = 0; i < 200; ++i) json.append(",").append(std::to_string(i % 100));
+  json += "]}";
+  CHECK(matches(R"({"any":[{"a":100},{"a":101},{"a":9.9e1}]})", json));
+  CHECK(matches(R"({"all":[{"a":1},{"a":{"ne":100}},{"a":{"element":{"x":1}}}]})", json));
+  CHECK(!matches(R"({"any":[{"a":100},{"a":{"gt":4,"lt":5}},{"a":{"ne":7}},{"b":2}]})", json));
+}
+
 }  // namespace
 }  // namespace ouro::kv::filter_test

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <unordered_set>
 #include <utility>
 
 // NOLINTBEGIN(misc-no-recursion): the depth is limited to query_conditions_max.
@@ -153,21 +154,88 @@ class FilterParser {
   std::size_t in_values_ = 0;
 };
 
-bool condition_holds(const PathCondition& condition, const JsonTree& document,
-                     JsonTree::Node object, Subscripts subscripts) {
-  PathValues values = values_at(document, object, condition.path, subscripts);
-  if (condition.exists && *condition.exists != values.exists) return false;
-  if (values.scalars.empty() && values.objects.empty()) values.scalars.emplace_back("null");
-  const auto is_accepted = [&](std::string_view scalar) { return condition.accepts(scalar); };
-  if (!condition.tests.empty() && std::ranges::none_of(values.scalars, is_accepted)) return false;
-  if (condition.excluded)
-    for (const std::string_view scalar : values.scalars)
-      if (condition.excluded->holds_for(exact_term(scalar, condition.ignore_case))) return false;
-  if (condition.element.empty()) return true;
-  return std::ranges::any_of(values.objects, [&](JsonTree::Node each) {
-    return condition.element.front().matches(document, each, subscripts);
-  });
+bool passes_all(const std::vector<ScalarTest>& tests, std::string_view term) {
+  return std::ranges::all_of(tests,
+                             [term](const ScalarTest& test) { return test.holds_for(term); });
 }
+
+std::vector<std::string> distinct_terms(const JsonScalars& scalars, bool ignore_case) {
+  std::unordered_set<std::string_view> seen;
+  std::vector<std::string> terms;
+  for (const std::string_view scalar : scalars)
+    if (seen.insert(scalar).second) terms.push_back(exact_term(scalar, ignore_case));
+  return terms;
+}
+
+/// Evaluates filters for one object. Conditions on the same long array share its values and terms,
+/// which cost far more than the comparisons.
+class ObjectMatcher {
+ public:
+  ObjectMatcher(const JsonTree& document, JsonTree::Node object, Subscripts subscripts)
+      : document_(document), object_(object), subscripts_(subscripts) {}
+
+  bool matches(const Filter& filter) {
+    for (const PathCondition& condition : filter.conditions)
+      if (!holds(condition)) return false;
+    return std::ranges::all_of(filter.alternatives, [this](const std::vector<Filter>& options) {
+      return std::ranges::any_of(options, [this](const Filter& each) { return matches(each); });
+    });
+  }
+
+ private:
+  static constexpr std::size_t long_array_size = 64;
+
+  struct LongArray {
+    const PathCondition* first = nullptr;  // that read it
+    PathValues values;
+    std::vector<std::string> terms{};  // made for the second condition
+  };
+
+  bool holds(const PathCondition& condition) {
+    for (LongArray& array : arrays_) {
+      if (array.first->path != condition.path || array.first->ignore_case != condition.ignore_case)
+        continue;
+      if (array.terms.empty())
+        array.terms = distinct_terms(array.values.scalars, condition.ignore_case);
+      return holds(condition, array.values, array.terms);
+    }
+    PathValues values = values_at(document_, object_, condition.path, subscripts_);
+    if (values.scalars.empty() && values.objects.empty()) values.scalars.emplace_back("null");
+    const bool held = holds(condition, values, {});
+    if (values.scalars.size() >= long_array_size)
+      arrays_.push_back({&condition, std::move(values)});
+    return held;
+  }
+
+  /// `terms` are those of the scalars, or empty.
+  bool holds(const PathCondition& condition, const PathValues& values,
+             std::span<const std::string> terms) const {
+    const auto any_term = [&](const auto& test) {
+      if (!terms.empty()) return std::ranges::any_of(terms, test);
+      return std::ranges::any_of(values.scalars, [&](std::string_view scalar) {
+        return test(exact_term(scalar, condition.ignore_case));
+      });
+    };
+    const auto is_accepted = [&](std::string_view term) {
+      return passes_all(condition.tests, term);
+    };
+    const auto is_excluded = [&](std::string_view term) {
+      return condition.excluded->holds_for(term);
+    };
+    if (condition.exists && *condition.exists != values.exists) return false;
+    if (!condition.tests.empty() && !any_term(is_accepted)) return false;
+    if (condition.excluded && any_term(is_excluded)) return false;
+    if (condition.element.empty()) return true;
+    return std::ranges::any_of(values.objects, [&](JsonTree::Node each) {
+      return condition.element.front().matches(document_, each, subscripts_);
+    });
+  }
+
+  const JsonTree& document_;
+  JsonTree::Node object_;
+  Subscripts subscripts_;
+  std::vector<LongArray> arrays_;  // at most query_conditions_max
+};
 
 /// The form of the operators of release 0.4.0 must not change, because cursors outlive an upgrade.
 void put_condition(std::string& bytes, const PathCondition& condition) {
@@ -202,9 +270,7 @@ bool ScalarTest::holds_for(std::string_view term) const {
 }
 
 bool PathCondition::accepts(std::string_view scalar) const {
-  const std::string term = exact_term(scalar, ignore_case);
-  return std::ranges::all_of(tests,
-                             [&term](const ScalarTest& test) { return test.holds_for(term); });
+  return passes_all(tests, exact_term(scalar, ignore_case));
 }
 
 Result<Filter> Filter::parse(const JsonTree& query, JsonTree::Node where) {
@@ -217,12 +283,7 @@ Result<Filter> Filter::parse(const JsonTree& query, JsonTree::Node where) {
 }
 
 bool Filter::matches(const JsonTree& document, JsonTree::Node object, Subscripts subscripts) const {
-  for (const PathCondition& condition : conditions)
-    if (!condition_holds(condition, document, object, subscripts)) return false;
-  const auto holds = [&](const Filter& each) { return each.matches(document, object, subscripts); };
-  return std::ranges::all_of(alternatives, [&holds](const std::vector<Filter>& options) {
-    return std::ranges::any_of(options, holds);
-  });
+  return ObjectMatcher(document, object, subscripts).matches(*this);
 }
 
 void Filter::ignore_case_of(std::span<const std::string> path) {

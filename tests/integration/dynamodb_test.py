@@ -242,6 +242,9 @@ class Api(DynamoDBTest):
         self.assertEqual(items(table.query, ProjectionExpression="extra", **by_id), [{"extra": 1}] * 3)
         self.assert_error(INVALID, table.query, Select="ALL_ATTRIBUTES", **by_g)
         self.assert_error(INVALID, table.scan, IndexName="absent")
+        self.assert_error(INVALID, table.query, FilterExpression="attribute_not_exists(extra)", **by_g)
+        self.assertCountEqual(items(table.query, FilterExpression="attribute_exists(n)", **by_g), keys)
+        self.assertCountEqual(items(table.query, FilterExpression="attribute_exists(extra)", **by_id), keys[:3])
 
     def test_capacity_follows_from_sizes(self):
         table = self.table()

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace ouro::api::ddb {
 namespace {
@@ -90,9 +91,18 @@ std::optional<ApiError> plan_index(const PageRequest& request, PagePlan& plan) {
       plan.fetches = true;
     }
   }
-  if (index.local && request.expressions.filter &&
-      std::ranges::any_of(dynamodb::attributes_of(*request.expressions.filter), lacks))
+  if (!request.expressions.filter) return std::nullopt;
+  const std::vector<std::string_view> filtered =
+      dynamodb::attributes_of(*request.expressions.filter);
+  const auto missing = std::ranges::find_if(filtered, lacks);
+  if (missing == filtered.end()) return std::nullopt;
+  // DynamoDB accepts a Scan of a global index, in which the attribute counts as absent.
+  if (index.local)
     plan.fetches = true;
+  else if (request.expressions.key_condition)
+    return invalid_parameter("Secondary index " + index.name +
+                             " does not project one or more filter attributes: [" +
+                             dynamodb::excerpt(*missing) + "]");
   return std::nullopt;
 }
 

@@ -2,6 +2,7 @@
 """The DynamoDB API of a secured cluster: signatures, grants, rate limits and the audit log."""
 import configparser
 import datetime
+import email.utils
 import pathlib
 import unittest
 import unittest.mock
@@ -41,7 +42,8 @@ class Access(Users, DynamoDBTest):
             headers={"X-Amz-Target": "DynamoDB_20120810.ListTables", "X-Note": "two  blanks", **(headers or {})})
         now = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(minutes=minutes)
         signer = botocore.auth.SigV4Auth(botocore.credentials.Credentials(*keys), service, "anywhere")
-        with unittest.mock.patch("botocore.auth.SIGV4_TIMESTAMP", now.strftime("%Y%m%dT%H%M%SZ")):
+        with unittest.mock.patch("botocore.auth.SIGV4_TIMESTAMP", now.strftime("%Y%m%dT%H%M%SZ")), \
+                unittest.mock.patch("botocore.auth.formatdate", lambda _: email.utils.formatdate(int(now.timestamp()))):
             signer.add_auth(request)
         return dict(request.headers)
 
@@ -64,6 +66,14 @@ class Access(Users, DynamoDBTest):
                     self.outcome(self.signed_headers(self.keys, minutes=-16)),
                     self.outcome(self.signed_headers(self.keys, minutes=16))]
         self.assertEqual(rejected, ["InvalidSignatureException"] * len(rejected))
+
+    def test_a_signature_may_have_a_date_header_and_tabs(self):
+        self.assertEqual(self.outcome(self.signed_headers(self.keys, headers={"X-Note": "a\tb \t c"})), "ok")
+        current, expired = (self.signed_headers(self.keys, minutes=each, headers={"Date": ""}) for each in (0, -16))
+        self.assertNotIn("X-Amz-Date", current)
+        self.assertEqual(self.outcome(current), "ok")
+        for headers in (expired, {**expired, "Date": current["Date"]}):
+            self.assertEqual(self.outcome(headers), "InvalidSignatureException")
 
     def test_a_key_id_is_no_bearer_token_and_a_bearer_token_is_no_key_id(self):
         self.expect(401, self.as_user(self.keys[0]).ask("GET", "/v1/auth/whoami"))

@@ -86,6 +86,7 @@ other_tests = [
   'readme',
   'recover',
   'refusal',
+  'request_cost',
   'routing',
   'scenarios',
   'secure_cluster',

@@ -156,7 +156,7 @@ class Comparison(NamedTuple):
 RATE = "/ops_per_s"
 FAILOVER = {"failover": "failover"}
 COMPARISONS = (
-    Comparison("Eventual buckets", "eventual", "Garage", REQUESTS, 2, RATE),
+    Comparison("Eventual buckets", "eventual", "Garage", REQUESTS, 1, RATE),
     Comparison("Eventual buckets", "eventual", "Valkey", REQUESTS, 0, RATE),
     Comparison("Eventual buckets with TLS and tokens", "production", "etcd", REQUESTS, 2, RATE),
     Comparison("Documents, counters and sets", "types", "MongoDB", UPDATES, 3, is_cost=True),

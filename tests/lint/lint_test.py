@@ -15,6 +15,7 @@ import check_coroutines  # noqa: E402
 import check_docs  # noqa: E402
 import check_features  # noqa: E402
 import check_layers  # noqa: E402
+import check_manual  # noqa: E402
 import check_mutants  # noqa: E402
 import check_references  # noqa: E402
 import check_runbook  # noqa: E402
@@ -314,6 +315,28 @@ class Docs(Lint):
     def test_every_folder_is_described(self):
         self.rejects(check_docs, {**self.LAYOUT, "base/a.hpp": HEADER, "scripts/test": "",
                                   "extra/a.txt": ""}, "`extra/` is not described")
+
+
+class Manual(Lint):
+    FILES = {check_manual.RELEASED_LINKS: "docs/a.md#the-part\n", "docs/a.md": "# The part\n"}
+
+    def test_only_guides_have_a_word_limit(self):
+        self.accepts(check_manual, self.FILES | {"docs/using/b.md": "a " * 1500, "docs/reference/b.md": "a " * 1501})
+        self.rejects(check_manual, self.FILES | {"docs/operating/b.md": "a " * 1501}, "b.md: 1501 words")
+
+    def test_the_guides_together_have_a_word_limit(self):
+        full = self.FILES | {f"docs/using/{number}.md": "a " * 1000 for number in range(50)}
+        self.accepts(check_manual, full)
+        self.rejects(check_manual, full | {"docs/operating/b.md": "a"}, "50001 words")
+
+    def test_a_released_link_keeps_its_page_and_section(self):
+        self.rejects(check_manual, self.FILES | {"docs/a.md": "# Other\n"}, "no such section")
+        self.rejects(check_manual, {check_manual.RELEASED_LINKS: "docs/a.md\n"}, "docs/a.md does not exist")
+
+    def test_a_link_that_users_get_must_be_listed(self):
+        self.accepts(check_manual, self.FILES | {"src/a.cpp": 'fail("see docs/a.md#the-part");  // docs/b.md'})
+        self.rejects(check_manual, self.FILES | {"src/a.cpp": 'fail("https://host/docs/b.md");'}, "add docs/b.md")
+        self.rejects(check_manual, self.FILES | {"contrib/rules.yml": "url: docs/a.md#b"}, "add docs/a.md#b")
 
 
 class References(Lint):

@@ -2,6 +2,17 @@
 
 namespace ouro {
 
+Result<std::unique_ptr<WritableFile>> FileSystem::create_new(const std::string& path) {
+  if (exists(path)) return Error{ErrorCode::exists, "create " + path + ": the file exists"};
+  return create(path);
+}
+
+Result<std::unique_ptr<FileLock>> FileSystem::pin_directory(const std::string&) {
+  return std::unique_ptr<FileLock>();
+}
+
+Status FileSystem::verify_pins() { return {}; }
+
 Status replace_file(FileSystem& files, const std::string& path, std::string_view bytes) {
   const std::string temporary = path + ".tmp";
   {

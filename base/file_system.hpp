@@ -104,6 +104,17 @@ class FileSystem {
 
   /// Bytes that can still be written to the disk that holds `path`.
   virtual Result<std::uint64_t> free_space(const std::string& path) = 0;
+
+  /// Like create(), but Error exists if the name is taken. The default checks before it creates.
+  virtual Result<std::unique_ptr<WritableFile>> create_new(const std::string& path);
+
+  /// Opens an existing directory. While the result lives, `path` and all paths that begin with
+  /// `path`/ lead into that directory, whatever is mounted, unmounted or renamed. The default pins
+  /// nothing and returns null, so a wrapper must pass this call and the next one on.
+  virtual Result<std::unique_ptr<FileLock>> pin_directory(const std::string& path);
+  /// Error denied if, for other processes, the path of a pinned directory now names another
+  /// directory or none. A path that cannot be examined, as on a failed disk, counts as unchanged.
+  virtual Status verify_pins();
 };
 
 /// Replaces the file at `path` by one with `bytes` so that a crash leaves the old or the new

@@ -13,7 +13,7 @@ net_client = static_library('net_client',
   dependencies: [boost, curl], kwargs: shared_part, override_options: no_unity.get('net_client', one_unit))
 net_disk = static_library('net_disk',
   files('../net/disk/mapped_tail.cpp', '../net/disk/posix_file.cpp', '../net/disk/posix_file_system.cpp',
-    '../net/os/fault_guard.cpp', '../net/os/thread_lane.cpp'),
+    '../net/disk/directory_pins.cpp', '../net/os/fault_guard.cpp', '../net/os/thread_lane.cpp'),
   dependencies: [boost, threads], kwargs: shared_part, override_options: no_unity.get('net_disk', one_unit))
 
 client_library = static_library('ouro-client',

@@ -1,5 +1,7 @@
 #include "sim/disk.hpp"
 
+#include "base/check.hpp"
+#include "base/directory_pin.hpp"
 #include "sim/crash_image.hpp"
 
 #include <algorithm>
@@ -21,6 +23,16 @@ std::vector<std::string> parts_of(std::string_view path) {
       parts.pop_back();
   }
   return parts;
+}
+
+Disk::File descend(Disk::File at, const std::vector<std::string>& parts) {
+  for (const std::string& part : parts) {
+    if (!at->is_directory) return nullptr;
+    const auto entry = at->names.find(part);
+    if (entry == at->names.end()) return nullptr;
+    at = entry->second;
+  }
+  return at;
 }
 
 Error no_such(const std::string& path) {
@@ -59,15 +71,52 @@ std::shared_ptr<Inode> Disk::make(bool is_directory) {
   return inode;
 }
 
-Disk::File Disk::find(std::string_view path) const {
-  File at = root_;
-  for (const std::string& part : parts_of(path)) {
-    if (!at->is_directory) return nullptr;
-    const auto entry = at->names.find(part);
-    if (entry == at->names.end()) return nullptr;
-    at = entry->second;
+Disk::File Disk::start_of(std::vector<std::string>& parts) const {
+  File start = root_;
+  auto rest = parts.begin();
+  for (const auto& each : pins_) {
+    const auto held = each.lock();
+    if (!held) continue;
+    const auto [in_pin, in_path] = std::ranges::mismatch(held->parts, parts);
+    if (in_pin != held->parts.end() || in_path <= rest) continue;
+    start = held->directory;
+    rest = in_path;
   }
-  return at;
+  parts.erase(parts.begin(), rest);
+  return start;
+}
+
+Disk::File Disk::find(std::string_view path) const {
+  std::vector<std::string> parts = parts_of(path);
+  const File start = start_of(parts);
+  return descend(start, parts);
+}
+
+Result<std::shared_ptr<const void>> Disk::pin(const std::string& path) {
+  const File directory = find(path);
+  if (!directory) return no_such(path);
+  if (!directory->is_directory) return wrong_kind(path, "is not a directory");
+  const auto held = std::make_shared<const Pin>(Pin{path, parts_of(path), directory});
+  std::erase_if(pins_, [](const auto& each) { return each.expired(); });
+  pins_.emplace_back(held);
+  return std::shared_ptr<const void>(held);
+}
+
+Status Disk::verify_pins() const {
+  for (const auto& each : pins_)
+    if (const auto held = each.lock(); held && descend(root_, held->parts) != held->directory)
+      return directory_replaced(held->path);
+  return {};
+}
+
+void Disk::exchange(const std::string& first, const std::string& second) {
+  auto pins = std::exchange(pins_, {});  // another process does this
+  check(create_directory(first) && create_directory(second));
+  const Place a = place(first), b = place(second);
+  check(a.directory == b.directory);
+  apply({{a.directory, a.name, find(second)}, {b.directory, b.name, find(first)}});
+  check(sync_directory(directory_of(first)).has_value());
+  pins_ = std::move(pins);
 }
 
 Disk::Place Disk::place(const std::string& path) const {
@@ -113,8 +162,9 @@ Result<Disk::File> Disk::create(const std::string& path) {
 }
 
 Status Disk::create_directory(const std::string& path) {
-  File at = root_;
-  for (const std::string& part : parts_of(path)) {
+  std::vector<std::string> parts = parts_of(path);
+  File at = start_of(parts);
+  for (const std::string& part : parts) {
     if (!at->is_directory) return wrong_kind(path, "a parent is not a directory");
     const auto entry = at->names.find(part);
     File next = entry == at->names.end() ? nullptr : entry->second;

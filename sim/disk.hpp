@@ -89,6 +89,14 @@ class Disk {
   Status link(const std::string& from, const std::string& to);
   Status sync_directory(const std::string& path);
 
+  /// While the result lives, `path` and the paths below it lead to the directory that it names now.
+  Result<std::shared_ptr<const void>> pin(const std::string& path);
+  /// See ouro::FileSystem::verify_pins().
+  Status verify_pins() const;
+  void drop_pins() { pins_.clear(); }
+  /// Durably swaps the names of two directories of one parent. A missing one is created first.
+  void exchange(const std::string& first, const std::string& second);
+
   void append(Inode& file, std::string_view bytes);
   void sync(Inode& file);
   /// The bytes not yet synced may or may not be durable, whatever later syncs say.
@@ -114,8 +122,15 @@ class Disk {
     std::shared_ptr<Inode> directory;  ///< Null if the parent does not exist.
     std::string name;                  ///< Empty for the root.
   };
+  struct Pin {
+    std::string path;
+    std::vector<std::string> parts;
+    File directory;
+  };
   class Copier;
 
+  /// The innermost pinned directory on a path, or the root. Removes the parts that lead to it.
+  File start_of(std::vector<std::string>& parts) const;
   std::shared_ptr<Inode> make(bool is_directory);
   Place place(const std::string& path) const;
   void apply(Change change);
@@ -125,6 +140,7 @@ class Disk {
   std::uint64_t used_ = 0;
   std::shared_ptr<Inode> root_;
   std::vector<Change> pending_;  // oldest first
+  std::vector<std::weak_ptr<const Pin>> pins_;
 };
 
 }  // namespace ouro::sim

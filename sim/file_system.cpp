@@ -1,5 +1,7 @@
 #include "sim/file_system.hpp"
 
+#include "base/directory_pin.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -148,8 +150,18 @@ Result<Disk::File> FileSystem::find_file(const std::string& path) const {
 }
 
 Result<std::unique_ptr<WritableFile>> FileSystem::create(const std::string& path) {
+  return create_file(path, false);
+}
+
+Result<std::unique_ptr<WritableFile>> FileSystem::create_new(const std::string& path) {
+  return create_file(path, true);
+}
+
+Result<std::unique_ptr<WritableFile>> FileSystem::create_file(const std::string& path,
+                                                              bool exclusive) {
   const std::lock_guard guard(mutex_);
   if (const Status status = begin(Operation::create, path); !status) return status.error();
+  if (exclusive && disk_.find(path)) return Error{ErrorCode::exists, path + ": exists"};
   Result<Disk::File> file = disk_.create(path);
   if (!file) return file.error();
   return std::make_unique<Writer>(*this, path, *file);
@@ -239,6 +251,19 @@ Result<std::unique_ptr<FileLock>> FileSystem::lock(const std::string& path) {
   }
   locks_.insert(path);
   return std::make_unique<Lock>(*this, path);
+}
+
+Result<std::unique_ptr<FileLock>> FileSystem::pin_directory(const std::string& path) {
+  const std::lock_guard guard(mutex_);
+  if (const Status status = begin(Operation::inspect, path); !status) return status.error();
+  const auto directory = disk_.pin(path);
+  if (!directory) return directory.error();
+  return make_directory_pin(*directory);
+}
+
+Status FileSystem::verify_pins() {
+  const std::lock_guard guard(mutex_);
+  return disk_.verify_pins();
 }
 
 Status FileSystem::check_private(const std::string& directory) {

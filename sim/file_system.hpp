@@ -79,6 +79,10 @@ class FileSystem final : public ouro::FileSystem {
   /// files opened before fail with Error io.
   void end_process();
 
+  /// A mount, an unmount or a rename under a running process: two directories of one parent swap
+  /// their names, durably. A missing one is created empty. Not an operation, nor is verify_pins().
+  void exchange_directories(const std::string& first, const std::string& second);
+
   /// Damage: inverts the bits of `mask` in one byte of a file, or cuts it, durably and unnoticed.
   /// The file must exist and have the byte.
   void flip(const std::string& path, std::uint64_t offset, std::uint8_t mask = 0xff);
@@ -103,6 +107,9 @@ class FileSystem final : public ouro::FileSystem {
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override;
   Status check_private(const std::string& directory) override;
   Result<std::uint64_t> free_space(const std::string& path) override;
+  Result<std::unique_ptr<WritableFile>> create_new(const std::string& path) override;
+  Result<std::unique_ptr<FileLock>> pin_directory(const std::string& path) override;
+  Status verify_pins() override;
 
  private:
   class Writer;
@@ -116,6 +123,7 @@ class FileSystem final : public ouro::FileSystem {
 
   // Counts an operation and tells whether it may take place. With mutex_ held.
   Status begin(Operation operation, const std::string& path);
+  Result<std::unique_ptr<WritableFile>> create_file(const std::string& path, bool exclusive);
   Status append(Writer& file, std::span<const std::string_view> parts);
   Status sync(Writer& file);
   Status read(const Reader& file, std::uint64_t offset, std::span<char> into, ReadMode mode);

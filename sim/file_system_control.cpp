@@ -77,6 +77,12 @@ void FileSystem::end_process() {
   const std::lock_guard guard(mutex_);
   ++generation_;
   locks_.clear();
+  disk_.drop_pins();
+}
+
+void FileSystem::exchange_directories(const std::string& first, const std::string& second) {
+  const std::lock_guard guard(mutex_);
+  disk_.exchange(first, second);
 }
 
 void FileSystem::flip(const std::string& path, std::uint64_t offset, std::uint8_t mask) {

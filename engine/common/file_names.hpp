@@ -5,6 +5,8 @@
 // sort as numbers do.
 #pragma once
 
+#include "base/result.hpp"
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -33,5 +35,11 @@ std::string lock_path(const std::string& directory);
 
 /// What the name of a file in a database directory means; nothing if it is none of ours.
 std::optional<FileName> parse_file_name(std::string_view name);
+
+/// Whether a creation failed because the file was there before. No cleanup may remove that file.
+template <class T>
+bool name_was_taken(const Result<T>& created) {
+  return !created && created.error().code == ErrorCode::exists;
+}
 
 }  // namespace ouro::engine

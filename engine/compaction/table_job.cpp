@@ -160,6 +160,7 @@ Status TableJob::open_output() {
   const std::uint64_t number = store_.next_number();
   paths_.push_back(table_path(store_.directory, number));
   auto builder = TableBuilder::create(store_, {number, plan_.table, plan_.level});
+  if (name_was_taken(builder)) paths_.pop_back();
   if (!builder) return builder.error();
   builder_ = std::move(*builder);
   return {};

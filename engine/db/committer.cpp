@@ -226,7 +226,8 @@ Status Committer::begin_log_locked() {
   const std::string path = log_path(config_.options.directory, header.number);
   auto log = LogWriter::create(config_.files, path, header);
   if (!log) {
-    static_cast<void>(config_.files.remove(path));  // recovery ignores it if it stays
+    if (!name_was_taken(log))
+      static_cast<void>(config_.files.remove(path));  // recovery ignores it if it stays
     return log.error();
   }
   log_ = std::move(*log);

@@ -2,6 +2,7 @@
 #include "engine/db.hpp"
 
 #include "base/coding.hpp"
+#include "base/directory_pin.hpp"
 #include "base/hash.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/db/db_impl.hpp"
@@ -131,6 +132,8 @@ Result<std::unique_ptr<Db>> Db::open(Options options, FileSystem& files, Lanes l
   if (lanes.compaction.empty()) return refusal("engine: no worker queue for compaction");
   const std::string& directory = options.directory;
   if (Status created = create_durably(files, directory); !created) return created.error();
+  auto pin = files.pin_directory(directory);
+  if (!pin) return pin.error();
   if (Status safe = files.check_private(directory); !safe) return safe.error();
   auto lock = files.lock(lock_path(directory));
   if (!lock) return lock.error();
@@ -145,7 +148,8 @@ Result<std::unique_ptr<Db>> Db::open(Options options, FileSystem& files, Lanes l
   auto tables = match_tables(options, loaded->state.tables);
   if (!tables) return tables.error();
   tables->identity = loaded->state.identity;
-  auto db = std::make_unique<DbImpl>(std::move(*tables), files, std::move(lanes), std::move(*lock));
+  auto db = std::make_unique<DbImpl>(std::move(*tables), files, std::move(lanes),
+                                     make_directory_pin(std::move(*pin), std::move(*lock)));
   if (Status started = db->start(std::move(*loaded), *present); !started) return started.error();
   return std::unique_ptr<Db>(std::move(db));
 }

@@ -69,15 +69,18 @@ void remove_leftovers(const TableStore& store, const ManifestState& state, const
 }
 
 // Makes the directory, which must not be one that holds anything, for checkpoints and exports.
-Status begin_copy(FileSystem& files, const std::string& directory) {
-  if (files.exists(directory)) {
-    const auto names = files.list(directory);
-    if (!names) return names.error();
-    if (!names->empty())
-      return Error{ErrorCode::exists, directory + ": is not empty; specify a new directory"};
-  }
-  if (Status created = files.create_directory(directory); !created) return created;
-  return files.sync_directory(directory_of(directory));
+// Returns its pin.
+Result<std::unique_ptr<FileLock>> begin_copy(FileSystem& files, const std::string& directory) {
+  if (!files.exists(directory))
+    if (Status created = files.create_directory(directory); !created) return created.error();
+  auto pin = files.pin_directory(directory);
+  if (!pin) return pin.error();
+  const auto names = files.list(directory);
+  if (!names) return names.error();
+  if (!names->empty())
+    return Error{ErrorCode::exists, directory + ": is not empty; specify a new directory"};
+  if (Status synced = files.sync_directory(directory_of(directory)); !synced) return synced.error();
+  return pin;
 }
 
 // Half a copy is of no use. What cannot be removed has no CURRENT, or no list, and is refused.
@@ -476,7 +479,8 @@ Result<RangeExport> DbImpl::export_range(TableId table, const Range& range,
                                          const std::string& directory, ReadOptions options) {
   if (table >= config_.disk_ids.size()) return unknown_table(table);
   const TableId id = config_.disk_ids[table];
-  if (Status begun = begin_copy(config_.files, directory); !begun) return begun.error();
+  const auto pin = begin_copy(config_.files, directory);
+  if (!pin) return pin.error();
   // The state first, as for every read.
   std::shared_ptr<const ReadState> present = state_.share();
   const Sequence at_most =
@@ -524,7 +528,8 @@ Result<IngestReport> DbImpl::ingest(TableId table, const std::string& directory)
 // Checkpoints and verification.
 
 Status DbImpl::checkpoint(const std::string& directory) {
-  if (Status begun = begin_copy(config_.files, directory); !begun) return begun;
+  const auto pin = begin_copy(config_.files, directory);
+  if (!pin) return pin.error();
   // Not a loop until nothing waits: writes go on, and would keep it from ending.
   if (const auto flushed = flush_present(); !flushed) return flushed.error();
   Status filled = fill_checkpoint(directory);

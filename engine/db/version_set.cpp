@@ -133,7 +133,8 @@ Status VersionSet::create_next_manifest_locked() {
   manifest_state_.next_file_number = state_.next_file_number();
   auto manifest = Manifest::create(store_.files, store_.directory, number, manifest_state_);
   if (!manifest) {
-    static_cast<void>(store_.files.remove(manifest_path(store_.directory, number)));
+    if (!name_was_taken(manifest))
+      static_cast<void>(store_.files.remove(manifest_path(store_.directory, number)));
     return manifest.error();
   }
   next_manifest_ = std::move(*manifest);

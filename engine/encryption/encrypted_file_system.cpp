@@ -81,6 +81,17 @@ Result<std::unique_ptr<WritableFile>> EncryptedFileSystem::create(const std::str
   return encrypt(std::move(*file), path, *name, *keys->active());
 }
 
+Result<std::unique_ptr<WritableFile>> EncryptedFileSystem::create_new(const std::string& path) {
+  const std::optional<FileName> name = encryptable_file(path);
+  const std::shared_ptr<const Keyring> keys = keyring();
+  if (!name || keys->active() == nullptr) return disk_.create_new(path);
+  // A log gets its name later, by a rename. Until then the lock of the database keeps it free.
+  if (!is_immutable(name->kind)) return FileSystem::create_new(path);
+  auto file = disk_.create_new(path);
+  if (!file) return file.error();
+  return encrypt(std::move(*file), path, *name, *keys->active());
+}
+
 Result<std::unique_ptr<WritableFile>> EncryptedFileSystem::encrypt(
     std::unique_ptr<WritableFile> file, const std::string& path, const FileName& name,
     const MasterKey& master) {

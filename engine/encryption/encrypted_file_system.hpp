@@ -49,6 +49,7 @@ class EncryptedFileSystem final : public FileSystem {
   Status reencrypt(const std::string& path, const std::string& temporary);
 
   Result<std::unique_ptr<WritableFile>> create(const std::string& path) override;
+  Result<std::unique_ptr<WritableFile>> create_new(const std::string& path) override;
   Result<std::unique_ptr<RandomFile>> open(const std::string& path) override;
   Result<std::string> read_file(const std::string& path) override;
   Result<std::uint64_t> file_size(const std::string& path) override;
@@ -75,6 +76,10 @@ class EncryptedFileSystem final : public FileSystem {
   Result<std::uint64_t> free_space(const std::string& path) override {
     return disk_.free_space(path);
   }
+  Result<std::unique_ptr<FileLock>> pin_directory(const std::string& path) override {
+    return disk_.pin_directory(path);
+  }
+  Status verify_pins() override { return disk_.verify_pins(); }
 
  private:
   /// Writes a header with a new file key to the empty `file`, and returns the writer of its body.

@@ -1,6 +1,7 @@
 #include "engine/offline/survey.hpp"
 
 #include "base/coding.hpp"
+#include "base/directory_pin.hpp"
 #include "base/hash.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/common/printable.hpp"
@@ -246,6 +247,8 @@ Result<Survey> survey_directory(FileSystem& files, const SurveyQuestion& questio
 }
 
 Result<std::unique_ptr<FileLock>> lock_database(FileSystem& files, const std::string& directory) {
+  auto pin = files.pin_directory(directory);
+  if (!pin) return pin.error();
   const auto present = files.list(directory);
   if (!present) return present.error();
   const auto is_ours = [](const std::string& name) {
@@ -255,12 +258,13 @@ Result<std::unique_ptr<FileLock>> lock_database(FileSystem& files, const std::st
   if (std::none_of(present->begin(), present->end(), is_ours))
     return Error{ErrorCode::not_found,
                  directory + ": contains no database files; specify the database directory"};
-  if (!files.exists(lock_path(directory))) return std::unique_ptr<FileLock>();
+  if (!files.exists(lock_path(directory))) return pin;
   auto lock = files.lock(lock_path(directory));
   if (!lock && lock.error().code == ErrorCode::denied)
     return Error{ErrorCode::denied,
                  directory + ": in use by a running node; stop the node and try again"};
-  return lock;
+  if (!lock) return lock.error();
+  return make_directory_pin(std::move(*pin), std::move(*lock));
 }
 
 }  // namespace ouro::engine

@@ -22,7 +22,7 @@ constexpr std::size_t replaced_size_max = properties_size_max / 4;
 }  // namespace
 
 Result<std::unique_ptr<TableBuilder>> TableBuilder::create(const TableStore& store, Target target) {
-  auto file = store.files.create(table_path(store.directory, target.number));
+  auto file = store.files.create_new(table_path(store.directory, target.number));
   if (!file) return file.error();
   std::unique_ptr<TableBuilder> builder(new TableBuilder(store, target, std::move(*file)));
   TableHeader header;

@@ -74,7 +74,8 @@ Status ValueWriter::place(ValuePointer& pointer) {
     number_ = store_.next_number();
     seed_ = table_seed(store_.database_id, number_);
     paths_.push_back(value_path(store_.directory, number_));
-    auto created = store_.files.create(paths_.back());
+    auto created = store_.files.create_new(paths_.back());
+    if (name_was_taken(created)) paths_.pop_back();
     if (!created) return created.error();
     file_ = std::move(*created);
     buffer_ = encode(TableHeader{value_format_version, number_, store_.database_id});

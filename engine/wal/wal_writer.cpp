@@ -8,7 +8,7 @@ namespace ouro::engine {
 
 Result<std::unique_ptr<LogWriter>> LogWriter::create(FileSystem& files, const std::string& path,
                                                      const LogHeader& header) {
-  auto file = files.create(path);
+  auto file = files.create_new(path);
   if (!file) return file.error();
   if (Status written = (*file)->append(encode_log_header(header)); !written) return written.error();
   if (Status synced = (*file)->sync(); !synced) return synced.error();

@@ -95,8 +95,13 @@ FileDescriptor::~FileDescriptor() {
 }
 
 Result<FileDescriptor> open_file(const std::string& path, int flags) {
+  return open_file_at(AT_FDCWD, path.c_str(), flags, path);
+}
+
+Result<FileDescriptor> open_file_at(int directory, const char* name, int flags,
+                                    const std::string& path) {
   int number = -1;
-  do number = ::open(path.c_str(), flags | O_CLOEXEC, 0600);
+  do number = ::openat(directory, name, flags | O_CLOEXEC, 0600);
   while (number < 0 && errno == EINTR);
   if (number < 0) return system_error(errno, "open", path);
   return FileDescriptor(number);

@@ -24,6 +24,8 @@ class FileDescriptor {
   FileDescriptor& operator=(FileDescriptor&&) = delete;
 
   int get() const noexcept { return number_; }
+  /// Another owner closes it.
+  void release() noexcept { number_ = -1; }
 
  private:
   int number_;
@@ -31,6 +33,9 @@ class FileDescriptor {
 
 /// open(2) with close-on-exec, repeated when interrupted. New files get mode 0600.
 Result<FileDescriptor> open_file(const std::string& path, int flags);
+/// The same with openat(2). An error names `path`.
+Result<FileDescriptor> open_file_at(int directory, const char* name, int flags,
+                                    const std::string& path);
 
 /// Where room was set aside and appends follow each other without a sync, they go through a mapping
 /// of the file's end: a system call for each would take longer than all that leads to it.

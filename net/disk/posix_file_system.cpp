@@ -2,6 +2,7 @@
 
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "net/disk/directory_pins.hpp"
 #include "net/disk/posix_file.hpp"
 
 #include <dirent.h>
@@ -38,9 +39,10 @@ Result<struct stat> status_of(const FileDescriptor& file, const std::string& pat
   return status;
 }
 
-Result<struct stat> status_of(const std::string& path) {
+Result<struct stat> status_of(const ResolvedPath& at, int flags = AT_SYMLINK_NOFOLLOW) {
   struct stat status;
-  if (::lstat(path.c_str(), &status) != 0) return system_error(errno, "stat", path);
+  if (::fstatat(at.base(), at.name(), &status, flags) != 0)
+    return system_error(errno, "stat", at.path);
   return status;
 }
 
@@ -67,29 +69,54 @@ Status check_owner_and_mode(const std::string& path, const struct stat& status) 
   return {};
 }
 
-Status make_directory(const std::string& path) {
-  if (::mkdir(path.c_str(), directory_mode) != 0) return system_error(errno, "mkdir", path);
-  if (::chmod(path.c_str(), directory_mode) != 0) return system_error(errno, "chmod", path);
+Status make_directory(const ResolvedPath& at) {
+  if (::mkdirat(at.base(), at.name(), directory_mode) != 0)
+    return system_error(errno, "mkdir", at.path);
+  if (::fchmodat(at.base(), at.name(), directory_mode, 0) != 0)
+    return system_error(errno, "chmod", at.path);
   return {};
 }
 
-bool is_directory(const std::string& path) {
-  struct stat status;
-  return ::stat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode);
+bool is_directory(const ResolvedPath& at) {
+  const Result<struct stat> status = status_of(at, 0);
+  return status && S_ISDIR(status->st_mode);
+}
+
+Result<std::unique_ptr<WritableFile>> create_file(const ResolvedPath& at, int flags) {
+  // For reading too, without which its end could not be mapped.
+  Result<FileDescriptor> file = at.open(O_RDWR | O_CREAT | O_NOFOLLOW | flags);
+  if (!file) return file.error();
+  if (::fchmod(file->get(), file_mode) != 0) return system_error(errno, "chmod", at.path);
+  return std::unique_ptr<WritableFile>(
+      std::make_unique<PosixWritableFile>(at.path, std::move(*file)));
+}
+
+Result<std::uint64_t> free_space_of(int descriptor, const std::string& path) {
+  struct statvfs status;
+  if (::fstatvfs(descriptor, &status) != 0) return system_error(errno, "statvfs", path);
+  return static_cast<std::uint64_t>(status.f_bavail) * status.f_frsize;
 }
 
 }  // namespace
 
+PosixFileSystem::PosixFileSystem() : pins_(std::make_shared<DirectoryPins>()) {}
+
+Result<std::unique_ptr<FileLock>> PosixFileSystem::pin_directory(const std::string& path) {
+  return pins_->pin(path);
+}
+
+Status PosixFileSystem::verify_pins() { return pins_->verify(); }
+
 Result<std::unique_ptr<WritableFile>> PosixFileSystem::create(const std::string& path) {
-  // For reading too, without which its end could not be mapped.
-  Result<FileDescriptor> file = open_file(path, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW);
-  if (!file) return file.error();
-  if (::fchmod(file->get(), file_mode) != 0) return system_error(errno, "chmod", path);
-  return std::unique_ptr<WritableFile>(std::make_unique<PosixWritableFile>(path, std::move(*file)));
+  return create_file(pins_->resolve(path), O_TRUNC);
+}
+
+Result<std::unique_ptr<WritableFile>> PosixFileSystem::create_new(const std::string& path) {
+  return create_file(pins_->resolve(path), O_EXCL);
 }
 
 Result<std::unique_ptr<RandomFile>> PosixFileSystem::open(const std::string& path) {
-  Result<FileDescriptor> file = open_file(path, O_RDONLY | O_NOFOLLOW);
+  Result<FileDescriptor> file = pins_->resolve(path).open(O_RDONLY | O_NOFOLLOW);
   if (!file) return file.error();
   const Result<struct stat> status = status_of(*file, path);
   if (!status) return status.error();
@@ -113,16 +140,22 @@ Result<std::string> PosixFileSystem::read_file(const std::string& path) {
 }
 
 Result<std::uint64_t> PosixFileSystem::file_size(const std::string& path) {
-  const Result<struct stat> status = status_of(path);
+  const Result<struct stat> status = status_of(pins_->resolve(path));
   if (!status) return status.error();
   return static_cast<std::uint64_t>(status->st_size);
 }
 
-bool PosixFileSystem::exists(const std::string& path) { return status_of(path).has_value(); }
+bool PosixFileSystem::exists(const std::string& path) {
+  return status_of(pins_->resolve(path)).has_value();
+}
 
 Result<std::vector<std::string>> PosixFileSystem::list(const std::string& directory) {
-  const std::unique_ptr<DIR, int (*)(DIR*)> stream(::opendir(directory.c_str()), ::closedir);
+  const ResolvedPath at = pins_->resolve(directory);
+  FileDescriptor opened(::openat(at.base(), at.name(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (opened.get() < 0) return system_error(errno, "list", directory);
+  const std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(opened.get()), ::closedir);
   if (!stream) return system_error(errno, "list", directory);
+  opened.release();
   std::vector<std::string> names;
   while (true) {
     errno = 0;
@@ -137,50 +170,56 @@ Result<std::vector<std::string>> PosixFileSystem::list(const std::string& direct
 }
 
 Status PosixFileSystem::create_directory(const std::string& path) {
-  if (is_directory(path)) return {};
+  const ResolvedPath at = pins_->resolve(path);
+  if (is_directory(at)) return {};
   const std::string parent = directory_of(path);
-  if (parent != path && !is_directory(parent))
+  if (parent != path && !is_directory(pins_->resolve(parent)))
     if (const Status created = create_directory(parent); !created) return created.error();
-  if (const Status made = make_directory(path); !made) {
-    if (made.error().code == ErrorCode::exists && is_directory(path)) return {};  // someone else's
+  if (const Status made = make_directory(at); !made) {
+    if (made.error().code == ErrorCode::exists && is_directory(at)) return {};  // someone else's
     return made.error();
   }
   Status synced = sync_directory(parent);
   if (synced || synced.error().code != ErrorCode::denied) return synced;
   // A parent without read permission cannot be opened for fsync.
-  const Result<FileDescriptor> made = open_file(path, O_RDONLY | O_DIRECTORY);
+  const Result<FileDescriptor> made = at.open(O_RDONLY | O_DIRECTORY);
   if (!made) return made.error();
   if (::syncfs(made->get()) != 0) return system_error(errno, "sync", path);
   return {};
 }
 
 Status PosixFileSystem::remove(const std::string& path) {
-  if (::unlink(path.c_str()) == 0) return {};
+  const ResolvedPath at = pins_->resolve_entry(path);
+  if (::unlinkat(at.base(), at.name(), 0) == 0) return {};
   if (errno != EISDIR) return system_error(errno, "remove", path);
-  if (::rmdir(path.c_str()) != 0) return system_error(errno, "remove", path);
+  if (::unlinkat(at.base(), at.name(), AT_REMOVEDIR) != 0)
+    return system_error(errno, "remove", path);
   return {};
 }
 
 Status PosixFileSystem::rename(const std::string& from, const std::string& to) {
-  if (::rename(from.c_str(), to.c_str()) != 0)
+  const ResolvedPath source = pins_->resolve_entry(from), target = pins_->resolve_entry(to);
+  if (::renameat(source.base(), source.name(), target.base(), target.name()) != 0)
     return system_error(errno, "rename", from + " to " + to);
   return {};
 }
 
 Status PosixFileSystem::link(const std::string& from, const std::string& to) {
-  if (::link(from.c_str(), to.c_str()) != 0) return system_error(errno, "link", from + " to " + to);
+  const ResolvedPath source = pins_->resolve_entry(from), target = pins_->resolve_entry(to);
+  if (::linkat(source.base(), source.name(), target.base(), target.name(), 0) != 0)
+    return system_error(errno, "link", from + " to " + to);
   return {};
 }
 
 Status PosixFileSystem::sync_directory(const std::string& path) {
-  const Result<FileDescriptor> directory = open_file(path, O_RDONLY | O_DIRECTORY);
+  const Result<FileDescriptor> directory = pins_->resolve(path).open(O_RDONLY | O_DIRECTORY);
   if (!directory) return directory.error();
   if (::fsync(directory->get()) != 0) return system_error(errno, "sync", path);
   return {};
 }
 
 Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const std::string& path) {
-  Result<FileDescriptor> file = open_file(path, O_RDWR | O_CREAT | O_NOFOLLOW);
+  Result<FileDescriptor> file = pins_->resolve(path).open(O_RDWR | O_CREAT | O_NOFOLLOW);
   if (!file) return file.error();
   // flock belongs to this opening of the file, so a second lock in this process is kept out too.
   int outcome = 0;
@@ -195,16 +234,16 @@ Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const std::string& path)
 }
 
 Status PosixFileSystem::check_private(const std::string& directory) {
-  struct stat status;
-  if (::stat(directory.c_str(), &status) != 0) return system_error(errno, "stat", directory);
-  if (!S_ISDIR(status.st_mode))
+  const Result<struct stat> status = status_of(pins_->resolve(directory), 0);
+  if (!status) return status.error();
+  if (!S_ISDIR(status->st_mode))
     return Error{ErrorCode::invalid_argument, directory + " is not a directory"};
-  if (const Status fits = check_owner_and_mode(directory, status); !fits) return fits.error();
+  if (const Status fits = check_owner_and_mode(directory, *status); !fits) return fits.error();
   const auto names = list(directory);
   if (!names) return names.error();
   for (const std::string& name : *names) {
     const std::string path = directory + "/" + name;
-    const Result<struct stat> entry = status_of(path);
+    const Result<struct stat> entry = status_of(pins_->resolve(path));
     if (!entry) return entry.error();
     if (S_ISLNK(entry->st_mode))
       return Error{ErrorCode::denied, path + " is a symbolic link: move the file itself here"};
@@ -214,9 +253,12 @@ Status PosixFileSystem::check_private(const std::string& directory) {
 }
 
 Result<std::uint64_t> PosixFileSystem::free_space(const std::string& path) {
-  struct statvfs status;
-  if (::statvfs(path.c_str(), &status) != 0) return system_error(errno, "statvfs", path);
-  return static_cast<std::uint64_t>(status.f_bavail) * status.f_frsize;
+  const ResolvedPath at = pins_->resolve(path);
+  // A database also measures its space while the process is out of descriptors.
+  if (at.pinned && at.relative == ".") return free_space_of(at.base(), path);
+  const Result<FileDescriptor> file = at.open(O_PATH);
+  if (!file) return file.error();
+  return free_space_of(file->get(), path);
 }
 
 }  // namespace ouro::net

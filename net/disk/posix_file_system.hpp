@@ -5,11 +5,18 @@
 
 namespace ouro::net {
 
+class DirectoryPins;
+
 /// Files are opened without following a link in their last part, closed on exec, and private to the
 /// user whatever the umask says. Interrupted and partial calls are carried on. Safe to use from any
 /// thread.
 class PosixFileSystem final : public FileSystem {
  public:
+  PosixFileSystem();
+  /// Copies share their pinned directories. A move is a copy, so its source stays usable.
+  PosixFileSystem(const PosixFileSystem&) = default;
+  PosixFileSystem& operator=(const PosixFileSystem&) = default;
+
   Result<std::unique_ptr<WritableFile>> create(const std::string& path) override;
   Result<std::unique_ptr<RandomFile>> open(const std::string& path) override;
   Result<std::string> read_file(const std::string& path) override;
@@ -25,6 +32,12 @@ class PosixFileSystem final : public FileSystem {
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override;
   Status check_private(const std::string& directory) override;
   Result<std::uint64_t> free_space(const std::string& path) override;
+  Result<std::unique_ptr<WritableFile>> create_new(const std::string& path) override;
+  Result<std::unique_ptr<FileLock>> pin_directory(const std::string& path) override;
+  Status verify_pins() override;
+
+ private:
+  std::shared_ptr<DirectoryPins> pins_;
 };
 
 }  // namespace ouro::net

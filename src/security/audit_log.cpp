@@ -158,7 +158,9 @@ Status AuditLog::begin_segment() {
   // evicted. A name that has had records is not reused, since an archive may hold a file of it.
   const bool reuse = newest > last_written_ && segments_.back().bytes == 0;
   if (!reuse) segments_.push_back({std::max(last_written_, newest) + 1, 0});
-  Result<std::unique_ptr<WritableFile>> file = files_.create(path_of(segments_.back().number));
+  const std::string path = path_of(segments_.back().number);
+  Result<std::unique_ptr<WritableFile>> file =
+      reuse ? files_.create(path) : files_.create_new(path);
   if (!file) return file.error();
   file_ = *std::move(file);
   return options_.sync ? files_.sync_directory(options_.directory) : Status();

@@ -7,6 +7,7 @@ engine_tests = files(
   'current_state_test.cpp',
   'db_compaction_test.cpp',
   'db_test.cpp',
+  'directory_test.cpp',
   'fault_paths_test.cpp',
   'fault_sweep_test.cpp',
   'memtable_test.cpp',

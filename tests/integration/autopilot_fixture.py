@@ -27,6 +27,8 @@ int statvfs64(const char* path, struct statvfs64* disk) {
   return 0;
 }
 int statvfs(const char* path, struct statvfs* disk) { return statvfs64(path, (struct statvfs64*)disk); }
+int fstatvfs64(int file, struct statvfs64* disk) { return statvfs64("", disk); }
+int fstatvfs(int file, struct statvfs* disk) { return statvfs("", disk); }
 int fdatasync(int file) {
   while (access(getenv("HANGING"), F_OK) == 0) usleep(50000);
   return syscall(SYS_fdatasync, file);

@@ -2,7 +2,9 @@
 """`ouro engine`: the files of a node that is stopped, looked at, checked and repaired."""
 import base64
 import json
+import os
 import pathlib
+import pty
 import shutil
 import signal
 import subprocess
@@ -90,6 +92,22 @@ class Engine(unittest.TestCase):
         self.assertGreater(report["entries"], 40)
         self.assertIn(b"nothing to repair", self.engine("repair").stdout)
         self.assertFalse((self.data / "lost").exists())
+
+    def test_repair_changes_nothing_if_the_directory_is_replaced_during_the_question(self):
+        (self.data / "CURRENT").write_text("corrupt")
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        with subprocess.Popen([cluster.OURO, "engine", "repair", self.data], stdin=terminal,
+                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as repair:
+            while repair.stderr.read(1) not in (b"?", b""):
+                pass
+            covered = self.data.rename(self.node_directory / "covered")
+            shutil.copytree(covered, self.data)
+            os.write(keyboard, b"yes\n")
+            self.assertIn(b"no longer names the directory", repair.communicate(timeout=60)[1])
+        self.assertNotEqual(repair.returncode, 0)
+        self.assertEqual([(each / "CURRENT").read_text() for each in (covered, self.data)], ["corrupt"] * 2)
 
     def test_stats_tell_tables_and_log(self):
         stats = self.json("stats")

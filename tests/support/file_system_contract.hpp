@@ -144,11 +144,60 @@ inline void check_names(FileSystem& files, const std::string& root) {
   }
 }
 
+inline void check_pins(FileSystem& files, const std::string& root) {
+  const std::string path = root + "/node", volume = root + "/node-volume";
+  SECTION("only a directory can be pinned") {
+    CHECK(files.pin_directory(path).error().code == ErrorCode::not_found);
+    write_file(files, path, "x");
+    CHECK_FALSE(files.pin_directory(path));
+  }
+  SECTION("paths lead into a pinned directory after another has taken its place") {
+    REQUIRE(files.create_directory(path + "/db"));
+    REQUIRE(files.create_directory(volume + "/db"));
+    const std::string db = path + "/db";
+    auto pin = files.pin_directory(db + "/");
+    REQUIRE(pin);
+    write_file(files, db + "2", "beside it");
+    write_file(files, volume + "/db/file", "volume");
+    CHECK(files.verify_pins());
+    REQUIRE(files.rename(path, root + "/covered"));
+    CHECK_FALSE(files.verify_pins());
+    REQUIRE(files.rename(volume, path));
+    CHECK(files.verify_pins().error().message.find(db) != std::string::npos);
+
+    CHECK_FALSE(files.exists(db + "/file"));
+    CHECK_FALSE(files.remove(db + "/file"));
+    CHECK(replace_file(files, db + "/file", "own"));
+    CHECK(files.create_directory(db + "/a/b"));
+    CHECK(files.pin_directory(db + "/a"));
+    CHECK(files.link(db + "/file", db + "/a/link"));
+    CHECK(files.create_new(db + "/new"));
+    CHECK(files.lock(db + "/LOCK"));
+    CHECK(files.check_private(db + "/a"));
+    CHECK(files.free_space(db + "/a"));
+    CHECK(*files.read_file(db + "/file") == "own");
+    CHECK(*files.file_size(db + "/file") == 3);
+    CHECK(*files.list(db) == std::vector<std::string>{"LOCK", "a", "file", "new"});
+
+    pin->reset();
+    CHECK(files.verify_pins());
+    CHECK(files.list(db)->size() == 1);
+    CHECK(*files.read_file(db + "/file") == "volume");
+    CHECK(*files.read_file(root + "/covered/db/a/link") == "own");
+  }
+}
+
 /// `root` is an existing empty directory. Call it from a TEST_CASE.
 inline void check_file_system_contract(FileSystem& files, const std::string& root) {
   check_writing(files, root);
   check_reading(files, root);
   check_names(files, root);
+  check_pins(files, root);
+  SECTION("exclusive creation keeps an existing file") {
+    write_file(files, root + "/file", "old");
+    CHECK(files.create_new(root + "/file").error().code == ErrorCode::exists);
+    CHECK(*files.read_file(root + "/file") == "old");
+  }
   SECTION("a lock keeps others out until it is gone") {
     auto held = files.lock(root + "/LOCK");
     REQUIRE(held);

@@ -38,6 +38,9 @@ bool show(const EngineCommand& command, const engine::RepairReport& report) {
 }  // namespace
 
 int run_repair(FileSystem& files, const EngineCommand& command) {
+  // Only the directory whose plan was confirmed may be changed.
+  const auto pin = files.pin_directory(command.directory);
+  if (!pin) return tell_engine_error(files, command, pin.error());
   engine::RepairOptions options = options_of(command);
   options.dry_run = true;
   const auto plan = engine::repair(files, command.directory, options);
@@ -48,6 +51,8 @@ int run_repair(FileSystem& files, const EngineCommand& command) {
   if (is_last) return done;
   if (!command.yes)
     if (const auto code = refusal("Repair the database?")) return *code;
+  if (const Status same = files.verify_pins(); !same)
+    return tell_engine_error(files, command, same.error());
   options.dry_run = false;
   const auto report = engine::repair(files, command.directory, options);
   if (!report) return tell_engine_error(files, command, report.error());

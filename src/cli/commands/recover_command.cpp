@@ -41,6 +41,7 @@ int fail(const Error& error, const std::string& hint = "") {
 /// A node's metadata database, opened as the node itself does: refused while it runs.
 struct Meta {
   net::PosixFileSystem disk;
+  std::unique_ptr<FileLock> pin;
   std::optional<engine::EncryptedFileSystem> files;
   net::ThreadLane lane{"meta", net::LaneClass::foreground};
   std::unique_ptr<engine::Db> db;
@@ -51,6 +52,9 @@ struct Meta {
           ErrorCode::not_found,
           directory +
               " is not a node's data directory: pass the path that the node uses as --data-dir"};
+    auto pinned = disk.pin_directory(directory);
+    if (!pinned) return pinned.error();
+    pin = std::move(*pinned);
     const auto keys = server::load_master_keys(source.or_from_environment());
     if (!keys) return Error{ErrorCode::denied, keys.error().message};
     if (Status checked = node::check_node_keys(disk, directory, **keys); !checked) return checked;
@@ -108,27 +112,31 @@ void advise(const RecoverCommand& command) {
 }
 
 /// Nothing if it may go on.
-std::optional<int> refused(const RecoverCommand& command, const std::string& question) {
-  return command.yes ? std::nullopt : refusal(question);
+std::optional<int> refused(const RecoverCommand& command, Meta& meta, const std::string& question) {
+  if (!command.yes)
+    if (const auto code = refusal(question)) return code;
+  if (const Status same = meta.disk.verify_pins(); !same) return fail(same.error());
+  return std::nullopt;
 }
 
-int lead(const RecoverCommand& command, engine::Db& meta, const node::Standing& standing) {
+int lead(const RecoverCommand& command, Meta& meta, const node::Standing& standing) {
   if (const Status may = node::may_take_over(standing, command.from_backup); !may)
     return fail(may.error());
   if (!command.json) say_lines(standing_text(standing));
-  const auto code =
-      refused(command, command.from_backup
-                           ? "All changes since the backups are discarded. Does this backup have "
-                             "the highest position?"
-                           : "Metadata changes that only the lost voters stored are discarded. "
-                             "Does this survivor have the highest position?");
+  const auto code = refused(
+      command, meta,
+      command.from_backup ? "All changes since the backups are discarded. Does this backup have "
+                            "the highest position?"
+                          : "Metadata changes that only the lost voters stored are discarded. "
+                            "Does this survivor have the highest position?");
   if (code) return *code;
   if (command.from_backup)
-    if (const Status accepted = node::accept_backup(meta); !accepted) return fail(accepted.error());
+    if (const Status accepted = node::accept_backup(*meta.db); !accepted)
+      return fail(accepted.error());
   net::SystemRandom random;
   raft::GroupId group = 0;
   while (group == 0 || group == standing.log.group) group = random.next();
-  const auto taken = node::take_over(meta, group, command.from_backup);
+  const auto taken = node::take_over(*meta.db, group, command.from_backup);
   if (!taken) return fail(taken.error());
   const std::string token = takeover_text(*taken);
   if (command.json) return print(fmt::format("{{\"led\":true,\"follow\":\"{}\"}}\n", token));
@@ -144,7 +152,7 @@ int lead(const RecoverCommand& command, engine::Db& meta, const node::Standing& 
   return printed;
 }
 
-int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing& standing) {
+int follow(const RecoverCommand& command, Meta& meta, const node::Standing& standing) {
   const Result<node::Takeover> leader = parse_takeover(command.follow);
   if (!leader) return fail(leader.error());
   const Status may = node::may_wait_for(standing, *leader, command.accept_log_loss);
@@ -153,10 +161,11 @@ int follow(const RecoverCommand& command, engine::Db& meta, const node::Standing
                                  ? "pass --accept-log-loss to follow it anyway"
                                  : "");
   if (!command.json) say_lines(standing_text(standing));
-  if (const auto code = refused(command, "Discard this node's metadata log?")) return *code;
+  if (const auto code = refused(command, meta, "Discard this node's metadata log?")) return *code;
   if (command.from_backup)
-    if (const Status accepted = node::accept_backup(meta); !accepted) return fail(accepted.error());
-  const Status waits = node::wait_for(meta, *leader, command.accept_log_loss);
+    if (const Status accepted = node::accept_backup(*meta.db); !accepted)
+      return fail(accepted.error());
+  const Status waits = node::wait_for(*meta.db, *leader, command.accept_log_loss);
   if (!waits) return fail(waits.error());
   if (command.json) return print("{\"follows\":true}\n");
   say(command.from_backup ? "This node will copy the metadata from the new leader. Start all nodes "
@@ -173,8 +182,8 @@ int run_recover_command(const RecoverCommand& command) {
     return fail(opened.error());
   const Result<node::Standing> standing = node::look(*meta.db);
   if (!standing) return fail(standing.error());
-  if (command.lead) return lead(command, *meta.db, *standing);
-  if (!command.follow.empty()) return follow(command, *meta.db, *standing);
+  if (command.lead) return lead(command, meta, *standing);
+  if (!command.follow.empty()) return follow(command, meta, *standing);
   if (command.json) return print(standing_json(*standing) + "\n");
   const int printed = print(standing_text(*standing));
   if (printed == done) advise(command);

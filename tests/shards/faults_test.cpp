@@ -98,6 +98,36 @@ TEST_CASE("a replica that lost its state does not help a stale one to lead", "[S
   cluster.check_counters();
 }
 
+TEST_CASE("a replica on a volume that was away does not help a stale one to lead", "[S-59]") {
+  ShardCluster cluster(5);
+  REQUIRE(cluster.create(1).has_value());
+  const NodeId holder = cluster.leader(), stale = cluster.any(holder);
+  const NodeId late{6 - to_integer(holder) - to_integer(stale)};
+  const auto toggle_volume = [&] {
+    cluster.sim.kill(late);
+    cluster.sim.machine(late).disk().exchange_directories(directory, "/data0/hidden");
+    cluster.sim.start(late);
+  };
+  toggle_volume();
+  // The second time, the covered directory is the one that returns.
+  for (const char* const value : {"first", "second"}) {
+    cluster.work(10s);
+    REQUIRE(cluster.settle());
+    cluster.sim.kill(stale);
+    cluster.work(3s);
+    cluster.put("key", value);
+    cluster.sim.kill(holder);
+    toggle_volume();
+    cluster.sim.start(stale);
+    cluster.work(15s);
+    CHECK(cluster.shards().at(0).state == ShardState::unavailable);
+    restart(cluster, holder);
+    REQUIRE(cluster.settle());
+    CHECK(cluster.get("key") == value);
+  }
+  cluster.check_counters();
+}
+
 TEST_CASE("a replica whose log was rolled back is readmitted and votes again", "[S-59]") {
   ShardCluster cluster(6);
   REQUIRE(cluster.create(1).has_value());

@@ -346,6 +346,14 @@ Result<std::set<ShardId>> stored_replicas(engine::Db& db) {
   return ids;
 }
 
+bool may_hold_promises(engine::Db& db, std::uint64_t promises) {
+  const Result<std::set<ShardId>> ids = stored_replicas(db);
+  return !ids || std::ranges::any_of(*ids, [&](ShardId id) {
+    const auto header = log_record(db, id, replica_header_key, decode_replica_header);
+    return header ? header->disk.promises == promises : header.error().code != ErrorCode::not_found;
+  });
+}
+
 Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch) {
   const auto header = log_record(db, id, replica_header_key, decode_replica_header);
   const auto applied = log_record(db, id, applied_state_key, decode_applied_state);

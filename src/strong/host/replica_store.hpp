@@ -57,6 +57,8 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
 
 /// The replicas of which anything is stored.
 Result<std::set<ShardId>> stored_replicas(engine::Db& db);
+/// Whether a stored replica has `promises` in its header, or may have because it is unreadable.
+bool may_hold_promises(engine::Db& db, std::uint64_t promises);
 /// Deletes the replica unless it has seen a later epoch than `epoch`. Returns whether it did.
 Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch);
 /// engine::discard_range(), which is skipped if the range is empty already.

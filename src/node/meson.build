@@ -46,6 +46,7 @@ node_units = {
     'strong/strong_loops.cpp',
     'strong/strong_supervisor.cpp',
     'upkeep/corruption_repair.cpp',
+    'upkeep/directory_monitor.cpp',
     'upkeep/disk_monitor.cpp',
     'upkeep/encryption_manager.cpp',
     'upkeep/key_rotation.cpp',

@@ -32,6 +32,7 @@
 #include "node/standing_faults.hpp"
 #include "node/storage.hpp"
 #include "node/strong/strong_supervisor.hpp"
+#include "node/upkeep/directory_monitor.hpp"
 #include "node/upkeep/storage_supervisor.hpp"
 #include "node/usage_monitor.hpp"
 #include "node/worker_reports.hpp"
@@ -72,6 +73,8 @@ class Node::Impl {
         reader_(*storage_.data, *storage_.read_lanes),
         hint_reader_(*storage_.data, *storage_.read_lanes, *storage_.transfer_lane),
         supervisor_(world_.control(), storage_, config_),
+        directory_monitor_({world_.control(), world_.files(), *storage_.scrub_lane,
+                            [this](Error why) { fail(std::move(why)); }}),
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
     log_worker_events(world_);
@@ -133,13 +136,18 @@ class Node::Impl {
     }
   }
 
+  void fail(Error why) {
+    if (failed_ && !closing_) failed_(std::move(why));
+  }
+
   Task<void> live() {
+    directory_monitor_.start();
     supervisor_.start();
     Status begun = co_await begin();
     // What a database says that has failed. To others it means that this node left as it was asked.
     if (!begun && !closing_ && begun.error().code == ErrorCode::closed)
       begun = Error{ErrorCode::io, begun.error().message};
-    if (!begun && failed_ && !closing_) failed_(begun.error());
+    if (!begun) fail(begun.error());
     begun_ = std::move(begun);
   }
 
@@ -175,9 +183,7 @@ class Node::Impl {
     if (!listening) co_return listening.error();
     co_await world_.start(identity_->node);
 
-    const auto failed = [this](Error why) {
-      if (failed_ && !closing_) failed_(std::move(why));
-    };
+    const auto failed = [this](Error why) { fail(std::move(why)); };
     hint_reader_.changed(1);  // nobody has looked yet whether there are any
     control_ = std::make_unique<Control>(Control::Parts{world_, storage_, hint_reader_, config_,
                                                         *identity_, run_, bootstrapper_ != nullptr},
@@ -490,6 +496,7 @@ class Node::Impl {
     co_await nursery_.close();
     if (self_check_) co_await self_check_->close();
     co_await supervisor_.close();
+    co_await directory_monitor_.close();
     if (scrub_) co_await scrub_->close();
     if (usage_monitor_) co_await on_executor(world_.loop(0).executor(), usage_monitor_->close());
     if (observatory_) {
@@ -538,6 +545,7 @@ class Node::Impl {
   std::optional<UsageMonitor> usage_monitor_;
   std::optional<SelfCheck> self_check_;
   StorageSupervisor supervisor_;
+  DirectoryMonitor directory_monitor_;
   std::optional<Status> begun_;
   bool settled_ = false;  // it was ready once
   bool closing_ = false;
@@ -546,9 +554,8 @@ class Node::Impl {
 
 Result<std::unique_ptr<Node>> Node::open(World& world, NodeConfig config,
                                          std::function<void(Error)> failed) {
-  if (const Status prepared = prepare_rejoin(world.files(), config); !prepared)
-    return prepared.error();
-  Result<Storage> storage = Storage::open(world, config);
+  Result<Storage> storage =
+      Storage::open(world, config, [&] { return prepare_rejoin(world.files(), config); });
   if (!storage) return storage.error();
   if (const Status settled = settle_founding(config, *storage); !settled) return settled.error();
   if (const Status checked = check_config(config, *storage); !checked) return checked.error();

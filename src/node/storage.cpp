@@ -34,14 +34,32 @@ bool is_written_by_deletes(engine::TableId table, std::string_view value) {
   return object && std::ranges::all_of(object->live, &kv::Sibling::removed);
 }
 
+Result<std::unique_ptr<FileLock>> create_and_pin(FileSystem& files, const std::string& directory) {
+  if (const Status made = files.create_directory(directory); !made) return made.error();
+  // The directory's own name must last as long as what is acknowledged inside of it.
+  // A parent that this user may not read, or that does not support fsync, is the operator's.
+  if (const Status synced = files.sync_directory(directory_of(directory));
+      !synced && synced.error().code != ErrorCode::denied &&
+      synced.error().code != ErrorCode::invalid_argument)
+    return synced.error();
+  return files.pin_directory(directory);
+}
+
 /// Checks the keys of all databases before any is opened, so that a wrong key changes nothing.
-Status unlock_storage(Storage& storage, World& world, const NodeConfig& config) {
+Status unlock_storage(Storage& storage, World& world, const NodeConfig& config,
+                      const std::function<Status()>& prepare) {
   storage.files = storage.disk = &world.files();
-  if (!config.load_master_keys) return check_node_keys(world.files(), config.directory, Keyring());
-  Result<std::shared_ptr<const Keyring>> keys = config.load_master_keys();
+  Result<std::shared_ptr<const Keyring>> keys = std::make_shared<const Keyring>();
+  if (config.load_master_keys) keys = config.load_master_keys();
   if (!keys) return keys.error();
+  auto pin = create_and_pin(world.files(), config.directory);
+  if (!pin) return pin.error();
+  storage.pin = std::move(*pin);
+  if (prepare)
+    if (Status prepared = prepare(); !prepared) return prepared;
   if (Status checked = check_node_keys(world.files(), config.directory, **keys); !checked)
     return checked;
+  if (!config.load_master_keys) return {};
   storage.encrypted = std::make_shared<engine::EncryptedFileSystem>(world.files(), *std::move(keys),
                                                                     world.loop(0).random());
   storage.files = storage.encrypted.get();
@@ -75,18 +93,12 @@ Result<std::unique_ptr<engine::Db>> open_meta(FileSystem& files, const std::stri
   return engine::Db::open(std::move(meta), files, {commit, background, background});
 }
 
-Result<Storage> Storage::open(World& world, const NodeConfig& config) {
+Result<Storage> Storage::open(World& world, const NodeConfig& config,
+                              const std::function<Status()>& prepare) {
   Storage storage;
-  if (const Status unlocked = unlock_storage(storage, world, config); !unlocked)
+  if (const Status unlocked = unlock_storage(storage, world, config, prepare); !unlocked)
     return unlocked.error();
   FileSystem& files = *storage.files;
-  if (const Status made = files.create_directory(config.directory); !made) return made.error();
-  // The directory's own name must last as long as what is acknowledged inside of it.
-  // A parent that this user may not read, or that does not support fsync, is the operator's.
-  if (const Status synced = files.sync_directory(directory_of(config.directory));
-      !synced && synced.error().code != ErrorCode::denied &&
-      synced.error().code != ErrorCode::invalid_argument)
-    return synced.error();
 
   storage.commit_lane = world.make_lane("commit");
   storage.flush_lane = world.make_lane("flush");

@@ -33,7 +33,9 @@ Result<std::unique_ptr<engine::Db>> open_meta(FileSystem& files, const std::stri
 
 /// Metadata has a database of its own, so that it never waits for data nor pins its log.
 struct Storage {
-  static Result<Storage> open(World& world, const NodeConfig& config);
+  /// Calls `prepare` once the directory is pinned, before any database is read.
+  static Result<Storage> open(World& world, const NodeConfig& config,
+                              const std::function<Status()>& prepare = nullptr);
 
   /// Whether new files are encrypted. Any thread.
   bool encrypts() const;
@@ -42,6 +44,8 @@ struct Storage {
   /// The lane that writes the log of an open database. On the control loop.
   Lane& commit_lane_of(std::string_view name) const;
 
+  /// Of the node's directory. First, so that it outlives everything that writes there.
+  std::unique_ptr<FileLock> pin;
   /// Every database must be opened through this: `encrypted` if there is one, else `disk`.
   FileSystem* files = nullptr;
   FileSystem* disk = nullptr;

@@ -30,6 +30,7 @@ core_tests = [
   'topology',
   'types',
   'value_files',
+  'volume',
   'watch',
   'workers',
 ]

@@ -2,6 +2,7 @@
 // Nodes also join, retire, vanish and are replaced. At most one disk loses data, and then no write
 // has w=1, so waiting would keep every acknowledged write: in the end all machines return, and all
 // writes must be there.
+#include "node/recovery.hpp"
 #include "sim/clock_faults.hpp"
 #include "tests/node/autopilot_stage.hpp"
 #include "tests/node/check_log.hpp"
@@ -21,7 +22,7 @@ using cluster::AutoAction;
 constexpr int rounds = 2;
 constexpr Duration round_time = 14s;
 
-enum class DataLoss : std::uint8_t { none, corruption, wipe };
+enum class DataLoss : std::uint8_t { none, corruption, wipe, late_mount };
 
 DataLoss data_loss_of(std::uint64_t seed) {
   if (seed % 7 == 3) return DataLoss::corruption;
@@ -45,8 +46,8 @@ SimClusterOptions shape_of(std::uint64_t seed, Random& random) {
 
 class Run {
  public:
-  explicit Run(std::uint64_t seed)
-      : loss_(data_loss_of(seed)),
+  Run(std::uint64_t seed, DataLoss loss)
+      : loss_(loss),
         random_(seed),
         fault_random_(~seed),
         stage_(seed, shape_of(seed, random_), static_cast<std::uint32_t>(1 + seed / 5 % 3)) {}
@@ -56,12 +57,14 @@ class Run {
       stage_.start_clients(round_time, random_.one_in(3) ? weakest_terms() : "");
       storm();
     }
+    if (unmounted_) toggle_volume(*late_machine_);
     await_rest();
     // A retirement may need the removed nodes back.
     for (const auto& [node, out] : stage_.state().autopilot.out)
       grows_ =
           grows_ || (out.reason == cluster::OutReason::retired && !is_out(stage_.state(), node));
     bring_back();
+    if (late_machine_) find_covered_member(*late_machine_);
     remove_wiped_member();
     await_healing();
     stage_.verify();
@@ -141,6 +144,7 @@ class Run {
     if (fault_random_.one_in(4)) schedule(1, &Run::stall_disk);
     if (loss_ == DataLoss::corruption) schedule(4, &Run::corrupt);
     if (loss_ == DataLoss::wipe) schedule(1, &Run::wipe);
+    if (loss_ == DataLoss::late_mount) schedule(1, &Run::toggle_volume);
     return life;
   }
 
@@ -172,6 +176,25 @@ class Run {
     stage_.mount(at, "/empty");
     stage_.start(at);
     note("wipe", at);
+  }
+
+  /// The volume goes in the first round, and returns in the second.
+  void toggle_volume(NodeId candidate) {
+    late_machine_ = late_machine_.value_or(candidate);
+    unmounted_ = !unmounted_;
+    stage_.toggle_volume(*late_machine_);
+    note(unmounted_ ? "unmount" : "mount", *late_machine_);
+  }
+
+  /// A member that joined from the covered directory never returns, like a wiped one.
+  void find_covered_member(NodeId at) {
+    if (cluster_.running(at)) cluster_.kill(at);
+    stage_.toggle_volume(at);
+    cluster_.offline(at, [this](engine::Db& meta) {
+      if (const Result<Standing> standing = look(meta)) wiped_member_ = standing->identity.node;
+    });
+    stage_.toggle_volume(at);
+    stage_.start(at);
   }
 
   /// As an operator does if the autopilot refuses to remove the wiped member although all others
@@ -263,12 +286,36 @@ class Run {
   // A node that joins doubles the arcs, which triples the cost of a run.
   bool grows_ = random_.one_in(5);
   std::map<NodeId, NodeId> gone_;  // machine, member
-  std::optional<NodeId> corrupted_machine_;
+  std::optional<NodeId> corrupted_machine_, late_machine_;
+  bool unmounted_ = false;
   NodeId wiped_member_{};
   CheckLog faults_{cluster_.clock()};
   Instant unhealed_at_{};
   std::vector<std::string> story_;
 };
+
+void play_and_report(Run& run, Seeds& seeds, std::uint64_t seed) {
+  std::vector<std::string> wrong;
+  try {
+    run.play();
+  } catch (const std::runtime_error& error) {
+    wrong.emplace_back(error.what());
+  }
+  std::ranges::copy(run.stage().history(), std::back_inserter(run.story()));
+  seeds.report(seed, wrong, run.story());
+}
+
+TEST_CASE("a volume that is away for a while loses no write", "[autopilot-sim]") {
+  Seeds seeds(10, 2);
+  std::size_t acknowledged = 0;
+  for (const std::uint64_t seed : seeds) {
+    CAPTURE(seed);
+    Run run(seed, DataLoss::late_mount);
+    play_and_report(run, seeds, seed);
+    acknowledged += run.stage().acknowledged();
+  }
+  CHECK(acknowledged > 0);
+}
 
 TEST_CASE("the autopilot loses no acknowledged write, and the cluster heals", "[autopilot-sim]") {
   Seeds seeds(100, 10);
@@ -278,20 +325,13 @@ TEST_CASE("the autopilot loses no acknowledged write, and the cluster heals", "[
   CheckCounts faults;
   for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
-    Run run(seed);
-    std::vector<std::string> wrong;
-    try {
-      run.play();
-    } catch (const std::runtime_error& error) {
-      wrong.emplace_back(error.what());
-    }
+    Run run(seed, data_loss_of(seed));
+    play_and_report(run, seeds, seed);
     faults += run.faults();
     acknowledged += run.stage().acknowledged();
     for (const AutoAction action : {join, out, restore, AutoAction::rename, replace, retire,
                                     AutoAction::remove, double_arcs, mark, unmark})
       actions[action] += run.stage().count(action);
-    std::ranges::copy(run.stage().history(), std::back_inserter(run.story()));
-    seeds.report(seed, wrong, run.story());
   }
   CHECK(acknowledged > 0);
   if (!seeds.suffice_for("autopilot: every common action occurs", 100)) return;

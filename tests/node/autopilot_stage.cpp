@@ -1,5 +1,6 @@
 #include "tests/node/autopilot_stage.hpp"
 
+#include "base/directory_pin.hpp"
 #include "cluster/state/state_check.hpp"
 #include "node/autopilot/rejoin.hpp"
 #include "node/worker_reports.hpp"
@@ -77,6 +78,10 @@ NodeId AutopilotStage::add_successor(NodeId machine) {
   names_[next] = name_of(machine);
   zones_[next] = zones_.at(machine);
   return cluster_.add(cluster_.region_of(machine));
+}
+
+void AutopilotStage::toggle_volume(NodeId machine) {
+  cluster_.machine(machine).disk().exchange_directories("/data0", "/hidden");
 }
 
 void AutopilotStage::isolate(const std::set<NodeId>& machines) {
@@ -182,7 +187,9 @@ bool AutopilotStage::wait(Duration time, const std::function<bool()>& holds) {
       // A block can become corrupt after the check at startup. The next start repairs it.
       const bool is_corrupt =
           corrupted_.contains(at) && failure->code == ErrorCode::corruption && !cluster_.ready(at);
-      if (needs_restart(*failure) || is_corrupt || disk_faults_.contains(at)) restart(at);
+      const bool is_covered = failure->message.starts_with(directory_replaced("/data0").message);
+      if (needs_restart(*failure) || is_covered || is_corrupt || disk_faults_.contains(at))
+        restart(at);
     }
   }
   return true;

@@ -44,7 +44,7 @@ class AutopilotStage final : public sim::Victims {
   void repair_disks();
 
   /// Lets time pass until `holds`. Meanwhile restarts the nodes that ask for it, or that exit after
-  /// a disk fault.
+  /// a disk fault or toggle_volume().
   bool wait(Duration time, const std::function<bool()>& holds);
   void pass(Duration time);
   void await(const std::string& what, const std::function<bool()>& holds);
@@ -56,6 +56,9 @@ class AutopilotStage final : public sim::Victims {
   NodeId add_successor(NodeId machine);
   /// The machine's next start uses this directory.
   void mount(NodeId machine, const std::string& directory) { directories_[machine] = directory; }
+  /// Unmounts the machine's volume, or mounts it again, also under a running node. The directory
+  /// that it covers is empty at first, and keeps what is written to it.
+  void toggle_volume(NodeId machine);
   /// Cuts the machines off from all others, until the network heals.
   void isolate(const std::set<NodeId>& machines);
 

@@ -115,6 +115,67 @@ TEST_CASE("an empty founder replaces itself, and its old volume is taken back", 
   stage.verify();
 }
 
+void toggle_and_await_restart(AutopilotStage& stage, NodeId machine) {
+  const unsigned boots = stage.machine(machine).boots();
+  stage.toggle_volume(machine);
+  REQUIRE(stage.wait(2s, [&] { return stage.machine(machine).boots() > boots; }));
+}
+
+void await_three_running_members(AutopilotStage& stage) {
+  stage.await("the running nodes are the members", [&] {
+    return std::ranges::all_of(stage.cluster().nodes(), [&](NodeId at) {
+      return stage.cluster().ready(at) &&
+             member_named(stage.state(), stage.name_of(at)) == stage.cluster().id_of(at);
+    });
+  });
+  stage.await_members(3);
+}
+
+TEST_CASE("a volume may be mounted at any step of its replacement", "[autopilot][mount]") {
+  SimClusterOptions options;
+  options.arcs = 32;
+  options.transfer_bytes_per_second = 1024;  // so that the node exits while arcs move
+  AutopilotStage stage(9, options, 600);
+  std::function<bool()> is_due = [] { return true; };
+  SECTION("at once") {}
+  SECTION("renamed") {
+    is_due = [&] { return stage.count(AutoAction::rename) > 0; };
+  }
+  SECTION("arcs move") {
+    is_due = [&] { return stage.state().change.has_value(); };
+  }
+  SECTION("out") {
+    is_due = [&] { return is_out(stage.state(), m3); };
+  }
+  SECTION("removed") {
+    is_due = [&] { return !stage.state().members.contains(m3); };
+  }
+  REQUIRE(stage.write(m3, 40) == 40);
+  stage.start_clients(25s);
+  stage.pass(2s);
+  toggle_and_await_restart(stage, m3);
+  stage.await("the step is reached", is_due);
+  toggle_and_await_restart(stage, m3);
+  await_three_running_members(stage);
+  stage.verify();
+  CHECK(stage.machine(m3).disk().exists("/hidden/data/CURRENT"));
+}
+
+TEST_CASE("founders that all start without their volumes return to them", "[autopilot][mount]") {
+  AutopilotStage stage(10, {}, 600);
+  stage.start_clients(3s);
+  stage.pass(6s);
+  for (const NodeId machine : {m1, m2, m3}) stage.toggle_volume(machine);
+  stage.pass(10s);
+  REQUIRE(stage.cluster().serving().size() == 3);  // as a second cluster
+  for (const NodeId machine : {m1, m2, m3}) {
+    toggle_and_await_restart(stage, machine);
+    stage.pass(8s);
+  }
+  await_three_running_members(stage);
+  stage.verify();
+}
+
 TEST_CASE("a node that an operator removed joins again only after admit", "[autopilot]") {
   AutopilotStage stage(6, {.nodes = 4}, 600);
   SimCluster& cluster = stage.cluster();

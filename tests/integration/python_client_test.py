@@ -100,15 +100,17 @@ class Pooling(unittest.TestCase):
         pool = Connections(runtime, Node.parse("127.0.0.1"), None, 32)
 
         def take(fresh):
-            return run(pool.take(fresh, None))
+            connection = run(pool.take(fresh, None))
+            connection.idle_seconds = 55
+            return connection
         idle, busy = take(False), take(False)
-        pool.release(idle, True)
+        pool.release(idle)
         self.assertIsNot(take(True), idle)
         pool.drop()
-        pool.release(busy, True)
+        pool.release(busy)
         new = take(False)
         self.assertNotIn(new, (idle, busy))
-        pool.release(new, True)
+        pool.release(new)
         pool.drop()
         self.assertIs(take(False), new)
 

@@ -3,6 +3,7 @@ import itertools
 import json
 import time
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 
 from ._retry import Retry, classify
 from ._sessions import WriteAttempts
@@ -39,6 +40,15 @@ class _Pending:
             self.outcome = NotApplied(error.code, error.detail, error.status)
 
 
+@dataclass(frozen=True)
+class _Round:
+    """The operations of one request. The other fields are those of Request."""
+
+    pending: list[_Pending]
+    reconnect: bool = False
+    generation: int | None = None
+
+
 def _chunks(operations: list[_Pending]) -> Iterator[list[_Pending]]:
     """Runs of operations on distinct keys, so that retrying some of them reorders nothing."""
     chunk: dict[bytes, _Pending] = {}
@@ -54,13 +64,13 @@ def _chunks(operations: list[_Pending]) -> Iterator[list[_Pending]]:
         yield list(chunk.values())
 
 
-async def _send(transport: Transport, pending: list[_Pending], reconnect: bool,
-                timeout: float | None) -> tuple[list[_Pending], bool]:
-    """Sends one request. Returns the operations to retry, and whether to do so on a new connection."""
+async def _send(transport: Transport, current: _Round, timeout: float | None) -> _Round:
+    """Sends one request, and returns the operations to retry."""
+    pending = current.pending
     request = Request("POST", "/v1/batch", body={"ops": [each.to_json() for each in pending]}, writes=True,
                       is_retry=any(each.write and each.write.is_retry for each in pending),
                       hold=transport.attempt_timeout(timeout),  # the node may queue a batch
-                      reconnect=reconnect, sends_timeout=False, timeout=timeout)
+                      reconnect=current.reconnect, sends_timeout=False, timeout=timeout, generation=current.generation)
     response = await transport.send(request)
     again, cut_off = [], None
     with request.decoding():
@@ -78,7 +88,7 @@ async def _send(transport: Transport, pending: list[_Pending], reconnect: bool,
                 cut_off = failed
     if cut_off:  # such a node responds with 200, and fails the operations one by one
         transport.report_failure(response.node, cut_off)
-    return again, cut_off is not None
+    return _Round(again, cut_off is not None, response.generation)
 
 
 async def _run_chunk(transport: Transport, chunk: list[_Pending], timeout: float | None) -> Error | None:
@@ -87,7 +97,7 @@ async def _run_chunk(transport: Transport, chunk: list[_Pending], timeout: float
     Each key sees at most one operation, so all can be in one session. A strong bucket needs distinct idempotency keys,
     so their births differ.
     """
-    deadline, pending, reconnect, failure = time.monotonic() + transport.timeout(timeout), chunk, False, None
+    deadline, current, failure = time.monotonic() + transport.timeout(timeout), _Round(chunk), None
     session, writes = transport.sessions.acquire(), []
     for each in chunk:
         if each.needs_key:
@@ -96,12 +106,12 @@ async def _run_chunk(transport: Transport, chunk: list[_Pending], timeout: float
             writes.append(each.write)
     try:
         for rounds in itertools.count(1):
-            pending, reconnect = await _send(transport, pending, reconnect, timeout)
-            if not pending or not await transport.back_off(rounds, deadline):
+            current = await _send(transport, current, timeout)
+            if not current.pending or not await transport.back_off(rounds, deadline):
                 break
     except Error as error:
         failure = error
-        for each in pending:
+        for each in current.pending:
             each.fail(error)
     if not any(write.indeterminate for write in writes):
         transport.sessions.release(session)

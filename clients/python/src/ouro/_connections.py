@@ -11,10 +11,17 @@ from ._tls import TlsSource
 DROP_INTERVAL_SECONDS = 5  # an overloaded node times out too, and must not get a handshake for every request
 
 
-@dataclass(frozen=True)
+@dataclass
 class Connection:
     stream: Stream
     generation: int
+    verified: int | None = None  # the generation of the ClusterIdentity that the other end has shown
+    idle_seconds: int = 0  # how long it may be idle; 0 if it cannot take another request
+    idle_since: float = 0  # wall time, because the monotonic clock stops while the machine is suspended
+
+    @property
+    def is_usable(self) -> bool:
+        return abs(time.time() - self.idle_since) < self.idle_seconds and self.stream.is_idle()
 
 
 def _pop(idle: deque[Connection]) -> Connection | None:
@@ -43,13 +50,14 @@ class Connections:
         """A new connection if `fresh`, or if none is idle. Raises StreamError or Stopped."""
         generation = self._generation
         while not fresh and (connection := _pop(self._idle)):
-            if connection.generation == generation and connection.stream.is_idle():
+            if connection.generation == generation and connection.is_usable:
                 return connection
             connection.stream.close()
         return Connection(await self._connect(limit), generation)
 
-    def release(self, connection: Connection, reusable: bool) -> None:
-        if reusable and connection.generation == self._generation and len(self._idle) < self._idle_max:
+    def release(self, connection: Connection) -> None:
+        connection.idle_since = time.time()
+        if connection.idle_seconds and connection.generation == self._generation and len(self._idle) < self._idle_max:
             self._idle.append(connection)
         else:
             connection.stream.close()

@@ -7,6 +7,12 @@ from ._wire import Json, bucket_path
 from .errors import Error, NotApplied, OutcomeUnknown
 
 
+def _satisfies(name: str, present: object, wanted: object) -> bool:
+    if name == "shards" and isinstance(present, int) and isinstance(wanted, int):
+        return present >= wanted  # a bucket can grow
+    return present == wanted
+
+
 async def _is_configured(transport: Transport, name: str, properties: Json, timeout: float | None) -> bool:
     request = Request("GET", bucket_path("buckets", name), sends_timeout=False, timeout=timeout)
     response = await transport.send(request)
@@ -14,7 +20,7 @@ async def _is_configured(transport: Transport, name: str, properties: Json, time
         present = {"quota": 0, **response.json()}  # a node omits a quota of 0
         if not present["configured"]:
             return False
-    if others := [each for each, value in properties.items() if present.get(each) != value]:
+    if others := [each for each, value in properties.items() if not _satisfies(each, present.get(each), value)]:
         raise NotApplied("bucket_exists", f"bucket {name} exists with another value of {', '.join(others)}")
     return True
 

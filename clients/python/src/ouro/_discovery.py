@@ -11,7 +11,7 @@ from ._retry import FailedAttempt, Retry
 from ._router import Route, Router
 from ._routing_table import RoutingTable, RoutingTables
 from ._runtime import Runtime, Stopped, logger
-from ._topology import Topology, is_read_only
+from ._topology import TOPOLOGY_PATH, Topology, is_read_only
 
 TIMEOUT_SECONDS = 2
 PROBE_WAIT_SECONDS = 0.01
@@ -32,14 +32,15 @@ class Call:
     route: Route
     timeout: float
     deadline: float
-    attempt: Callable[[Node, Request, bool], Awaitable[Response | FailedAttempt]]
+    attempt: Callable[[Node, Request], Awaitable[Response | FailedAttempt]]
+    report_wrong_cluster: Callable[["Call", Node], Awaitable[None]]
 
     async def get(self, node: Node, path: str, timeout: float = TIMEOUT_SECONDS) -> Response | FailedAttempt:
         request = Request("GET", path, sends_timeout=False, timeout=min(timeout, self.timeout), stop=self.request.stop)
-        return await self.attempt(node, request, False)
+        return await self.attempt(node, request)
 
     async def topology(self, node: Node, timeout: float = TIMEOUT_SECONDS) -> Topology | FailedAttempt:
-        outcome = await self.get(node, "/v1/ring", timeout)
+        outcome = await self.get(node, TOPOLOGY_PATH, timeout)
         if isinstance(outcome, FailedAttempt):
             return outcome
         try:
@@ -48,16 +49,33 @@ class Call:
             return FailedAttempt("bad_response", repr(error), Retry.ELSEWHERE, False, outcome.status)
 
 
+async def seeds_have_changed_cluster(call: Call, seeds: list[Node]) -> bool:
+    """True if no seed is in the client's cluster, and most are in another one. A silent one may only be restarting."""
+    changed = 0
+    for seed in seeds:
+        outcome = await call.get(seed, TOPOLOGY_PATH)
+        if isinstance(outcome, FailedAttempt) and outcome.code == "wrong_cluster":
+            changed += 1
+        elif 0 < outcome.status < 500:
+            return False
+    return 2 * changed > len(seeds)
+
+
 class Discovery:
     """Feeds the NodeList and the Router. Its requests are made within the client's calls. Thread-safe."""
 
     def __init__(self, runtime: Runtime, nodes: NodeList, region: str, routing: bool) -> None:
         self._runtime, self._nodes, self._region, self._routing = runtime, nodes, region, routing
-        self._router = Router(nodes.seeds, region)
-        self._tables = RoutingTables()
         self._bootstrap_turn = Limiter(runtime, 1)
-        self._bootstrapped = len(nodes.seeds) == 1 and not region
-        self._round_trip = 0.0  # of the last discovery
+        self.round_trip = 0.0  # of the last discovery
+        self.reset()
+
+    def reset(self) -> None:
+        """Forgets the members, the home region and the routing tables."""
+        self._router = Router(self._nodes.seeds, self._region)
+        self._tables = RoutingTables()
+        self._nodes.reset()
+        self._bootstrapped = len(self._nodes.seeds) == 1 and not self._region
 
     async def bootstrap(self, call: Call) -> None:
         """Chooses the home region first. A write that went to another region could outlive a later delete."""
@@ -95,6 +113,8 @@ class Discovery:
         if self._nodes.claim_discovery():
             if isinstance(latest := await call.topology(node), Topology):
                 self.adopt(latest)
+            elif latest.code == "wrong_cluster":
+                await call.report_wrong_cluster(call, node)
         elif isinstance(outcome, Response) and self._routing and call.route.bucket and self._router.has_choice:
             await self._refresh_table(call, outcome)
 
@@ -102,7 +122,7 @@ class Discovery:
         self._router.report_failure(node, time.monotonic())
 
     def adopt(self, topology: Topology) -> None:
-        before, self._round_trip = set(self._nodes.all()), topology.seconds
+        before, self.round_trip = set(self._nodes.all()), topology.seconds
         self._nodes.set_members(topology.source, topology.members)
         self._router.set_topology(topology)
         self._tables.expire(topology.may_route, time.monotonic())
@@ -114,7 +134,7 @@ class Discovery:
 
     async def _probe(self, call: Call, node: Node) -> None:
         with contextlib.suppress(Stopped):  # the call notices that itself
-            seen = await call.topology(node, _connect_timeout(self._round_trip))
+            seen = await call.topology(node, _connect_timeout(self.round_trip))
             if isinstance(seen, Topology) and self._router.report_probe(seen):
                 self._nodes.prefer(self._router.preferred())
 

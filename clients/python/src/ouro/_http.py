@@ -12,6 +12,8 @@ HEADER_NAME = re.compile(r"[-\w!#$%&'*+.^`|~]+", re.ASCII)
 CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 STATUS_LINE = re.compile(rb"HTTP/1\.([01]) (\d{3})(?: .*)?")
 CONTENT_LENGTH = re.compile(r"[0-9]{1,18}")
+KEEP_ALIVE_TIMEOUT = re.compile(r"timeout=([0-9]{1,9})")
+IDLE_SECONDS_MAX = 55  # what a node announces; many proxies close after 60
 CHUNK_SIZE = re.compile(rb"([0-9a-fA-F]{1,16})[ \t]*(?:;.*)?")
 
 
@@ -21,6 +23,12 @@ class HttpResponse:
     headers: dict[str, str]  # names in lower case
     body: bytes
     reusable: bool  # the connection can take another request
+
+    @property
+    def idle_seconds(self) -> int:
+        """How long the connection may be idle now. Later, a NAT may have dropped it silently."""
+        announced = KEEP_ALIVE_TIMEOUT.search(self.headers.get("keep-alive", ""))
+        return min(int(announced[1]) if announced else IDLE_SECONDS_MAX, IDLE_SECONDS_MAX) if self.reusable else 0
 
 
 def encode_request(method: str, target: str, headers: dict[str, str], body: bytes | None) -> bytes:

@@ -23,6 +23,7 @@ class LeaseKeeper:
         self._transport, self._bucket, self._ttl, self._timeout = transport, bucket, ttl, timeout
         self._process, self._ended, self._revoked = os.getpid(), Stop(), False
         self._id, self._valid_until, self._granting = "", 0.0, False
+        self.generation = 0  # of the cluster that granted it; another one issues the same ids and tokens
 
     @property
     def id(self) -> str:
@@ -34,6 +35,8 @@ class LeaseKeeper:
     def valid(self) -> bool:
         if not self._id or self._process != os.getpid():
             return False
+        if self.generation != self._transport.identity.generation:
+            self.abandon("its cluster was replaced")
         if time.monotonic() >= self._valid_until:
             self.abandon("no renewal has succeeded for one TTL")
         return not self._ended.is_set
@@ -54,19 +57,21 @@ class LeaseKeeper:
             self._granting = False
         with request.decoding():
             granted = bytes.fromhex(response.json()["lease"]).hex()
-        self._valid_until, self._id = response.sent + self._ttl, granted
+        self.generation, self._valid_until, self._id = response.generation, response.sent + self._ttl, granted
 
     def keep_alive(self) -> None:
         self._transport.runtime.spawn(self._keep_renewing(), "ouro-lease")
 
     async def renew(self, timeout: float | None = None, stop: Stop = NEVER) -> None:
-        request = Request("PUT", self._path(), timeout=timeout or self._short_timeout(), urgent=True, stop=stop)
+        request = Request("PUT", self._path(), timeout=timeout or self._short_timeout(), urgent=True, stop=stop,
+                          generation=self.generation)
         try:
             sent = (await self._transport.send(request)).sent if self.valid else 0
         except Error as error:
             if error.code == "lease_not_found":
                 self.abandon("the cluster has ended it")
-            raise
+            if error.code != "cluster_changed":  # `valid` reports that
+                raise
         if not self.valid:
             raise NotApplied("lease_not_found", "the lease was revoked, or not renewed within its TTL")
         self._valid_until = max(self._valid_until, sent + self._ttl)
@@ -107,8 +112,12 @@ class LeaseKeeper:
         return min(self._ttl, self._transport.timeout(self._timeout))
 
     async def _send_revocation(self) -> None:
-        await self._transport.send(Request("DELETE", self._path(), writes=True, accepted_code="lease_not_found",
-                                           timeout=self._short_timeout(), urgent=True))
+        try:
+            await self._transport.send(Request("DELETE", self._path(), writes=True, accepted_code="lease_not_found",
+                                               timeout=self._short_timeout(), urgent=True, generation=self.generation))
+        except Error as error:
+            if error.code != "cluster_changed":
+                raise
 
     async def _keep_renewing(self) -> None:
         # Short calls leave time for several nodes within the TTL.

@@ -116,6 +116,12 @@ class NodeList:
             self._next_discovery = now + 5
         return due
 
+    def reset(self) -> None:
+        """Forgets the discovered nodes, and makes a discovery due."""
+        self.set_members(self.seeds[0], [])
+        self.prefer([])
+        self._next_discovery = 0.0
+
     def set_members(self, source: Node, members: Iterable[Node]) -> None:
         """Replaces the discovered nodes with the safe ones of `members`."""
         known = self.known = frozenset(self.seeds + [node for node in members if is_safe_member(source, node)])

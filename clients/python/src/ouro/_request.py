@@ -42,6 +42,7 @@ class Request:
     urgent: bool = False  # it never waits for discovery, or behind requests that are not urgent
     stop: Stop = NEVER  # ends the call with Stopped
     body_key: Data = b""  # the key by which a transaction is routed
+    generation: int | None = None  # it fails with cluster_changed once the ClusterIdentity has another one
 
     @property
     def route(self) -> Route:
@@ -65,12 +66,12 @@ class Request:
             kind = OutcomeUnknown if self.writes else NotApplied
             raise kind("bad_response", f"cannot decode the response: {error!r}", 0, self.idempotency_key) from error
 
-    def encode(self, node: Node, token: str, timeout: float) -> bytes:
+    def encode(self, node: Node, token: str, timeout: float, cluster: str) -> bytes:
         query = {name: value for name, value in self.query.items() if value or name == "member"}
         if self.sends_timeout:  # the node's deadline passes first, so that its response says what is known
             query["timeout"] = str(max(round(timeout * 800), 1))
         headers = {"Host": node.host_header, **self.headers, "Idempotency-Key": self.idempotency_key or "",
-                   "Ouro-Retry": "1" if (self.write or self).is_retry else "",
+                   "Ouro-Retry": "1" if (self.write or self).is_retry else "", "Ouro-Cluster": cluster or "*",
                    "Authorization": token and f"Bearer {token}"}
         body = self.body
         if isinstance(body, dict):
@@ -87,6 +88,7 @@ class Response:
     body: bytes
     node: Node
     sent: float  # when the attempt began, by time.monotonic()
+    generation: int  # of the ClusterIdentity under which it was sent
     after_indeterminate: bool = False  # an earlier attempt may have been applied as well
 
     def json(self) -> Json:

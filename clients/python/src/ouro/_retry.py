@@ -35,7 +35,7 @@ class FailedAttempt:
 
         Overload passes, and handshakes would add to it. But a node can stay at its limit of long polls.
         """
-        return self.suggests_cut_off or (long_poll and self.code == "overloaded")
+        return self.suggests_cut_off or self.code == "wrong_cluster" or (long_poll and self.code == "overloaded")
 
     def suspends_node(self, long_poll: bool) -> bool:
         """Whether to route around the node. Not after contention or overload, which another would only forward."""
@@ -48,6 +48,12 @@ class FailedAttempt:
         if indeterminate:
             return OutcomeUnknown(self.code, self.detail, self.status, idempotency_key)
         return NotApplied(self.code, self.detail, self.status)
+
+
+WRONG_CLUSTER = FailedAttempt("wrong_cluster", "the node is in another cluster", Retry.LATER, False, 421)
+CLUSTER_CHANGED = FailedAttempt(
+    "cluster_changed", "the given nodes are now in another cluster, to which leases and retries do not carry over",
+    Retry.NEVER, False)
 
 
 def classify(status: int, document: object, retry_after: int = 0) -> FailedAttempt:
@@ -63,11 +69,19 @@ def classify(status: int, document: object, retry_after: int = 0) -> FailedAttem
     else:
         code, detail, retryable = "bad_response", f"HTTP status {status} without an Ouro error document", False
         indeterminate = status >= 500
-    if indeterminate or retryable or status in (408, 429):
+    if indeterminate or retryable or status in (408, 429) or code == "wrong_cluster":
         retry = Retry.LATER
     else:
         retry = Retry.ELSEWHERE if code in ("bad_response", "read_only", "foreign_host") else Retry.NEVER
     return FailedAttempt(code, detail, retry, indeterminate, status, retry_after)
+
+
+def routed_attempt_limit(call_timeout: float, reads_key: bool, round_trip: float) -> float:
+    """The time for an attempt that routing sends past the node in use.
+
+    A member that hangs must leave time for that node. The read of a key is cheap to repeat, and gives up sooner.
+    """
+    return min(call_timeout / 4, 0.5 + 4 * round_trip) if reads_key else call_timeout / 2
 
 
 def backoff_seconds(failures: int) -> float:

@@ -63,7 +63,6 @@ class Router:
         self._seeds, self._home, self._region_is_given = seeds, region, bool(region)
         self._home_source = seeds[0]  # the address through which the home region was chosen
         self._home_members: list[Node] = []  # the reachable ones; none if regions do not matter
-        self._cluster = ""
         self._by_name: dict[str, _Candidate] = {}
         self._by_node: dict[Node, _Candidate] = {}
         self._turn = self._offset = secrets.randbits(30)  # spreads clients over equally good nodes
@@ -72,7 +71,6 @@ class Router:
         self._all_probes = _Backoff()  # applies until a probe succeeds
 
     def set_topology(self, topology: Topology) -> None:
-        self._cluster = topology.cluster
         if not self._region_is_given and self._home not in topology.regions:
             self._home, self._home_source = topology.region, topology.source
         home = {node: member for node, member in topology.members.items()
@@ -130,8 +128,6 @@ class Router:
 
     def report_probe(self, seen: Topology) -> bool:
         """Takes the response to a probe, and returns whether its source may get requests."""
-        if seen.cluster != self._cluster:  # behind NAT, the address may belong to another cluster
-            return False
         self._probe_succeeded = True
         if seen.read_only or seen.is_isolated:
             return False

@@ -5,6 +5,13 @@ from dataclasses import dataclass
 from ._nodes import Node
 from ._wire import Json
 
+TOPOLOGY_PATH = "/v1/ring"
+
+
+def cluster_of(document: Json) -> str:
+    """The cluster's id, as in the header Ouro-Cluster."""
+    return f"{document['cluster']}.{document['founding']}" if document.get("founding") else str(document["cluster"])
+
 
 def is_read_only(headers: Mapping[str, str]) -> bool:
     return headers.get("ouro-access") == "read"
@@ -23,7 +30,6 @@ class Topology:
 
     def __init__(self, source: Node, document: Json, headers: Mapping[str, str], seconds: float) -> None:
         self.source, self.seconds = source, seconds
-        self.cluster: str = document.get("cluster", "")
         self.members = {
             Node.parse(node["http"]): Member(node.get("name", ""), node.get("region", "default"),
                                              node.get("reachable", True), node.get("arcs", 0) > 0)

@@ -1,15 +1,16 @@
 """Sends a request to the cluster: routing, retries and failover."""
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
+from ._attempt import Attempt
 from ._connections import Connections
-from ._discovery import Call, Discovery
-from ._http import HttpResponse, exchange
+from ._discovery import Call, Discovery, seeds_have_changed_cluster
+from ._identity import ClusterIdentity
 from ._limiter import Limiter, Permit
 from ._nodes import Node, NodeList
 from ._request import Request as Request, Response as Response
-from ._retry import FailedAttempt, Retry, backoff_seconds, classify
-from ._runtime import NEVER, Limit, Runtime, Stop, Stopped, StreamError, logger
+from ._retry import CLUSTER_CHANGED, FailedAttempt, Retry, backoff_seconds, routed_attempt_limit
+from ._runtime import NEVER, Runtime, Stop, Stopped, logger
 from ._sessions import SessionPool, WriteAttempts
 from ._tls import TlsSource
 from ._token import TokenSource
@@ -18,24 +19,15 @@ TIMEOUT_SECONDS_MAX = 86400
 SILENCE_SECONDS_MIN = 0.25  # an earlier cancellation says nothing about the node
 
 
-def _outcome_of(http: HttpResponse, request: Request, node: Node, sent: float) -> Response | FailedAttempt:
-    response = Response(http.status, http.headers, http.body, node, sent)
-    if 200 <= http.status <= 300:
-        return response
-    try:
-        document = response.json()
-    except ValueError:
-        document = {}
-    retry_after = http.headers.get("retry-after", "")
-    failed = classify(http.status, document, int(retry_after) if retry_after.isdecimal() else 0)
-    return response if failed.code == request.accepted_code else failed
+@dataclass
+class _Progress:
+    """What the attempts of one call have left behind."""
 
-
-def _stream_failure(node: Node, error: StreamError, connected: bool) -> FailedAttempt:
-    detail = f"{node.url}: {error}"
-    if error.code == "untrusted":
-        return FailedAttempt("untrusted", detail, Retry.ELSEWHERE, False)
-    return FailedAttempt(error.code if connected else "unreachable", detail, Retry.LATER, connected)
+    indeterminate: bool
+    reconnect: bool
+    generation: int  # of the latest attempt, or of the call's start
+    failures: int = 0
+    excluded: set[Node] = field(default_factory=set)
 
 
 @dataclass(frozen=True)
@@ -60,6 +52,7 @@ class Transport:
         self.runtime, self.nodes, self._settings = runtime, nodes, settings
         self.closing = Stop()  # set, and replaced, by close()
         self.sessions = SessionPool()
+        self.identity = ClusterIdentity()
         self.discovery = Discovery(runtime, nodes, settings.region, settings.routing) if settings.discover else None
         self._pools: dict[Node, Connections] = {}
         self._limiter = Limiter(runtime, settings.max_connections)
@@ -81,37 +74,41 @@ class Transport:
         Once an attempt of a write was indeterminate, the error is OutcomeUnknown whatever later attempts return.
         """
         deadline = time.monotonic() + self.timeout(request.timeout) + request.hold
-        indeterminate, reconnect, failures = request.sent_before, request.reconnect, 0
-        excluded: set[Node] = set()
+        progress = _Progress(request.sent_before, request.reconnect,
+                             self.identity.generation if request.generation is None else request.generation)
         last = FailedAttempt("queue_timeout", f"all {self._settings.max_connections} connections stayed in use: "
                              "raise max_connections or timeout, or make fewer calls at once", Retry.NEVER, False)
-        call = Call(request, request.route, self.timeout(request.timeout), deadline, self._attempt)
+        call = Call(request, request.route, self.timeout(request.timeout), deadline, self._look_up, self._follow_seeds)
         if self.discovery:
             await self.discovery.bootstrap(call)
-        while turn := await self._attempt_in_turn(call, excluded, reconnect, is_first=failures == 0):
-            node, outcome = turn
+        while turn := await self._attempt_in_turn(call, progress):
+            attempt, outcome = turn
             if isinstance(outcome, Response):
                 self._release_session(request)
-                outcome.after_indeterminate = indeterminate
+                outcome.after_indeterminate = progress.indeterminate
                 return outcome
             last = outcome
-            indeterminate |= request.writes and last.indeterminate
+            progress.indeterminate |= request.writes and last.indeterminate
             request.is_retry = request.writes
             if request.write and request.write.fail_or_renew(last) and time.monotonic() < deadline:
                 continue
-            if last.retry is Retry.NEVER or (indeterminate and request.at_most_once):
+            if last.retry is Retry.NEVER or (progress.indeterminate and request.at_most_once):
                 break
-            logger.warning("%s %s failed on %s: %s", request.method, request.path, node.url, last.code)
-            reconnect = last.needs_reconnect(request.long_poll)
+            logger.warning("%s %s failed on %s: %s", request.method, request.path, attempt.node.url, last.code)
             if last.retry is Retry.ELSEWHERE:
-                excluded.add(node)
-            failures += 1
+                progress.excluded.add(attempt.node)
+            progress.failures += 1
+            if attempt.rerouted and not last.status:  # the node in use has not failed
+                continue
+            progress.reconnect = last.needs_reconnect(request.long_poll)
             # Retry-After speaks for one node, so the others get their turn first. A rate limit is not evaded that way.
-            waits = last.status == 429 or failures >= len(self.nodes.all())
-            if not await self.back_off(failures, deadline, last.retry_after if waits else 0, request.stop):
+            waits = last.status == 429 or progress.failures >= len(self.nodes.all())
+            if not await self.back_off(progress.failures, deadline, last.retry_after if waits else 0, request.stop):
                 break
+            if self.discovery and progress.generation != self.identity.generation:
+                await self.discovery.bootstrap(call)
         self._release_session(request)
-        raise last.error(indeterminate, request.idempotency_key)
+        raise last.error(progress.indeterminate, request.idempotency_key)
 
     async def back_off(self, failures: int, deadline: float, least: float = 0, stop: Stop = NEVER) -> bool:
         """Sleeps for `least` plus the backoff. Returns False at once if that would pass the deadline."""
@@ -144,8 +141,8 @@ class Transport:
         return self._pools.get(node) or self._pools.setdefault(
             node, Connections(self.runtime, node, self._settings.tls, self._settings.max_connections))
 
-    async def _attempt_in_turn(self, call: Call, excluded: set[Node], reconnect: bool,
-                               is_first: bool) -> tuple[Node, Response | FailedAttempt] | None:
+    async def _attempt_in_turn(self, call: Call,
+                               progress: _Progress) -> tuple[Attempt, Response | FailedAttempt] | None:
         """Waits for a connection, and only then picks the node. None if the deadline passes, or no node is left."""
         request = call.request
         limiter, permit = self._urgent_limiter if request.urgent else self._limiter, Permit()
@@ -153,59 +150,80 @@ class Transport:
             # A long poll would keep its permit for as long as nothing happens.
             if not request.long_poll and not await limiter.acquire(permit, call.deadline, request.stop):
                 return None
-            routed = await self.discovery.route(call) if self.discovery and is_first else None
-            if not (node := routed or self.nodes.pick(excluded)):
+            if not (attempt := await self._plan(call, progress)):
                 return None
+            if attempt.generation != progress.generation and (progress.indeterminate or request.generation is not None):
+                return attempt, CLUSTER_CHANGED
+            node, progress.generation = attempt.node, attempt.generation
             if request.idempotent and not request.write:
                 request.write = WriteAttempts(self.sessions.acquire())
-            # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
-            outcome = await self._attempt(node, request, reconnect)
+            outcome = await self._authenticated(attempt, request, progress.reconnect)
             if isinstance(outcome, Response) or outcome.retry is Retry.NEVER:
                 self.nodes.report_success()
                 if self.discovery:
                     await self.discovery.report_outcome(call, node, outcome)
             else:
                 self.report_failure(node, outcome, request.long_poll)
+                if outcome.code == "wrong_cluster":
+                    await self._follow_seeds(call, node)
             self._trim_pools()
-            return node, outcome
+            return attempt, outcome
         finally:
             limiter.release(permit)
 
-    async def _attempt(self, node: Node, request: Request, reconnect: bool) -> Response | FailedAttempt:
+    async def _plan(self, call: Call, progress: _Progress) -> Attempt | None:
+        # A request that cannot be repeated could not recover from a member that hangs.
+        discovery = None if progress.failures or call.request.at_most_once else self.discovery
+        routed = await discovery.route(call) if discovery else None
+        if not (in_use := self.nodes.pick(progress.excluded)):
+            return None
+        # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
+        attempt = self._attempt_on(routed or in_use, call.request)
+        if discovery and attempt.node != in_use:
+            limit = routed_attempt_limit(call.timeout, call.route.kind == "read", discovery.round_trip)
+            attempt.timeout, attempt.rerouted = min(attempt.timeout, limit), True
+        return attempt
+
+    def _attempt_on(self, node: Node, request: Request) -> Attempt:
+        return Attempt(node, node in self.nodes.seeds, self.attempt_timeout(request.timeout), self.identity,
+                       self.identity.generation, self.sessions)
+
+    async def _look_up(self, node: Node, request: Request) -> Response | FailedAttempt:
+        return await self._authenticated(self._attempt_on(node, request), request, False)
+
+    async def _follow_seeds(self, call: Call, node: Node) -> None:
+        """After `node` has turned out to be in another cluster: leaves the client's own, if it is gone."""
+        former, seeds = self.identity.generation, self.nodes.seeds
+        if node in seeds and await seeds_have_changed_cluster(call, seeds) and self.identity.leave(former):
+            self.sessions = SessionPool()
+            if self.discovery:
+                self.discovery.reset()
+            logger.warning("the given nodes are no longer in cluster %s; continuing with their new cluster",
+                           self.identity.id(former))
+
+    async def _authenticated(self, attempt: Attempt, request: Request, reconnect: bool) -> Response | FailedAttempt:
         tokens = self._settings.tokens
         token = tokens.current()
-        outcome = await self._exchange(node, request, token, reconnect)
+        outcome = await self._run(attempt, request, token, reconnect)
         if outcome.status == 401 and (other := tokens.alternative_to(token)):
-            logger.warning("%s rejected the token; trying another one from the token file", node.url)
-            token, outcome = other, await self._exchange(node, request, other, False)
+            logger.warning("%s rejected the token; trying another one from the token file", attempt.node.url)
+            token, outcome = other, await self._run(attempt, request, other, False)
         if isinstance(outcome, Response):
             tokens.note_accepted(token)
         return outcome
 
-    async def _exchange(self, node: Node, request: Request, token: str, reconnect: bool) -> Response | FailedAttempt:
-        limit = Limit(self.attempt_timeout(request.timeout), request.stop)
-        message, sent = request.encode(node, token, limit.seconds), time.monotonic()
-        pool, connection, reusable = self._pool(node), None, False
+    async def _run(self, attempt: Attempt, request: Request, token: str, reconnect: bool) -> Response | FailedAttempt:
+        node, sent = attempt.node, time.monotonic()
         try:
-            connection = await pool.take(reconnect, limit)
-            http = await exchange(connection.stream, message, limit, Limit(limit.seconds + request.hold, limit.stop))
-            self._silent_since.pop(node, None)
-            self.sessions.observe(http.headers.get("ouro-time", ""), time.monotonic() - sent)
-            outcome = _outcome_of(http, request, node, sent)
-            reusable = http.reusable and (
-                isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll))
-        except StreamError as error:
-            outcome = _stream_failure(node, error, connection is not None)
+            outcome = await attempt.run(self._pool(node), request, token, reconnect)
+        except (ValueError, TypeError):  # the request cannot be encoded, which says nothing about the node
+            raise
         except BaseException as error:  # a signal handler can raise anything
             if not request.long_poll and not isinstance(error, Stopped):
                 self._report_cancellation(node, request, sent)
             raise
-        finally:  # after an interrupt or a cancellation, the response may still come, so the connection is closed
-            if connection:
-                pool.release(connection, reusable)
-        logger.debug("%s %s%s: %s in %.1f ms", request.method, node.url, request.path,
-                     outcome.detail if isinstance(outcome, FailedAttempt) and not outcome.status else outcome.status,
-                     (time.monotonic() - sent) * 1000)
+        if outcome.status:
+            self._silent_since.pop(node, None)
         return outcome
 
     def _report_cancellation(self, node: Node, request: Request, sent: float) -> None:

@@ -277,6 +277,8 @@ class AsyncBucket:
         return await send_update(self._transport, self.name, index, body, timeout)
 
     async def _send(self, request: Request) -> Response:
+        if self._fence:
+            request.generation = self._fence.lease.generation
         try:
             return await self._transport.send(request)
         except Error as error:

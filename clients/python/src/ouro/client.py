@@ -74,6 +74,7 @@ class Client(_BaseClient):
         """Creates the bucket with properties such as conflict="strong" or type="set", unless it is configured already.
 
         A configured bucket is not changed. If it differs in one of `properties`, raises NotApplied with bucket_exists.
+        It may have more `shards`.
         """
         run(create_bucket(self._transport, name, properties, timeout))
         return self.bucket(name)

@@ -65,7 +65,7 @@ class AsyncLock:
             hold = math.ceil(min(max(end - time.monotonic(), 0), REQUEST_WAIT_SECONDS_MAX))
             request = Request("POST", bucket_path("locks", self._bucket.name) + "/", {"key": self._name},
                               body={"lease": self._keeper.id, "wait": hold}, writes=True, sent_before=indeterminate,
-                              hold=hold, long_poll=hold > 0, timeout=self._timeout)
+                              hold=hold, long_poll=hold > 0, timeout=self._timeout, generation=self._keeper.generation)
             response = await self._bucket._transport.send(request)
             indeterminate = response.after_indeterminate
             kind = OutcomeUnknown if indeterminate else NotApplied

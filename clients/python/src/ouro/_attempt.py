@@ -1,0 +1,104 @@
+"""One attempt of a request, on a connection that leads to the client's cluster."""
+import time
+from dataclasses import dataclass, replace
+
+from ._connections import Connection, Connections
+from ._http import exchange
+from ._identity import ClusterIdentity
+from ._nodes import Node
+from ._request import DECODING_ERRORS, Request, Response
+from ._retry import WRONG_CLUSTER, FailedAttempt, Retry, classify
+from ._runtime import Limit, StreamError, logger
+from ._sessions import SessionPool
+from ._topology import TOPOLOGY_PATH, cluster_of
+
+
+def _outcome_of(response: Response, request: Request) -> Response | FailedAttempt:
+    if 200 <= response.status <= 300:
+        return response
+    try:
+        document = response.json()
+    except ValueError:
+        document = {}
+    retry_after = response.headers.get("retry-after", "")
+    failed = classify(response.status, document, int(retry_after) if retry_after.isdecimal() else 0)
+    return response if failed.code == request.accepted_code else failed
+
+
+def _stream_failure(node: Node, error: StreamError, connected: bool) -> FailedAttempt:
+    detail = f"{node.url}: {error}"
+    if error.code == "untrusted":
+        return FailedAttempt("untrusted", detail, Retry.ELSEWHERE, False)
+    return FailedAttempt(error.code if connected else "unreachable", detail, Retry.LATER, connected)
+
+
+@dataclass
+class Attempt:
+    node: Node
+    is_seed: bool
+    timeout: float
+    identity: ClusterIdentity
+    generation: int  # of `identity`
+    sessions: SessionPool
+    rerouted: bool = False  # without routing, it would have gone to another node
+
+    async def run(self, pool: Connections, request: Request, token: str, reconnect: bool) -> Response | FailedAttempt:
+        limit, message, sent = Limit(self.timeout, request.stop), self._encode(request, token), time.monotonic()
+        connection, may_have_sent = None, False
+        try:
+            connection = await pool.take(reconnect, limit)
+            if (connection.verified != self.generation and request.path != TOPOLOGY_PATH
+                    and self.identity.needs_verification(self.generation, self.is_seed)):
+                lookup = Request("GET", TOPOLOGY_PATH, sends_timeout=False, stop=request.stop)
+                seen = await self._exchange(connection, lookup, self._encode(lookup, token), sent)
+                if isinstance(seen, FailedAttempt):  # a rejection may come from another cluster
+                    return replace(seen, indeterminate=False,
+                                   retry=Retry.ELSEWHERE if seen.retry is Retry.NEVER else seen.retry)
+                if not connection.idle_seconds:
+                    if not self.is_seed:  # a seed may be a proxy that closes every connection after one response
+                        raise StreamError("the connection was closed after its verification")
+                    closed, connection = connection, None
+                    pool.release(closed)
+                    connection = await pool.take(True, limit)
+            may_have_sent = True
+            return await self._exchange(connection, request, message, sent)
+        except StreamError as error:
+            failed = _stream_failure(self.node, error, may_have_sent)
+            self._log(request, failed.detail, sent)
+            return failed
+        finally:
+            if connection:
+                pool.release(connection)
+
+    def _encode(self, request: Request, token: str) -> bytes:
+        return request.encode(self.node, token, self.timeout, self.identity.id(self.generation))
+
+    async def _exchange(self, connection: Connection, request: Request, message: bytes,
+                        sent: float) -> Response | FailedAttempt:
+        connection.idle_seconds = 0  # after an interrupt or a cancellation, the response may still come
+        http = await exchange(connection.stream, message, Limit(self.timeout, request.stop),
+                              Limit(self.timeout + request.hold, request.stop))
+        outcome = _outcome_of(Response(http.status, http.headers, http.body, self.node, sent, self.generation), request)
+        if request.path == TOPOLOGY_PATH and isinstance(outcome, Response):
+            outcome = self._verify(connection, outcome)
+        elif cluster := http.headers.get("ouro-cluster"):
+            self.identity.observe(cluster, self.generation, self.is_seed)
+        self.sessions.observe(http.headers.get("ouro-time", ""), time.monotonic() - sent)
+        if isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll):
+            connection.idle_seconds = http.idle_seconds
+        self._log(request, outcome.status, sent)
+        return outcome
+
+    def _verify(self, connection: Connection, ring: Response) -> Response | FailedAttempt:
+        try:
+            cluster = cluster_of(ring.json())
+        except DECODING_ERRORS as error:
+            return FailedAttempt("bad_response", repr(error), Retry.ELSEWHERE, False, ring.status)
+        if not self.identity.observe(cluster, self.generation, self.is_seed):
+            return WRONG_CLUSTER
+        connection.verified = self.generation
+        return ring
+
+    def _log(self, request: Request, result: int | str, sent: float) -> None:
+        logger.debug("%s %s%s: %s in %.1f ms", request.method, self.node.url, request.path, result,
+                     (time.monotonic() - sent) * 1000)

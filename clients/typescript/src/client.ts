@@ -2,10 +2,11 @@ import { createBucket, type BucketProperties } from './admin/buckets.js';
 import { Bucket } from './bucket.js';
 import { isLoopback, parseNode } from './transport/address.js';
 import { NodeList } from './transport/node-list.js';
-import { webPlatform, type FileOptions, type Logger, type Platform } from './transport/platform.js';
+import type { FileOptions, Logger, Platform } from './transport/platform.js';
 import type { CallOptions } from './transport/request.js';
 import { tokenSource, type TokenProvider } from './transport/token.js';
 import { TIMEOUT_MS_MAX, Transport } from './transport/transport.js';
+import { webPlatform } from './transport/web-platform.js';
 import { checkNotEmpty, checkOptions, checkRange } from './util/checks.js';
 
 export interface ClientOptions extends FileOptions {

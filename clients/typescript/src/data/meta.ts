@@ -1,5 +1,6 @@
 // User metadata in headers: a value is raw UTF-8, and a name is percent-encoded where a header name requires it.
 
+import type { ResponseHeaders } from '../transport/platform.js';
 import { fromByteString } from '../util/bytes.js';
 
 const PREFIX = 'ouro-meta-';
@@ -27,8 +28,10 @@ export function metaToHeaders(meta: Readonly<Record<string, string>>): Record<st
 }
 
 /** Undefined if the value has more metadata than fits in the headers of a response. */
-export function metaFromHeaders(headers: Headers): Record<string, string> | undefined {
-  if (headers.has('Ouro-Missing-Meta')) return undefined;
-  const items = [...headers].filter(([name]) => name.startsWith(PREFIX));
-  return Object.fromEntries(items.map(([name, value]) => [decodeName(name.slice(PREFIX.length)), decodeValue(value)]));
+export function metaFromHeaders(headers: ResponseHeaders): Record<string, string> | undefined {
+  if (headers.get('Ouro-Missing-Meta') !== null) return undefined;
+  const names = [...headers.keys()].filter((name) => name.startsWith(PREFIX)).sort();
+  return Object.fromEntries(
+    names.map((name) => [decodeName(name.slice(PREFIX.length)), decodeValue(headers.get(name)!)]),
+  );
 }

@@ -139,6 +139,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchEvent<T>>, Disposa
         path: bucketPath('watch', this.#target.bucket),
         query: { feed: 'longpoll', prefix, values: values ? 1 : undefined, since, timeout: holdMs },
         options: { timeoutMs, signal },
+        omitTimeout: true,
         longPoll: true,
         holdMs,
       }),

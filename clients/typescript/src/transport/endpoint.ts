@@ -1,7 +1,7 @@
 import { waitFor } from '../util/signals.js';
 import { exchange, isFailure, type Outcome } from './exchange.js';
 import type { ConnectionPool, Logger } from './platform.js';
-import type { Message } from './request.js';
+import { withHeaders, type Message } from './request.js';
 import { abortFailure, needsReconnect, type Failure } from './retry.js';
 import type { TokenSource } from './token.js';
 
@@ -42,7 +42,7 @@ export class Endpoint {
 
   /** After a 401, repeats the request once if there is another token. */
   async attempt(message: Message, reconnect: boolean): Promise<Outcome> {
-    const token = await awaitToken(this.#tokens.current(), message);
+    const token = this.#tokens.constant ?? (await awaitToken(this.#tokens.current(), message));
     if (typeof token !== 'string') return token;
     const outcome = await this.#exchange(message, token, reconnect);
     if (outcome.status !== 401) return outcome;
@@ -74,12 +74,11 @@ export class Endpoint {
 
   async #exchange(message: Message, token: string, reconnect: boolean): Promise<Outcome> {
     const { method, path, longPoll } = message.request;
-    const headers = new Headers(message.headers);
-    if (token) headers.set('Authorization', `Bearer ${token}`);
+    const authorized = token ? withHeaders(message, { authorization: `Bearer ${token}` }) : message;
     const connection = this.pool.take(reconnect);
-    const outcome = await exchange(connection, this.node, { ...message, headers });
+    const outcome = await exchange(connection, this.node, authorized);
     const responded = outcome.status !== undefined;
-    connection.release(responded && !(isFailure(outcome) && needsReconnect(outcome, longPoll)));
+    this.pool.release(connection, responded && !(isFailure(outcome) && needsReconnect(outcome, longPoll)));
     if (responded) this.#silentSince = undefined;
     if (!isFailure(outcome)) this.#tokens.noteAccepted?.(token);
     this.#logger?.debug?.(`${method} ${this.node}${path}: ${isFailure(outcome) ? outcome.code : outcome.status}`);

@@ -1,7 +1,7 @@
 // One HTTP request and its response, within limits of time and size.
 
 import { toText } from '../util/bytes.js';
-import { withLinkedAbort } from '../util/signals.js';
+import { onAbort } from '../util/signals.js';
 import type { Connection } from './platform.js';
 import type { HttpResponse } from './reply.js';
 import type { Message } from './request.js';
@@ -18,19 +18,8 @@ export function isFailure(outcome: Outcome): outcome is Failure {
   return 'code' in outcome;
 }
 
-async function readBody(response: Response, onProgress: () => void): Promise<Uint8Array> {
-  const reader = response.body?.getReader();
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  while (reader) {
-    onProgress();
-    const { done, value } = await reader.read();
-    if (done) break;
-    size += value.length;
-    if (size > BODY_BYTES_MAX) throw new RangeError('the response exceeds 512 MiB');
-    chunks.push(value);
-  }
-  const body = new Uint8Array(size);
+function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  const body = new Uint8Array(chunks.reduce((size, chunk) => size + chunk.length, 0));
   let offset = 0;
   for (const chunk of chunks) {
     body.set(chunk, offset);
@@ -56,7 +45,7 @@ function outcomeOf(response: HttpResponse, acceptedCode: string | undefined): Ou
 
 function networkFailure(node: string, error: unknown, sent: boolean, timedOut: boolean): Failure {
   const cause = ((error as Error).cause ?? error) as Error & { code?: unknown };
-  const detail = `${node}: ${timedOut ? 'no response in time' : cause.message || cause.code}`;
+  const detail = `${node}: ${cause.message || cause.code}`;
   if (CERTIFICATE_ERROR.test(String(cause.code))) {
     return { code: 'untrusted', detail, cause, retry: 'elsewhere', indeterminate: false };
   }
@@ -64,35 +53,43 @@ function networkFailure(node: string, error: unknown, sent: boolean, timedOut: b
   return { code, detail, cause, retry: 'later', indeterminate: sent };
 }
 
-/** Never rejects. The attempt's timeout bounds the wait for the response's head, and each wait for its body. */
+/** Never rejects. The attempt's timeout bounds each wait for the response. */
 export function exchange(connection: Connection, node: string, message: Message): Promise<Outcome> {
-  const { method, options, holdMs = 0, acceptedCode } = message.request;
-  return withLinkedAbort([options.signal], async (controller) => {
+  const { options, holdMs = 0, acceptedCode } = message.request;
+  const { signal } = options;
+  if (signal?.aborted) return Promise.resolve(abortFailure(signal, false));
+  return new Promise((resolve) => {
+    const limitMs = message.attemptTimeoutMs + holdMs;
     const sentAt = performance.now();
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const restartTimer = () => {
+    const chunks: Uint8Array[] = [];
+    let size = 0;
+    let progressAt: number | undefined;
+
+    const finish = (outcome: Outcome) => {
       clearTimeout(timer);
-      timer = setTimeout(() => controller.abort(), message.attemptTimeoutMs + holdMs);
+      unsubscribe?.();
+      if (outcome.status === undefined) connection.abort();
+      resolve(outcome);
     };
-    try {
-      restartTimer();
-      const response = await connection.fetch(node + message.target, {
-        method,
-        headers: message.headers,
-        body: message.body as BodyInit | undefined,
-        signal: controller.signal,
-        redirect: 'manual',
-        cache: 'no-store',
-      });
-      const body = await readBody(response, restartTimer);
-      return outcomeOf({ status: response.status, headers: response.headers, body, node, sentAt }, acceptedCode);
-    } catch (error) {
-      if (options.signal?.aborted) return abortFailure(options.signal, connection.mayHaveSent);
-      const timedOut = controller.signal.aborted;
-      controller.abort(); // discards the rest of the body
-      return networkFailure(node, error, connection.mayHaveSent, timedOut);
-    } finally {
-      clearTimeout(timer);
-    }
+    const fail = (error: unknown, timedOut = false) =>
+      finish(networkFailure(node, error, connection.mayHaveSent, timedOut));
+    const onTimer = () => {
+      const leftMs = progressAt === undefined ? 0 : progressAt + limitMs - performance.now();
+      if (leftMs > 0) timer = setTimeout(onTimer, leftMs);
+      else fail(new Error('no response in time'), true);
+    };
+    const onData = (chunk: Uint8Array) => {
+      progressAt = performance.now();
+      size += chunk.length;
+      if (size <= BODY_BYTES_MAX) chunks.push(chunk);
+      else fail(new RangeError('the response exceeds 512 MiB'));
+    };
+
+    let timer = setTimeout(onTimer, limitMs);
+    const unsubscribe = signal && onAbort(signal, () => finish(abortFailure(signal, connection.mayHaveSent)));
+    connection
+      .send(message, onData)
+      .then(({ status, headers }) => outcomeOf({ status, headers, body: joined(chunks), node, sentAt }, acceptedCode))
+      .then(finish, fail);
   });
 }

@@ -1,5 +1,6 @@
 // What differs between Node.js and browsers: control over connections, and access to files.
 
+import type { Message } from './request.js';
 import type { TokenSource } from './token.js';
 
 /** `console` fits. Messages never contain keys, values or tokens. */
@@ -19,12 +20,28 @@ export interface FileOptions {
   keyFile?: string;
 }
 
-/** The use of a connection for one request. */
+/** The part of the standard Headers that the library needs. */
+export interface ResponseHeaders {
+  get(name: string): string | null;
+  /** In lower case. */
+  keys(): Iterable<string>;
+}
+
+export interface ResponseHead {
+  readonly status: number;
+  readonly headers: ResponseHeaders;
+}
+
+export type OnData = (chunk: Uint8Array) => void;
+
+/** Takes one request at a time. */
 export interface Connection {
-  fetch(url: string, init: RequestInit): Promise<Response>;
+  /** Passes the decompressed body to `onData`, and resolves at its end. It follows no redirect. */
+  send(message: Message, onData: OnData): Promise<ResponseHead>;
+  /** Ends the request and the connection. */
+  abort(): void;
   /** False only if it is certain that the request has not been sent. */
   readonly mayHaveSent: boolean;
-  release(reusable: boolean): void;
 }
 
 /** The connections to one address. */
@@ -34,6 +51,7 @@ export interface ConnectionPool {
   shrink(): void;
   /** A new connection if `fresh`, or if none is idle. */
   take(fresh: boolean): Connection;
+  release(connection: Connection, reusable: boolean): void;
   /** Closes the idle connections now, and those in use when they are released. The pool remains usable. */
   close(): void;
 }
@@ -44,19 +62,4 @@ export interface Platform {
   /** Present if the options name a token file. */
   readonly tokenFile?: TokenSource;
   createPool(node: string, idleMax: number): ConnectionPool;
-}
-
-/** The standard fetch, which manages its connections and does not reveal why a request failed. */
-export function webPlatform({ tokenFile, caFile, certFile, keyFile }: FileOptions): Platform {
-  if (tokenFile || caFile || certFile || keyFile) {
-    throw new TypeError('tokenFile, caFile, certFile and keyFile need Node.js');
-  }
-  const connection: Connection = { fetch: (url, init) => fetch(url, init), mayHaveSent: true, release() {} };
-  return {
-    // Browsers queue further requests to a host, and that wait would count as a timeout of the node.
-    defaultMaxConnections: 6,
-    // A page can rarely reach the members, and a browser may ask its user about each probe of a private address.
-    defaultRouting: false,
-    createPool: () => ({ idleCount: 0, shrink() {}, take: () => connection, close() {} }),
-  };
 }

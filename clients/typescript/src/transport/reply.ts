@@ -3,10 +3,11 @@
 import { errorOf } from '../errors.js';
 import { toText } from '../util/bytes.js';
 import { parseJson, type JsonOptions } from '../util/json.js';
+import type { ResponseHeaders } from './platform.js';
 
 export interface HttpResponse {
   readonly status: number;
-  readonly headers: Headers;
+  readonly headers: ResponseHeaders;
   readonly body: Uint8Array;
   readonly node: string;
   /** When the attempt began, by performance.now(). */

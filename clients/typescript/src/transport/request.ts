@@ -49,7 +49,8 @@ export interface Request {
 export interface Message {
   readonly request: Request;
   readonly target: string;
-  readonly headers: Headers;
+  /** Names are in lower case, and values have one character for each byte. */
+  readonly headers: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
   readonly attemptTimeoutMs: number;
 }
@@ -57,23 +58,40 @@ export interface Message {
 /** The node's deadline passes first, so that its response says what is known. */
 const NODE_TIMEOUT_SHARE = 0.8;
 
+function encodeTarget({ path, query = {}, omitTimeout }: Request, attemptTimeoutMs: number): string {
+  const parameters = omitTimeout ? [] : [`timeout=${Math.ceil(attemptTimeoutMs * NODE_TIMEOUT_SHARE)}`];
+  for (const [name, value] of Object.entries(query)) {
+    if (value === undefined) continue;
+    parameters.push(`${name}=${percentEncode(typeof value === 'object' ? value : String(value))}`);
+  }
+  return parameters.length ? `${path}?${parameters.join('&')}` : path;
+}
+
+function encodeHeaders({ headers = {}, json, idempotency }: Request): Record<string, string> {
+  const encoded: Record<string, string> = json ? { 'content-type': JSON_TYPE } : {};
+  const add = (name: string, value: string | undefined) => {
+    if (value === undefined) return;
+    const bytes = toByteString(value);
+    if (/[^\w!#$%&'*+.^`|~-]/.test(name)) throw new TypeError(`"${name}" is not a valid header name`);
+    if (/[^\t -~\x80-\xff]/.test(bytes)) throw new TypeError(`${name} cannot contain control characters`);
+    encoded[name.toLowerCase()] = bytes;
+  };
+  for (const [name, value] of Object.entries(headers)) add(name, value);
+  add('Idempotency-Key', idempotency?.key);
+  return encoded;
+}
+
 /** Throws a TypeError if the request cannot be sent. */
 export function encodeRequest(request: Request, attemptTimeoutMs: number): Message {
-  const timeout = request.omitTimeout ? undefined : Math.ceil(attemptTimeoutMs * NODE_TIMEOUT_SHARE);
-  const parameters: Request['query'] = { timeout, ...request.query };
-  const query = Object.entries(parameters)
-    .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => `${name}=${percentEncode(typeof value === 'object' ? value : String(value))}`)
-    .join('&');
-  const headers = new Headers(request.json && { 'Content-Type': JSON_TYPE });
-  for (const [name, value] of Object.entries({ ...request.headers, 'Idempotency-Key': request.idempotency?.key })) {
-    if (value === undefined) continue;
-    const bytes = toByteString(value);
-    if (/[^\t -~\x80-\xff]/.test(bytes)) throw new TypeError(`${name} cannot contain control characters`);
-    headers.set(name, bytes);
-  }
+  const target = encodeTarget(request, attemptTimeoutMs);
   const body = request.json ? toBytes(encodeJson(request.json)) : request.body;
-  return { request, target: query ? `${request.path}?${query}` : request.path, headers, body, attemptTimeoutMs };
+  return { request, target, headers: encodeHeaders(request), body, attemptTimeoutMs };
+}
+
+/** Like an object spread, which costs several times as much in Node.js 20. */
+export function withHeaders(message: Message, more: Message['headers']): Message {
+  const { request, target, headers, body, attemptTimeoutMs } = message;
+  return { request, target, headers: Object.assign({}, headers, more), body, attemptTimeoutMs };
 }
 
 /** Keys go into the query instead, where nothing resolves their dots or merges their slashes. */

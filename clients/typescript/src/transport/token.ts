@@ -3,6 +3,8 @@
 export type TokenProvider = () => string | Promise<string>;
 
 export interface TokenSource {
+  /** The token if it never changes, which saves each request a timer. */
+  readonly constant?: string;
   /** Empty if there is none. */
   current(): Promise<string>;
   /** The token to try after a 401, if it differs from `rejected`. */
@@ -18,7 +20,7 @@ export function checkToken(text: string): string {
 }
 
 export function tokenSource(token: string | TokenProvider = ''): TokenSource {
-  if (typeof token !== 'function') checkToken(token);
+  const constant = typeof token === 'function' ? undefined : checkToken(token);
   const current = async () => checkToken(typeof token === 'function' ? await token() : token);
-  return { current, alternativeTo: current };
+  return { constant, current, alternativeTo: current };
 }

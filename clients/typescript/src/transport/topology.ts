@@ -1,6 +1,7 @@
 // The cluster as one node describes it in /v1/ring.
 
 import { parseNode } from './address.js';
+import type { ResponseHeaders } from './platform.js';
 import type { HttpResponse } from './reply.js';
 
 export interface RingJson {
@@ -30,7 +31,7 @@ export interface Topology {
   readonly mayRoute: boolean;
 }
 
-export function isReadOnly(headers: Headers): boolean {
+export function isReadOnly(headers: ResponseHeaders): boolean {
   return headers.get('Ouro-Access') === 'read';
 }
 

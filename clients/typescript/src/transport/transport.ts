@@ -7,7 +7,7 @@ import { Limiter } from './limiter.js';
 import type { NodeList } from './node-list.js';
 import type { ConnectionPool, Logger, Platform } from './platform.js';
 import type { Reply } from './reply.js';
-import { encodeRequest, type CallOptions, type Message, type Request } from './request.js';
+import { encodeRequest, withHeaders, type CallOptions, type Message, type Request } from './request.js';
 import { abortFailure, backOff, needsReconnect, suggestsCutOff, suspendsNode, type Failure } from './retry.js';
 import { SessionPool } from './session-pool.js';
 import type { TokenSource } from './token.js';
@@ -104,7 +104,7 @@ export class Transport {
     if (!request.idempotency?.shared) call.write?.release(this.sessions);
     const idempotencyKey = call.write?.key;
     if (isFailure(outcome)) throw errorOf(outcome, call.indeterminate, idempotencyKey);
-    return { ...outcome, writes: request.writes, idempotencyKey, afterIndeterminate: call.indeterminate };
+    return Object.assign(outcome, { writes: request.writes, idempotencyKey, afterIndeterminate: call.indeterminate });
   }
 
   /** Moves later requests to the next node, and to new connections if this one may be cut off. */
@@ -162,15 +162,15 @@ export class Transport {
   async #attempt(endpoint: Endpoint, call: Call): Promise<Outcome> {
     const { request } = call.message;
     const { node } = endpoint;
-    const headers = new Headers(call.message.headers);
+    const headers: Record<string, string> = {};
     if (request.idempotency && !request.idempotency.key) {
       call.write ??= new WriteAttempts(this.sessions.acquire());
-      headers.set('Idempotency-Key', call.write.key);
+      headers['idempotency-key'] = call.write.key;
     }
-    if ((call.write ?? call).isRetry) headers.set('Ouro-Retry', '1');
+    if ((call.write ?? call).isRetry) headers['ouro-retry'] = '1';
 
     const startedAt = performance.now();
-    const outcome = await endpoint.attempt({ ...call.message, headers }, call.reconnect);
+    const outcome = await endpoint.attempt(withHeaders(call.message, headers), call.reconnect);
     if (!isFailure(outcome)) this.sessions.observe(outcome.headers.get('Ouro-Time'), performance.now() - startedAt);
 
     if (isFailure(outcome) && outcome.retry !== 'never') {

@@ -31,7 +31,8 @@ export function toText(bytes: Uint8Array): string {
 
 /** One character for each byte, which is how fetch represents the value of a header. */
 export function toByteString(data: Data): string {
-  const bytes = toBytes(data);
+  if (typeof data === 'string' && /^[ -~]*$/.test(data)) return data;
+  const bytes = data instanceof Uint8Array ? data : toBytes(data);
   let text = '';
   for (let start = 0; start < bytes.length; start += ARGUMENTS_MAX) {
     text += Reflect.apply(String.fromCharCode, null, bytes.subarray(start, start + ARGUMENTS_MAX));

@@ -14,6 +14,12 @@ function subscribersOf(signal: AbortSignal): Set<() => void> {
   return callbacks;
 }
 
+/** Calls `callback` when `signal` is aborted, until the returned function is called. */
+export function onAbort(signal: AbortSignal, callback: () => void): () => void {
+  const callbacks = subscribersOf(signal).add(callback);
+  return () => callbacks.delete(callback);
+}
+
 /** Runs `task` with a controller that is also aborted when one of `signals` is. */
 export async function withLinkedAbort<T>(
   signals: readonly (AbortSignal | undefined)[],
@@ -39,13 +45,13 @@ export async function waitFor<T>(promise: Promise<T>, ms: number, signal?: Abort
   let stop!: () => void;
   const stopped = new Promise<undefined>((resolve) => (stop = () => resolve(undefined)));
   const timer = setTimeout(stop, Math.min(Math.max(ms, 0), TIMER_MS_MAX));
-  const callbacks = signal && subscribersOf(signal).add(stop);
+  const unsubscribe = signal && onAbort(signal, stop);
   if (signal?.aborted) stop();
   try {
     return await Promise.race([promise, stopped]);
   } finally {
     clearTimeout(timer);
-    callbacks?.delete(stop);
+    unsubscribe?.();
   }
 }
 

@@ -29,6 +29,10 @@ function canonical(value: unknown): string {
   return JSON.stringify(isPlainObject(value) ? Object.entries(value).sort() : value);
 }
 
+function satisfies(property: string, present: unknown, wanted: unknown): boolean {
+  return property === 'shards' ? Number(present) >= Number(wanted) : canonical(present) === canonical(wanted);
+}
+
 export async function createBucket(
   transport: Transport,
   name: string,
@@ -42,7 +46,7 @@ export async function createBucket(
     if (!present) return false;
     present.quota ??= 0; // a node omits it
     const others = Object.keys(properties).filter(
-      (each) => properties[each] !== undefined && canonical(properties[each]) !== canonical(present[each]),
+      (each) => properties[each] !== undefined && !satisfies(each, present[each], properties[each]),
     );
     if (others.length === 0) return true;
     const detail = `bucket ${name} exists with another value of ${others.join(', ')}`;

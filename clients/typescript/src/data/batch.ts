@@ -1,6 +1,7 @@
 // Runs any number of operations as batch requests, and retries each operation by itself.
 
 import { errorOf, OuroError, OutcomeUnknownError, type Problem } from '../errors.js';
+import type { ClusterIdentity } from '../transport/cluster-identity.js';
 import { decodeJson, required } from '../transport/reply.js';
 import { backOff, classify, suggestsCutOff } from '../transport/retry.js';
 import type { Transport } from '../transport/transport.js';
@@ -24,10 +25,11 @@ interface Pending {
   outcome?: Result | OuroError;
 }
 
-/** The operations of one request, and whether it needs a new connection. */
+/** The operations of one request. The other fields are those of Request. */
 interface Round {
   readonly pending: Pending[];
   reconnect: boolean;
+  readonly cluster?: ClusterIdentity;
 }
 
 /** Records the failure of an attempt, which never hides an earlier indeterminate one. */
@@ -55,7 +57,8 @@ function splitIntoChunks(operations: Pending[]): Pending[][] {
 }
 
 /** Sends one request, and returns the operations to retry. */
-async function sendRound(transport: Transport, { pending, reconnect }: Round, options: CallOptions): Promise<Round> {
+async function sendRound(transport: Transport, round: Round, options: CallOptions): Promise<Round> {
+  const { pending, reconnect, cluster } = round;
   const reply = await transport.send({
     method: 'POST',
     path: '/v1/batch',
@@ -65,9 +68,10 @@ async function sendRound(transport: Transport, { pending, reconnect }: Round, op
     holdMs: transport.attemptTimeoutMs(options), // the node may queue a batch
     omitTimeout: true,
     reconnect,
+    cluster,
     options,
   });
-  const next: Round = { pending: [], reconnect: false };
+  const next: Round = { pending: [], reconnect: false, cluster: reply.cluster };
   decodeJson(reply, ({ results }: { results: ResultJson[] }) => {
     for (const [i, each] of pending.entries()) {
       const result = required(results[i]);

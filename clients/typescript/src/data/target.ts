@@ -1,4 +1,5 @@
 import { hasCode } from '../errors.js';
+import type { ClusterIdentity } from '../transport/cluster-identity.js';
 import type { Reply } from '../transport/reply.js';
 import type { Request } from '../transport/request.js';
 import type { Transport } from '../transport/transport.js';
@@ -13,13 +14,14 @@ export interface Target {
 export interface Fence {
   readonly lock: string;
   readonly token: string;
+  readonly cluster: ClusterIdentity;
   onRejected(): void;
 }
 
 /** Sends a request that carries the target's fence, and tells the lock if the fence is rejected. */
 export async function sendFenced({ transport, fence }: Target, request: Request): Promise<Reply> {
   try {
-    return await transport.send(request);
+    return await transport.send(fence ? { ...request, cluster: fence.cluster } : request);
   } catch (error) {
     if (hasCode(error, 'fenced')) fence?.onRejected();
     throw error;

@@ -4,6 +4,7 @@ import type { TlsFiles } from './tls-files.js';
 
 /** The connections to one address. Idle ones do not keep the process alive. */
 export class SocketPool implements ConnectionPool {
+  readonly hasSockets = true;
   readonly #url: URL;
   readonly #tls: TlsFiles;
   readonly #idleMax: number;

@@ -1,6 +1,7 @@
 import { CALL_OPTIONS, type CallOptions } from '../data/options.js';
 import type { Target } from '../data/target.js';
 import { hasCode, NotAppliedError, OuroError } from '../errors.js';
+import type { ClusterIdentity } from '../transport/cluster-identity.js';
 import { decodeJson } from '../transport/reply.js';
 import { bucketPath, type Request } from '../transport/request.js';
 import { percentEncode } from '../util/bytes.js';
@@ -21,6 +22,8 @@ export interface LeaseOptions extends CallOptions {
  * renewal was sent, and once lost it stays so. While it is held, it keeps a Node.js process alive.
  */
 export class Lease implements AsyncDisposable {
+  /** @internal The cluster that granted it. Another one issues the same ids and tokens. */
+  readonly cluster: ClusterIdentity;
   readonly #target: Target;
   readonly #ttlMs: number;
   readonly #timeoutMs: number;
@@ -30,10 +33,11 @@ export class Lease implements AsyncDisposable {
 
   private constructor(
     readonly id: string,
-    target: Target,
+    target: Target & { cluster: ClusterIdentity },
     ttlMs: number,
     options: CallOptions,
   ) {
+    this.cluster = target.cluster;
     this.#target = target;
     this.#ttlMs = ttlMs;
     this.#timeoutMs = Math.min(ttlMs, target.transport.timeoutMs(options));
@@ -48,7 +52,7 @@ export class Lease implements AsyncDisposable {
     // Not marked as a write: a lease whose response was lost holds nothing, and expires.
     const reply = await target.transport.send({ method: 'POST', path, json: { ttl: ttlSeconds }, options });
     const id = decodeJson(reply, (json: { lease: string }) => percentEncode(json.lease));
-    const lease = new Lease(id, target, ttlSeconds * 1000, options);
+    const lease = new Lease(id, { ...target, cluster: reply.cluster }, ttlSeconds * 1000, options);
     lease.#validUntil = reply.sentAt + lease.#ttlMs;
     void lease.#watchExpiry(closing);
     if (keepAlive) void lease.#keepRenewing();
@@ -57,6 +61,7 @@ export class Lease implements AsyncDisposable {
 
   /** It reads the clock, so it is also right after the event loop was blocked. */
   get held(): boolean {
+    if (this.cluster !== this.#target.transport.cluster) this.abandon('its cluster was replaced');
     if (performance.now() >= this.#validUntil) this.abandon('no renewal has succeeded for one TTL');
     return !this.signal.aborted;
   }
@@ -76,7 +81,11 @@ export class Lease implements AsyncDisposable {
     this.#end('the lease was revoked');
     const request = this.#request('DELETE', { timeoutMs: this.#timeoutMs });
     this.#revocation ??= this.#target.transport.send({ ...request, writes: true, acceptedCode: 'lease_not_found' });
-    await this.#revocation;
+    try {
+      await this.#revocation;
+    } catch (error) {
+      if (!hasCode(error, 'cluster_changed')) throw error;
+    }
   }
 
   /** Like revoke(), but a failure is only logged, so that it does not hide the outcome of the block. */
@@ -105,7 +114,8 @@ export class Lease implements AsyncDisposable {
   }
 
   #request(method: Request['method'], options: CallOptions): Request {
-    return { method, path: `${bucketPath('leases', this.#target.bucket)}/${this.id}`, options, urgent: true };
+    const path = `${bucketPath('leases', this.#target.bucket)}/${this.id}`;
+    return { method, path, options, urgent: true, cluster: this.cluster };
   }
 
   async #renew(timeoutMs: number): Promise<void> {

@@ -35,6 +35,7 @@ async function queue({ transport, bucket }: Target, name: string, lease: Lease, 
       sentBefore: indeterminate,
       holdMs: wait * 1000,
       longPoll: wait > 0,
+      cluster: lease.cluster,
       options,
     });
     if (reply.afterIndeterminate) indeterminate = true;
@@ -76,7 +77,7 @@ export class Lock<T = unknown> implements AsyncDisposable {
     try {
       const token = await withLinkedAbort(signals, ({ signal }) => queue(target, name, lease, { ...options, signal }));
       const onRejected = () => lease.abandon('a write was fenced');
-      return new Lock(lease, token, fencedBucket({ lock: name, token, onRejected }));
+      return new Lock(lease, token, fencedBucket({ lock: name, token, cluster: lease.cluster, onRejected }));
     } catch (error) {
       const aborted = signals.some((signal) => signal?.aborted);
       await waitFor(lease[Symbol.asyncDispose](), aborted ? ABORTED_WAIT_MS : Infinity);

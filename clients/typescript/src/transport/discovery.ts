@@ -1,14 +1,13 @@
-import { errorOf, OuroError } from '../errors.js';
+import { OuroError } from '../errors.js';
 import { waitFor } from '../util/signals.js';
-import { isFailure, type Outcome } from './exchange.js';
+import { decoded, isFailure, type Outcome } from './exchange.js';
 import { Limiter } from './limiter.js';
 import type { NodeList } from './node-list.js';
 import type { Logger } from './platform.js';
-import { decodeJson, type HttpResponse } from './reply.js';
 import type { CallOptions, Request } from './request.js';
 import { routeOf, Router } from './router.js';
 import { routingTableOf, RoutingTables } from './routing-table.js';
-import { isReadOnly, topologyOf, type Topology } from './topology.js';
+import { isReadOnly, TOPOLOGY_PATH, topologyOf, type Topology } from './topology.js';
 
 const INTERVAL_MS = 60_000;
 const RETRY_MS = 5000;
@@ -25,20 +24,23 @@ export interface DiscoverySettings {
 
 /** One attempt of a GET. */
 type Get = (node: string, path: string, options: CallOptions, timeoutMs: number) => Promise<Outcome>;
+type OnWrongCluster = (node: string, options: CallOptions) => Promise<void>;
 
 /** Enough to connect to a node at this distance, with TLS. */
 function connectTimeoutMs(roundTripMs: number): number {
   return Math.min(TIMEOUT_MS, 250 + 4 * roundTripMs);
 }
 
-function decoded<Json, T>(outcome: Outcome, convert: (json: Json, response: HttpResponse) => T): T | OuroError {
-  if (isFailure(outcome)) return errorOf(outcome, false);
-  try {
-    return decodeJson(outcome, (json: Json) => convert(json, outcome));
-  } catch (error) {
-    if (error instanceof OuroError) return error;
-    throw error;
-  }
+/** True if no seed is in the client's cluster, and most are in another one. A silent one may only be restarting. */
+export async function seedsHaveChangedCluster(
+  seeds: readonly string[],
+  get: Get,
+  options: CallOptions,
+): Promise<boolean> {
+  const outcomes = await Promise.all(seeds.map((seed) => get(seed, TOPOLOGY_PATH, options, TIMEOUT_MS)));
+  const others = outcomes.filter((outcome) => !isFailure(outcome) || outcome.code !== 'wrong_cluster');
+  if (options.signal?.aborted || others.some(({ status }) => status !== undefined && status < 500)) return false;
+  return 2 * others.length < seeds.length;
 }
 
 /** Learns the members, the nearest region and the routing tables. Its requests are made within the client's calls. */
@@ -46,6 +48,7 @@ export class Discovery {
   readonly #nodes: NodeList;
   readonly #settings: DiscoverySettings;
   readonly #get: Get;
+  readonly #onWrongCluster: OnWrongCluster | undefined;
   readonly #router: Router;
   readonly #tables = new RoutingTables();
   readonly #bootstrapTurn = new Limiter(1);
@@ -53,12 +56,18 @@ export class Discovery {
   #nextDiscovery = 0;
   #roundTripMs = 0;
 
-  constructor(nodes: NodeList, settings: DiscoverySettings, get: Get) {
+  constructor(nodes: NodeList, settings: DiscoverySettings, get: Get, onWrongCluster?: OnWrongCluster) {
     this.#nodes = nodes;
     this.#settings = settings;
     this.#get = get;
+    this.#onWrongCluster = onWrongCluster;
     this.#router = new Router(nodes.seeds, settings.region);
     this.#bootstrapped = nodes.seeds.length === 1 && !settings.region;
+  }
+
+  /** Of the last discovery. */
+  get roundTripMs(): number {
+    return this.#roundTripMs;
   }
 
   /** Chooses the home region first. A write that went to another region could outlive a later delete. */
@@ -95,8 +104,9 @@ export class Discovery {
     if (request.urgent) return;
     if (this.#claim()) {
       const latest = await this.#topology(node, request.options);
-      if (latest instanceof OuroError) this.#settings.logger?.warn(`discovery failed on ${node}: ${latest.code}`);
-      else this.adopt(latest);
+      if (!(latest instanceof OuroError)) return this.adopt(latest);
+      this.#settings.logger?.warn(`discovery failed on ${node}: ${latest.code}`);
+      if (latest.code === 'wrong_cluster') await this.#onWrongCluster?.(node, request.options);
     } else if (!isFailure(outcome) && this.#settings.routing && bucket && this.#router.hasChoice) {
       if (!this.#tables.claimFetch(bucket, Number(outcome.headers.get('Ouro-Epoch')), now)) return;
       const fetched = await this.#get(node, `/v1/ring/routes/${bucket}`, request.options, TIMEOUT_MS);
@@ -130,7 +140,7 @@ export class Discovery {
   }
 
   async #topology(node: string, options: CallOptions, timeoutMs = TIMEOUT_MS): Promise<Topology | OuroError> {
-    return decoded(await this.#get(node, '/v1/ring', options, timeoutMs), topologyOf);
+    return decoded(await this.#get(node, TOPOLOGY_PATH, options, timeoutMs), topologyOf);
   }
 
   async #probe(node: string): Promise<boolean> {

@@ -1,9 +1,10 @@
 // One HTTP request and its response, within limits of time and size.
 
+import { errorOf, OuroError } from '../errors.js';
 import { toText } from '../util/bytes.js';
 import { onAbort } from '../util/signals.js';
 import type { Connection } from './platform.js';
-import type { HttpResponse } from './reply.js';
+import { decodeJson, type HttpResponse } from './reply.js';
 import type { Message } from './request.js';
 import { abortFailure, classify, type Failure } from './retry.js';
 
@@ -16,6 +17,20 @@ export type Outcome = HttpResponse | Failure;
 
 export function isFailure(outcome: Outcome): outcome is Failure {
   return 'code' in outcome;
+}
+
+/** The converted JSON of a response, or why there is none. */
+export function decoded<Json, T>(
+  outcome: Outcome,
+  convert: (json: Json, response: HttpResponse) => T,
+): T | OuroError {
+  if (isFailure(outcome)) return errorOf(outcome, false);
+  try {
+    return decodeJson(outcome, (json: Json) => convert(json, outcome));
+  } catch (error) {
+    if (error instanceof OuroError) return error;
+    throw error;
+  }
 }
 
 function joined(chunks: readonly Uint8Array[]): Uint8Array {

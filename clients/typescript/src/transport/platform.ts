@@ -42,10 +42,14 @@ export interface Connection {
   abort(): void;
   /** False only if it is certain that the request has not been sent. */
   readonly mayHaveSent: boolean;
+  /** After a response: it can take another request. */
+  readonly isOpen: boolean;
 }
 
 /** The connections to one address. */
 export interface ConnectionPool {
+  /** Each connection is one socket. With fetch, any request may use a new one. */
+  readonly hasSockets: boolean;
   readonly idleCount: number;
   /** Closes the connection that has been idle for longest. */
   shrink(): void;

@@ -3,6 +3,7 @@
 import { percentEncode, toBytes, toByteString, type Data } from '../util/bytes.js';
 import { checkNotEmpty } from '../util/checks.js';
 import { encodeJson, JSON_TYPE } from '../util/json.js';
+import type { ClusterIdentity } from './cluster-identity.js';
 
 export interface CallOptions {
   /** The call starts no attempt after this time. It replaces the client's timeout. */
@@ -43,6 +44,8 @@ export interface Request {
   omitTimeout?: boolean;
   /** It never waits for discovery, or behind requests that are not urgent. */
   urgent?: boolean;
+  /** It fails with `cluster_changed` once the client has left this cluster. */
+  cluster?: ClusterIdentity;
 }
 
 /** The parts of a request that all its attempts share. */
@@ -86,6 +89,11 @@ export function encodeRequest(request: Request, attemptTimeoutMs: number): Messa
   const target = encodeTarget(request, attemptTimeoutMs);
   const body = request.json ? toBytes(encodeJson(request.json)) : request.body;
   return { request, target, headers: encodeHeaders(request), body, attemptTimeoutMs };
+}
+
+export function withTimeout(message: Message, attemptTimeoutMs: number): Message {
+  const { request, headers, body } = message;
+  return { request, target: encodeTarget(request, attemptTimeoutMs), headers, body, attemptTimeoutMs };
 }
 
 /** Like an object spread, which costs several times as much in Node.js 20. */

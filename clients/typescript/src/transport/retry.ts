@@ -27,13 +27,21 @@ export function suggestsCutOff({ code }: Problem): boolean {
  * handshakes would add to it, but a node can stay at its limit of long polls.
  */
 export function needsReconnect(failure: Failure, longPoll = false): boolean {
-  return suggestsCutOff(failure) || (longPoll && failure.code === 'overloaded');
+  return suggestsCutOff(failure) || failure.code === 'wrong_cluster' || (longPoll && failure.code === 'overloaded');
 }
 
 /** Whether to route around the node. Not after contention or overload, which another node would only forward. */
 export function suspendsNode({ code, status }: Failure, longPoll = false): boolean {
   if (code === 'index_building' || code === 'restoring') return false; // these are about the bucket
   return code === 'overloaded' ? longPoll : status !== 409 && status !== 429;
+}
+
+/**
+ * The time for an attempt that routing sends past the node in use, so that a member that hangs leaves time for that
+ * node. The read of a key is cheap to repeat, and gives up sooner.
+ */
+export function routedAttemptLimitMs(callTimeoutMs: number, readsKey: boolean, roundTripMs: number): number {
+  return Math.ceil(readsKey ? Math.min(callTimeoutMs / 4, 500 + 4 * roundTripMs) : callTimeoutMs / 2);
 }
 
 export function abortFailure(signal: AbortSignal, indeterminate: boolean): Failure {
@@ -51,7 +59,8 @@ export function classify(status: number, body: unknown): Failure {
   const indeterminate = Boolean(problem.indeterminate) || code === 'internal';
   const failure = { code, detail: String(problem.detail ?? ''), status, indeterminate };
   if (code === 'attempt_too_old') return { ...failure, retry: 'never', birth: Number(problem.birth) };
-  if (indeterminate || problem.retryable || status === 408 || status === 429) return { ...failure, retry: 'later' };
+  const passes = problem.retryable || status === 408 || status === 429 || code === 'wrong_cluster';
+  if (indeterminate || passes) return { ...failure, retry: 'later' };
   return { ...failure, retry: NODE_SPECIFIC_CODES.includes(code) ? 'elsewhere' : 'never' };
 }
 

@@ -51,7 +51,6 @@ export class Router {
   /** Spreads clients over equally good nodes. */
   readonly #offset = Math.floor(Math.random() * 2 ** 30);
   #turn = this.#offset;
-  #cluster: string | undefined;
   #home: string | undefined;
   /** The address through which the home region was chosen. */
   #homeSource = '';
@@ -85,7 +84,6 @@ export class Router {
 
   setTopology(topology: Topology): void {
     const { members, source } = topology;
-    this.#cluster = topology.cluster;
     if (!this.#regionIsGiven && !members.some(({ region }) => region === this.#home)) {
       this.#home = topology.region;
       this.#homeSource = source;
@@ -124,8 +122,7 @@ export class Router {
   }
 
   /** Takes the response to a probe, and returns whether its source may get requests. */
-  reportProbe({ cluster, members, readOnly, source }: Topology): boolean {
-    if (cluster !== this.#cluster) return false; // behind NAT, the address may belong to another cluster
+  reportProbe({ members, readOnly, source }: Topology): boolean {
     this.#allProbes = undefined;
     const isIsolated = members.length > 1 && members.filter(({ reachable }) => reachable).length <= 1;
     if (readOnly || isIsolated) return false;

@@ -2,10 +2,13 @@
 
 import { parseNode } from './address.js';
 import type { ResponseHeaders } from './platform.js';
-import type { HttpResponse } from './reply.js';
+import { required, type HttpResponse } from './reply.js';
+
+export const TOPOLOGY_PATH = '/v1/ring';
 
 export interface RingJson {
   cluster?: string;
+  founding?: string;
   nodes: { http: string; name: string; region?: string; reachable?: boolean; arcs?: number }[];
 }
 
@@ -18,7 +21,6 @@ export interface Member {
 }
 
 export interface Topology {
-  readonly cluster?: string;
   readonly members: readonly Member[];
   readonly hasRegions: boolean;
   /** The address that responded; it may be a load balancer's. */
@@ -29,6 +31,11 @@ export interface Topology {
   readonly readOnly: boolean;
   /** The client may read routing tables. */
   readonly mayRoute: boolean;
+}
+
+/** The cluster's id, as in the header Ouro-Cluster. */
+export function clusterOf({ cluster, founding }: RingJson): string {
+  return required(cluster) + (founding ? `.${founding}` : '');
 }
 
 export function isReadOnly(headers: ResponseHeaders): boolean {
@@ -47,7 +54,6 @@ export function topologyOf(ring: RingJson, response: Pick<HttpResponse, 'node' |
   // Nodes of release 0.4.0 do not state their region.
   const inferred = members.find(({ node }) => node === response.node || !hasRegions)?.region;
   return {
-    cluster: ring.cluster,
     members,
     hasRegions,
     source: response.node,

@@ -1,14 +1,24 @@
 import { errorOf } from '../errors.js';
 import { checkRange } from '../util/checks.js';
-import { Discovery, type DiscoverySettings } from './discovery.js';
+import { ClusterIdentity } from './cluster-identity.js';
+import { Discovery, seedsHaveChangedCluster, type DiscoverySettings } from './discovery.js';
 import { Endpoint } from './endpoint.js';
 import { isFailure, type Outcome } from './exchange.js';
 import { Limiter } from './limiter.js';
 import type { NodeList } from './node-list.js';
 import type { ConnectionPool, Logger, Platform } from './platform.js';
 import type { Reply } from './reply.js';
-import { encodeRequest, withHeaders, type CallOptions, type Message, type Request } from './request.js';
-import { abortFailure, backOff, needsReconnect, suggestsCutOff, suspendsNode, type Failure } from './retry.js';
+import { encodeRequest, withHeaders, withTimeout, type CallOptions, type Message, type Request } from './request.js';
+import {
+  abortFailure,
+  backOff,
+  needsReconnect,
+  routedAttemptLimitMs,
+  suggestsCutOff,
+  suspendsNode,
+  type Failure,
+} from './retry.js';
+import { routeOf } from './router.js';
 import { SessionPool } from './session-pool.js';
 import type { TokenSource } from './token.js';
 import { WriteAttempts } from './write-attempts.js';
@@ -18,6 +28,13 @@ export const TIMEOUT_MS_MAX = 86_400_000;
 const QUEUE_TIMEOUT: Failure = {
   code: 'queue_timeout',
   detail: 'all connections stayed in use: raise maxConnections or timeoutMs, or make fewer calls at once',
+  retry: 'never',
+  indeterminate: false,
+};
+
+const CLUSTER_CHANGED: Failure = {
+  code: 'cluster_changed',
+  detail: 'the given nodes are now in another cluster, to which leases and retries do not carry over',
   retry: 'never',
   indeterminate: false,
 };
@@ -40,16 +57,21 @@ interface Call {
   isRetry: boolean;
   reconnect: boolean;
   indeterminate: boolean;
+  /** Of the latest attempt, or of the call's start. */
+  cluster: ClusterIdentity;
+  /** Without routing, the latest attempt would have gone to another node. */
+  rerouted: boolean;
 }
 
 /** Sends requests to the cluster, with routing, retries and failover. Each client has one. */
 export class Transport {
-  readonly sessions = new SessionPool();
+  sessions = new SessionPool();
+  cluster = new ClusterIdentity();
   readonly #settings: Settings;
   readonly #endpoints = new Map<string, Endpoint>();
   readonly #limiter: Limiter;
   readonly #urgentLimiter: Limiter;
-  readonly #discovery: Discovery | undefined;
+  #discovery: Discovery | undefined;
   #closing = new AbortController();
 
   constructor(
@@ -57,7 +79,7 @@ export class Transport {
     settings: Settings,
   ) {
     this.#settings = settings;
-    if (settings.discover) this.#discovery = new Discovery(nodes, settings, this.#lookUp.bind(this));
+    this.#discovery = this.#createDiscovery();
     this.#limiter = new Limiter(settings.maxConnections);
     this.#urgentLimiter = new Limiter(settings.maxConnections);
   }
@@ -88,7 +110,7 @@ export class Transport {
    * The first response that is a success, has siblings, or has the accepted code. Once an attempt of a write was
    * indeterminate, the error is an OutcomeUnknownError whatever later attempts return.
    */
-  async send(request: Request): Promise<Reply> {
+  async send(request: Request): Promise<Reply & { cluster: ClusterIdentity }> {
     const ownKey = request.idempotency?.key;
     const call: Call = {
       message: encodeRequest(request, this.attemptTimeoutMs(request.options)),
@@ -98,13 +120,16 @@ export class Transport {
       isRetry: request.isRetry ?? false,
       reconnect: request.reconnect ?? false,
       indeterminate: Boolean(ownKey || request.sentBefore),
+      cluster: request.cluster ?? this.cluster,
+      rerouted: false,
     };
     await this.#discovery?.bootstrap(request, call.deadline);
     const outcome = await this.#retry(call);
     if (!request.idempotency?.shared) call.write?.release(this.sessions);
     const idempotencyKey = call.write?.key;
     if (isFailure(outcome)) throw errorOf(outcome, call.indeterminate, idempotencyKey);
-    return Object.assign(outcome, { writes: request.writes, idempotencyKey, afterIndeterminate: call.indeterminate });
+    const { cluster, indeterminate: afterIndeterminate } = call;
+    return Object.assign(outcome, { writes: request.writes, idempotencyKey, afterIndeterminate, cluster });
   }
 
   /** Moves later requests to the next node, and to new connections if this one may be cut off. */
@@ -134,24 +159,31 @@ export class Transport {
       call.isRetry = writes;
       if (call.write?.failOrRenew(last) && performance.now() < call.deadline) continue;
       if (last.retry === 'never' || (atMostOnce && call.indeterminate)) return last;
-      call.reconnect = needsReconnect(last, longPoll);
       failures++;
+      if (call.rerouted && last.status === undefined) continue; // the node in use has not failed
+      call.reconnect = needsReconnect(last, longPoll);
       // Retry-After speaks for one node, so the others get their turn first. A rate limit is not evaded that way.
       const waits = last.status === 429 || failures >= this.nodes.all.length;
       if (!(await backOff(failures, call.deadline, options.signal, waits ? last.retryAfterMs : 0))) return last;
+      if (call.cluster !== this.cluster) await this.#discovery?.bootstrap(call.message.request, call.deadline);
     }
   }
 
   /** Waits for a permit, and only then picks the node. Undefined if that wait fails, or no node is left. */
   async #attemptInTurn(call: Call, isFirst: boolean): Promise<Outcome | undefined> {
-    const { longPoll, urgent, options } = call.message.request;
+    const { longPoll, urgent, atMostOnce, cluster, options } = call.message.request;
     // A long poll would keep its permit for as long as nothing happens.
     const limiter = longPoll ? undefined : urgent ? this.#urgentLimiter : this.#limiter;
     if (limiter && !(await limiter.acquire(call.deadline, options.signal))) return undefined;
     try {
-      const routed = isFirst ? await this.#discovery?.route(call.message.request) : undefined;
-      const node = routed ?? this.nodes.pick(call.excluded);
-      return node && !options.signal?.aborted ? await this.#attempt(this.#endpoint(node), call) : undefined;
+      // A request that cannot be repeated could not recover from a member that hangs.
+      const routed = isFirst && !atMostOnce ? await this.#discovery?.route(call.message.request) : undefined;
+      const inUse = this.nodes.pick(call.excluded);
+      if (!inUse || options.signal?.aborted) return undefined;
+      if (call.cluster !== this.cluster && (call.indeterminate || cluster)) return CLUSTER_CHANGED;
+      call.cluster = this.cluster;
+      call.rerouted = routed !== undefined && routed !== inUse;
+      return await this.#attempt(this.#endpoint(routed ?? inUse), call);
     } finally {
       limiter?.release();
       this.#trimEndpoints();
@@ -170,13 +202,14 @@ export class Transport {
     if ((call.write ?? call).isRetry) headers['ouro-retry'] = '1';
 
     const startedAt = performance.now();
-    const outcome = await endpoint.attempt(withHeaders(call.message, headers), call.reconnect);
+    const outcome = await endpoint.attempt(withHeaders(this.#messageOf(call), headers), call.reconnect);
     if (!isFailure(outcome)) this.sessions.observe(outcome.headers.get('Ouro-Time'), performance.now() - startedAt);
 
     if (isFailure(outcome) && outcome.retry !== 'never') {
       this.logger?.warn(`${request.method} ${request.path} failed on ${node}: ${outcome.code}`);
       this.reportFailure(node, suggestsCutOff(outcome), suspendsNode(outcome, request.longPoll));
       if (outcome.retry === 'elsewhere') call.excluded.add(node);
+      if (outcome.code === 'wrong_cluster') await this.#followSeeds(node, request.options);
     } else if (outcome.status) {
       this.nodes.reportSuccess(node);
       await this.#discovery?.reportOutcome(request, node, outcome);
@@ -188,10 +221,41 @@ export class Transport {
     return outcome;
   }
 
+  #messageOf({ message, rerouted }: Call): Message {
+    if (!rerouted || !this.#discovery) return message;
+    const { request } = message;
+    const readsKey = routeOf(request).kind === 'read';
+    const limitMs = routedAttemptLimitMs(this.timeoutMs(request.options), readsKey, this.#discovery.roundTripMs);
+    return limitMs < message.attemptTimeoutMs ? withTimeout(message, limitMs) : message;
+  }
+
+  /** After `node` has turned out to be in another cluster: leaves the client's own, if it is gone. */
+  async #followSeeds(node: string, options: CallOptions): Promise<void> {
+    const { seeds } = this.nodes;
+    const former = this.cluster;
+    const changed = seeds.includes(node) && (await seedsHaveChangedCluster(seeds, this.#lookUp.bind(this), options));
+    if (!changed || former !== this.cluster) return;
+    this.cluster = new ClusterIdentity();
+    this.sessions = new SessionPool();
+    this.#discovery = this.#createDiscovery();
+    this.nodes.setMembers(node, []);
+    this.nodes.prefer([]);
+    for (const endpoint of this.#endpoints.values()) endpoint.close();
+    this.#endpoints.clear();
+    this.logger?.warn(`the given nodes are no longer in cluster ${former.id}; continuing with their new cluster`);
+  }
+
+  #createDiscovery(): Discovery | undefined {
+    if (!this.#settings.discover) return undefined;
+    return new Discovery(this.nodes, this.#settings, this.#lookUp.bind(this), this.#followSeeds.bind(this));
+  }
+
   #endpoint(node: string): Endpoint {
+    const known = this.#endpoints.get(node);
+    if (known) return known;
     const { platform, maxConnections, tokens, logger } = this.#settings;
-    const endpoint =
-      this.#endpoints.get(node) ?? new Endpoint(node, platform.createPool(node, maxConnections), tokens, logger);
+    const settings = { cluster: this.cluster, isSeed: this.nodes.seeds.includes(node), tokens, logger };
+    const endpoint = new Endpoint(node, platform.createPool(node, maxConnections), settings);
     this.#endpoints.set(node, endpoint);
     return endpoint;
   }

@@ -5,6 +5,7 @@ import type { Message } from './request.js';
 
 class FetchConnection implements Connection {
   readonly mayHaveSent = true;
+  readonly isOpen = true;
   readonly #controller = new AbortController();
 
   constructor(readonly node: string) {}
@@ -29,7 +30,8 @@ class FetchConnection implements Connection {
 }
 
 function createPool(node: string): ConnectionPool {
-  return { idleCount: 0, shrink() {}, take: () => new FetchConnection(node), release() {}, close() {} };
+  const take = () => new FetchConnection(node);
+  return { hasSockets: false, idleCount: 0, shrink() {}, take, release() {}, close() {} };
 }
 
 export function webPlatform({ tokenFile, caFile, certFile, keyFile }: FileOptions): Platform {

@@ -1,0 +1,24 @@
+const withoutFounding = (id: string) => id.split('.')[0];
+
+/** Nodes before release 0.6.0 report no founding, and ignore Ouro-Cluster. */
+export const hasFounding = (id: string) => id.includes('.');
+
+/**
+ * The cluster of the first seed that responded. It has no I/O. A client that follows its seeds to another cluster
+ * replaces this object.
+ */
+export class ClusterIdentity {
+  #id = '';
+
+  /** CLUSTER or CLUSTER.FOUNDING. Empty if it is not known yet. */
+  get id(): string {
+    return this.#id;
+  }
+
+  /** Takes the id in a response, and returns whether it is that of this cluster. */
+  observe(seen: string, isSeed: boolean): boolean {
+    if (!this.#id && !isSeed) return false;
+    if (!this.#id || this.#id === withoutFounding(seen)) this.#id = seen;
+    return seen === this.#id || seen === withoutFounding(this.#id);
+  }
+}

@@ -70,6 +70,7 @@ other_tests = [
   'openapi_examples',
   'operations',
   'ordinary_clients',
+  'own_cluster',
   'process',
   'properties',
   'proxy',

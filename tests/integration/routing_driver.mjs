@@ -1,21 +1,35 @@
-// Runs the TypeScript client for routing_test.py, which describes the protocol.
+// Runs the TypeScript client for client_driver.py, which describes the protocol.
 import console from 'node:console';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
-import { Client, Op } from '../../clients/typescript/dist/node/index.js';
+import { Client, Op, OutcomeUnknownError } from '../../clients/typescript/dist/node/index.js';
 
-const [nodes, token, caFile] = process.argv.slice(2).map((word) => word || undefined);
-const client = new Client(nodes, { token, caFile, logger: { debug: console.log, warn: console.log } });
+const [nodes, token, caFile, discover] = process.argv.slice(2).map((word) => word || undefined);
+const logger = { debug: console.log, warn: console.log };
+const client = new Client(nodes, { token, caFile, discover: discover === '1', logger });
+
+function describe(result) {
+  if (result instanceof OutcomeUnknownError) return `unknown ${result.code}`;
+  if (result instanceof Error) return result.code ?? result.message;
+  return result?.mayReturn || result?.held ? 1 : 0;
+}
+
+let lock;
 for await (const line of createInterface(process.stdin)) {
-  const [action, name, key, consistency] = line.split(' ');
+  const [action, name, key, consistency, timeout] = line.split(' ');
   const bucket = client.bucket(name);
+  const timeoutMs = Number(timeout);
   const actions = {
-    get: () => bucket.get(key),
-    put: () => bucket.put(key, 'v'),
-    txn: () => bucket.transact({ then: [Op.put(key, 'v')] }),
-    delete: () => bucket.delete(key, { consistency }),
-    batch: async () => (await bucket.batch([Op.delete(key, { consistency })]))[0],
+    get: () => bucket.get(key, { timeoutMs }),
+    put: () => bucket.put(key, 'v', { timeoutMs }),
+    txn: () => bucket.transact({ then: [Op.put(key, 'v')] }, { timeoutMs }),
+    delete: () => bucket.delete(key, { consistency, timeoutMs }),
+    batch: async () => (await bucket.batch([Op.delete(key, { consistency })], { timeoutMs }))[0],
+    create: () => client.createBucket(name, { conflict: 'strong', shards: Number(key) }),
+    lock: async () => (lock = await bucket.lock(key, { ttlSeconds: 600 })),
+    held: async () => lock,
+    fenced: () => lock.fenced.put(key, 'v'),
+    release: () => lock.release(),
   };
-  const result = await actions[action]();
-  console.log(result.mayReturn ? '= 1' : '= 0');
+  console.log(`= ${await actions[action]().then(describe, describe)}`);
 }

@@ -1,19 +1,47 @@
-"""Runs the Python client for routing_test.py, which describes the protocol."""
+"""Runs the blocking or the asyncio Python client for client_driver.py, which describes the protocol."""
+import asyncio
+import inspect
 import logging
 import sys
 
 from python_client import ouro
 
+
+async def main(flavor, nodes, token, ca_file, discover):
+    blocks, lock = flavor == "blocking", None
+    client = (ouro.Client if blocks else ouro.AsyncClient)(nodes, token=token, ca_file=ca_file or None,
+                                                           discover=discover == "1")
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        action, name, key, consistency, milliseconds = line.split()
+        bucket, options = client.bucket(name), ouro.WriteOptions(consistency=consistency)
+        timeout = int(milliseconds) / 1000
+        try:
+            result = {
+                "get": lambda: bucket.get(key, timeout=timeout),
+                "put": lambda: bucket.put(key, "v", timeout=timeout),
+                "txn": lambda: bucket.transact(then=[ouro.Op.put(key, "v")], timeout=timeout),
+                "delete": lambda: bucket.remove(key, options, timeout=timeout),
+                "batch": lambda: bucket.batch([ouro.Op.delete(key, options)], timeout=timeout),
+                "create": lambda: client.create_bucket(name, conflict="strong", shards=int(key)),
+                "lock": lambda: (ouro.Lock(bucket, key, ttl=600) if blocks
+                                 else ouro.AsyncLock(bucket, key, ttl=600).acquire()),
+                "held": lambda: lock,
+                "fenced": lambda: lock.fenced.put(key, "v"),
+                "release": lambda: lock.release(),
+            }[action]()
+            if inspect.iscoroutine(result):
+                result = await result
+        except ouro.Error as error:
+            result = error
+        lock = result if action == "lock" else lock
+        print("=", describe(result[0] if action == "batch" else result), flush=True)
+
+
+def describe(result):
+    if isinstance(result, ouro.Error):
+        return "unknown " * isinstance(result, ouro.OutcomeUnknown) + result.code
+    return int(getattr(result, "may_return", False) or getattr(result, "held", False))
+
+
 logging.basicConfig(stream=sys.stdout, level=logging.DEBUG, format="%(message)s")
-client = ouro.Client(sys.argv[1], token=sys.argv[2], ca_file=sys.argv[3] or None)
-for line in sys.stdin:
-    action, name, key, consistency = line.split()
-    bucket, options = client.bucket(name), ouro.WriteOptions(consistency=consistency)
-    result = {
-        "get": lambda: bucket.get(key),
-        "put": lambda: bucket.put(key, "v"),
-        "txn": lambda: bucket.transact(then=[ouro.Op.put(key, "v")]),
-        "delete": lambda: bucket.remove(key, options),
-        "batch": lambda: bucket.batch([ouro.Op.delete(key, options)])[0],
-    }[action]()
-    print("=", int(getattr(result, "may_return", False)), flush=True)
+asyncio.run(main(*sys.argv[1:]))

@@ -1,57 +1,18 @@
-"""Where the client libraries send their requests, and how a delete whose value can return is reported.
-
-The same cases run on each library of OURO_CLIENTS, through a driver. It takes the nodes, a token and a CA file as
-arguments, and lines of "ACTION BUCKET KEY CONSISTENCY" on its input. For each it prints the library's log, and then
-"= 1" if the result says that a value may return, or else "= 0".
-"""
-import collections
+"""Where the client libraries send their requests, and how a delete whose value can return is reported."""
+import itertools
 import json
-import os
-import pathlib
 import re
 import socket
-import subprocess
-import sys
 import time
 from urllib.parse import quote
 
-from cluster import ClusterTest, main, run_ouro, wait_until
+from client_driver import CLIENTS, Driver, each_library
+from cluster import ClusterTest, main, run_ouro, slowdown, wait_until
 from fault_proxy import FaultProxy, Handler
 
-HERE = pathlib.Path(__file__).parent
-DRIVERS = {
-    "cpp": [os.environ.get("OURO_ROUTING_DRIVER", "build/tests/integration/routing_driver")],
-    "python": [sys.executable, "-B", HERE / "routing_driver.py"],
-    "typescript": ["node", HERE / "routing_driver.mjs"],
-}
-CLIENTS = os.environ.get("OURO_CLIENTS", "cpp,python").split(",")
 # Both sides of each size at which XXH3 changes its method.
 KEY_SIZES = (1, 3, 4, 8, 9, 16, 17, 32, 33, 65, 97, 128, 129, 240, 241, 256, 1024, 1025, 4096)
 KEYS = [("".join(map(str, range(size, size + 2000))))[:size] for size in KEY_SIZES] + ["é&%/?+", "::a", "a::b", "a:b::"]
-
-
-class Driver:
-    def __init__(self, library, nodes, token, ca_file):
-        self.process = subprocess.Popen([*DRIVERS[library], nodes, token or "", ca_file or ""], encoding="utf-8",
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self.log, self.may_return = "", False
-
-    def run(self, action, bucket, key, consistency="quorum"):
-        """The ports to which the call's attempts went."""
-        print(action, bucket, key, consistency, file=self.process.stdin, flush=True)
-        log = ""
-        while not (line := self.process.stdout.readline()).startswith("= "):
-            assert line, "the driver has exited\n" + log
-            log += line
-        self.log, self.may_return = self.log + log, line == "= 1\n"
-        return [int(port) for port in re.findall(r"^\w+ \S+:(\d+)/v1/(?:kv|txn|batch)", log, re.M)]
-
-    def spread(self, count):
-        return collections.Counter(port for i in range(count) for port in self.run("put", "plain", f"k{i}"))
-
-    def close(self):
-        self.process.kill()
-        self.process.communicate()
 
 
 class EditingHandler(Handler):
@@ -61,12 +22,14 @@ class EditingHandler(Handler):
         return status, *self.server.edit(answer, headers)
 
 
-def each_library(case):
-    def run(self):
-        for self.library in CLIENTS:
-            with self.subTest(self.library):
-                case(self)
-    return run
+def passes(check, is_excused):
+    try:
+        check()
+    except AssertionError:
+        if is_excused():
+            return False
+        raise
+    return True
 
 
 class RoutingTest(ClusterTest):
@@ -84,10 +47,46 @@ class RoutingTest(ClusterTest):
         self.addCleanup(proxy.stop)
         return proxy
 
-    def warm_up(self, driver, nodes):
-        """On a busy machine a probe can time out, and is repeated later."""
-        wait_until(lambda: set(driver.spread(40)) == {node.port for node in nodes}, 90, "the client uses all nodes")
+    @classmethod
+    def admin(cls, method, path, document=None):
+        answers = []
+
+        def is_settled():
+            answers.append(cls.cluster.nodes[0].ask(method, path, document and json.dumps(document)))
+            return answers[-1].status < 500 and answers[-1].status != 409
+        wait_until(is_settled, 60, f"{method} {path}")
+        assert answers[-1].status < 300, answers[-1]
+        return answers[-1].json() if answers[-1].body else None
+
+    def warm_up(self, driver):
+        """Waits until the client's latest request to each node has succeeded, so that it avoids none."""
+        ports, used, keys = {node.port for node in self.cluster.nodes}, set(), itertools.count()
+
+        def uses_all():
+            start = len(driver.log)
+            used.update(driver.run("put", "plain", f"k{next(keys)}"))
+            used.difference_update([port for port in ports if driver.failures([port], start)])
+            return used == ports
+        wait_until(uses_all, 90, "the client uses all nodes")
+        driver.warm_since = len(driver.log)
         return driver
+
+    def check_when_warm(self, driver, check):
+        """On a busy machine a client avoids a node that timed out, or that a new /v1/ring calls unreachable.
+
+        Only then is a failed check repeated.
+        """
+        def recovers():
+            disturbed = driver.failures([node.port for node in self.cluster.nodes], driver.warm_since)
+            return (disturbed or "/v1/ring: " in driver.log[driver.warm_since:]) and self.warm_up(driver)
+        wait_until(lambda: passes(check, recovers), 180, "a run without timeouts")
+
+    def check_new_client(self, urls, ports, check):
+        """A failed check is repeated with another client only if one of `ports` failed a request."""
+        def run():
+            driver = self.driver(*urls)
+            return passes(lambda: check(driver), lambda: driver.failures(ports))
+        wait_until(run, 90, "a run without timeouts")
 
 
 class FiveNodes(RoutingTest):
@@ -106,12 +105,6 @@ class FiveNodes(RoutingTest):
             cls.admin("PUT", f"/v1/auth/users/{user}", {"roles": roles})
             cls.tokens[user] = cls.admin("POST", "/v1/auth/tokens", {"user": user})["token"]
 
-    @classmethod
-    def admin(cls, method, path, document=None):
-        answer = cls.first.ask(method, path, document and json.dumps(document))
-        assert answer.status < 300, answer
-        return answer.json() if answer.body else None
-
     def replicas(self, bucket, key):
         place = self.admin("GET", f"/v1/ring/locate/{bucket}/?key={quote(key, safe='')}")
         return [self.cluster.node(name).port for name in place["preference_list"]]
@@ -125,19 +118,24 @@ class FiveNodes(RoutingTest):
 
     @each_library
     def test_writes_go_to_the_coordinator_or_leader_and_reads_to_a_replica(self):
-        driver = self.warm_up(self.driver(token=self.tokens["routed"]), self.cluster.nodes)
+        driver = self.warm_up(self.driver(token=self.tokens["routed"]))
         for bucket in "plain", "parts", "strong":
-            driver.run("get", bucket, "k")
+            wait_until(lambda: driver.run("get", bucket, "k") and f"/routes/{bucket}: 200" in driver.log, 60,
+                       "the client has the table")
             for key in KEYS:
-                replicas, strong = self.replicas(bucket, key), bucket == "strong"
-                for action in ("put", "get", "txn") if strong else ("put",):
-                    self.assertEqual(driver.run(action, bucket, key)[0], replicas[0], (action, bucket, key))
-                self.assertIn(driver.run("get", bucket, key)[0], replicas, (bucket, key))
+                self.check_when_warm(driver, lambda: self.check_route(driver, bucket, key))
+
+    def check_route(self, driver, bucket, key):
+        replicas = self.replicas(bucket, key)
+        for action in ("put", "get", "txn") if bucket == "strong" else ("put",):
+            self.assertEqual(driver.run(action, bucket, key)[0], replicas[0], (action, bucket, key))
+        self.assertIn(driver.run("get", bucket, key)[0], replicas, (bucket, key))
 
     @each_library
     def test_without_the_verb_requests_are_spread_evenly(self):
-        driver = self.warm_up(self.driver(token=self.tokens["plain"]), self.cluster.nodes)
-        self.assertEqual(driver.spread(20), {node.port: 4 for node in self.cluster.nodes})
+        driver = self.warm_up(self.driver(token=self.tokens["plain"]))
+        even = {node.port: 4 for node in self.cluster.nodes}
+        self.check_when_warm(driver, lambda: self.assertEqual(driver.spread(20), even))
         self.assertNotIn("/v1/ring/routes", driver.log)
 
     @each_library
@@ -145,28 +143,34 @@ class FiveNodes(RoutingTest):
         with socket.create_server(("127.0.0.1", 0)) as silent:
             address = b"http://127.0.0.1:%d" % silent.getsockname()[1]
             proxy = self.proxy(self.first, lambda body, headers: (re.sub(rb"https://[\d.:]+", address, body), headers))
-            driver = self.driver(proxy.url)
-            self.assertEqual(driver.spread(20), {proxy.server_port: 20})
-            self.assertLessEqual(driver.log.count(f"GET {address.decode()}/"), 3)
+
+            def check(driver):
+                start = time.monotonic()
+                self.assertEqual(driver.spread(20), {proxy.server_port: 20})
+                probes_due = sum(time.monotonic() - start >= seconds for seconds in (0, 5, 15, 35, 75))
+                self.assertLessEqual(driver.log.count(f"GET {address.decode()}/"), probes_due)
+            self.check_new_client([proxy.url], [proxy.server_port], check)
 
     @each_library
     def test_a_client_with_a_read_only_seed_stays_with_it(self):
         proxy = self.proxy(self.first, lambda body, headers: (body, [*headers, ("Ouro-Access", "read")]))
-        driver = self.driver(proxy.url)
-        self.assertEqual([driver.run("get", "plain", f"k{i}") for i in range(10)], [[proxy.server_port]] * 10)
+        self.check_new_client([proxy.url], [proxy.server_port], lambda driver: self.assertEqual(
+            [driver.run("get", "plain", f"k{i}") for i in range(10)], [[proxy.server_port]] * 10))
 
 
 class FailedNodes(RoutingTest):
     def test_clients_avoid_dead_members_and_deletes_without_a_majority_are_reported(self):
         first, drivers = self.cluster.nodes[0], {}
-        self.assertLess(first.ask("PUT", "/v1/buckets/lone", json.dumps({"w": 1})).status, 300)
+        self.admin("PUT", "/v1/buckets/lone", {"w": 1})
         for kind in "document", "counter", "set":
-            self.assertLess(first.ask("PUT", f"/v1/buckets/{kind}", json.dumps({"type": kind})).status, 300)
+            self.admin("PUT", f"/v1/buckets/{kind}", {"type": kind})
         for self.library in CLIENTS:
-            drivers[self.library] = self.warm_up(self.driver(), self.cluster.nodes)
+            drivers[self.library] = self.warm_up(self.driver())
         self.cluster.kill("n3")
         for library, driver in drivers.items():
-            self.assertLessEqual(driver.spread(30)[self.cluster.node("n3").port], 2, library)
+            attempts = driver.spread(30)[self.cluster.node("n3").port]
+            failovers = driver.failures([node.port for node in self.cluster.others("n3")], driver.warm_since)
+            self.assertLessEqual(attempts, 2 + failovers, library)
         self.check_deletes(drivers, "quorum", False)
         self.cluster.kill("n2")
         wait_until(lambda: sum(node["reachable"] for node in first.ask("GET", "/v1/ring").json()["nodes"]) == 1, 60,
@@ -226,9 +230,10 @@ class TwoRegions(RoutingTest):
     def test_a_client_keeps_to_the_nearest_region_from_its_first_request(self):
         eu, us = self.cluster.nodes[:2], self.cluster.nodes[2:]
         for near, far in (eu, us), (us, eu):
-            slow = [self.proxy(node, lambda *response: time.sleep(0.2) or response).url for node in far * 2]
-            driver = self.driver(*slow, f"127.0.0.1:{near[0].port}")
-            self.assertLessEqual(set(driver.spread(6)), {node.port for node in near})
+            delay, ports = 0.2 * slowdown(), {node.port for node in near}
+            slow = [self.proxy(node, lambda *response: time.sleep(delay) or response).url for node in far * 2]
+            self.check_new_client([*slow, f"127.0.0.1:{near[0].port}"], ports,
+                                  lambda driver: self.assertLessEqual(set(driver.spread(6)), ports))
 
 
 if __name__ == "__main__":

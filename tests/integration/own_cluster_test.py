@@ -1,0 +1,183 @@
+"""A client library writes only to its own cluster, wherever its addresses come to lead."""
+import contextlib
+import json
+import pathlib
+import socket
+import tempfile
+import time
+import unittest
+import uuid
+
+from client_driver import Driver, each_library
+from cluster import Process, main, wait_until
+from fault_proxy import FaultProxy, Handler
+
+
+class AddressHandler(Handler):
+    def setup(self):
+        super().setup()
+        self.server.sockets.append(self.connection)
+
+    def forward(self, body):
+        address = self.server
+        del self.headers["Accept-Encoding"]
+        if address.older:
+            del self.headers["Ouro-Cluster"]
+        status, answer, headers = super().forward(body)
+        if self.path == "/v1/ring" and status == 200:
+            ring = json.loads(answer)
+            ring["nodes"][0]["http"] = address.advertised
+            if address.older:
+                ring.pop("founding", None)
+            answer = json.dumps(ring).encode()
+        elif self.command == "PUT" and status < 300:
+            address.after_write()
+        return status, answer, {**dict(headers), "keep-alive": f"timeout={address.idle_seconds}"}.items()
+
+
+class Address(FaultProxy):
+    """Leads to a cluster of one node, which advertises `member`. An `older` node behaves as before release 0.6.0."""
+
+    def __init__(self, node, member=None, older=False):
+        super().__init__(node)
+        self.RequestHandlerClass, self.sockets, self.after_write = AddressHandler, [], lambda: None
+        self.advertised, self.older, self.idle_seconds = (member or self).url, older, 55
+
+    def lead_to(self, node, older=False):
+        self.node, self.older, sockets, self.sockets = node, older, self.sockets, []
+        for each in sockets:
+            with contextlib.suppress(OSError):  # closed already
+                each.shutdown(socket.SHUT_RDWR)
+
+
+class TwoClusters(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        directory = tempfile.TemporaryDirectory(prefix="ouro-test-")
+        cls.addClassCleanup(directory.cleanup)
+        cls.own, cls.other = (cls.start(pathlib.Path(directory.name) / name) for name in ("own", "other"))
+
+    @classmethod
+    def start(cls, directory):
+        process = Process(directory.name, directory)
+        cls.addClassCleanup(process.stop)
+        process.start()
+        strong = json.dumps({"conflict": "strong", "shards": 2})
+        wait_until(lambda: process.node.ask("PUT", "/v1/buckets/strong", strong).status < 300, 60, "a strong bucket")
+        return process.node
+
+    def address(self, *arguments, **options):
+        address = Address(*arguments, **options)
+        self.addCleanup(address.stop)
+        return address
+
+    def driver(self, *seeds, **options):
+        """One that has written to its own cluster."""
+        driver = Driver(self.library, ",".join(seed.url for seed in seeds), **options)
+        self.addCleanup(driver.close)
+        self.assertEqual(self.write(driver), ["own"])
+        return driver
+
+    def routed_driver(self, older=False):
+        member = self.address(self.own, older=older)
+        seed = self.address(self.own, member, older)
+        driver = self.driver(seed)
+        wait_until(lambda: driver.run("put", "test", "k") == [member.server_port], 90, "the member is used")
+        return driver, seed, member
+
+    def holders(self, key, bucket="test"):
+        return [node.name for node in (self.own, self.other) if node.get(key, bucket).status != 404]
+
+    def write(self, driver, **options):
+        """The clusters that a new key reaches, whether or not the call succeeds."""
+        key = uuid.uuid4().hex
+        self.result = driver.call("put", "test", key, **options)
+        return self.holders(key)
+
+    def test_a_node_rejects_a_request_for_another_cluster_or_founding(self):
+        own, other = (node.ask("GET", "/v1/ring").json() for node in (self.own, self.other))
+        name = f"{own['cluster']}.{own['founding']}"
+        for wrong in other["cluster"], f"{own['cluster']}.{other['founding']}", own["cluster"] + ".", "x", "":
+            response = self.own.put("named", "v", Ouro_Cluster=wrong)
+            self.assertEqual((response.status, response.json()["code"]), (421, "wrong_cluster"), wrong)
+        self.assertEqual(self.holders("named"), [])
+        for right, reported in (name, None), (own["cluster"], None), ("*", name):
+            response = self.own.put(uuid.uuid4().hex, "v", Ouro_Cluster=right)
+            self.assertEqual((response.status, response.headers.get("ouro-cluster")), (201, reported))
+
+    @each_library
+    def test_a_failover_does_not_reach_another_cluster_at_the_address_of_a_member(self):
+        for own_is_older, other_is_older in (False, False), (False, True), (True, True):
+            driver, tunnel, member = self.routed_driver(own_is_older)
+            member.lead_to(self.other, other_is_older)
+            tunnel.script("lose*")
+            wait_until(lambda: self.assertEqual(self.write(driver, seconds=0.3), []) or "wrong_cluster" in driver.log,
+                       60, "the client finds the other cluster")
+            tunnel.script("pass*")
+            self.assertEqual(self.write(driver), ["own"])
+
+    @each_library
+    def test_a_rebuilt_cluster_is_followed_only_when_no_seed_has_the_old_one(self):
+        *moved, last = seeds = [self.address(self.own) for _ in range(3)]
+        driver = self.driver(*seeds, discover=False)
+        moved[0].lead_to(self.other)
+        for silent in seeds[1:]:
+            silent.script("lose*")
+        self.assertEqual(self.write(driver, seconds=0.5), [])
+        moved[1].lead_to(self.other)
+        moved[1].script("pass*")
+        last.script("refuse refuse", only="PUT")  # so that the client tries the others
+        self.assertEqual(self.write(driver), ["own"])
+        last.script("lose*")
+        driver.run("get", "test", "k")
+        self.assertEqual(self.write(driver), ["other"])
+
+    @each_library
+    def test_a_lock_ends_with_its_cluster(self):
+        seed = self.address(self.own)
+        driver = self.driver(seed)
+        self.assertEqual(driver.call("lock", "strong", self.library), "1")
+        seed.lead_to(self.other)
+        driver.run("get", "test", "k")
+        seed.script("pass*")
+        self.assertEqual([driver.call(action, "strong", "k") for action in ("held", "fenced", "release")],
+                         ["0", "cluster_changed", "0"])
+        self.assertEqual(seed.requests, [])
+
+    @each_library
+    def test_an_uncertain_write_is_not_repeated_in_a_rebuilt_cluster(self):
+        for older in False, True:
+            seed = self.address(self.own, older=older)
+            driver = self.driver(seed)
+            seed.after_write = lambda: seed.lead_to(self.other, older)
+            self.assertEqual((self.write(driver), self.result), (["own"], "unknown cluster_changed"))
+            seed.after_write = lambda: None
+            self.assertEqual(self.write(driver), ["other"])
+
+    @each_library
+    def test_a_member_that_hangs_fails_no_call(self):
+        for action in "get", "put":
+            driver, seed, member = self.routed_driver()
+            member.script("hang*")
+            ports = driver.run(action, "test", "k", seconds=4)  # less than the timeout of one attempt
+            self.assertEqual(ports, [member.server_port, seed.server_port])
+
+    @each_library
+    def test_a_connection_is_not_reused_beyond_the_announced_time(self):
+        seed = self.address(self.own)
+        driver = self.driver(seed, discover=False)
+        seed.idle_seconds = 1
+        driver.run("get", "test", "k")
+        seed.strand("lose")
+        time.sleep(seed.idle_seconds)
+        driver.run("get", "test", "k")
+        self.assertEqual(seed.stranded_requests, 0)
+
+    @each_library
+    def test_creating_a_bucket_accepts_more_shards_but_not_fewer(self):
+        driver = self.driver(self.address(self.own))
+        self.assertEqual([driver.call("create", "strong", shards) for shards in (1, 2, 4)], ["0", "0", "bucket_exists"])
+
+
+if __name__ == "__main__":
+    main()

@@ -72,7 +72,8 @@ export class Transport {
   readonly #limiter: Limiter;
   readonly #urgentLimiter: Limiter;
   #discovery: Discovery | undefined;
-  #closing = new AbortController();
+  /** Created on first use, because workerd allows none while modules load. */
+  #closing: AbortController | undefined;
 
   constructor(
     readonly nodes: NodeList,
@@ -90,7 +91,7 @@ export class Transport {
 
   /** Aborted by the next close(). */
   get closing(): AbortSignal {
-    return this.#closing.signal;
+    return (this.#closing ??= new AbortController()).signal;
   }
 
   timeoutMs(options: CallOptions): number {
@@ -141,8 +142,8 @@ export class Transport {
 
   /** Aborts `closing` and closes the idle connections. Later requests open new ones. */
   close(): void {
-    this.#closing.abort();
-    this.#closing = new AbortController();
+    this.#closing?.abort();
+    this.#closing = undefined;
     for (const endpoint of this.#endpoints.values()) endpoint.close();
   }
 

@@ -9,9 +9,17 @@ export interface JsonOptions {
   bigint?: boolean;
 }
 
-/** A bigint passes through JSON.parse and JSON.stringify as a string with this prefix, which no input can predict. */
-const BIGINT_TAG = `bigint${crypto.getRandomValues(new Uint32Array(4)).join('_')}:`;
-const TAGGED_BIGINT = new RegExp(`"${BIGINT_TAG}(-?\\d+)"`, 'g');
+let randomTag: { prefix: string; pattern: RegExp } | undefined;
+
+/**
+ * A bigint passes through JSON.parse and JSON.stringify as a string with this prefix, which no input can predict. It is
+ * drawn on first use, because workerd has no randomness while modules load.
+ */
+function bigintTag(): { prefix: string; pattern: RegExp } {
+  if (randomTag) return randomTag;
+  const prefix = `bigint${crypto.getRandomValues(new Uint32Array(4)).join('_')}:`;
+  return (randomTag = { prefix, pattern: new RegExp(`"${prefix}(-?\\d+)"`, 'g') });
+}
 
 /** Replaces each integer beyond 2^53 in JSON text. */
 function replaceLargeIntegers(text: string, replace: (literal: string) => string): string {
@@ -25,10 +33,11 @@ function replaceLargeIntegers(text: string, replace: (literal: string) => string
 
 export function parseJson<T>(text: string, { bigint }: JsonOptions = {}): T {
   const rounded: T = JSON.parse(text); // also keeps the tag out of syntax errors
-  const tagged = bigint ? replaceLargeIntegers(text, (literal) => `"${BIGINT_TAG}${literal}"`) : text;
+  const tagged = bigint ? replaceLargeIntegers(text, (literal) => `"${bigintTag().prefix}${literal}"`) : text;
   if (tagged === text) return rounded;
+  const { prefix } = bigintTag();
   return JSON.parse(tagged, (_, each: unknown) =>
-    typeof each === 'string' && each.startsWith(BIGINT_TAG) ? BigInt(each.slice(BIGINT_TAG.length)) : each,
+    typeof each === 'string' && each.startsWith(prefix) ? BigInt(each.slice(prefix.length)) : each,
   );
 }
 
@@ -48,7 +57,7 @@ export function roundedIntegers(text: string): number[] {
  */
 export function encodeJson(value: unknown, rounded?: ReadonlySet<unknown>): string {
   const text = JSON.stringify(value, function (this: Record<string, unknown>, name, each: unknown) {
-    if (typeof this[name] === 'bigint') return `${BIGINT_TAG}${this[name]}`; // even if BigInt was given a toJSON
+    if (typeof this[name] === 'bigint') return `${bigintTag().prefix}${this[name]}`; // even if BigInt has a toJSON
     if (rounded?.has(each)) throw new RangeError('a stored integer would be rounded: use json({ bigint: true })');
     const notFinite = typeof each === 'number' && !Number.isFinite(each);
     if (notFinite || each instanceof Map || each instanceof Set || each instanceof Promise) {
@@ -57,7 +66,7 @@ export function encodeJson(value: unknown, rounded?: ReadonlySet<unknown>): stri
     return each;
   });
   if (text === undefined) throw new TypeError(`${typeof value} cannot be encoded as JSON`);
-  return text.replace(TAGGED_BIGINT, '$1');
+  return randomTag ? text.replace(randomTag.pattern, '$1') : text;
 }
 
 export function isPlainObject(value: unknown): value is Record<string, unknown> {

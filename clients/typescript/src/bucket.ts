@@ -41,6 +41,11 @@ export class Bucket<T = unknown> {
     this.#target = target;
   }
 
+  /** @internal */
+  get target(): Target {
+    return this.#target;
+  }
+
   /** The key's values: none, one, or siblings. */
   async get(key: Data, options: ReadOptions = {}): Promise<Entry<T>> {
     return (await getKey<T>(this.#target, key, options)).entry;

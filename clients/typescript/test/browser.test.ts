@@ -6,7 +6,7 @@ import { chromium, type Browser, type Page } from 'playwright-core';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type * as Library from '../src/index.js';
 import { Cluster } from './support/cluster.js';
-import { forward, serve, SIZES } from './support/helpers.js';
+import { forward, refuse, respond, serve, SIZES } from './support/helpers.js';
 import { createBuckets } from './support/setup.js';
 
 declare const library: typeof Library;
@@ -76,4 +76,22 @@ test('a page of an allowed origin discovers the nodes, and outlives one', async 
   for (const size of SIZES) expect(await client.evaluate(exercise, size)).toEqual(EXERCISED);
   await cluster.kill(seed);
   expect(await client.evaluate(exercise, 2000)).toEqual(EXERCISED);
+});
+
+test('a page uses older nodes only at the given address, and sends them no new header', async () => {
+  const { page } = await openPage();
+  const writes: string[] = [];
+  const olderNode = (name: string, members: string[]) =>
+    serve((request, response) => {
+      response.setHeader('Access-Control-Allow-Origin', '*').setHeader('Access-Control-Allow-Methods', 'PUT');
+      response.setHeader('Access-Control-Allow-Headers', 'Idempotency-Key, Ouro-Retry');
+      if (request.method === 'PUT' && writes.push(name) === 2) return refuse(503, 'overloaded')(request, response);
+      respond(200, { cluster: 'a', nodes: members.map((http) => ({ http })) })(request, response);
+    });
+  const seed = await olderNode('seed', [await olderNode('member', [])]);
+  await page.evaluate(async (node) => {
+    const bucket = new library.Client(node).bucket('b');
+    for (const key of 'ab') await bucket.put(key, '');
+  }, seed);
+  expect(writes).toEqual(['seed', 'seed', 'seed']);
 });

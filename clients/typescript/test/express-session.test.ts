@@ -12,10 +12,8 @@ declare module 'express-session' {
   }
 }
 
-const bucket = client.bucket('strong');
-
 /** An application and one visitor. A request's `meanwhile` runs after its session has been loaded. */
-async function startApp(maxAge?: number) {
+async function startApp(maxAge?: number, bucket = client.bucket('strong')) {
   const prefix = `${randomUUID()}/`;
   const store = new OuroStore(bucket, { prefix });
   const interruptions: (() => Promise<unknown>)[] = [];
@@ -109,4 +107,12 @@ test('the store lists, counts and clears only its own sessions', async () => {
 test('a bucket that is not strong is reported', async () => {
   const store = new OuroStore(client.bucket('lww'));
   await expect(promisify(store.set.bind(store))('id', { cookie: {} } as SessionData)).rejects.toThrow('strong');
+});
+
+test('no login succeeds until the bucket is strong', async () => {
+  const { visit } = await startApp(undefined, client.bucket('late-sessions'));
+  await expect.poll(() => visit('/read')).toContain('sessions need a strong bucket');
+  expect(await visit('/login')).toContain('sessions need a strong bucket');
+  await client.createBucket('late-sessions', { conflict: 'strong', shards: 1 });
+  expect([await visit('/login'), await visit('/read')]).toEqual(['ok', 'user']);
 });

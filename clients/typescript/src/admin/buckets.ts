@@ -33,6 +33,20 @@ function satisfies(property: string, present: unknown, wanted: unknown): boolean
   return property === 'shards' ? Number(present) >= Number(wanted) : canonical(present) === canonical(wanted);
 }
 
+export async function readProperties(
+  transport: Transport,
+  name: string,
+  options: CallOptions,
+): Promise<BucketProperties> {
+  const reply = await transport.send({ method: 'GET', path: bucketPath('buckets', name), options, omitTimeout: true });
+  const present: BucketProperties = decodeJson(reply, (json: BucketProperties) => ({
+    ...json,
+    configured: required(json.configured),
+  }));
+  if (present.conflict === 'strong') reply.cluster.strongBuckets.add(name);
+  return present;
+}
+
 export async function createBucket(
   transport: Transport,
   name: string,
@@ -41,9 +55,8 @@ export async function createBucket(
 ): Promise<void> {
   const path = bucketPath('buckets', name);
   const isConfigured = async () => {
-    const reply = await transport.send({ method: 'GET', path, options, omitTimeout: true });
-    const present = decodeJson(reply, (json: BucketProperties) => (required(json.configured) ? json : undefined));
-    if (!present) return false;
+    const present = await readProperties(transport, name, options);
+    if (!present.configured) return false;
     present.quota ??= 0; // a node omits it
     const others = Object.keys(properties).filter(
       (each) => properties[each] !== undefined && !satisfies(each, present[each], properties[each]),
@@ -56,4 +69,5 @@ export async function createBucket(
   if (await isConfigured()) return;
   const holdMs = transport.attemptTimeoutMs(options); // the node waits for the shards' leaders
   await changeMetadata(transport, { method: 'PUT', path, json: properties, options, holdMs }, isConfigured);
+  if (properties.conflict === 'strong') transport.cluster.strongBuckets.add(name);
 }

@@ -4,6 +4,7 @@ import { Op } from '../data/op.js';
 import { Compare } from '../strong/compare.js';
 import { checkInteger, checkOptions, checkRange } from '../util/checks.js';
 import { deletePrefix } from './bulk.js';
+import { StrongBucketCheck } from './strong-bucket-check.js';
 import { ttlSecondsOf } from './ttl.js';
 
 export interface OuroStoreOptions {
@@ -21,6 +22,7 @@ interface StoredSession {
 
 type Callback<T = void> = (error: unknown, result?: T) => void;
 type CreateSession = session.Store['createSession'];
+type Generate = (request: { session?: unknown }) => void;
 
 function decode({ cookie, data }: StoredSession): SessionData {
   return { cookie: JSON.parse(cookie), ...JSON.parse(data) };
@@ -29,6 +31,7 @@ function decode({ cookie, data }: StoredSession): SessionData {
 /**
  * A store for express-session. It needs a strong bucket, because its writes are conditional: a request that is still
  * running does not bring back a destroyed session, and one that only read a session does not overwrite its data.
+ * With another kind of bucket, requests fail before they reach the application.
  */
 export class OuroStore extends session.Store {
   readonly #bucket: Bucket<StoredSession>;
@@ -36,6 +39,8 @@ export class OuroStore extends session.Store {
   readonly #ttlSeconds: number;
   /** The sessions of requests that were loaded from the store or saved to it, and their ids. */
   readonly #stored = new WeakMap<SessionData, string>();
+  readonly #check: StrongBucketCheck;
+  #generate: Generate | undefined;
 
   constructor(bucket: Bucket, options: OuroStoreOptions = {}) {
     super();
@@ -43,6 +48,27 @@ export class OuroStore extends session.Store {
     this.#bucket = bucket as Bucket<StoredSession>;
     this.#prefix = options.prefix ?? 'session/';
     this.#ttlSeconds = checkInteger('ttlSeconds', checkRange('ttlSeconds', options.ttlSeconds ?? 86_400, 1));
+    this.#check = new StrongBucketCheck(bucket.target);
+    void this.#check.refresh();
+  }
+
+  /**
+   * @internal The middleware assigns this function. It is all that it calls for a new visitor before the application
+   * responds, so an error of set() would come after a successful login.
+   */
+  get generate(): Generate {
+    const generate = this.#generate;
+    return (request) => {
+      void this.#check.refresh();
+      const { error } = this.#check;
+      if (error && !request.session) throw error; // with a session, the caller is regenerate(), which cannot catch
+      generate?.call(this, request);
+    };
+  }
+
+  /** @internal */
+  set generate(generate: Generate) {
+    this.#generate = generate;
   }
 
   override createSession(...parameters: Parameters<CreateSession>): ReturnType<CreateSession> {

@@ -8,6 +8,8 @@ export const hasFounding = (id: string) => id.includes('.');
  * replaces this object.
  */
 export class ClusterIdentity {
+  /** The buckets of this cluster that the client has created as strong ones, or found to be so. */
+  readonly strongBuckets = new Set<string>();
   #id = '';
 
   /** CLUSTER or CLUSTER.FOUNDING. Empty if it is not known yet. */

@@ -1,0 +1,42 @@
+import { readProperties } from '../admin/buckets.js';
+import type { Target } from '../data/target.js';
+import { NotAppliedError, OuroError } from '../errors.js';
+
+const TIMEOUT_MS = 2000;
+
+/** Finds out whether a bucket is strong, before an operation that needs it fails. */
+export class StrongBucketCheck {
+  readonly #target: Target;
+  #isOtherKind = false;
+  #running: Promise<void> | undefined;
+
+  constructor(target: Target) {
+    this.#target = target;
+  }
+
+  /** Present if the latest check found another kind, and the client has not seen the bucket strong since. */
+  get error(): OuroError | undefined {
+    if (!this.#isOtherKind || this.#isStrong) return undefined;
+    const detail = `sessions need a strong bucket, and ${this.#target.bucket} is not one: use conflict=strong`;
+    return new NotAppliedError({ code: 'cas_needs_strong', detail });
+  }
+
+  /** Sends one request at a time, and none once the bucket is known to be strong. */
+  async refresh(): Promise<void> {
+    if (!this.#isStrong) await (this.#running ??= this.#read().finally(() => (this.#running = undefined)));
+  }
+
+  get #isStrong(): boolean {
+    return this.#target.transport.cluster.strongBuckets.has(this.#target.bucket);
+  }
+
+  async #read(): Promise<void> {
+    const { transport, bucket } = this.#target;
+    try {
+      this.#isOtherKind = (await readProperties(transport, bucket, { timeoutMs: TIMEOUT_MS })).conflict !== 'strong';
+    } catch (error) {
+      if (!(error instanceof OuroError)) throw error;
+      transport.logger?.warn(`cannot check whether bucket ${bucket} is strong: ${error.code}`);
+    }
+  }
+}

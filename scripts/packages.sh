@@ -207,8 +207,6 @@ fi
 # With these and -ffile-prefix-map (meson.build), ccache finds what a clone in another folder compiled.
 CCACHE_BASEDIR=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 export CCACHE_BASEDIR CCACHE_NOHASHDIR=1
-# Without this, ccache ignores units with a precompiled header.
-export CCACHE_SLOPPINESS=pch_defines,time_macros
 
 # Compilers that may run at once: one per core, and for each 2 GB of memory, at least one.
 default_jobs() {

@@ -222,7 +222,7 @@ api_units = {
 
 api_libraries = []
 foreach name, sources : api_units
-  api_libraries += static_library(name, sources, dependencies: [precompiled, kv, security, strong, json, fmt, libcrypto, zlib, zstd],
+  api_libraries += static_library(name, sources, dependencies: [kv, security, strong, json, fmt, libcrypto, zlib, zstd],
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),
     override_options: (name in ['api_http', 'api_data', 'api_query', 'api_dynamodb'] ? [] : light_optimization) + no_unity.get(name, []))
 endforeach

@@ -92,7 +92,7 @@ cluster_units = {
 
 cluster_libraries = []
 foreach name, sources : cluster_units
-  cluster_libraries += static_library(name, sources, dependencies: [precompiled, raft, ring, engine, runtime],
+  cluster_libraries += static_library(name, sources, dependencies: [raft, ring, engine, runtime],
     override_options: (name == 'cluster_view' ? [] : light_optimization) + no_unity.get(name, []))
 endforeach
 cluster = declare_dependency(link_with: cluster_libraries, dependencies: [raft, ring, engine, runtime])

@@ -65,7 +65,7 @@ node_units = {
 
 node_libraries = []
 foreach name, sources : node_units
-  node_libraries += static_library(name, sources, dependencies: [precompiled, api, kv, cluster, json, spdlog],
+  node_libraries += static_library(name, sources, dependencies: [api, kv, cluster, json, spdlog],
     override_options: (name == 'node_requests' ? [] : light_optimization) + no_unity.get(name, []))
 endforeach
 node = declare_dependency(link_with: node_libraries, dependencies: [api, kv, cluster])

@@ -19,6 +19,6 @@ raft_sources = files(
 )
 
 raft = declare_dependency(
-  link_with: static_library('raft', raft_sources, dependencies: [precompiled, engine, runtime],
+  link_with: static_library('raft', raft_sources, dependencies: [engine, runtime],
     override_options: no_unity.get('raft', [])),
   dependencies: [engine, runtime])

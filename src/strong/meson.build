@@ -110,7 +110,7 @@ strong_units = {
 
 strong_libraries = []
 foreach name, sources : strong_units
-  strong_libraries += static_library(name, sources, dependencies: [precompiled, cluster, kv, dynamodb, fmt],
+  strong_libraries += static_library(name, sources, dependencies: [cluster, kv, dynamodb, fmt],
     override_options: no_unity.get(name, []))
 endforeach
 strong = declare_dependency(link_with: strong_libraries, dependencies: [cluster, kv, dynamodb])

@@ -6,7 +6,7 @@ sim_cluster = declare_dependency(
     'sim_encryption.cpp',
     'backup_workload.cpp', 'request_scope.cpp',
     'typed_clients.cpp', 'bucket_mirror.cpp', 'typed_history.cpp',
-    dependencies: [precompiled, node, sim, catch2, spdlog],
+    dependencies: [node, sim, catch2, spdlog],
     override_options: light_optimization + no_unity.get('sim_cluster', [])),
   dependencies: [allocator, node, sim, client])
 
@@ -16,7 +16,7 @@ sim_clients = declare_dependency(
     'index_audit.cpp', 'query_clients.cpp', 'query_oracle.cpp', 'quota_clients.cpp',
     'region_audit.cpp', 'region_disasters.cpp', 'region_operator.cpp', 'region_stage.cpp',
     'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
-    dependencies: [precompiled, sim_cluster, catch2, json],
+    dependencies: [sim_cluster, catch2, json],
     override_options: light_optimization + no_unity.get('sim_clients', [])),
   dependencies: sim_cluster)
 
@@ -24,7 +24,7 @@ sim_clients = declare_dependency(
 random_runs = declare_dependency(
   link_whole: static_library('random_runs', 'cluster_sim_test.cpp', 'consistency_sim_test.cpp', 'region_sim_test.cpp',
     'access_workload.cpp', 'dead_member.cpp', 'keyed_world.cpp', 'operator.cpp', 'security_workload.cpp',
-    dependencies: [precompiled, sim_clients, campaign, backup, catch2, json],
+    dependencies: [sim_clients, campaign, backup, catch2, json],
     override_options: light_optimization + no_unity.get('random_runs', [])),
   dependencies: [sim_cluster, sim_clients, campaign, backup])
 

@@ -44,8 +44,9 @@ def headings(report):
 
 
 def without_log(text):
-    """A node in the background writes its log asynchronously, so its lines can appear anywhere."""
-    return re.sub(r"time=\S+ level=\w+ msg=.*\n", "", text)
+    """A node in the background writes its log asynchronously, so its lines can appear anywhere.
+    A backup command that is slow adds lines of progress."""
+    return re.sub(r"time=\S+ level=\w+ msg=.*\n|^[a-z ]+  \d.* (?:bytes|\wiB)/s\n", "", text, flags=re.M)
 
 
 def shape(text):

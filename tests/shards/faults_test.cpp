@@ -128,6 +128,26 @@ TEST_CASE("a replica on a volume that was away does not help a stale one to lead
   cluster.check_counters();
 }
 
+TEST_CASE("replicas on volumes that were away stay trusted if nothing voted for them", "[S-59]") {
+  ShardCluster cluster(5);
+  REQUIRE(cluster.create(1).has_value());
+  cluster.put("key", "value");
+  const auto toggle_volumes = [&cluster] {
+    for (const NodeId late : {NodeId{1}, NodeId{2}}) cluster.sim.kill(late);
+    for (const NodeId late : {NodeId{1}, NodeId{2}}) {
+      cluster.sim.machine(late).disk().exchange_directories(directory, "/data0/hidden");
+      cluster.sim.start(late);
+    }
+    cluster.work(15s);
+  };
+  toggle_volumes();
+  CHECK(cluster.shards().at(0).state == ShardState::unavailable);
+  toggle_volumes();
+  REQUIRE(cluster.settle());
+  CHECK(cluster.get("key") == "value");
+  cluster.check_counters();
+}
+
 TEST_CASE("a replica whose log was rolled back is readmitted and votes again", "[S-59]") {
   ShardCluster cluster(6);
   REQUIRE(cluster.create(1).has_value());

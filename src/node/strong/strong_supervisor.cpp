@@ -10,7 +10,6 @@
 #include "runtime/on_lane.hpp"
 #include "runtime/post.hpp"
 #include "strong/host/host_context.hpp"
-#include "strong/host/replica_store.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -206,25 +205,8 @@ Task<Status> StrongSupervisor::open_database() {
   co_return Status();
 }
 
-// If this database lacks the node's promises, another may have them, on a volume that is not
-// mounted. That one will not know the votes that are cast from now on, so it must forget too.
-Task<Status> StrongSupervisor::disown_other_databases() {
-  auto work = [&db = *database_.db(), promises = trust_.identity.promises]() -> Result<bool> {
-    return strong::may_hold_promises(db, promises);
-  };
-  auto looking = on_lane<bool>(database_.upkeep_lane(), work);
-  const Result<bool> is_current = co_await std::move(looking);
-  if (!is_current) co_return is_current.error();
-  if (*is_current) co_return Status();
-  DiskTrust trust = trust_;
-  trust.identity.promises = parts_.world.control().random().next();
-  co_return co_await save(trust);
-}
-
 // A repair, by this node or by an operator, may have dropped any row or entry.
 Task<Status> StrongSupervisor::attach() {
-  const Status disowned = co_await disown_other_databases();
-  if (!disowned) co_return disowned;
   auto work = [&files = *parts_.storage.files, directory = directory_] {
     return kv::hash_of_lost(files, directory);
   };

@@ -64,7 +64,6 @@ class StrongSupervisor {
   Task<Status> maintain();
   Task<Status> resolve_doubt();
   Task<Status> open_database();
-  Task<Status> disown_other_databases();
   Task<Status> attach();
   Task<Status> save(DiskTrust trust);
   Task<Status> repair_files();

@@ -60,6 +60,7 @@ Replica::Replica(HostContext& host, ShardId id, Assignment assignment, StoredRep
       serving_clock_(host.now()),
       leader_seen_(host.now()),
       forgot_(core_.hard().forgot),
+      unmarked_instance_(std::move(stored.unmarked_instance)),
       receiver_(std::make_unique<SnapshotReceiver>(*this, position_.applied.slot)) {
   // Everything stays until a leader says what is needed.
   retention_.advise({position_.first, stored.retained_bytes});
@@ -76,6 +77,11 @@ void Replica::assign(Assignment assignment) {
 void Replica::step(raft::Packet packet, const SpaceAdvice& advice,
                    const RetentionAdvice& retention) {
   if (stopped_) return;
+  if (unmarked_instance_ && packet.kind == raft::PacketKind::readmit) {
+    if (packet.round == core_.hard().forgot && !std::exchange(marking_, true))
+      host_.nursery.spawn(mark_and_readmit(shared_from_this(), std::move(packet)));
+    return;
+  }
   const NodeId from = packet.from;
   const raft::Term term = packet.term;
   const bool replicates =
@@ -85,6 +91,29 @@ void Replica::step(raft::Packet packet, const SpaceAdvice& advice,
   if (from != core_.leader() || term != core_.term()) return;
   advice_ = advice;
   if (retention.from != 0) retention_.advise(retention);
+}
+
+// A replica that forgot promises nothing until it is readmitted, so the node's other copies of it
+// stay valid until then. After an error, the leader repeats the packet.
+Task<void> Replica::mark_and_readmit(std::shared_ptr<Replica> replica, raft::Packet readmission) {
+  if (replica->stopped_ || !replica->unmarked_instance_) co_return;
+  HostContext& host = replica->host_;
+  auto work = [disk = host.storage.disk, id = replica->id_, era = replica->group(),
+               instance = *replica->unmarked_instance_] {
+    return mark_instance(disk, id, era, instance);
+  };
+  auto marking = on_lane<void>(*host.storage.upkeep_lane, std::move(work));
+  const Status marked = co_await std::move(marking);
+  replica->marking_ = false;
+  if (replica->stopped_ || host.closing) co_return;
+  if (marked) {
+    replica->unmarked_instance_.reset();
+    replica->step(std::move(readmission));
+    host.request_turn(replica->id_);
+  } else if (!std::exchange(replica->marking_failed_, true)) {
+    host.parts.log(true, fmt::format("msg=\"cannot readmit a shard replica\" {} cause={:?}",
+                                     replica->title(), marked.error().message));
+  }
 }
 
 void Replica::tick() {

@@ -119,6 +119,7 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   void free_retained_log();
   static Task<void> discard_retained_log(std::shared_ptr<Replica> replica);
   void watch_for_rollback();
+  static Task<void> mark_and_readmit(std::shared_ptr<Replica> replica, raft::Packet readmission);
 
   HostContext& host_;
   const ShardId id_;
@@ -149,6 +150,8 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   ServingClock serving_clock_;
   Instant leader_seen_;
   std::uint64_t forgot_;
+  std::optional<std::string> unmarked_instance_;  // see StoredReplica
+  bool marking_ = false, marking_failed_ = false;
   std::shared_ptr<RowCounter> row_counter_;
   std::optional<std::uint64_t> bytes_;
   ShardContents contents_;  // measured with bytes_

@@ -235,6 +235,36 @@ Result<StoredReplica> load_or_reset(const ShardDisk& disk, const ReplicaOrder& o
   return replica;
 }
 
+std::string group_mark_key(ShardId id, Era group) {
+  return "founded/" + replica_prefix({group, id.shard});
+}
+
+struct ReplicaInstance {
+  std::string id{};
+  bool stored = false;      ///< False: `id` is new.
+  bool marked = false;      ///< `meta` names this copy.
+  bool superseded = false;  ///< `meta` names another copy.
+};
+
+Result<ReplicaInstance> load_instance(const ShardDisk& disk, const ReplicaOrder& order, Era group) {
+  const Result<SharedBytes> row = log_row(*disk.db, order.id, replica_instance_key);
+  if (!row && !is_lost_record(row.error())) return row.error();
+  ReplicaInstance instance;
+  instance.stored = row.has_value();
+  if (row)
+    instance.id = row->view();
+  else
+    put_fixed(instance.id, order.nonce);
+  const auto mark = disk.meta->get(disk.marks_table, group_mark_key(order.id, group));
+  if (!mark) return mark.error();
+  // The marks of releases up to 0.5.0 end after their format.
+  if (*mark && (*mark)->view().size() > 1) {
+    instance.marked = (*mark)->view().substr(1) == instance.id;
+    instance.superseded = !instance.marked;
+  }
+  return instance;
+}
+
 Status clear_leftovers(engine::Db& db, ShardId id, const AppliedState& applied) {
   const engine::Range all = replica_range(id), kept = slot_range(id, applied.slot);
   if (Status done = clear_range(db, shard_rows_table, {all.start, kept.start}); !done) return done;
@@ -296,8 +326,7 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
   if (!replica) return replica;
   if (Status cleared = clear_leftovers(*disk.db, order.id, replica->position.applied); !cleared)
     return cleared.error();
-  const std::string mark = "founded/" + replica_prefix({order.group, order.id.shard});
-  const auto marked = disk.meta->get(disk.marks_table, mark);
+  const auto marked = disk.meta->get(disk.marks_table, group_mark_key(order.id, order.group));
   if (!marked) return marked.error();
   const bool founds = std::ranges::binary_search(order.founders, order.self) && !*marked &&
                       order.group > disk.founded_up_to;
@@ -305,6 +334,10 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
   engine::Batch batch;
   raft::HardState& hard = replica->raft.hard;
   const bool new_group = hard.group < order.group;
+  const Result<ReplicaInstance> instance =
+      load_instance(disk, order, std::max(static_cast<Era>(hard.group), order.group));
+  if (!instance) return instance.error();
+  const bool distrusted = replica->header.disk != disk.identity || instance->superseded;
   // Several founders must begin alike. Rows of a group that the metadata has lost are only salvage.
   const bool has_history = replica->position.last > 1 || replica->header.salvage_index > 1;
   if (new_group && founds && (order.founders.size() == 1 || !has_history)) {
@@ -312,11 +345,13 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
       return founded.error();
   } else if (new_group) {
     discard_log(*replica, order);
-  } else if (replica->header.disk != disk.identity) {
+  } else if (distrusted) {
     hard.forgot = order.nonce;
     if (hard.vote == raft::no_node) hard.vote = order.self;  // it may have voted in this term
   }
-  if (new_group || replica->header.disk != disk.identity) {
+  const bool needs_mark = founds || (hard.forgot != 0 && !instance->marked);
+  if (new_group || distrusted || (needs_mark && !instance->stored)) {
+    batch.put(shard_log_table, log_key(order.id, replica_instance_key), instance->id);
     replica->header.disk = disk.identity;
     replica->header.epoch = std::max(replica->header.epoch, order.epoch);
     Status saved = commit_durably(*disk.db, with_records(std::move(batch), order.id, *replica));
@@ -324,11 +359,18 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
     if (!saved) return saved.error();
   }
   if (founds) {
-    engine::Batch marking;
-    marking.put(disk.marks_table, mark, std::string_view("\1"));
-    if (Status saved = commit_durably(*disk.meta, std::move(marking)); !saved) return saved.error();
+    if (Status saved = mark_instance(disk, order.id, order.group, instance->id); !saved)
+      return saved.error();
   }
+  if (hard.forgot != 0 && !instance->marked) replica->unmarked_instance = instance->id;
   return replica;
+}
+
+Status mark_instance(const ShardDisk& disk, ShardId id, Era group, std::string_view instance) {
+  const std::string mark = std::string("\1").append(instance);
+  engine::Batch batch;
+  batch.put(disk.marks_table, group_mark_key(id, group), mark);
+  return commit_durably(*disk.meta, std::move(batch));
 }
 
 Result<std::set<ShardId>> stored_replicas(engine::Db& db) {
@@ -344,14 +386,6 @@ Result<std::set<ShardId>> stored_replicas(engine::Db& db) {
     if (Status read = rows->status(); !read) return read.error();
   }
   return ids;
-}
-
-bool may_hold_promises(engine::Db& db, std::uint64_t promises) {
-  const Result<std::set<ShardId>> ids = stored_replicas(db);
-  return !ids || std::ranges::any_of(*ids, [&](ShardId id) {
-    const auto header = log_record(db, id, replica_header_key, decode_replica_header);
-    return header ? header->disk.promises == promises : header.error().code != ErrorCode::not_found;
-  });
 }
 
 Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch) {

@@ -8,6 +8,8 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace ouro::strong {
@@ -16,7 +18,7 @@ namespace ouro::strong {
 struct ShardDisk {
   engine::Db* db = nullptr;
   engine::Db* meta = nullptr;
-  engine::TableId marks_table = 0;  ///< In `meta`: has a row for each group that was founded here.
+  engine::TableId marks_table = 0;  ///< In `meta`: has a row for each group founded or joined here.
   DiskIdentity identity{};
   /// Groups up to this era count as founded here, because their marks may be lost.
   Era founded_up_to = 0;
@@ -36,6 +38,8 @@ struct StoredReplica {
   raft::Stored raft{};
   DiskPosition position{};
   std::uint64_t retained_bytes = 0;  ///< Of the stored entries before `raft.entries`.
+  /// Its instance ID, if mark_instance() must record that before the replica is readmitted.
+  std::optional<std::string> unmarked_instance{};
 };
 
 struct ReplicaOrder {
@@ -55,10 +59,12 @@ struct ReplicaOrder {
 /// its rows until a snapshot replaces them. Errors: unsupported, the engine's.
 Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& order);
 
+/// Records in `meta` which copy of the replica votes and acknowledges in `group` from now on. Any
+/// other copy, as on a volume that is not mounted, will start as `forgot`.
+Status mark_instance(const ShardDisk& disk, ShardId id, Era group, std::string_view instance);
+
 /// The replicas of which anything is stored.
 Result<std::set<ShardId>> stored_replicas(engine::Db& db);
-/// Whether a stored replica has `promises` in its header, or may have because it is unreadable.
-bool may_hold_promises(engine::Db& db, std::uint64_t promises);
 /// Deletes the replica unless it has seen a later epoch than `epoch`. Returns whether it did.
 Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch);
 /// engine::discard_range(), which is skipped if the range is empty already.

@@ -44,6 +44,8 @@ std::string log_key(ShardId id, std::string_view name);
 inline constexpr std::string_view applied_state_key = "a";
 inline constexpr std::string_view replica_header_key = "r";
 inline constexpr std::string_view retained_log_key = "k";
+/// A random ID that distinguishes the copies of a replica that one node has had.
+inline constexpr std::string_view replica_instance_key = "i";
 
 /// What the host itself replicates. No field ever falls within one group.
 struct ControlState {

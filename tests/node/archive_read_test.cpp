@@ -1,13 +1,17 @@
 // Two attempts of a request count as one write on a busy key, also before the replicas have merged.
 #include "runtime/backup_records.hpp"
+#include "runtime/message_kinds.hpp"
 #include "sim/run.hpp"
+#include "sim/sim_frame.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -92,11 +96,11 @@ struct Partitioned {
     return values;
   }
 
-  Values scan(kv::ListOrder order) {
+  Values scan(kv::ListOrder order, unsigned r = 3) {
     kv::List request;
     request.bucket = "b";
     request.order = order;
-    request.r = 3;
+    request.r = r;
     request.values = type != BucketType::set;
     const auto page = run(world.list(away, request, 5s));
     REQUIRE((page && !page->more));
@@ -120,6 +124,19 @@ struct Partitioned {
     return std::ranges::any_of(heard.events, &kv::ChangeEvent::exists);
   }
 
+  /// Cuts off the first node whose archive `away` queries, before it can respond.
+  void lose_first_lookup() {
+    world.network().set_tap([this](NodeId from, NodeId to, PeerLane, std::string_view bytes) {
+      if (lost_lookup || from != away) return;
+      const auto frame = sim::decode_frame(bytes);
+      if (!frame || frame->header.kind != static_cast<std::uint16_t>(kv::ArchiveKind::lookup))
+        return;
+      lost_lookup = true;
+      world.scheduler().get_executor().execute([this, to] { world.network().isolate(to); });
+    });
+  }
+
+  bool lost_lookup = false;
   BucketType type;
   SimCluster world;
   unsigned requests = 0;
@@ -151,6 +168,19 @@ TEST_CASE("readers apply the archive to attempts that no replica has merged", "[
   CHECK(t.get(other, "local archive", 3) == expected(1));
   CHECK(t.scan(kv::ListOrder::token) == expected(3));
   CHECK(t.scan(kv::ListOrder::best) == expected(3));
+}
+
+TEST_CASE("readers fail over from a replica that stops before the archive lookup", "[archive]") {
+  Partitioned t(BucketType::counter);
+  for (const NodeId at : {away, other}) t.write(at, "k", "retried");
+  t.pass(70s);
+  for (int i = 0; i < 12; ++i) t.write(other, "k", std::to_string(i));
+  t.world.network().heal();
+  t.pass(20s);
+  t.lose_first_lookup();
+  SECTION("a strict read") { CHECK(t.get(away, "k", 2) == Values{"-39"}); }
+  SECTION("a scan") { CHECK(t.scan(kv::ListOrder::token, 2) == Values{"-39"}); }
+  CHECK(t.lost_lookup);
 }
 
 TEST_CASE("an add counts once although both sides have archived it", "[archive]") {

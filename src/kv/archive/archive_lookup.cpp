@@ -8,6 +8,8 @@
 #include "runtime/message_kinds.hpp"
 #include "runtime/when_all.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <utility>
@@ -74,6 +76,10 @@ Failure archives_unavailable(std::size_t silent, std::size_t replicas) {
   Failure failure = quorum_not_met(replicas - silent, replicas, false);
   failure.detail = "a replica did not respond to a lookup of idempotency keys: try again";
   return failure;
+}
+
+Instant archive_failover_at(Instant now, Instant deadline) {
+  return now + std::min<Duration>(std::chrono::seconds(1), (deadline - now) / 2);
 }
 
 Task<Result<ArchiveReply>> query_archive(Collaborators with, NodeId node, ArchiveQuery query,

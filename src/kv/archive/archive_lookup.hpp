@@ -33,6 +33,9 @@ Task<std::vector<NodeId>> consult_archives(Collaborators with, std::vector<NodeI
 /// The failure of a read for which `silent` of its `replicas` did not respond to that.
 Failure archives_unavailable(std::size_t silent, std::size_t replicas);
 
+/// When a read stops waiting for an archive, so that it has time to do without that replica.
+Instant archive_failover_at(Instant now, Instant deadline);
+
 /// `node` may be this one. Below Feature::archive_lookups, the archives of others appear empty.
 Task<Result<ArchiveReply>> query_archive(Collaborators with, NodeId node, ArchiveQuery query,
                                          Instant deadline);

@@ -40,8 +40,6 @@ using namespace std::chrono_literals;
 constexpr Duration patience_with_slow = 200ms;
 // How long a read waits for further primaries because one that answered has not caught up yet.
 constexpr Duration witness_patience = 1s;
-// How long a read that needs no primaries waits for their archives.
-constexpr Duration archive_patience = 1s;
 // Repairs are worth as much as a write and have nobody waiting for them.
 constexpr Duration repair_time = 5s;
 
@@ -171,6 +169,18 @@ class Reading {
 
   /// Did a replica refuse because of the epoch?
   bool stale() const { return stale_; }
+
+  /// If the read failed on an archive that was not silent before: a new read that asks the silent
+  /// replicas last. Otherwise null.
+  std::unique_ptr<Reading> fail_over() {
+    if (!fails_over_) return nullptr;
+    question_.at_hand.reset();  // used up
+    auto next = std::make_unique<Reading>(
+        with_, tracer_, fetcher_, question_, whom_to_ask(with_, question_, silent_),
+        std::make_shared<ReadInbox>(with_.loop.clock()), journey_);
+    next->silent_ = silent_;
+    return next;
+  }
 
   Task<Outcome<Found>> run(Instant began) {
     const Clock& clock = with_.loop.clock();
@@ -393,15 +403,21 @@ class Reading {
   Task<Outcome<Found>> found_with_archives() {
     const bool strict = quorum_.needs().front().pr > 0;
     const Instant now = with_.loop.clock().now();
-    const Instant deadline = strict
-                                 ? question_.deadline
-                                 : now + std::min(archive_patience, (question_.deadline - now) / 2);
+    // A replica that was silent and has responded again is slow, and the read needs it.
+    const bool waits = std::ranges::any_of(quorum_.differing(),
+                                           [this](NodeId node) { return silent_.contains(node); });
+    const Instant deadline =
+        waits ? question_.deadline : archive_failover_at(now, question_.deadline);
     UnmergedKey key{question_.placed.data_key, quorum_.answer().live};
     const std::span<UnmergedKey> keys(&key, 1);
     const std::vector<NodeId> silent =
         co_await consult_archives(with_, quorum_.differing(), keys, deadline);
-    if (strict && !silent.empty())
+    if (strict && !silent.empty()) {
+      const std::size_t before = silent_.size();
+      silent_.insert(silent.begin(), silent.end());
+      fails_over_ = silent_.size() > before && with_.loop.clock().now() < question_.deadline;
       co_return archives_unavailable(silent.size(), quorum_.answered());
+    }
     const Object object{std::move(key.live), {}};
     co_return found(object);
   }
@@ -431,6 +447,8 @@ class Reading {
   bool stale_ = false;
   std::string corruption_;  // as the last replica with a corrupt copy reported it
   bool mismatched_ = false;
+  std::set<NodeId> silent_;  // in archive lookups, including those of earlier attempts
+  bool fails_over_ = false;
 };
 
 }  // namespace
@@ -467,10 +485,14 @@ Task<bool> read_from_quorum(const HintCollaborators& with, Tracer& tracer, Repli
       co_return false;
     }
   }
-  const auto reading = std::make_unique<Reading>(with, tracer, fetcher, question, std::move(order),
-                                                 std::move(answers), journey);
+  auto reading = std::make_unique<Reading>(with, tracer, fetcher, question, std::move(order),
+                                           std::move(answers), journey);
   if (compares) reading->resume_comparison();
   outcome = co_await reading->run(began);
+  while (std::unique_ptr<Reading> next = reading->fail_over()) {
+    reading = std::move(next);
+    outcome = co_await reading->run(with.loop.clock().now());
+  }
   co_return !outcome && reading->stale();
 }
 

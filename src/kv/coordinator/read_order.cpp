@@ -44,15 +44,20 @@ void add_replicas(const HintCollaborators& with, const ReadQuestion& question,
 
 }  // namespace
 
-std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with, const ReadQuestion& question) {
+std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with, const ReadQuestion& question,
+                                     const std::set<NodeId>& avoided) {
   std::vector<ReadReplica> order;
   order.reserve(question.placed.replicas.reads.size());
   const auto& lists = question.quorums.lists;
   for (std::size_t list = 0; list < lists.size(); ++list) {
     const std::size_t first = order.size();
     add_replicas(with, question, lists[list].replicas, order);
-    for (ReadReplica& replica : std::span(order).subspan(first))
-      replica.list = static_cast<std::uint8_t>(list);
+    const std::span<ReadReplica> added = std::span(order).subspan(first);
+    if (!avoided.empty())
+      std::ranges::stable_partition(added, [&avoided](const ReadReplica& replica) {
+        return !avoided.contains(replica.node);
+      });
+    for (ReadReplica& replica : added) replica.list = static_cast<std::uint8_t>(list);
   }
   if (lists.size() > 1) put_quorums_first(order, read_needs(question.quorums));
   return order;

@@ -171,6 +171,15 @@ Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order,
 
 Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const cluster::View> view,
                                                       PageOrder order, Instant deadline) {
+  while (true) {
+    Outcome<Attempt> merged = co_await read_once(view, order, deadline);
+    if (!merged) co_return merged.error();
+    if (Attempt& arcs = *merged; arcs) co_return std::move(*arcs);
+  }
+}
+
+Task<Outcome<ArcReader::Attempt>> ArcReader::read_once(std::shared_ptr<const cluster::View> view,
+                                                       PageOrder order, Instant deadline) {
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
   order.global = is_global(*view, order.bucket, terms_.quorum.scope);
@@ -216,21 +225,27 @@ Task<Outcome<std::vector<MergedArc>>> ArcReader::read(std::shared_ptr<const clus
   co_return co_await merge_window(window, backwards, records, deadline);
 }
 
-Task<Outcome<std::vector<MergedArc>>> ArcReader::merge_window(Window& window, bool backwards,
-                                                              bool records, Instant deadline) {
+Task<Outcome<ArcReader::Attempt>> ArcReader::merge_window(Window& window, bool backwards,
+                                                          bool records, Instant deadline) {
   std::vector<MergedArc> merged;
   for (Window::Wanted& arc : window.arcs) {
     if (arc.told.empty()) arc.told.emplace_back().arc = arc.arc;  // nobody is there
     merged.push_back(merge_pages(std::move(arc.told), backwards));
     std::vector<MergedKey>& keys = merged.back().keys;
     if (!records || std::ranges::none_of(keys, &MergedKey::diverged)) continue;
-    const auto silent = co_await correct_diverged(parts_.with, arc.responded, keys, deadline);
+    const Instant now = parts_.with.loop.clock().now();
+    const Instant until =
+        coverage_.waits_for_slow() ? deadline : archive_failover_at(now, deadline);
+    const auto silent = co_await correct_diverged(parts_.with, arc.responded, keys, until);
     if (!silent) co_return local_failure(silent.error());
     if (silent->empty()) continue;
-    if (!terms_.make_do) co_return archives_unavailable(silent->size(), arc.responded.size());
-    made_do_ = true;
+    for (const NodeId node : *silent) {
+      coverage_.failed(node);
+      coverage_.timed_out(node);
+    }
+    co_return Attempt();
   }
-  co_return merged;
+  co_return Attempt(std::move(merged));
 }
 
 // What nodes keep for replicas that are away. It says nothing of any other key. Whether all have
@@ -272,12 +287,14 @@ Task<Outcome<MergedArc>> ArcReader::look(std::shared_ptr<const cluster::View> vi
     return scan_quorums(*view, view->replicas(arc, order.n).reads, view->defaults(), terms_.quorum,
                         parts_.with.self);
   };
-  Window window(std::span(&order.arc, 1), quorums);
-  std::optional<Failure> failure = co_await fill(window, order, deadline);
-  if (failure) co_return std::move(*failure);
-  auto merged = co_await merge_window(window, false, order.records, deadline);
-  if (!merged) co_return merged.error();
-  co_return std::move(merged->front());
+  while (true) {
+    Window window(std::span(&order.arc, 1), quorums);
+    std::optional<Failure> failure = co_await fill(window, order, deadline);
+    if (failure) co_return std::move(*failure);
+    auto merged = co_await merge_window(window, false, order.records, deadline);
+    if (!merged) co_return merged.error();
+    if (Attempt& arcs = *merged; arcs) co_return std::move(arcs->front());
+  }
 }
 
 Task<std::optional<Failure>> ArcReader::resolve(std::shared_ptr<const cluster::View> view,

@@ -63,8 +63,12 @@ class ArcReader {
   struct Window;
   template <class Order>
   Task<std::optional<Failure>> fill(Window& window, const Order& order, Instant deadline);
-  Task<Outcome<std::vector<MergedArc>>> merge_window(Window& window, bool backwards, bool records,
-                                                     Instant deadline);
+  /// Nothing: a replica has stopped responding, so the window must be read without it.
+  using Attempt = std::optional<std::vector<MergedArc>>;
+  Task<Outcome<Attempt>> read_once(std::shared_ptr<const cluster::View> view, PageOrder order,
+                                   Instant deadline);
+  Task<Outcome<Attempt>> merge_window(Window& window, bool backwards, bool records,
+                                      Instant deadline);
   Task<bool> add_kept(Window& window, const cluster::View& view, PageOrder order, Instant deadline);
 
   Parts parts_;

@@ -297,6 +297,10 @@ class HttpClient::Impl {
     set(CURLOPT_FRESH_CONNECT, is_connected() ? 0L : 1L);
     if (!request.may_connect) set(CURLOPT_OPENSOCKETFUNCTION, refuse_socket);
     set(CURLOPT_TIMEOUT_MS, std::max<long>(request.timeout.count(), 1));
+    // This timer also wakes libcurl once it is connected, so on_progress() notices a server that
+    // never responds at the stated time, instead of up to a second later.
+    if (request.stall_timeout.count() > 0)
+      set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(request.stall_timeout.count()));
   }
 
   void set_request(const HttpClientRequest& request, const HeaderList& headers) {

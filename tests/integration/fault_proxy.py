@@ -5,7 +5,7 @@ import threading
 import time
 
 # What each action does instead of returning the node's response. Those in FORWARDED reach the node first.
-FORWARDED = {"pass", "drop", "cut", "gateway", "garble", "internal", "item_unknown"}
+FORWARDED = {"pass", "trickle", "drop", "cut", "gateway", "garble", "internal", "item_unknown"}
 PROBLEMS = {  # status, code, retryable, indeterminate
     "refuse": (503, "overloaded", True, False),
     "no_quorum": (503, "quorum_not_met", True, False),
@@ -68,6 +68,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         status, answer, headers = self.forward(body) if action in FORWARDED else (200, b"", [])
         if action == "pass":
             self.respond(status, answer, headers)
+        elif action == "trickle":
+            self.respond(status, answer, headers, missing=50)
+            for _ in range(50):
+                time.sleep(0.03)
+                self.wfile.write(b" ")
         elif action in PROBLEMS:
             self.respond(PROBLEMS[action][0], json.dumps(problem(action)).encode(),
                          [("content-type", "application/problem+json")])
@@ -92,8 +97,8 @@ class FaultProxy(http.server.ThreadingHTTPServer):
     """A program in another process calls `commands` with POST /control/NAME, one argument per line of the body.
 
     Actions: pass; drop (the response); lose (the request); hang; cut (the response short); gateway (a 502 page after
-    the node has responded); garble (a 200 page); huge_sum (a number beyond 64 bits); those in PROBLEMS; and
-    item_PROBLEM for each operation of a batch.
+    the node has responded); garble (a 200 page); huge_sum (a number beyond 64 bits); those in PROBLEMS;
+    trickle (spaces after the body, for 1.5 s); and item_PROBLEM for each operation of a batch.
     """
 
     def __init__(self, node):

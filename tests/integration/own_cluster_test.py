@@ -163,6 +163,12 @@ class TwoClusters(unittest.TestCase):
             self.assertEqual(ports, [member.server_port, seed.server_port])
 
     @each_library
+    def test_a_slow_download_from_a_member_is_not_cut_short(self):
+        driver, _, member = self.routed_driver()
+        member.script("trickle*", only="GET /v1/kv")
+        self.assertEqual(driver.run("get", "test", "k", seconds=5), [member.server_port])
+
+    @each_library
     def test_a_connection_is_not_reused_beyond_the_announced_time(self):
         seed = self.address(self.own)
         driver = self.driver(seed, discover=False)

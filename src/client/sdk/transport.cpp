@@ -387,6 +387,12 @@ Transport::Attempt Transport::exchange(NodePool::Connection& connection, const P
   http.may_connect = may_connect;
   if (may_connect) connection.verified.reset();
   http.timeout = timeout + request.hold;
+  // The short limit is for a member that hangs. A download that progresses gets the usual time.
+  if (plan.rerouted && request.method == "GET") {
+    http.stall_timeout = http.timeout;
+    http.timeout =
+        std::min(request.timeout.value_or(timeout_), options().attempt_timeout) + request.hold;
+  }
   http.response_body_max = response_size_max;
   http.cancelled = request.cancelled;
   const TimePoint start = std::chrono::steady_clock::now();

@@ -8,12 +8,15 @@ import json
 import unittest
 
 import golden_indexes
+import golden_large_values
+import golden_strong_indexes
+import golden_tables
 import servers
 from golden_additions import access_of
 from golden_cluster import NAMES, copy_golden
 from golden_documents import assert_documents
 from golden_types import assert_every_type
-from releases import V0_2_0, V0_3_0, V0_4_0
+from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0
 from servers import CURRENT, output_of
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
@@ -57,6 +60,9 @@ class Backups:
             assert_documents(self, node, ("table", "log"))
             for bucket in golden_indexes.BUCKETS:
                 golden_indexes.assert_indexes(self, node, bucket, ("table", "log"))
+        if self.release.has_dynamodb:
+            for module in (golden_tables, golden_strong_indexes, golden_large_values):
+                module.assert_written(self, node, ("table", "log"))
 
     def test_every_backup_is_listed_as_complete_and_passes_verification(self):
         for destination, encrypted in ((self.plain, [False, False]), (self.encrypted, [True])):
@@ -112,6 +118,10 @@ class Backups030(Backups, unittest.TestCase):
 
 class Backups040(Backups, unittest.TestCase):
     release = V0_4_0
+
+
+class Backups050(Backups, unittest.TestCase):
+    release = V0_5_0
 
 
 if __name__ == "__main__":

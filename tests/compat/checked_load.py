@@ -8,6 +8,7 @@ import time
 import indexed_load
 import servers
 import strong_load
+import table_load
 import typed_load
 
 # The first has strict quorums, so every read must see the last acknowledged write. The second has
@@ -149,7 +150,8 @@ class CheckedLoad:
         self.strong_clients = strong_load.strong_clients(self) if release.has_strong_buckets else []
         self.typed_clients = [typed_load.TypedClient(20, self)] if release.has_types else []
         self.indexed_clients = [indexed_load.IndexedClient(30, self)] if release.has_indexes else []
-        self.retrying_clients = self.strong_clients + self.typed_clients + self.indexed_clients
+        self.table_clients = [table_load.TableClient(40, self)] if release.has_dynamodb else []
+        self.retrying_clients = self.strong_clients + self.typed_clients + self.indexed_clients + self.table_clients
         self.all_clients = self.clients + self.retrying_clients
 
     def start(self):
@@ -159,6 +161,8 @@ class CheckedLoad:
                 self.nodes[0].call("PUT", f"/v1/buckets/{bucket}", properties)
         if self.indexed_clients:
             indexed_load.create_bucket(self.nodes)
+        if self.table_clients:
+            table_load.create_buckets(self.nodes)
         if self.strong_clients:
             self.nodes[0].call("PUT", f"/v1/buckets/{strong_load.BANK}", strong_load.PROPERTIES)
             servers.wait_until_available(self.nodes, strong_load.BANK)

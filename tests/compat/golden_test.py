@@ -11,11 +11,15 @@ from golden_additions import AccessChecks, StrongChecks
 from golden_cluster import NAMES, copy_golden, follow_watch, golden_servers
 from golden_documents import DocumentChecks
 from golden_indexes import IndexChecks
+from golden_large_values import LargeValueChecks
 from golden_regions import DefaultRegions, Regions
 from golden_sessions import SessionChecks
+from golden_strong_indexes import StrongIndexChecks
+from golden_tables import TableChecks
 from golden_transfer import Transfer
 from golden_types import TypeChecks
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0
+from make_golden_additions import AUTOPILOT
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0
 from servers import CURRENT
 from shard_load import has_grown
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
@@ -240,6 +244,7 @@ class Cluster020AtTheHighestLevel(AtTheHighestLevel, Cluster020):
 class Grown020(StrongChecks, unittest.TestCase):
     """Repeats the checks of strong buckets after they have grown."""
     release = V0_2_0
+    grown = {"bank": 8, "jobs": 8}
     client = AccessChecks.client
 
     @classmethod
@@ -248,9 +253,9 @@ class Grown020(StrongChecks, unittest.TestCase):
         cls.nodes = golden_servers(cls.release, cls.addClassCleanup)
         servers.start(cls.nodes, CURRENT)
         servers.raise_feature_level(cls.nodes, servers.highest_level())
-        for bucket in ("bank", "jobs"):
-            servers.output_of(cls.nodes[0].command("bucket", "set", bucket, "shards=8"))
-            servers.wait_until(lambda: has_grown(cls.nodes[0], bucket, 8), f"{bucket} has grown")
+        for bucket, shards in cls.grown.items():
+            servers.output_of(cls.nodes[0].command("bucket", "set", bucket, f"shards={shards}"))
+            servers.wait_until(lambda: has_grown(cls.nodes[0], bucket, shards), f"{bucket} has grown")
 
 
 class Grown040(Grown020):
@@ -326,11 +331,13 @@ class Cluster040AtTheHighestLevel(AtTheHighestLevel, Cluster040):
 
 
 class RebuiltCluster040(unittest.TestCase):
+    release = V0_4_0
+
     def test_a_new_cluster_with_the_same_id_rejects_the_contexts_and_cursors_of_the_golden_one(self) -> None:
         node = servers.start_cluster(self.addCleanup, NAMES, CURRENT)[0]
-        written = node.put("cart", b"new", bucket="contexts", Ouro_Context=V0_4_0.expected["context"])
+        written = node.put("cart", b"new", bucket="contexts", Ouro_Context=self.release.expected["context"])
         self.assertEqual((written.status, written.json()["code"]), (400, "bad_context"))
-        for order, page in V0_4_0.expected["list_pages"].items():
+        for order, page in self.release.expected["list_pages"].items():
             self.assertEqual(node.ask("GET", f"/v1/kv/paged?order={order}&cursor={page['cursor']}").status, 410)
 
 
@@ -347,6 +354,54 @@ class Transfer040(Transfer, unittest.TestCase):
 
 
 class Transfer040AtTheHighestLevel(Transfer040):
+    raises_level = True
+
+
+class Files050(Files, unittest.TestCase):
+    release = V0_5_0
+
+    def test_every_node_has_value_files(self) -> None:
+        for name in NAMES:
+            for database in ("data", "strong"):
+                self.assertTrue(any((self.release.cluster / name / database).glob("*.val")), (name, database))
+
+
+class Cluster050(TableChecks, StrongIndexChecks, LargeValueChecks, Cluster040):
+    release = V0_5_0
+
+    def test_the_autopilot_keeps_its_settings_and_the_scrubs_stay_paused(self) -> None:
+        for node in self.nodes:
+            self.assertLessEqual(AUTOPILOT.items(), node.call("GET", "/v1/cluster/autopilot").items())
+        reports = self.nodes[0].call("GET", "/v1/scrub")["nodes"]
+        self.assertEqual({scrub["state"] for report in reports for scrub in report["scrubs"]}, {"paused"})
+
+
+class Cluster050AtTheHighestLevel(AtTheHighestLevel, Cluster050):
+    pass
+
+
+class Grown050(TableChecks, StrongIndexChecks, Grown020):
+    release = V0_5_0
+    grown = {**Grown020.grown, "members": 4, "dynamodb": 8}
+
+
+class RebuiltCluster050(RebuiltCluster040):
+    release = V0_5_0
+
+
+class Regions050(Regions040):
+    release = V0_5_0
+
+
+class Regions050AtTheHighestLevel(Regions050):
+    raises_level = True
+
+
+class Transfer050(Transfer040):
+    release = V0_5_0
+
+
+class Transfer050AtTheHighestLevel(Transfer050):
     raises_level = True
 
 

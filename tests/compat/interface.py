@@ -16,6 +16,7 @@ from observed_interface import UNPROVOKED_ERRORS, Observer
 from observed_query_interface import QueryObserver
 from observed_regional_interface import RegionalObserver
 from observed_secure_interface import SecureObserver
+from observed_table_interface import TableObserver
 from releases import RELEASES
 
 RECORDING_RUNS = 4
@@ -40,8 +41,8 @@ def collect(binary, sources, is_complete, settling_seconds=0):
 
     # The scenarios spend most of their time waiting.
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        plain, secure, regional, query = pool.map(observe, (Observer, SecureObserver, RegionalObserver, QueryObserver))
-    return {"declared": declared, **plain, **secure, **regional, **query}
+        observed = pool.map(observe, (Observer, SecureObserver, RegionalObserver, QueryObserver, TableObserver))
+    return {"declared": declared, **{stage: facts for stages in observed for stage, facts in stages.items()}}
 
 
 def parse(text):

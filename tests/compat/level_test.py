@@ -6,7 +6,7 @@ import unittest
 
 import servers
 from golden_cluster import golden_servers
-from releases import V0_2_0, V0_4_0
+from releases import V0_2_0, V0_4_0, V0_5_0
 
 
 def strong_requests(lease):
@@ -62,26 +62,32 @@ class Level2(unittest.TestCase):
             self.assertLess(response.status, 300, (request, response))
 
 
-class Level4(unittest.TestCase):
+class IdentityRow:
+    """Checks of the golden cluster of `release`."""
+
     @staticmethod
     def identity_format(node: servers.Server) -> int:
-        """The format of a stopped node's identity row. Release 0.4.0 opens formats up to 5."""
+        """The format of a stopped node's identity row. A release opens formats up to its level plus one."""
         dump = servers.run(servers.CURRENT, "engine", "dump", f"{node.name}/meta", "--table", "system",
                            "--from", "identity", "--limit", 1, "--encryption-key-file", "security/master.key",
                            cwd=node.root)
         return int(re.search(rb"identity\s+\\x(..)", servers.output_of(dump))[1], 16)
 
     def test_the_identity_row_keeps_its_format_until_the_level_is_raised(self) -> None:
-        nodes = golden_servers(V0_4_0, self.addCleanup)
-        for level, identity_format in ((4, 5), (5, 6)):
+        nodes = golden_servers(self.release, self.addCleanup)
+        for level in (self.release.level, self.release.level + 1):
             servers.start(nodes, servers.CURRENT)
             servers.wait_until_connected(nodes)
-            self.assertEqual({node.feature_level() for node in nodes}, {4})
-            if level > 4:
+            self.assertEqual({node.feature_level() for node in nodes}, {self.release.level})
+            if level > self.release.level:
                 servers.raise_feature_level(nodes, level)
             for node in nodes:
                 node.stop()
-                self.assertEqual(self.identity_format(node), identity_format, node.name)
+                self.assertEqual(self.identity_format(node), level + 1, node.name)
+
+
+class Level4(IdentityRow, unittest.TestCase):
+    release = V0_4_0
 
     def test_new_requests_are_rejected_until_the_level_is_raised(self) -> None:
         nodes = golden_servers(V0_4_0, self.addCleanup)
@@ -101,6 +107,30 @@ class Level4(unittest.TestCase):
         servers.raise_feature_level(nodes, 5)
         for command in commands:
             servers.output_of(nodes[0].command(*command.split()))
+
+
+class Level5(IdentityRow, unittest.TestCase):
+    release = V0_5_0
+
+    def test_patches_and_the_stricter_unique_indexes_wait_for_the_level(self) -> None:
+        nodes = golden_servers(V0_5_0, self.addCleanup)
+        servers.start(nodes, servers.CURRENT)
+        servers.wait_until_connected(nodes)
+        servers.wait_until_available(nodes, "members")
+        node, unchecked = nodes[0], '{"email":{"at":"home"}}'
+        patches = {"/v1/buckets/large": {"siblings_max": 9}, "/v1/auth/users/app": {"rate_limit": 9}}
+        for target, patch in patches.items():
+            response = node.ask("PATCH", target, json.dumps(patch), servers.JSON)
+            self.assertIn("feature level 6", response.json()["detail"], target)
+        servers.output_of(node.command("bucket", "set", "large", "siblings_max=8"))
+        self.assertEqual(node.put("user/before", unchecked, bucket="members").status, 201)
+
+        servers.raise_feature_level(nodes, 6)
+        for target, patch in patches.items():
+            node.call("PATCH", target, patch)
+        self.assertEqual(node.call("GET", "/v1/buckets/large")["quota"], 1 << 30)
+        self.assertEqual(node.put("user/after", unchecked, bucket="members").status, 409)
+        self.assertEqual(node.get("user/before", "members").body.decode(), unchecked)
 
 
 if __name__ == "__main__":

@@ -24,8 +24,11 @@ import time
 
 import golden_documents
 import golden_indexes
+import golden_large_values
 import golden_regions
 import golden_sessions
+import golden_strong_indexes
+import golden_tables
 import golden_transfer
 import golden_types
 import make_golden_additions as additions
@@ -265,6 +268,13 @@ def write_typed_hints(release: Release, nodes: list[Server], output: pathlib.Pat
     return expected
 
 
+def write_level_5_keys(release: Release, nodes: list[Server], place: str) -> None:
+    for module in (golden_tables, golden_strong_indexes, golden_large_values) if release.has_dynamodb else ():
+        if place == "table":
+            module.create(nodes)
+        module.write(nodes[0], place)
+
+
 def clock_in_the_past(directory):
     """Builds a library that shifts the wall clock, and returns the variable that loads it."""
     source, library = directory / "clock.c", directory / "clock.so"
@@ -280,7 +290,7 @@ def write_cluster(release, binary, nodes, output, clock):
         servers.secure(nodes, binary, "--days", CERTIFICATE_DAYS, **clock)
     servers.write_founder_configs(nodes, "" if release.has_security else "memory_mib = 64\nmemtable_mib = 1\n")
     servers.start(nodes, binary, **clock)
-    first, second, down = nodes
+    first = nodes[0]
     writer = Writer(first)
     expected = {}
     if release.has_security:
@@ -292,9 +302,14 @@ def write_cluster(release, binary, nodes, output, clock):
         additions.write_revocation(first, CERTIFICATE_DAYS, clock)
     if release.has_restore_locks:
         additions.write_finished_restore(first, output, clock)
+    if release.has_dynamodb:
+        additions.write_tenant(first, expected)
+        additions.write_operator_state(first)
     expected.update(write_typed_tables(release, nodes))
+    write_level_5_keys(release, nodes, "table")
     expected.update(write_with_all_nodes_up(release, writer, nodes))
     expected.update(write_typed_log(release, nodes))
+    write_level_5_keys(release, nodes, "log")
     if release.has_strong_buckets:
         expected.update(additions.write_strong_log(first, LONGEST_TTL))
     buckets = first.call("GET", "/v1/buckets")
@@ -308,15 +323,25 @@ def write_cluster(release, binary, nodes, output, clock):
         expected["backup_keys"] = before + additions.record_strong_keys(first)
         expected["last_backup"] = first.call("GET", "/v1/backup").get("last_backup")
 
+    return expected | write_with_a_node_down(release, nodes, before, output, clock)
+
+
+def write_with_a_node_down(release: Release, nodes: list[Server], before: list[dict], output: pathlib.Path,
+                           clock: dict[str, str]) -> dict:
+    """The last writes. `before` has the records of the earlier ones. Ends the cluster."""
+    first, second, down = nodes
+    writer, expected = Writer(first), {}
     down.stop()
     servers.wait_until_unreachable(down, first)
-    writer.values.clear()
     expected["only_in_hints"] = write_hints(writer, down)
     keys = {(record["bucket"], record["key"]): record for record in before + writer.record()}
     expected["keys"] = list(keys.values())
     if release.has_strong_buckets:
         expected.update(additions.write_without_a_replica(nodes[:2]))
     expected.update(write_typed_hints(release, nodes[:2], output, clock))
+    write_level_5_keys(release, nodes, "hint")
+    if release.has_dynamodb:
+        expected.update(golden_tables.held_by_clients(first) | golden_strong_indexes.held_by_clients(first))
     if release.has_restore_locks:
         expected.update(additions.write_unfinished_restore(first))
     (output / "export.ndjson").write_bytes(output_of(first.command("export", "plain", **clock)))

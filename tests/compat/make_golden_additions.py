@@ -5,7 +5,7 @@ import pathlib
 import shutil
 
 import servers
-from releases import V0_2_0, V0_3_0, V0_4_0
+from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0
 from servers import output_of
 from stored_values import bytes_of, escape, read_values
 
@@ -23,6 +23,8 @@ USERS = {"shop": {"roles": ["tenant"], "rate_limit": 500}, "worker": {"roles": [
 TOKENS = {"permanent": {"user": "shop"}, "long": {"user": "shop", "ttl": CENTURY},
           "expired": {"user": "shop", "ttl": 3600}, "revoked": {"user": "shop"},
           "of_deleted_user": {"user": "former"}, "worker": {"user": "worker"}}
+
+AUTOPILOT = {"enabled": True, "down_after_seconds": None, "stable_for_seconds": 45}
 
 # Every setting that 0.1.0 lacks, by file and the first release that reads it. Some exclude each other.
 CONFIGS = {
@@ -97,6 +99,15 @@ jwt_jwks = "https://127.0.0.1:61779/pods/keys"
 jwt_jwks_ca_file = "security/ca.crt"
 jwt_users = ["system:serviceaccount:*:*=pod.*.*"]
 """,
+    ("autopilot", V0_5_0): """\
+name = "n1"
+join = ["127.0.0.1:61771", "127.0.0.1:61773", "127.0.0.1:61775"]
+bootstrap_expect = 3
+autopilot = true
+cors_origins = ["https://app.example"]
+no_fair_pacing = true
+scrub_period_hours = 24
+""",
 }
 
 # bucket, key: value, or None if the key is deleted
@@ -116,6 +127,19 @@ def write_access(server, certificate_days, clock):
     return {"tokens": {name: token["token"] for name, token in tokens.items()},
             "roles": [server.call("GET", f"/v1/auth/roles/{name}") for name in ROLES],
             "users": [server.call("GET", f"/v1/auth/users/{name}") for name in ("shop", "worker")]}
+
+
+def write_tenant(server: servers.Server, expected: dict) -> None:
+    """Adds the grants and the limit of feature level 5 to the result of write_access()."""
+    grants = [{"verbs": ["route"]}, {"bucket": "dynamodb", "prefix": "orders/", "verbs": ["read", "bucket_admin"]}]
+    for kind, document in (("roles", {"grants": grants}), ("users", {"roles": ["app"], "byte_rate_limit": 10**6})):
+        server.call("PUT", f"/v1/auth/{kind}/app", document)
+        expected[kind].append(server.call("GET", f"/v1/auth/{kind}/app"))
+
+
+def write_operator_state(server: servers.Server) -> None:
+    server.call("PUT", "/v1/cluster/autopilot", AUTOPILOT)
+    output_of(server.command("scrub", "pause"))
 
 
 def write_revocation(server, certificate_days, clock):

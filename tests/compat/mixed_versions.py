@@ -70,7 +70,7 @@ class MixedVersions:
         self.assert_all_readable()
         self.restart(self.nodes[1:], CURRENT)
         self.write("upgraded")
-        self.assertFalse(any(map(self.has_value_files_after_compaction, self.nodes)))
+        self.assertEqual(set(map(self.has_value_files_after_compaction, self.nodes)), {self.release.has_value_files})
         self.restart(self.nodes, self.release.binary)
         self.assert_all_readable()
         self.restart(self.nodes, CURRENT)
@@ -96,6 +96,7 @@ class MixedVersions:
             ("top", "--count", 1), ("hints", "sync", "n3"), ("repair", "status"), ("ring", "locate", "plain", "k"),
             ("put", "plain", "k", "v"), ("del", "plain", "k"), ("scan", "plain"), ("export", "plain"),
             ("index", "create", "plain", "by-n", "n"), ("index", "list", "plain"),
+            ("bucket", "set", "plain", "siblings_max=9"), ("user", "set", "ann", "monitor"),
             ("query", "plain", "by-n", '{"count":true}')]
         for node in self.nodes[:2]:
             for binary in (CURRENT, self.release.binary):

@@ -57,6 +57,15 @@ class Release:
     def has_restore_locks(self) -> bool:
         return self.level >= 4
 
+    @property
+    def has_dynamodb(self) -> bool:
+        """Also indexes and growth of strong buckets, decimals, quotas and the autopilot."""
+        return self.level >= 5
+
+    @property
+    def has_value_files(self) -> bool:
+        return self.level >= 5
+
     @functools.cached_property
     def binary(self):
         """The path of its program, which is built on first use."""
@@ -83,4 +92,5 @@ V0_1_0 = Release("0.1.0", level=1)
 V0_2_0 = Release("0.2.0", level=2)
 V0_3_0 = Release("0.3.0", level=3)
 V0_4_0 = Release("0.4.0", level=4)
-RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0)
+V0_5_0 = Release("0.5.0", level=5)
+RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0)

@@ -43,14 +43,14 @@ class RetryingClient:
     def idempotency_headers(self, retried: bool) -> dict[str, str]:
         return {"Idempotency-Key": f"{self.index}-{self.requests}"}
 
-    def send(self, node, method, target, document=None):
+    def send(self, node, method, target, document=None, fields=None):
         """Returns the first final response, the node that gave it, and whether it took a retry."""
         self.requests += 1
         takes_key = method != "GET" and target.startswith(("/v1/txn/", "/v1/kv/"))
         end, retried = time.monotonic() + servers.WAIT_SECONDS, False
         while True:
             connection = self.connections.setdefault(node.name, node.clone())
-            headers = self.idempotency_headers(retried) if takes_key else {}
+            headers = self.idempotency_headers(retried) if takes_key else fields or {}
             try:
                 response = send_once(connection, method, target, document and json.dumps(document), headers)
                 if not self.is_retryable(response):

@@ -2,24 +2,28 @@
 """Clusters move between each release and the current build under checked load.
 
 The current build is OURO_BINARY. The releases come from build_release.sh, which builds them on first use.
-The option `-k 040` selects the cases of release 0.4.0, and builds no other.
+The option `-k 040` selects the cases of release 0.4.0, and builds no other. `-k 050` also needs 0.4.0, for its command.
 """
 import pathlib
 import time
 import unittest
 
 import servers
+import dynamodb_calls
 import jwt_issuer
 import key_update_test
+import table_load
 from checked_load import STRICT, value_of
 from golden_regions import DefaultRegions, Regions
 from golden_transfer import Transfer
 from golden_types import update
 from indexed_load import COUNTER, INDEX, RANKED, STRONG_DOCUMENT
 from mixed_versions import MixedVersions
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0
+from older_commands import OlderCommands
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0
 from rolling_cluster import FAILED, RollingCluster
 from servers import CURRENT
+from shard_load import has_grown
 from stored_values import query_keys
 from strong_load import ACCOUNTS, BANK, LOCK
 
@@ -296,10 +300,11 @@ class Mixed040(MixedVersions, unittest.TestCase):
 
 class StoredJwtKeys040(unittest.TestCase):
     """A stored key set is valid for a day, so no golden cluster can have one."""
+    release = V0_4_0
 
     def test_a_node_that_changes_its_version_while_the_issuer_is_down_accepts_jwts(self) -> None:
-        for first, second in ((V0_4_0.binary, CURRENT), (CURRENT, V0_4_0.binary)):
-            [node] = servers.start_cluster(self.addCleanup, ["n1"], V0_4_0.binary, is_secure=True)
+        for first, second in ((self.release.binary, CURRENT), (CURRENT, self.release.binary)):
+            [node] = servers.start_cluster(self.addCleanup, ["n1"], self.release.binary, is_secure=True)
             node.stop()
             servers.secure(servers.new_servers(node.root, ["issuer"], "127.0.0.1"), CURRENT)
             files, key = node.root / "security" / "nodes" / "issuer", jwt_issuer.Key(node.root, "key")
@@ -335,6 +340,56 @@ class Transfer040WithTheSourceUpgraded(Transfer, unittest.TestCase):
 
 class Transfer040WithTheReceiverUpgraded(Transfer, unittest.TestCase):
     release, old_nodes = V0_4_0, ("n1",)
+
+
+class Upgrade050(Upgrade040):
+    release = V0_5_0
+
+    def test_tables_and_unique_indexes_grow_while_versions_are_mixed(self) -> None:
+        for node, shards in zip(self.nodes, (4, 8)):
+            self.restart(node, CURRENT)
+            for bucket in table_load.BUCKETS:
+                servers.output_of(node.command("bucket", "set", bucket, f"shards={shards}"))
+                servers.wait_until(lambda: has_grown(node, bucket, shards), f"{bucket} has grown")
+            self.load.wait_for_progress()
+        self.assert_nothing_is_lost()
+
+    def test_the_load_notices_a_lost_item_and_a_duplicate_value(self) -> None:
+        self.load.stop()
+        [client], node = self.load.table_clients, self.nodes[0]
+        key = {"id": {"N": str(min(client.steps_by_item))}}
+        dynamodb_calls.call(node, "DeleteItem", TableName=table_load.TABLE, Key=key)
+        node.call("DELETE", f"/v1/kv/{table_load.SEATS}/{client.steps}")
+        with self.assertRaisesRegex(AssertionError, "(?s)the table on .*a duplicate on "):
+            self.load.verify()
+
+
+class Mixed050(MixedVersions, unittest.TestCase):
+    release = V0_5_0
+
+
+class OlderCommands050(OlderCommands, unittest.TestCase):
+    pass
+
+
+class StoredJwtKeys050(StoredJwtKeys040):
+    release = V0_5_0
+
+
+class Regions050WithTheFirstUpgraded(Regions040WithTheFirstUpgraded):
+    release = V0_5_0
+
+
+class Regions050WithTheSecondUpgraded(Regions040WithTheSecondUpgraded):
+    release = V0_5_0
+
+
+class Transfer050WithTheSourceUpgraded(Transfer040WithTheSourceUpgraded):
+    release = V0_5_0
+
+
+class Transfer050WithTheReceiverUpgraded(Transfer040WithTheReceiverUpgraded):
+    release = V0_5_0
 
 
 if __name__ == "__main__":

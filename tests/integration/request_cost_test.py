@@ -4,7 +4,7 @@ import pathlib
 
 from cluster import main
 from dynamodb_fixture import DynamoDBTest
-from indexes_test import ok, store
+from indexes_test import create, ok, store
 
 
 class Cost(DynamoDBTest):
@@ -30,6 +30,16 @@ class Cost(DynamoDBTest):
             self.cost_of_post("/v1/txn/sensors", {"compare": [{"key": "day", "where": where}]})
             for where in ({"samples": {"in": codes}}, {"any": [{"samples": code} for code in codes]}))
         self.assertLess(alternatives, 4 * listed)
+
+    def test_a_list_with_gaps_costs_about_as_much_as_one_without(self):
+        node = self.cluster.nodes[0]
+        ok(node, "PUT", "/v1/buckets/posts", {"conflict": "strong"})
+        store(node, "posts", {"post": {"tags": list(range(800))}})
+        create(node, "posts/tags", {"fields": ["tags"]})
+        dense, sparse = ({"where": {"tags": {"in": list(tags)}}} for tags in (range(400), range(0, 800, 2)))
+        path = "/v1/query/posts/tags"
+        self.assertEqual([item["key"] for item in ok(node, "POST", path, sparse)["items"]], ["post"])
+        self.assertLess(self.cost_of_post(path, sparse), 4 * self.cost_of_post(path, dense))
 
     def test_adding_to_and_removing_from_a_wide_map_cost_about_as_much_as_replacing(self):
         table, key, names = self.table(), {"id": "poll"}, [f"m.a{at}" for at in range(250)]

@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -174,7 +175,12 @@ class IndexWalk {
   }
 
   bool is_listed_at(const ParsedIndexRow& at, const KeyRow& row) {
-    if (plan_) return listed_position(at.key(), row) == at.entry.position;
+    if (plan_) {
+      const std::string position = listed_position(at.key(), row);
+      if (position == at.entry.position) return true;
+      listed_elsewhere_.emplace(at.key(), position);
+      return false;
+    }
     // Only a forced recovery can leave the rows of another version.
     if (with_.state.recovered_era == 0) return true;
     return document_.parse_object(row.value.view()) &&
@@ -212,6 +218,8 @@ class IndexWalk {
   }
 
   void examine(ParsedIndexRow at) {
+    const auto known = listed_elsewhere_.find(at.key());
+    if (known != listed_elsewhere_.end() && known->second != at.entry.position) return;
     KeyRow row = read_key(at.key());
     ++found_.examined;
     if (row.etag == 0 || !is_listed_at(at, row)) return;
@@ -240,6 +248,9 @@ class IndexWalk {
   kv::QueryBody query_;
   std::unique_ptr<kv::QueryPlan> plan_;    // null for a scan
   std::vector<ParsedIndexRow> oversized_;  // matches that are still ahead, the nearest last
+  // The listed_position() of keys that were read at another row, so that a key with a long array is
+  // not read for each element. shard_page_visited_max bounds it.
+  std::map<std::string, std::string, std::less<>> listed_elsewhere_;
   JsonTree document_;
   std::size_t bytes_ = 0, visited_ = 0;
   Page page_;

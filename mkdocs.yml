@@ -84,6 +84,7 @@ nav:
           - operating/recovery.md
           - operating/forced-recovery.md
           - operating/disks.md
+          - operating/volumes.md
           - operating/corruption.md
           - operating/storage-tools.md
           - operating/clocks.md

@@ -79,6 +79,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif action.startswith("item_"):
             results = [problem(action.removeprefix("item_"))] * len(json.loads(body)["ops"])
             self.respond(200, json.dumps({"results": results}).encode())
+        elif action == "block":
+            self.respond(403, b"<html>")
         elif action == "huge_sum":
             self.respond(200, str(2**70).encode())
         elif action in ("gateway", "garble"):
@@ -98,7 +100,7 @@ class FaultProxy(http.server.ThreadingHTTPServer):
 
     Actions: pass; drop (the response); lose (the request); hang; cut (the response short); gateway (a 502 page after
     the node has responded); garble (a 200 page); huge_sum (a number beyond 64 bits); those in PROBLEMS;
-    trickle (spaces after the body, for 1.5 s); and item_PROBLEM for each operation of a batch.
+    block (a 403 page); trickle (spaces after the body, for 1.5 s); and item_PROBLEM for each operation of a batch.
     """
 
     def __init__(self, node):
@@ -108,6 +110,7 @@ class FaultProxy(http.server.ThreadingHTTPServer):
         self.commands = {"script": self.script, "seen": self.seen, "strand": self.strand, "sessions": self.sessions,
                          "stranded_requests": lambda: self.stranded_requests}
         self.strandings, self.stranded_action, self.stranded_requests = 0, "pass", 0
+        self.ring_action = None  # for /v1/ring, which then is neither scripted nor counted
         self.script("pass*")
         threading.Thread(target=self.serve_forever, args=[0.05], daemon=True).start()
 
@@ -145,6 +148,8 @@ class FaultProxy(http.server.ThreadingHTTPServer):
 
     def next_action(self, handler, body):
         with self.mutex:
+            if self.ring_action and handler.path == "/v1/ring":
+                return self.ring_action
             if not handler.requestline.startswith(self.only):
                 return "pass"
             self.requests.append((handler.client_address, handler.headers["Idempotency-Key"]))

@@ -32,6 +32,9 @@ class AddressHandler(Handler):
             answer = json.dumps(ring).encode()
         elif self.command == "PUT" and status < 300:
             address.after_write()
+        elif self.path.startswith("/v1/kv") and address.next_node:
+            self.node.disconnect()
+            address.node, self.node, address.next_node = address.next_node, address.next_node.with_token(None), None
         return status, answer, {**dict(headers), "keep-alive": f"timeout={address.idle_seconds}"}.items()
 
 
@@ -42,6 +45,7 @@ class Address(FaultProxy):
         super().__init__(node)
         self.RequestHandlerClass, self.sockets, self.after_write = AddressHandler, [], lambda: None
         self.advertised, self.older, self.idle_seconds = (member or self).url, older, 55
+        self.next_node = None  # takes over after the next read of a key
 
     def lead_to(self, node, older=False):
         self.node, self.older, sockets, self.sockets = node, older, self.sockets, []
@@ -131,6 +135,50 @@ class TwoClusters(unittest.TestCase):
         last.script("lose*")
         driver.run("get", "test", "k")
         self.assertEqual(self.write(driver), ["other"])
+
+    @each_library
+    def test_an_older_node_at_the_address_of_a_seed_gets_no_write(self):
+        moved, kept = self.address(self.own), self.address(self.own)
+        driver = self.driver(moved, kept, discover=False)
+        moved.lead_to(self.other, older=True)
+        kept.script("refuse", only="PUT")  # so that the client tries the other
+        self.assertEqual(self.write(driver), ["own"])
+        self.assertIn("wrong_cluster", driver.log)
+
+    @each_library
+    def test_a_seed_may_be_a_proxy_that_blocks_the_ring(self):
+        for action, discover in ("block", False), ("block", True), ("garble", False), ("forbid", False):
+            seed = self.address(self.own)
+            seed.ring_action = action
+            driver = self.driver(seed, discover=discover)
+            for node in self.own, self.other:
+                seed.lead_to(node)
+                driver.run("get", "test", "k", seconds=20)
+                self.assertEqual(self.write(driver), [node.name], action)
+
+    @each_library
+    def test_a_write_with_an_etag_context_compare_or_lease_stays_out_of_a_rebuilt_cluster(self):
+        seed = self.address(self.own)
+        driver = self.driver(seed, discover=False)
+        for action in "put_if", "put_context", "put_lease", "txn_if", "txn_lease", "batch_context":
+            seed.next_node = self.other if seed.node is self.own else self.own
+            driver.run("get", "test", "k")
+            self.assertEqual(driver.call(action, "strong", "k"), "cluster_changed", action)
+
+    @each_library
+    def test_an_update_starts_again_in_a_rebuilt_cluster(self):
+        seed, key = self.address(self.own), uuid.uuid4().hex
+        driver = self.driver(seed, discover=False)
+        driver.run("put", "test", key)
+        seed.next_node = self.other
+        driver.run("update", "test", key)
+        self.assertEqual(self.other.get(key, "test").body, b"created")
+
+    @each_library
+    def test_a_large_upload_is_routed_only_with_the_full_time_of_an_attempt(self):
+        driver, seed, member = self.routed_driver()
+        self.assertEqual(driver.run("upload", "test", uuid.uuid4().hex), [member.server_port])
+        self.assertEqual(driver.run("upload", "test", uuid.uuid4().hex, seconds=8), [seed.server_port])
 
     @each_library
     def test_a_lock_ends_with_its_cluster(self):

@@ -33,6 +33,21 @@ std::string perform(const ouro::sdk::Client& client, const Command& command,
   if (action == "get") return result_of(bucket.get(key));
   if (action == "put") return result_of(bucket.put(key, "v"));
   if (action == "txn") return result_of(bucket.transact({.then = {Operation::put(key, "v")}}));
+  if (action == "upload") return result_of(bucket.put(key, std::string(100'000, 'v')));
+  if (action == "put_if") return result_of(bucket.put(key, "v", {.if_match = "1"}));
+  if (action == "put_context") return result_of(bucket.put(key, "v", {.context = "1"}));
+  if (action == "put_lease") return result_of(bucket.put(key, "v", {.lease = "1"}));
+  if (action == "txn_if")
+    return result_of(bucket.transact(
+        {.compare = {ouro::sdk::Compare::exists(key)}, .then = {Operation::put(key, "v")}}));
+  if (action == "txn_lease")
+    return result_of(bucket.transact({.then = {Operation::put(key, "v", {.lease = "1"})}}));
+  if (action == "batch_context")
+    return result_of(bucket.batch({Operation::put(key, "v", {.context = "1"})}).at(0));
+  if (action == "update")
+    return result_of(bucket.update(key, [](const ouro::sdk::Entry& entry) {
+      return ouro::sdk::Change(entry.exists() ? "updated" : "created");
+    }));
   if (action == "create")
     return result_of(
         client.create_bucket(name, {{"conflict", "strong"}, {"shards", std::stoi(key)}}));

@@ -2,7 +2,7 @@
 import console from 'node:console';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
-import { Client, Op, OutcomeUnknownError } from '../../clients/typescript/dist/node/index.js';
+import { Client, Compare, Op, OutcomeUnknownError } from '../../clients/typescript/dist/node/index.js';
 
 const [nodes, token, caFile, discover] = process.argv.slice(2).map((word) => word || undefined);
 const logger = { debug: console.log, warn: console.log };
@@ -25,6 +25,14 @@ for await (const line of createInterface(process.stdin)) {
     txn: () => bucket.transact({ then: [Op.put(key, 'v')] }, { timeoutMs }),
     delete: () => bucket.delete(key, { consistency, timeoutMs }),
     batch: async () => (await bucket.batch([Op.delete(key, { consistency })], { timeoutMs }))[0],
+    upload: () => bucket.put(key, 'v'.repeat(100_000), { timeoutMs }),
+    put_if: () => bucket.put(key, 'v', { ifMatch: '1' }),
+    put_context: () => bucket.put(key, 'v', { context: '1' }),
+    put_lease: () => bucket.put(key, 'v', { lease: '1' }),
+    txn_if: () => bucket.transact({ compare: [Compare.exists(key)], then: [Op.put(key, 'v')] }),
+    txn_lease: () => bucket.transact({ then: [Op.put(key, 'v', { lease: '1' })] }),
+    batch_context: async () => (await bucket.batch([Op.put(key, 'v', { context: '1' })]))[0],
+    update: () => bucket.update(key, (entry) => (entry.values.length ? 'updated' : 'created')),
     create: () => client.createBucket(name, { conflict: 'strong', shards: Number(key) }),
     lock: async () => (lock = await bucket.lock(key, { ttlSeconds: 600 })),
     held: async () => lock,

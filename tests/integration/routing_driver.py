@@ -22,6 +22,14 @@ async def main(flavor, nodes, token, ca_file, discover):
                 "txn": lambda: bucket.transact(then=[ouro.Op.put(key, "v")], timeout=timeout),
                 "delete": lambda: bucket.remove(key, options, timeout=timeout),
                 "batch": lambda: bucket.batch([ouro.Op.delete(key, options)], timeout=timeout),
+                "upload": lambda: bucket.put(key, "v" * 100_000, timeout=timeout),
+                "put_if": lambda: bucket.put(key, "v", ouro.WriteOptions(if_match="1")),
+                "put_context": lambda: bucket.put(key, "v", ouro.WriteOptions(context="1")),
+                "put_lease": lambda: bucket.put(key, "v", ouro.WriteOptions(lease="1")),
+                "txn_if": lambda: bucket.transact([ouro.Compare.exists(key)], [ouro.Op.put(key, "v")]),
+                "txn_lease": lambda: bucket.transact(then=[ouro.Op.put(key, "v", ouro.WriteOptions(lease="1"))]),
+                "batch_context": lambda: bucket.batch([ouro.Op.put(key, "v", ouro.WriteOptions(context="1"))]),
+                "update": lambda: bucket.update(key, lambda entry: "updated" if entry.values else "created"),
                 "create": lambda: client.create_bucket(name, conflict="strong", shards=int(key)),
                 "lock": lambda: (ouro.Lock(bucket, key, ttl=600) if blocks
                                  else ouro.AsyncLock(bucket, key, ttl=600).acquire()),
@@ -34,7 +42,7 @@ async def main(flavor, nodes, token, ca_file, discover):
         except ouro.Error as error:
             result = error
         lock = result if action == "lock" else lock
-        print("=", describe(result[0] if action == "batch" else result), flush=True)
+        print("=", describe(result[0] if action.startswith("batch") else result), flush=True)
 
 
 def describe(result):

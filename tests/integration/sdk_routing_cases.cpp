@@ -82,6 +82,7 @@ TEST_CASE("a client that reaches no member stays with its seed, and probes ever 
 TEST_CASE("only a seed decides the cluster, and an older node matches without a founding") {
   ClusterIdentity identity;
   CHECK_FALSE(identity.observe("b.1", 0, false));
+  CHECK_FALSE(identity.current().needs_verification(true));
   CHECK(identity.observe("a", 0, true));
   CHECK(identity.current().needs_verification(true));
   CHECK(identity.observe("a.1", 0, false));
@@ -89,7 +90,7 @@ TEST_CASE("only a seed decides the cluster, and an older node matches without a 
   for (const char* const other : {"a.2", "b.1", "b", ""})
     CHECK_FALSE(identity.observe(other, 0, true));
   CHECK(identity.current().id == "a.1");
-  CHECK_FALSE(identity.current().needs_verification(true));
+  CHECK(identity.current().needs_verification(true));
   CHECK(identity.current().needs_verification(false));
 }
 

@@ -4,7 +4,7 @@ import express from 'express';
 import session, { type SessionData } from 'express-session';
 import { expect, test } from 'vitest';
 import { OuroStore } from '../src/stores/express-session.js';
-import { client, serve, SIZES } from './support/helpers.js';
+import { client, scripted, serve, SIZES } from './support/helpers.js';
 
 declare module 'express-session' {
   interface SessionData {
@@ -114,5 +114,14 @@ test('no login succeeds until the bucket is strong', async () => {
   await expect.poll(() => visit('/read')).toContain('sessions need a strong bucket');
   expect(await visit('/login')).toContain('sessions need a strong bucket');
   await client.createBucket('late-sessions', { conflict: 'strong', shards: 1 });
+  expect([await visit('/login'), await visit('/read')]).toEqual(['ok', 'user']);
+});
+
+test('the first login succeeds after another client has created the strong bucket', async () => {
+  const bucket = (await scripted([])).client.bucket('operator-sessions');
+  const { visit } = await startApp(undefined, bucket);
+  await expect.poll(() => visit('/read')).toContain('sessions need a strong bucket');
+  await client.createBucket('operator-sessions', { conflict: 'strong', shards: 1 });
+  await expect.poll(() => bucket.target.transport.cluster.strongBuckets.size).toBe(1);
   expect([await visit('/login'), await visit('/read')]).toEqual(['ok', 'user']);
 });

@@ -4,7 +4,7 @@
 #include "client/sdk/transport.hpp"
 
 #include <algorithm>
-#include <memory>
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -21,7 +21,8 @@ struct PendingOperation {
   Outcome<OperationResult>* outcome = nullptr;
   std::string json{};      ///< With the caller's idempotency key, but not with a session's.
   bool needs_key = false;  ///< A write for which the caller supplied none.
-  std::optional<WriteAttempts> write{};  ///< Absent for a get, and until it has a key.
+  std::optional<WriteAttempts> write{};       ///< Absent for a get, and until it has a key.
+  std::optional<std::uint64_t> generation{};  ///< As in Request.
 
   /// Records the failure of an attempt, which never hides an earlier indeterminate one.
   void fail(Failure failure) {
@@ -54,7 +55,7 @@ struct BatchChunk {
 struct ChunkResponse {
   client::Endpoint node;
   std::vector<BatchItemResult> items;
-  std::shared_ptr<Transport> same_cluster;
+  std::uint64_t generation = 0;
 };
 
 using PendingOperations = std::vector<PendingOperation*>;
@@ -72,6 +73,7 @@ Outcome<ChunkResponse> send_chunk(Transport& transport, const PendingOperations&
   for (const PendingOperation* const each : pending) {
     each->append_to(request.body);
     request.body += ',';
+    if (each->generation) request.generation = each->generation;
     request.is_retry = request.is_retry || (each->write && each->write->is_retry());
   }
   request.body.back() = ']';
@@ -83,7 +85,7 @@ Outcome<ChunkResponse> send_chunk(Transport& transport, const PendingOperations&
       if (each->write) each->write->fail(true);
   Outcome<std::vector<BatchItemResult>> items = decode_batch_results(response->body);
   if (items && items->size() == pending.size())
-    return ChunkResponse{response->node, *std::move(items), transport.pinned_to(*response)};
+    return ChunkResponse{response->node, *std::move(items), response->generation};
   return Failure{Failure::Kind::outcome_unknown, "bad_response",
                  "the response does not have one result per operation"};
 }
@@ -92,15 +94,13 @@ Outcome<ChunkResponse> send_chunk(Transport& transport, const PendingOperations&
 std::optional<Failure> run_rounds(Transport& transport, PendingOperations pending) {
   const TimePoint deadline = std::chrono::steady_clock::now() + transport.timeout();
   bool reconnect = false;
-  std::shared_ptr<Transport> for_retries;
   for (unsigned round = 1; !pending.empty(); ++round) {
-    Outcome<ChunkResponse> response = send_chunk(for_retries ? *for_retries : transport, pending,
-                                                 std::exchange(reconnect, false));
+    Outcome<ChunkResponse> response =
+        send_chunk(transport, pending, std::exchange(reconnect, false));
     if (!response) {
       for (PendingOperation* const each : pending) each->fail(response.error());
       return response.error();
     }
-    for_retries = response->same_cluster;
     PendingOperations again;
     for (std::size_t i = 0; i < pending.size(); ++i) {
       BatchItemResult& item = response->items[i];
@@ -113,6 +113,7 @@ std::optional<Failure> run_rounds(Transport& transport, PendingOperations pendin
       if (suggests_cut_off(failed.failure) && !std::exchange(reconnect, true))
         transport.report_failure(response->node, failed.failure);
       PendingOperation& each = *pending[i];
+      each.generation = response->generation;
       each.fail(failed.failure);
       const bool renewed = each.write && fail_or_renew(*each.write, failed);
       if (renewed || failed.retry == FailedAttempt::Retry::later) again.push_back(&each);
@@ -148,6 +149,7 @@ std::optional<Failure> run_chunk(Transport& transport, std::vector<PendingOperat
 std::vector<Outcome<OperationResult>> run_batch(Transport& transport, const std::string& bucket,
                                                 const std::vector<Operation>& operations) {
   std::vector<Outcome<OperationResult>> outcomes(operations.size());
+  const std::uint64_t generation = transport.generation();
   BatchChunk chunk;
   std::optional<Failure> stopped;
   for (std::size_t i = 0; i < operations.size(); ++i) {
@@ -156,6 +158,7 @@ std::vector<Outcome<OperationResult>> run_batch(Transport& transport, const std:
     PendingOperation next{
         &outcomes[i], {}, own_key.empty() && operation.kind != Operation::Kind::get};
     if (!own_key.empty()) next.write.emplace(own_key);
+    if (is_cluster_bound(operation.options)) next.generation = generation;
     Outcome<std::string> json = encode_batch_operation(bucket, operation);
     if (json && !chunk.has_room(operation.key, json->size()))
       stopped = run_chunk(transport, std::exchange(chunk, {}).pending);

@@ -71,11 +71,12 @@ Outcome<Entry> read_entry(Transport& transport, const std::string& bucket, std::
   return entry;
 }
 
-Outcome<Request> write_request(std::string method, std::string target, const WriteOptions& options,
-                               const std::string& fence) {
+Outcome<Request> write_request(const Transport& transport, std::string method, std::string target,
+                               const WriteOptions& options, const std::string& fence) {
   if (const Outcome<void> valid = check_ttl(options); !valid) return valid.error();
   Request request{.method = std::move(method), .target = std::move(target)};
   request.make_idempotent(options.idempotency_key);
+  if (is_cluster_bound(options)) request.generation = transport.generation();
   add_parameter(request.target, "consistency", options.consistency);
   add_parameter(request.target, "durability", options.durability);
   if (options.renew) add_parameter(request.target, "renew", "true");
@@ -95,9 +96,9 @@ Outcome<Request> write_request(std::string method, std::string target, const Wri
   return request;
 }
 
-Outcome<Request> patch_request(std::string target, std::string body, const WriteOptions& options,
-                               const std::string& fence) {
-  Outcome<Request> request = write_request("PATCH", std::move(target), options, fence);
+Outcome<Request> patch_request(const Transport& transport, std::string target, std::string body,
+                               const WriteOptions& options, const std::string& fence) {
+  Outcome<Request> request = write_request(transport, "PATCH", std::move(target), options, fence);
   if (!request) return request;
   if (options.content_type.empty())
     request->headers.emplace_back("Content-Type", "application/json");
@@ -160,7 +161,7 @@ Outcome<Entry> Bucket::get(std::string_view key, const ReadOptions& options) con
 Outcome<Written> Bucket::put(std::string_view key, std::string value,
                              const WriteOptions& options) const {
   Outcome<Request> request =
-      write_request("PUT", key_path("kv", name_, key), options, fence_header());
+      write_request(*transport_, "PUT", key_path("kv", name_, key), options, fence_header());
   if (!request) return request.error();
   request->body = std::move(value);
   const Outcome<Response> response = transport_->send(*std::move(request));
@@ -172,7 +173,7 @@ Outcome<void> Bucket::remove(std::string_view key, const WriteOptions& options,
                              bool* may_return) const {
   if (may_return != nullptr) *may_return = false;
   Outcome<Request> request =
-      write_request("DELETE", key_path("kv", name_, key), options, fence_header());
+      write_request(*transport_, "DELETE", key_path("kv", name_, key), options, fence_header());
   if (!request) return request.error();
   request->accepted_code = "not_found";
   const Outcome<Response> response = transport_->send(*std::move(request));
@@ -199,7 +200,8 @@ Outcome<std::string> Bucket::add_decimal(std::string_view key, std::string_view 
   std::string target =
       key_path("kv", name_, key) + "&decimal=true&add=" + percent_encode(amount, false);
   if (field) target += "&field=" + percent_encode(*field, false);
-  Outcome<Request> request = write_request("POST", std::move(target), options, fence_header());
+  Outcome<Request> request =
+      write_request(*transport_, "POST", std::move(target), options, fence_header());
   if (!request) return request.error();
   const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
@@ -208,7 +210,8 @@ Outcome<std::string> Bucket::add_decimal(std::string_view key, std::string_view 
 
 Outcome<std::int64_t> Bucket::send_add(std::string target, std::int64_t amount,
                                        const WriteOptions& options) const {
-  Outcome<Request> request = write_request("POST", std::move(target), options, fence_header());
+  Outcome<Request> request =
+      write_request(*transport_, "POST", std::move(target), options, fence_header());
   if (!request) return request.error();
   add_parameter(request->target, "add", std::to_string(amount));
   const Outcome<Response> response = transport_->send(*std::move(request));
@@ -220,8 +223,8 @@ Outcome<std::int64_t> Bucket::send_add(std::string target, std::int64_t amount,
 
 Outcome<Written> Bucket::patch(std::string_view key, std::string json,
                                const WriteOptions& options) const {
-  Outcome<Request> request =
-      patch_request(key_path("kv", name_, key), std::move(json), options, fence_header());
+  Outcome<Request> request = patch_request(*transport_, key_path("kv", name_, key), std::move(json),
+                                           options, fence_header());
   if (!request) return request.error();
   const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
@@ -264,12 +267,14 @@ Outcome<Entry> Bucket::update(std::string_view key,
   const TimePoint deadline = std::chrono::steady_clock::now() + transport_->timeout();
   bool indeterminate = false;
   for (unsigned conflicts = 1;; ++conflicts) {
+    Bucket pinned = *this;
+    pinned.transport_ = transport_->pinned_to(transport_->generation());
     Outcome<Entry> state =
         read_entry(*transport_, name_, key, {options.consistency}, ReadPurpose::update);
     if (state) {
       Change change = function(*state);
       if (change.kind == Change::Kind::keep) return state;
-      state = apply_change(*this, key, *state, std::move(change), options);
+      state = apply_change(pinned, key, *state, std::move(change), options);
       if (state) return state;
     }
     Failure failure = state.error();
@@ -278,7 +283,9 @@ Outcome<Entry> Bucket::update(std::string_view key,
     // every attempt of that write, and running `function` again cannot apply it twice.
     const bool conflict = failure.code == "precondition_failed" ||
                           (failure.code == "too_many_siblings" && !failure.outcome_unknown());
-    if (conflict && back_off(conflicts, deadline)) continue;
+    const bool restarts = failure.code == "cluster_changed" && !indeterminate &&
+                          options.lease.empty() && !fence_.lease;
+    if ((conflict || restarts) && back_off(conflicts, deadline)) continue;
     if (indeterminate) failure.kind = Failure::Kind::outcome_unknown;
     return failure;
   }
@@ -309,6 +316,10 @@ Outcome<TransactionResult> Bucket::transact(const Transaction& transaction) cons
   };
   if (!only_reads(transaction.then) || !only_reads(transaction.otherwise))
     request.make_idempotent(transaction.idempotency_key);
+  if (request.writes &&
+      (!transaction.compare.empty() ||
+       std::ranges::any_of(transaction.then, is_cluster_bound, &Operation::options)))
+    request.generation = transport_->generation();
   const Outcome<Response> response = transport_->send(request);
   if (!response) return noted(response.error());
   Outcome<TransactionResult> result = decode_transaction_result(response->body);
@@ -422,8 +433,8 @@ Outcome<void> Bucket::change_members(std::string_view key, std::string_view fiel
   Outcome<std::vector<std::string>> bodies = member_bodies(field, std::move(members));
   if (!bodies) return bodies.error();
   for (std::string& body : *bodies) {
-    Outcome<Request> request =
-        patch_request(key_path("kv", name_, key), std::move(body), options, fence_header());
+    Outcome<Request> request = patch_request(*transport_, key_path("kv", name_, key),
+                                             std::move(body), options, fence_header());
     if (!request) return request.error();
     // A document would accept the body as a merge patch.
     request->headers.emplace_back("Ouro-Type", "set");

@@ -16,10 +16,8 @@ class ClusterIdentity {
     std::uint64_t generation = 0;  ///< How many clusters the client has left.
 
     /// Whether a new connection must show its cluster before it gets a request. Nodes before
-    /// release 0.6.0 ignore Ouro-Cluster, and report no founding.
-    bool needs_verification(bool is_seed) const {
-      return !is_seed || (!id.empty() && id.find('.') == id.npos);
-    }
+    /// release 0.6.0 ignore Ouro-Cluster, and one can take over any address.
+    bool needs_verification(bool is_seed) const { return !is_seed || !id.empty(); }
   };
 
   Snapshot current() const;

@@ -206,8 +206,14 @@ bool Discovery::seeds_have_changed_cluster(const Call& call) const {
   std::size_t changed = 0;
   for (const client::Endpoint& seed : router_.seeds()) {
     const Result<Sample> seen = sample(call, seed, discovery_timeout);
-    if (seen || seen.error().code == ErrorCode::denied) return false;
-    if (seen.error().code == ErrorCode::not_found) ++changed;
+    if (seen) return false;
+    if (seen.error().code == ErrorCode::denied || seen.error().code == ErrorCode::corruption) {
+      const auto probed = call.get(seed, cluster_probe_path, discovery_timeout);
+      if (!probed || !is_wrong_cluster(*probed)) return false;
+      ++changed;
+    } else if (seen.error().code == ErrorCode::not_found) {
+      ++changed;
+    }
   }
   return 2 * changed > router_.seeds().size();
 }

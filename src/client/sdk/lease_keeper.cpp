@@ -29,9 +29,10 @@ Outcome<std::shared_ptr<LeaseKeeper>> LeaseKeeper::grant(
   if (!response) return response.error();
   Outcome<std::string> granted = decode_id(response->body, "lease");
   if (!granted) return granted.error();
-  return std::shared_ptr<LeaseKeeper>(new LeaseKeeper(transport->pinned_to(*response), bucket,
-                                                      *std::move(granted), options, response->sent),
-                                      OwnerOnlyDelete());
+  return std::shared_ptr<LeaseKeeper>(
+      new LeaseKeeper(transport->pinned_to(response->generation), bucket, *std::move(granted),
+                      options, response->sent),
+      OwnerOnlyDelete());
 }
 
 LeaseKeeper::LeaseKeeper(std::shared_ptr<Transport> transport, const std::string& bucket,

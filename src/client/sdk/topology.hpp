@@ -10,6 +10,8 @@
 namespace ouro::sdk {
 
 inline constexpr const char* topology_path = "/v1/ring";
+/// For a proxy that blocks that path. It names no bucket, but a node checks Ouro-Cluster first.
+inline constexpr const char* cluster_probe_path = "/v1/kv/";
 
 struct ClusterMember {
   client::Endpoint node{};

@@ -19,6 +19,8 @@ namespace {
 
 // A key's siblings can have 48 MiB, and JSON escapes a byte with up to six.
 constexpr std::uint64_t response_size_max = std::uint64_t{512} << 20;
+// Socket buffers hide the progress of a larger body, so a slow upload looks like a node that hangs.
+constexpr std::size_t small_body_max = 16 << 10;
 
 Milliseconds retry_after(const net::HttpClientResponse& response) {
   return std::chrono::seconds(parse_integer<unsigned>(response.field("Retry-After")).value_or(0));
@@ -54,9 +56,9 @@ Failure queue_timeout(std::size_t max_connections) {
 }
 
 Failure cluster_changed() {
-  return {
-      Failure::Kind::not_applied, "cluster_changed",
-      "the given nodes are now in another cluster, to which leases and retries do not carry over"};
+  return {Failure::Kind::not_applied, "cluster_changed",
+          "the given nodes are now in another cluster, to which conditions, leases and retries do "
+          "not carry over"};
 }
 
 /// What a node that ignores Ouro-Cluster should have responded.
@@ -65,6 +67,14 @@ net::HttpClientResponse wrong_cluster_response() {
           {},
           R"({"code":"wrong_cluster","detail":"the node is in another cluster",)"
           R"("status":421,"retryable":false,"indeterminate":false})"};
+}
+
+auto headers_of(const Request& request) {
+  auto fields = request.headers;
+  if (!request.idempotency_key.empty())
+    fields.emplace_back("Idempotency-Key", request.idempotency_key);
+  if (request.is_retry) fields.emplace_back("Ouro-Retry", "1");
+  return fields;
 }
 
 /// Keeps the idempotency key and Ouro-Retry of a request up to date through its attempts.
@@ -157,9 +167,9 @@ std::shared_ptr<Transport> Transport::with_timeout(Milliseconds timeout) const {
   return copy;
 }
 
-std::shared_ptr<Transport> Transport::pinned_to(const Response& response) const {
+std::shared_ptr<Transport> Transport::pinned_to(std::uint64_t generation) const {
   auto copy = std::make_shared<Transport>(*this);
-  copy->pinned_ = response.generation;
+  copy->pinned_ = generation;
   return copy;
 }
 
@@ -175,8 +185,9 @@ void Transport::log(LogLevel level, std::string_view message) const {
 Outcome<Response> Transport::send(Request request) {
   const TimePoint deadline =
       std::chrono::steady_clock::now() + request.timeout.value_or(timeout_) + request.hold;
+  if (pinned_) request.generation = pinned_;
   Progress progress{request.sent_before, request.reconnect,
-                    pinned_.value_or(shared_->identity.generation())};
+                    request.generation.value_or(shared_->identity.generation())};
   bool& indeterminate = progress.indeterminate;
   std::optional<Failure> last;
   RequestKey key(request, shared_->sessions);
@@ -189,7 +200,7 @@ Outcome<Response> Transport::send(Request request) {
     const client::Endpoint& node = plan->node;
     const std::uint64_t generation = plan->cluster.emplace(shared_->identity.current()).generation;
     if (std::exchange(progress.generation, generation) != generation &&
-        (indeterminate || pinned_)) {
+        (indeterminate || request.generation)) {
       last = cluster_changed();
       break;
     }
@@ -247,6 +258,8 @@ std::optional<Transport::Plan> Transport::plan_attempt(const Request& request,
     return Plan{*std::move(in_use), full, progress.reconnect};
   const Milliseconds limit = routed_attempt_limit(
       call_timeout, call.route.kind == Route::Kind::read, shared_->discovery.round_trip());
+  if (limit < full && request.body.size() > small_body_max)
+    return Plan{*std::move(in_use), full, progress.reconnect};
   return Plan{*std::move(routed), std::min(full, limit), progress.reconnect, true};
 }
 
@@ -347,14 +360,20 @@ Transport::Attempt Transport::attempt(const Plan& plan, const Request& request) 
 
 Transport::Attempt Transport::exchange_verified(NodePool::Connection& connection, const Plan& plan,
                                                 const Request& request) {
+  const bool is_seed = shared_->pool.is_seed(plan.node);
   if (!plan.cluster || request.target == topology_path ||
-      !plan.cluster->needs_verification(shared_->pool.is_seed(plan.node)))
+      !plan.cluster->needs_verification(is_seed))
     return exchange(connection, plan, request, true);
+  bool blocked = false;
   if (connection.verified != plan.cluster->generation || !connection.http->is_connected()) {
     const Request lookup{
         .target = topology_path, .sends_timeout = false, .cancelled = request.cancelled};
     Attempt verification = exchange(connection, plan, lookup, true);
-    if (std::optional<FailedAttempt>& failed = verification.failed; failed) {
+    std::optional<FailedAttempt>& failed = verification.failed;
+    // A seed may be a proxy that blocks the lookup. A node that denies it denies the request too.
+    blocked = failed && failed->failure.code == "bad_response";
+    const bool denied = failed && (failed->failure.status == 401 || failed->failure.status == 403);
+    if (failed && !(is_seed && (blocked || denied))) {
       failed->failure.kind = Failure::Kind::not_applied;
       // The rejection may come from another cluster.
       if (failed->retry == FailedAttempt::Retry::never)
@@ -363,8 +382,9 @@ Transport::Attempt Transport::exchange_verified(NodePool::Connection& connection
     }
   }
   // A seed may be a proxy that closes every connection after one response.
-  return exchange(connection, plan, request,
-                  shared_->pool.is_seed(plan.node) && !connection.http->is_connected());
+  Attempt result = exchange(connection, plan, request, is_seed && !connection.http->is_connected());
+  if (blocked) connection.verified = plan.cluster->generation;
+  return result;
 }
 
 Transport::Attempt Transport::exchange(NodePool::Connection& connection, const Plan& plan,
@@ -377,10 +397,7 @@ Transport::Attempt Transport::exchange(NodePool::Connection& connection, const P
   // The node's deadline passes first, so that its response says what is known.
   if (request.sends_timeout)
     add_parameter(http.target, "timeout", std::to_string(timeout.count() - timeout.count() / 5));
-  http.fields = request.headers;
-  if (!request.idempotency_key.empty())
-    http.fields.emplace_back("Idempotency-Key", request.idempotency_key);
-  if (request.is_retry) http.fields.emplace_back("Ouro-Retry", "1");
+  http.fields = headers_of(request);
   if (plan.cluster)
     http.fields.emplace_back("Ouro-Cluster", plan.cluster->id.empty() ? "*" : plan.cluster->id);
   http.body = request.body;
@@ -408,9 +425,10 @@ Transport::Attempt Transport::exchange(NodePool::Connection& connection, const P
         connection.verified = generation;
       else
         response = wrong_cluster_response();
-    } else if (id.empty()) {
-      shared_->identity.observe(response->field("Ouro-Cluster"), generation,
-                                shared_->pool.is_seed(node));
+    } else if (const std::string_view seen = response->field("Ouro-Cluster");
+               id.empty() && !seen.empty() &&
+               shared_->identity.observe(seen, generation, shared_->pool.is_seed(node))) {
+      connection.verified = generation;
     }
   }
   if (response) shared_->sessions.observe(response->field("Ouro-Time"), start);
@@ -441,6 +459,8 @@ Result<net::HttpClientResponse> Transport::send_with_token(net::HttpClient& conn
         http.host + " rejected the token; trying another one from the token file");
     token = *std::move(other);
     http.fields.back().second = "Bearer " + token;
+    // The verified node has responded just now, and closes a connection whose body it did not read.
+    http.may_connect = true;
     response = connection.send(http);
   }
   if (response && (response->status <= 300 || response->status == 404))

@@ -63,6 +63,8 @@ struct Request {
   /// Once it returns true, the call ends within about a second, with any outcome. May be empty.
   std::function<bool()> cancelled{};
   std::string body_key{};  ///< The key by which a transaction is routed.
+  /// It fails with cluster_changed once the ClusterIdentity has another generation.
+  std::optional<std::uint64_t> generation{};
 
   /// Makes this a write under `key`, or under a session's key if that is empty.
   void make_idempotent(const std::string& key);
@@ -75,6 +77,11 @@ struct Response : net::HttpClientResponse {
   std::string idempotency_key{};     ///< Of that attempt.
   std::uint64_t generation = 0;      ///< Of the ClusterIdentity under which it was sent.
 };
+
+/// Whether a write has an ETag, a context or a lease, which mean something else in another cluster.
+inline bool is_cluster_bound(const WriteOptions& options) {
+  return !options.if_match.empty() || !options.context.empty() || !options.lease.empty();
+}
 
 /// 128 random bits as text.
 std::string new_idempotency_key();
@@ -96,9 +103,11 @@ class Transport {
 
   /// A transport that shares everything else with this one.
   std::shared_ptr<Transport> with_timeout(Milliseconds timeout) const;
-  /// The same, for requests that make sense only in the cluster that sent `response`. They fail
+  /// The same, for requests that make sense only in the cluster of `generation`. They fail
   /// with cluster_changed once the client has left it.
-  std::shared_ptr<Transport> pinned_to(const Response& response) const;
+  std::shared_ptr<Transport> pinned_to(std::uint64_t generation) const;
+  /// Of the pinned cluster, or else of the current one.
+  std::uint64_t generation() const { return pinned_.value_or(shared_->identity.generation()); }
   bool has_left_pinned_cluster() const {
     return pinned_ && *pinned_ != shared_->identity.generation();
   }

@@ -51,8 +51,10 @@ class Attempt:
                     and self.identity.needs_verification(self.generation, self.is_seed)):
                 lookup = Request("GET", TOPOLOGY_PATH, sends_timeout=False, stop=request.stop)
                 seen = await self._exchange(connection, lookup, self._encode(lookup, token), sent)
-                if isinstance(seen, FailedAttempt):  # a rejection may come from another cluster
-                    return replace(seen, indeterminate=False,
+                # A seed may be a proxy that blocks the lookup. A node that denies it denies the request too.
+                blocked = isinstance(seen, FailedAttempt) and seen.code == "bad_response"
+                if isinstance(seen, FailedAttempt) and not (self.is_seed and (blocked or seen.status in (401, 403))):
+                    return replace(seen, indeterminate=False,  # a rejection may come from another cluster
                                    retry=Retry.ELSEWHERE if seen.retry is Retry.NEVER else seen.retry)
                 if not connection.idle_seconds:
                     if not self.is_seed:  # a seed may be a proxy that closes every connection after one response
@@ -60,6 +62,8 @@ class Attempt:
                     closed, connection = connection, None
                     pool.release(closed)
                     connection = await pool.take(True, limit)
+                if blocked:
+                    connection.verified = self.generation
             may_have_sent = True
             return await self._exchange(connection, request, message, sent)
         except StreamError as error:
@@ -82,7 +86,8 @@ class Attempt:
         if request.path == TOPOLOGY_PATH and isinstance(outcome, Response):
             outcome = self._verify(connection, outcome)
         elif cluster := http.headers.get("ouro-cluster"):
-            self.identity.observe(cluster, self.generation, self.is_seed)
+            if self.identity.observe(cluster, self.generation, self.is_seed):
+                connection.verified = self.generation
         self.sessions.observe(http.headers.get("ouro-time", ""), time.monotonic() - sent)
         if isinstance(outcome, Response) or not outcome.needs_reconnect(request.long_poll):
             connection.idle_seconds = http.idle_seconds

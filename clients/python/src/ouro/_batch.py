@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
+from ._identity import is_cluster_bound
 from ._retry import Retry, classify
 from ._sessions import WriteAttempts
 from ._transport import Request, Transport
@@ -91,13 +92,15 @@ async def _send(transport: Transport, current: _Round, timeout: float | None) ->
     return _Round(again, cut_off is not None, response.generation)
 
 
-async def _run_chunk(transport: Transport, chunk: list[_Pending], timeout: float | None) -> Error | None:
+async def _run_chunk(transport: Transport, chunk: list[_Pending], generation: int,
+                     timeout: float | None) -> Error | None:
     """Gives every operation its outcome. Returns the error if a request failed as a whole.
 
     Each key sees at most one operation, so all can be in one session. A strong bucket needs distinct idempotency keys,
     so their births differ.
     """
-    deadline, current, failure = time.monotonic() + transport.timeout(timeout), _Round(chunk), None
+    deadline, failure = time.monotonic() + transport.timeout(timeout), None
+    current = _Round(chunk, generation=generation if any(is_cluster_bound(each.json) for each in chunk) else None)
     session, writes = transport.sessions.acquire(), []
     for each in chunk:
         if each.needs_key:
@@ -121,11 +124,12 @@ async def _run_chunk(transport: Transport, chunk: list[_Pending], timeout: float
 async def run_batch(transport: Transport, bucket: str, operations: Iterable[Op],
                     timeout: float | None) -> list[Result | Error]:
     """See Bucket.batch(). After a request has failed as a whole, the remaining operations are not sent."""
+    generation = transport.identity.generation
     everything = [_Pending(bucket, operation) for operation in operations]
     stopped: Error | None = None
     for chunk in _chunks(everything):
         if not stopped:
-            stopped = await _run_chunk(transport, chunk, timeout)
+            stopped = await _run_chunk(transport, chunk, generation, timeout)
             continue
         for each in chunk:
             each.fail(NotApplied(stopped.code, f"not sent, because an earlier request failed: {stopped.detail}"))

@@ -11,7 +11,7 @@ from ._retry import FailedAttempt, Retry
 from ._router import Route, Router
 from ._routing_table import RoutingTable, RoutingTables
 from ._runtime import Runtime, Stopped, logger
-from ._topology import TOPOLOGY_PATH, Topology, is_read_only
+from ._topology import CLUSTER_PROBE_PATH, TOPOLOGY_PATH, Topology, is_read_only
 
 TIMEOUT_SECONDS = 2
 PROBE_WAIT_SECONDS = 0.01
@@ -54,9 +54,12 @@ async def seeds_have_changed_cluster(call: Call, seeds: list[Node]) -> bool:
     changed = 0
     for seed in seeds:
         outcome = await call.get(seed, TOPOLOGY_PATH)
+        responded = 0 < outcome.status < 500
+        if responded and isinstance(outcome, FailedAttempt) and outcome.code != "wrong_cluster":
+            outcome = await call.get(seed, CLUSTER_PROBE_PATH)
         if isinstance(outcome, FailedAttempt) and outcome.code == "wrong_cluster":
             changed += 1
-        elif 0 < outcome.status < 500:
+        elif responded:
             return False
     return 2 * changed > len(seeds)
 

@@ -1,4 +1,10 @@
 """Which cluster a client belongs to. It has no I/O."""
+from collections.abc import Mapping
+
+
+def is_cluster_bound(options: Mapping[str, object]) -> bool:
+    """Whether a write has an ETag, a context or a lease, which mean something else in another cluster."""
+    return any(map(options.get, ("if_match", "context", "lease")))
 
 
 def _without_founding(cluster: str) -> str:
@@ -19,10 +25,9 @@ class ClusterIdentity:
     def needs_verification(self, generation: int, is_seed: bool) -> bool:
         """Whether a new connection must show its cluster before it gets a request.
 
-        Nodes before release 0.6.0 ignore Ouro-Cluster, and report no founding.
+        Nodes before release 0.6.0 ignore Ouro-Cluster, and one can take over any address.
         """
-        own = self.id(generation)
-        return not is_seed or (bool(own) and "." not in own)
+        return not is_seed or bool(self.id(generation))
 
     def observe(self, seen: str, generation: int, is_seed: bool) -> bool:
         """Takes the id in the response to a request of `generation`. Returns whether it is the client's cluster."""

@@ -48,6 +48,10 @@ class Request:
     def route(self) -> Route:
         return Route.of(self.method, self.path, to_bytes(self.query.get("key", self.body_key)))
 
+    @property
+    def body_size(self) -> int:
+        return len(json.dumps(self.body) if isinstance(self.body, dict) else self.body or b"")
+
     def make_idempotent(self, key: str | None) -> None:
         """Makes this a write under `key`, or under a session's key."""
         self.writes, self.idempotent, self.sent_before = True, True, bool(key)

@@ -52,7 +52,8 @@ class FailedAttempt:
 
 WRONG_CLUSTER = FailedAttempt("wrong_cluster", "the node is in another cluster", Retry.LATER, False, 421)
 CLUSTER_CHANGED = FailedAttempt(
-    "cluster_changed", "the given nodes are now in another cluster, to which leases and retries do not carry over",
+    "cluster_changed",
+    "the given nodes are now in another cluster, to which conditions, leases and retries do not carry over",
     Retry.NEVER, False)
 
 

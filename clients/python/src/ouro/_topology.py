@@ -6,6 +6,8 @@ from ._nodes import Node
 from ._wire import Json
 
 TOPOLOGY_PATH = "/v1/ring"
+# For a proxy that blocks that path. It names no bucket, but a node checks Ouro-Cluster first.
+CLUSTER_PROBE_PATH = "/v1/kv/"
 
 
 def cluster_of(document: Json) -> str:

@@ -16,6 +16,8 @@ from ._tls import TlsSource
 from ._token import TokenSource
 
 TIMEOUT_SECONDS_MAX = 86400
+# Socket buffers hide the progress of a larger body, so a slow upload looks like a node that hangs.
+SMALL_BODY_BYTES_MAX = 16 << 10
 SILENCE_SECONDS_MIN = 0.25  # an earlier cancellation says nothing about the node
 
 
@@ -181,6 +183,8 @@ class Transport:
         attempt = self._attempt_on(routed or in_use, call.request)
         if discovery and attempt.node != in_use:
             limit = routed_attempt_limit(call.timeout, call.route.kind == "read", discovery.round_trip)
+            if limit < attempt.timeout and call.request.body_size > SMALL_BODY_BYTES_MAX:
+                return self._attempt_on(in_use, call.request)
             attempt.timeout, attempt.rerouted = min(attempt.timeout, limit), True
         return attempt
 

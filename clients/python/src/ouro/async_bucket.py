@@ -1,4 +1,5 @@
 """The operations on the keys of one bucket. The blocking Bucket runs these coroutines too."""
+import copy
 import dataclasses
 import itertools
 import json
@@ -9,6 +10,7 @@ from decimal import Decimal
 from typing import Any
 
 from ._batch import run_batch
+from ._identity import is_cluster_bound
 from ._lease import Fence
 from ._transport import Request, Response, Transport
 from ._types import (as_json, decimal_text, encode_json, field_path, member_bodies, patch_body, require_set,
@@ -35,6 +37,7 @@ class AsyncBucket:
     def __init__(self, transport: Transport, name: str, fence: Fence | None = None) -> None:
         self.name, self._transport, self._fence = name, transport, fence
         self._key_path = bucket_path("kv", name) + "/"
+        self._generation: int | None = None  # of the only cluster that it may write to
 
     async def get(self, key: Data, *, consistency: str = "", timeout: float | None = None) -> Entry:
         return await self._get(key, consistency, timeout, for_update=False)
@@ -139,6 +142,8 @@ class AsyncBucket:
             raise ValueError("update sets the context, the condition and the idempotency key itself")
         deadline, indeterminate = time.monotonic() + self._transport.timeout(timeout), False
         for conflicts in itertools.count(1):
+            pinned = copy.copy(self)
+            pinned._generation = self._transport.identity.generation
             try:
                 entry = await self._get(key, options.consistency, timeout, for_update=True)
             except NotApplied as error:
@@ -147,7 +152,7 @@ class AsyncBucket:
             result = function(entry)
             change = await result if isinstance(result, Awaitable) else result
             try:
-                return await self._apply(key, entry, change, options, timeout)
+                return await pinned._apply(key, entry, change, options, timeout)
             except Error as error:
                 failure = error
             indeterminate |= isinstance(failure, OutcomeUnknown)
@@ -155,7 +160,8 @@ class AsyncBucket:
             # attempt of that write, and running `function` again cannot apply it twice.
             conflict = failure.code == "precondition_failed" or (
                 failure.code == "too_many_siblings" and not indeterminate)
-            if not conflict or not await self._transport.back_off(conflicts, deadline):
+            restarts = failure.code == "cluster_changed" and not (indeterminate or options.lease or self._fence)
+            if not (conflict or restarts) or not await self._transport.back_off(conflicts, deadline):
                 break
         raise OutcomeUnknown(*failure.args) if indeterminate else failure
 
@@ -176,6 +182,8 @@ class AsyncBucket:
         request.body_key = bytes_of([*body["compare"], *body["then"], {}][0], "key")
         if any(each["op"] != "get" for each in body["then"] + body["else"]):
             request.make_idempotent(idempotency_key)
+            if body["compare"] or any(map(is_cluster_bound, body["then"])):
+                request.generation = self._transport.identity.generation
         response = await self._send(request)
         with request.decoding():
             document = response.json()
@@ -253,6 +261,8 @@ class AsyncBucket:
             "If-Fence": f"lock={self._fence.lock};token={self._fence.token}" if self._fence else "",
             **{f"Ouro-Meta-{encode_meta_name(name)}": value for name, value in options.meta.items()}}, timeout=timeout)
         request.make_idempotent(options.idempotency_key)
+        if is_cluster_bound(vars(options)):
+            request.generation = self._transport.identity.generation
         return request
 
     def _patch_request(self, key: Data, body: bytes, options: WriteOptions, timeout: float | None) -> Request:
@@ -279,6 +289,8 @@ class AsyncBucket:
     async def _send(self, request: Request) -> Response:
         if self._fence:
             request.generation = self._fence.lease.generation
+        elif self._generation is not None:
+            request.generation = self._generation
         try:
             return await self._transport.send(request)
         except Error as error:

@@ -1,7 +1,7 @@
 // Runs any number of operations as batch requests, and retries each operation by itself.
 
 import { errorOf, OuroError, OutcomeUnknownError, type Problem } from '../errors.js';
-import type { ClusterIdentity } from '../transport/cluster-identity.js';
+import { isClusterBound, type ClusterIdentity } from '../transport/cluster-identity.js';
 import { decodeJson, required } from '../transport/reply.js';
 import { backOff, classify, suggestsCutOff } from '../transport/retry.js';
 import type { Transport } from '../transport/transport.js';
@@ -92,17 +92,17 @@ async function sendRound(transport: Transport, round: Round, options: CallOption
 }
 
 /** Gives every operation its outcome. Returns the error if a request failed as a whole. */
-async function runChunk(transport: Transport, chunk: Pending[], options: CallOptions): Promise<OuroError | undefined> {
+async function runChunk(transport: Transport, first: Round, options: CallOptions): Promise<OuroError | undefined> {
   const deadline = transport.deadline(options);
   // Each key sees at most one operation, so all can be in one session. A strong bucket needs distinct idempotency
   // keys, so their births differ.
   let session = transport.sessions.acquire();
-  const inSession = chunk.filter(({ op, write }) => op.op !== 'get' && !write);
+  const inSession = first.pending.filter(({ op, write }) => op.op !== 'get' && !write);
   for (const each of inSession) {
     session = { ...session, birth: session.birth + 1 };
     each.write = new WriteAttempts(session);
   }
-  let round: Round = { pending: chunk, reconnect: false };
+  let round = first;
   let failure: OuroError | undefined;
   try {
     for (let rounds = 1; ; rounds++) {
@@ -125,6 +125,7 @@ export async function runBatch<T>(
   options: CallOptions,
 ): Promise<(Result<T> | OuroError)[]> {
   checkOptions(options, CALL_OPTIONS);
+  const original = transport.cluster;
   const all: Pending[] = Array.from(operations, (op) => ({
     op: { ...op, bucket },
     write: op.idempotency_key ? new WriteAttempts(op.idempotency_key) : undefined,
@@ -135,7 +136,8 @@ export async function runBatch<T>(
       const detail = `not sent, because an earlier request failed: ${stopped.detail}`;
       for (const each of chunk) fail(each, { code: stopped.code, detail }, false);
     } else {
-      stopped = await runChunk(transport, chunk, options);
+      const cluster = chunk.some(({ op }) => isClusterBound(op)) ? original : undefined;
+      stopped = await runChunk(transport, { pending: chunk, reconnect: false, cluster }, options);
     }
   }
   return all.map(({ outcome }) => outcome as Result<T> | OuroError);

@@ -1,6 +1,7 @@
 // Reads and writes of one key.
 
 import { OuroError } from '../errors.js';
+import { isClusterBound } from '../transport/cluster-identity.js';
 import { decodeJson, decodeText, type Reply } from '../transport/reply.js';
 import { bucketPath, type Request } from '../transport/request.js';
 import { fromByteString, keyBytes, toBytes, toText, type Data } from '../util/bytes.js';
@@ -40,21 +41,21 @@ export function readRequest({ bucket }: Target, key: Data, options: ReadOptions,
 }
 
 export function writeRequest(
-  { bucket, fence }: Target,
+  { transport, bucket, fence, cluster }: Target,
   method: Request['method'],
   key: Data,
   options: AddOptions,
 ): Request {
   checkWriteOptions(options, method === 'POST' ? [...CALL_OPTIONS, 'field'] : CALL_OPTIONS);
-  const { consistency, durability, field, ifMatch } = options;
+  const { consistency, durability, field, ifMatch, context, lease } = options;
   return {
     method,
     path: `${bucketPath('kv', bucket)}/`,
     query: { key: keyBytes(key), consistency, durability, field, renew: options.renew ? 'true' : undefined },
     headers: {
       'Content-Type': options.contentType || (method === 'PATCH' ? JSON_TYPE : undefined),
-      'Ouro-Context': options.context,
-      'Ouro-Lease': options.lease,
+      'Ouro-Context': context,
+      'Ouro-Lease': lease,
       'Ouro-TTL': options.ttlSeconds?.toString(),
       'If-Match': ifMatch && ifMatch !== '*' ? `"${bareEtag(ifMatch)}"` : ifMatch,
       'If-None-Match': options.ifAbsent ? '*' : undefined,
@@ -63,6 +64,7 @@ export function writeRequest(
     },
     writes: true,
     idempotency: { key: options.idempotencyKey },
+    cluster: cluster ?? (isClusterBound({ ifMatch, context, lease }) ? transport.cluster : undefined),
     options,
   };
 }

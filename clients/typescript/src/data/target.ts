@@ -9,6 +9,8 @@ export interface Target {
   readonly transport: Transport;
   readonly bucket: string;
   readonly fence?: Fence;
+  /** The only cluster that it may write to. */
+  readonly cluster?: ClusterIdentity;
 }
 
 export interface Fence {

@@ -65,18 +65,20 @@ export async function updateKey<T>(
     throw error instanceof NotAppliedError ? errorOf(error, indeterminate) : error;
   };
   for (let conflicts = 1; ; conflicts++) {
+    const pinned = { ...target, cluster: target.transport.cluster };
     const entry = await read<T>(target, key, options).catch(fail);
     const change = await updater(entry);
     if (change === KEEP) return entry;
     try {
-      return await write<T>(target, key, change, replacing(entry, options));
+      return await write<T>(pinned, key, change, replacing(entry, options));
     } catch (error) {
       if (!(error instanceof OuroError)) throw error;
       indeterminate ||= error instanceof OutcomeUnknownError;
       // A strong bucket records a failed condition under the idempotency key, so it is the outcome of every attempt
       // of that write, and running the function again cannot apply it twice.
       const conflict = error.code === 'precondition_failed' || (error.code === 'too_many_siblings' && !indeterminate);
-      if (!conflict || !(await backOff(conflicts, deadline, options.signal))) fail(error);
+      const restarts = error.code === 'cluster_changed' && !(indeterminate || options.lease || target.fence);
+      if (!(conflict || restarts) || !(await backOff(conflicts, deadline, options.signal))) fail(error);
     }
   }
 }

@@ -2,6 +2,7 @@ import type { Op } from '../data/op.js';
 import { CALL_OPTIONS, type WriteOptions } from '../data/options.js';
 import { Result, type ResultJson } from '../data/result.js';
 import { sendFenced, type Target } from '../data/target.js';
+import { isClusterBound } from '../transport/cluster-identity.js';
 import { decodeJson, required } from '../transport/reply.js';
 import { bucketPath } from '../transport/request.js';
 import { fieldBytes } from '../util/bytes.js';
@@ -34,6 +35,7 @@ export async function transact<T>(
   checkOptions(options, [...CALL_OPTIONS, 'idempotencyKey']);
   const { bucket, fence } = target;
   const writes = [...(transaction.then ?? []), ...(transaction.else ?? [])].some(({ op }) => op !== 'get');
+  const isBound = Boolean(transaction.compare?.length) || transaction.then?.some(isClusterBound);
   const first = transaction.compare?.[0] ?? transaction.then?.[0];
   const reply = await sendFenced(target, {
     method: 'POST',
@@ -42,6 +44,7 @@ export async function transact<T>(
     bodyKey: fieldBytes('', first?.key_base64 as string | undefined),
     writes,
     idempotency: writes ? { key: options.idempotencyKey } : undefined,
+    cluster: writes && isBound ? target.transport.cluster : undefined,
     options,
   });
   return decodeJson(reply, (json: { succeeded: boolean; compared: boolean[]; results: ResultJson[] }) => ({

@@ -3,6 +3,11 @@ const withoutFounding = (id: string) => id.split('.')[0];
 /** Nodes before release 0.6.0 report no founding, and ignore Ouro-Cluster. */
 export const hasFounding = (id: string) => id.includes('.');
 
+/** Whether a write has an ETag, a context or a lease, which mean something else in another cluster. */
+export function isClusterBound({ ifMatch, context, lease }: Readonly<Record<string, unknown>>): boolean {
+  return Boolean(ifMatch || context || lease);
+}
+
 /**
  * The cluster of the first seed that responded. It has no I/O. A client that follows its seeds to another cluster
  * replaces this object.

@@ -7,7 +7,7 @@ import type { Logger } from './platform.js';
 import type { CallOptions, Request } from './request.js';
 import { routeOf, Router } from './router.js';
 import { routingTableOf, RoutingTables } from './routing-table.js';
-import { isReadOnly, TOPOLOGY_PATH, topologyOf, type Topology } from './topology.js';
+import { CLUSTER_PROBE_PATH, isReadOnly, TOPOLOGY_PATH, topologyOf, type Topology } from './topology.js';
 
 const INTERVAL_MS = 60_000;
 const RETRY_MS = 5000;
@@ -37,9 +37,16 @@ export async function seedsHaveChangedCluster(
   get: Get,
   options: CallOptions,
 ): Promise<boolean> {
-  const outcomes = await Promise.all(seeds.map((seed) => get(seed, TOPOLOGY_PATH, options, TIMEOUT_MS)));
-  const others = outcomes.filter((outcome) => !isFailure(outcome) || outcome.code !== 'wrong_cluster');
-  if (options.signal?.aborted || others.some(({ status }) => status !== undefined && status < 500)) return false;
+  const hasChanged = (outcome: Outcome) => isFailure(outcome) && outcome.code === 'wrong_cluster';
+  const hasResponded = ({ status }: Outcome) => status !== undefined && status < 500;
+  const ask = async (seed: string) => {
+    const ring = await get(seed, TOPOLOGY_PATH, options, TIMEOUT_MS);
+    if (!isFailure(ring) || hasChanged(ring) || !hasResponded(ring)) return ring;
+    const probed = await get(seed, CLUSTER_PROBE_PATH, options, TIMEOUT_MS);
+    return hasChanged(probed) ? probed : ring;
+  };
+  const others = (await Promise.all(seeds.map(ask))).filter((outcome) => !hasChanged(outcome));
+  if (options.signal?.aborted || others.some(hasResponded)) return false;
   return 2 * others.length < seeds.length;
 }
 

@@ -87,11 +87,11 @@ export class Endpoint {
     this.pool.close();
   }
 
-  /** An older node would serve a request that names another cluster. */
+  /** An older node would serve a request that names another cluster, and can take over any address. */
   #needsVerification(connection: Connection): boolean {
     const { id } = this.#cluster;
     if (!this.pool.hasSockets) return !this.#isSeed && !this.#verified.has(this.pool);
-    return (!this.#isSeed || (id !== '' && !hasFounding(id))) && !this.#verified.has(connection);
+    return (!this.#isSeed || id !== '') && !this.#verified.has(connection);
   }
 
   async #sendVerified(message: Message, token: string, reconnect: boolean): Promise<Outcome> {
@@ -101,7 +101,10 @@ export class Endpoint {
     if (path !== TOPOLOGY_PATH && this.#needsVerification(connection)) {
       const lookup: Request = { method: 'GET', path: TOPOLOGY_PATH, options, omitTimeout: true };
       const seen = await this.#exchange(connection, encodeRequest(lookup, message.attemptTimeoutMs), token);
-      if (isFailure(seen)) {
+      // A seed may be a proxy that blocks the lookup. A node that denies it denies the request too.
+      const blocked = this.#isSeed && isFailure(seen) && seen.code === 'bad_response';
+      const denied = this.#isSeed && (seen.status === 401 || seen.status === 403);
+      if (isFailure(seen) && !blocked && !denied) {
         // A rejection may come from another cluster.
         const retry = seen.status && seen.retry === 'never' ? 'elsewhere' : seen.retry;
         outcome = { ...seen, retry, indeterminate: false };
@@ -111,6 +114,7 @@ export class Endpoint {
         if (!this.#isSeed) return this.#unusable('unreachable', 'the connection was closed after its verification');
         connection = this.pool.take(true);
       }
+      if (blocked) this.#verified.add(connection);
     }
     outcome ??= await this.#exchange(connection, message, token);
     const reusable = outcome.status !== undefined && !(isFailure(outcome) && needsReconnect(outcome, longPoll));
@@ -129,8 +133,9 @@ export class Endpoint {
     let outcome = await exchange(connection, this.node, withHeaders(message, headers));
     if (outcome.status !== undefined) this.#silentSince = undefined;
     if (!isFailure(outcome)) {
+      const seen = !id && outcome.headers.get('Ouro-Cluster');
       if (path === TOPOLOGY_PATH) outcome = this.#verify(connection, outcome);
-      else if (!id) this.#cluster.observe(outcome.headers.get('Ouro-Cluster') ?? '', this.#isSeed);
+      else if (seen && this.#cluster.observe(seen, this.#isSeed)) this.#verified.add(connection);
     }
     if (!isFailure(outcome)) this.#tokens.noteAccepted?.(token);
     this.#logger?.debug?.(`${method} ${this.node}${path}: ${isFailure(outcome) ? outcome.code : outcome.status}`);

@@ -5,6 +5,8 @@ import type { ResponseHeaders } from './platform.js';
 import { required, type HttpResponse } from './reply.js';
 
 export const TOPOLOGY_PATH = '/v1/ring';
+/** For a proxy that blocks that path. It names no bucket, but a node checks Ouro-Cluster first. */
+export const CLUSTER_PROBE_PATH = '/v1/kv/';
 
 export interface RingJson {
   cluster?: string;

@@ -24,6 +24,8 @@ import type { TokenSource } from './token.js';
 import { WriteAttempts } from './write-attempts.js';
 
 export const TIMEOUT_MS_MAX = 86_400_000;
+/** Socket buffers hide the progress of a larger body, so a slow upload looks like a node that hangs. */
+const SMALL_BODY_BYTES_MAX = 16 << 10;
 
 const QUEUE_TIMEOUT: Failure = {
   code: 'queue_timeout',
@@ -34,7 +36,7 @@ const QUEUE_TIMEOUT: Failure = {
 
 const CLUSTER_CHANGED: Failure = {
   code: 'cluster_changed',
-  detail: 'the given nodes are now in another cluster, to which leases and retries do not carry over',
+  detail: 'the given nodes are now in another cluster, to which conditions, leases and retries do not carry over',
   retry: 'never',
   indeterminate: false,
 };
@@ -172,13 +174,13 @@ export class Transport {
 
   /** Waits for a permit, and only then picks the node. Undefined if that wait fails, or no node is left. */
   async #attemptInTurn(call: Call, isFirst: boolean): Promise<Outcome | undefined> {
-    const { longPoll, urgent, atMostOnce, cluster, options } = call.message.request;
+    const { longPoll, urgent, cluster, options } = call.message.request;
     // A long poll would keep its permit for as long as nothing happens.
     const limiter = longPoll ? undefined : urgent ? this.#urgentLimiter : this.#limiter;
     if (limiter && !(await limiter.acquire(call.deadline, options.signal))) return undefined;
     try {
-      // A request that cannot be repeated could not recover from a member that hangs.
-      const routed = isFirst && !atMostOnce ? await this.#discovery?.route(call.message.request) : undefined;
+      const routes = isFirst && this.#mayRoute(call.message);
+      const routed = routes ? await this.#discovery?.route(call.message.request) : undefined;
       const inUse = this.nodes.pick(call.excluded);
       if (!inUse || options.signal?.aborted) return undefined;
       if (call.cluster !== this.cluster && (call.indeterminate || cluster)) return CLUSTER_CHANGED;
@@ -202,8 +204,9 @@ export class Transport {
     }
     if ((call.write ?? call).isRetry) headers['ouro-retry'] = '1';
 
+    const message = call.rerouted ? this.#withRoutedLimit(call.message) : call.message;
     const startedAt = performance.now();
-    const outcome = await endpoint.attempt(withHeaders(this.#messageOf(call), headers), call.reconnect);
+    const outcome = await endpoint.attempt(withHeaders(message, headers), call.reconnect);
     if (!isFailure(outcome)) this.sessions.observe(outcome.headers.get('Ouro-Time'), performance.now() - startedAt);
 
     if (isFailure(outcome) && outcome.retry !== 'never') {
@@ -222,8 +225,14 @@ export class Transport {
     return outcome;
   }
 
-  #messageOf({ message, rerouted }: Call): Message {
-    if (!rerouted || !this.#discovery) return message;
+  #mayRoute(message: Message): boolean {
+    // A request that cannot be repeated could not recover from a member that hangs.
+    if (message.request.atMostOnce) return false;
+    return (message.body?.length ?? 0) <= SMALL_BODY_BYTES_MAX || this.#withRoutedLimit(message) === message;
+  }
+
+  #withRoutedLimit(message: Message): Message {
+    if (!this.#discovery) return message;
     const { request } = message;
     const readsKey = routeOf(request).kind === 'read';
     const limitMs = routedAttemptLimitMs(this.timeoutMs(request.options), readsKey, this.#discovery.roundTripMs);

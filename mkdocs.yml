@@ -91,6 +91,7 @@ nav:
   - Reference:
       - API:
           - reference/http.md
+          - reference/operations.md
           - reference/errors.md
           - reference/limits.md
           - reference/buckets.md

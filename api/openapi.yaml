@@ -20,6 +20,7 @@ info:
     In a query string `+` is a space. Every operation with a body honors Content-Encoding (gzip, zstd), Content-Digest and
     Repr-Digest. A header that would change the meaning of a request, such as If-Match, is rejected with 400 by operations
     that cannot obey it. Administrative operations ignore Idempotency-Key, except for a POST to /v1/auth, /v1/backup or /v1/shards.
+    An unknown `Ouro-` header, or an option of a key that has no effect, is named in the response header `Ouro-Warning`.
 
     A node that requires authentication responds with 401 to a request without a valid token or client certificate, with 403 if
     the user lacks a grant, and with 429 beyond the user's rate limit. Only the probes and the dashboard's page are open.
@@ -455,6 +456,7 @@ paths:
       description: >-
         A batch is not atomic. Once the results total 16 MiB, the remaining gets are not executed and return status 503 with
         code batch_full. Request those keys again. Operations on the same key run in request order.
+        A field of an operation or a transaction beside ops is rejected with 400 bad_body.
       parameters:
         - { name: Idempotency-Key, in: header, schema: { type: string }, description: Makes every write of the batch safe to retry unless it has its own idempotency_key. }
         - { $ref: "#/components/parameters/retry" }
@@ -2452,7 +2454,7 @@ components:
     BatchResults:
       type: object
       required: [results]
-      properties: { results: { type: array, items: { type: object, required: [status], additionalProperties: true, properties: { status: { type: integer } } } } }
+      properties: { results: { type: array, items: { type: object, required: [status], additionalProperties: true, properties: { status: { type: integer }, warnings: { type: array, items: { type: string } } } } } }
 
     PropertiesWanted:
       type: object

@@ -109,7 +109,8 @@ FOLDERS = {
         "service": ("", "model", "leader"),
     },
     "net": in_order("os", "disk", "tls", "peer", "http"),
-    "src/api": in_order("usage", "http", "data", "admin", "strong", "dynamodb", "monitoring", "backup", "access"),
+    "src/api": in_order("usage", "http", "data", "admin", "strong", "keys", "dynamodb", "monitoring", "backup",
+                        "access"),
     "src/cluster": in_order("state", "swim", "relay", "apply", "planning"),
 }
 # Public headers keep their released paths and count as part of a folder.

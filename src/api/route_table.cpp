@@ -1,9 +1,10 @@
 #include "api/access/access_request_json.hpp"
 #include "api/access/access_routes.hpp"
 #include "api/admin/cluster_request_json.hpp"
-#include "api/data/batch_json.hpp"
 #include "api/dynamodb/tables/table_routes.hpp"
 #include "api/http/routes.hpp"
+#include "api/keys/from_json.hpp"
+#include "api/keys/key_options.hpp"
 #include "api/strong/request_json.hpp"
 #include "kv/model/index/query.hpp"
 
@@ -18,11 +19,6 @@ constexpr HttpMethod post = HttpMethod::post;
 constexpr HttpMethod del = HttpMethod::del;
 constexpr HttpMethod patch = HttpMethod::patch;
 
-constexpr std::string_view reading = "r pr consistency scope timeout member limit cursor";
-constexpr std::string_view writing = "w pw durability sloppy consistency scope timeout";
-constexpr std::string_view adding =
-    "add decimal field w pw durability sloppy consistency scope timeout";
-constexpr std::string_view patching = "renew w pw durability sloppy consistency scope timeout";
 constexpr std::string_view listing =
     "prefix start end limit cursor values reverse order partial r consistency scope timeout "
     "snapshot";
@@ -62,23 +58,24 @@ constexpr Route dynamodb_route(std::string_view path, std::string_view bucket = 
 
 // What is asked most stands first.
 constexpr std::array table{
-    Route{get, "/v1/kv/{bucket}/{key}", allow::key(Verb::read), get_value, reading, 0, "If-Match"},
-    Route{put, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), put_value, writing,
-          kv::value_size_max, value_headers},
-    Route{del, "/v1/kv/{bucket}/{key}", allow::key(Verb::remove), delete_value, writing, 0,
-          delete_headers},
-    Route{post, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), increment_value, adding, 0,
-          add_headers, "add"},
+    Route{get, "/v1/kv/{bucket}/{key}", allow::key(Verb::read), serve_key,
+          key_parameters(KeyVerb::get), 0, "If-Match"},
+    Route{put, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), serve_key,
+          key_parameters(KeyVerb::put), kv::value_size_max, value_headers},
+    Route{del, "/v1/kv/{bucket}/{key}", allow::key(Verb::remove), serve_key,
+          key_parameters(KeyVerb::remove), 0, delete_headers},
+    Route{post, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), serve_key,
+          key_parameters(KeyVerb::add), 0, add_headers, "add"},
     dynamodb_route("/", "dynamodb"),
     dynamodb_route("/v1/dynamodb/{bucket}"),
 
     Route{get, "/v1/kv/{bucket}", allow::checked_by_handler(Verb::list), list_keys, listing},
-    Route{post, "/v1/kv/{bucket}", allow::bucket(Verb::write), add_value, writing,
-          kv::value_size_max, value_headers},
+    Route{post, "/v1/kv/{bucket}", allow::bucket(Verb::write), add_value,
+          key_parameters(KeyVerb::put), kv::value_size_max, value_headers},
     Route{post, "/v1/batch", allow::checked_by_handler({Verb::read, Verb::write, Verb::remove}),
           run_batch, "", batch_body_max, batch_headers},
-    Route{patch, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), patch_value, patching,
-          kv::value_size_max, value_headers},
+    Route{patch, "/v1/kv/{bucket}/{key}", allow::key(Verb::write), serve_key,
+          key_parameters(KeyVerb::patch), kv::value_size_max, value_headers},
     Route{post, "/v1/query/{bucket}/{name}", query_users, run_query, querying, kv::query_size_max,
           query_headers},
     Route{post, "/v1/query/{bucket}", query_users, run_query, querying, kv::query_size_max,

@@ -1,4 +1,4 @@
-#include "api/data/batch_json.hpp"
+#include "api/keys/from_json.hpp"
 
 #include "tests/support/catch.hpp"
 
@@ -8,20 +8,27 @@
 namespace ouro::api::batch_reader_test {
 namespace {
 
-std::string told(const Checked<std::vector<BatchItem>>& items) {
-  if (!items) return items.error().code;
-  std::string text;
-  for (const BatchItem& item : *items) {
-    text += std::to_string(static_cast<int>(item.method)) + "|" + target_of(item) + "|" +
-            std::string(item.value.view()) + "|" + (item.problem ? item.problem->detail : "");
-    for (const auto& [name, value] : item.fields) text += "|" + name + "=" + value;
-    text += "\n";
+std::string told(const std::string& text) {
+  const SharedBytes body(text);
+  KeyBatch batch;
+  if (const auto problem = read_batch(body, batch)) return problem->code;
+  std::string items;
+  for (const BatchItem& item : batch.items) {
+    const KeyRequest& request = item.request;
+    if (item.result.problem)
+      items += item.result.problem->code;
+    else
+      items.append(request.name.key)
+          .append("=")
+          .append(request.value.view())
+          .append(request.fields.context);
+    items += ";";
   }
-  return text;
+  return items;
 }
 
 std::string read(const std::string& operations, const std::string& more = "") {
-  return told(read_batch(SharedBytes("{\"ops\":[" + operations + "]" + more + "}")));
+  return told("{\"ops\":[" + operations + "]" + more + "}");
 }
 
 const std::vector<std::string> documents{
@@ -48,11 +55,20 @@ TEST_CASE("a null value is an absent one, as in release 0.1.0") {
   CHECK(put(R"(,"value":null,"value_base64":"AA==")") == put(R"(,"value_base64":"AA==")"));
 }
 
-TEST_CASE("a plain batch is read as the parser reads it") {
+TEST_CASE("decoded texts outlive the members and operations after them") {
+  CHECK(read(R"({"context":"c\/1","v\u0061lue":"\"\u00fc","op":"put","key_base64":"YWI\/"},)"
+             R"({"op":"put","context":"c\/2","key":7,"value_base64":""})") == "ab?=\"üc/1;7=c/2;");
+}
+
+TEST_CASE("a repeated field is a fault of its operation, and a second list one of the batch") {
+  CHECK(read(R"({"op":"put","ttl":1,"ttl":2},{"op":"get","key":"k"})") == "repeated_field;k=;");
+  CHECK(read("", R"(,"ops":[])") == "bad_body");
+}
+
+TEST_CASE("an unknown list beside the operations adds none") {
   for (const std::string& document : documents) {
     CAPTURE(document);
-    // Another member is for the parser.
-    CHECK(read(document) == read(document, R"(,"more":null)"));
+    CHECK(read(document) == read(document, R"(,"more":[{"op":"get"}])"));
   }
 }
 
@@ -60,7 +76,7 @@ TEST_CASE("a batch that is cut short anywhere is none") {
   for (const std::string& document : documents) {
     const std::string whole = "{\"ops\":[" + document + "]}";
     for (std::size_t size = 0; size < whole.size(); ++size)
-      CHECK(told(read_batch(SharedBytes(whole.substr(0, size)))) == "bad_body");
+      CHECK(told(whole.substr(0, size)) == "bad_body");
   }
 }
 
@@ -68,11 +84,11 @@ TEST_CASE("long values are parts of the body") {
   const std::string value(5000, 'v');
   const SharedBytes body("{\"ops\":[{\"op\":\"put\",\"bucket\":\"b\",\"key\":\"k\",\"value\":\"" +
                          value + "\"}]}");
-  const auto items = read_batch(body);
-  REQUIRE(items.has_value());
-  CHECK(items->at(0).value.view() == value);
-  CHECK(items->at(0).value.view().data() > body.view().data());
-  CHECK(items->at(0).value.view().data() < body.view().data() + body.size());
+  KeyBatch batch;
+  REQUIRE_FALSE(read_batch(body, batch));
+  CHECK(batch.items.at(0).request.value.view() == value);
+  CHECK(batch.items.at(0).request.value.view().data() > body.view().data());
+  CHECK(batch.items.at(0).request.value.view().data() < body.view().data() + body.size());
 }
 
 }  // namespace

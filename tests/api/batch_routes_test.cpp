@@ -1,4 +1,4 @@
-#include "api/data/batch_json.hpp"
+#include "api/keys/from_json.hpp"
 #include "tests/api/bench.hpp"
 
 namespace batch_routes_test {

@@ -24,6 +24,7 @@ suites += {'api': [
     'history_test.cpp',
     'http_counts_test.cpp',
     'json_text_test.cpp',
+    'key_options_test.cpp',
     'kv_fields_test.cpp',
     'kv_routes_test.cpp',
     'kv_terms_test.cpp',
@@ -52,7 +53,7 @@ suites += {'api': [
     'access_test.cpp',
     'strong_requests_test.cpp',
     'strong_streams_test.cpp',
-  ), [api, sim, json]]}
+  ), [api, golden_root, sim, json]]}
 
 # It replaces operator new, as the sanitizers do.
 if get_option('b_sanitize') == 'none'

@@ -1,4 +1,4 @@
-#include "api/data/preconditions.hpp"
+#include "api/keys/preconditions.hpp"
 
 #include "tests/support/catch.hpp"
 

@@ -1,4 +1,4 @@
-#include "api/data/new_key.hpp"
+#include "api/keys/new_key.hpp"
 #include "tests/api/bench.hpp"
 
 namespace scan_routes_test {

@@ -123,7 +123,8 @@ TEST_CASE("the bytes and the digest of a request never stand for the rendered do
                         {"Prefer", "return=representation"}};
   const HttpResponse written = node.ask(HttpMethod::put, path, "{}", headers);
   CHECK(written.status == 201);
-  CHECK(written.body.empty());
+  CHECK(written.body.view() == "{}");
+  CHECK(header(written, "Repr-Digest").empty());
   REQUIRE(node.coordinator.had_put);
   CHECK(node.coordinator.had_put->update == kv::Update::replace);
   CHECK(node.coordinator.had_put->meta.empty());

@@ -1,7 +1,7 @@
-#include "api/data/value_response.hpp"
+#include "api/keys/value_response.hpp"
 
-#include "api/data/batch_json.hpp"
 #include "api/http/value_meta.hpp"
+#include "api/keys/to_json.hpp"
 #include "tests/support/catch.hpp"
 
 #include <nlohmann/json.hpp>
@@ -46,7 +46,17 @@ TEST_CASE("a batch describes a write as its response would") {
                                      kv::Written{true, 0, "", "", 1, 1, 7, 0}}) {
     const HttpResponse response =
         written_response(written, written.etag.empty() ? asked_delete : asked_put);
-    CHECK(results_json({{{}, written}}) == results_json({{response, std::nullopt}}));
+    KeyBatch batch;
+    BatchItem& item = batch.items.emplace_back();
+    item.request.verb = written.etag.empty() ? KeyVerb::remove : KeyVerb::put;
+    item.result.written = written;
+    const nlohmann::json result = nlohmann::json::parse(results_json(batch, {}))["results"][0];
+    CHECK(result["status"] == response.status);
+    CHECK(result.value("etag", "") == written.etag);
+    CHECK(result.value("context", "(absent)") == field(response, "Ouro-Context"));
+    CHECK(result.value("siblings", "(absent)") == field(response, "Ouro-Siblings"));
+    CHECK(result["replicas"] == field(response, "Ouro-Replicas"));
+    CHECK(result["primaries"] == field(response, "Ouro-Primaries"));
   }
 }
 

@@ -13,6 +13,7 @@ core_tests = [
   'founding',
   'hostile',
   'indexes',
+  'key_table',
   'kill',
   'lock',
   'many',

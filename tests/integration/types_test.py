@@ -120,7 +120,8 @@ class Types(Users, ClusterTest):
         sent = b'{ "text": "' + b"x" * 5000 + b'" }'
         written = self.ask("PUT", "document", body=sent,
                            headers={"Repr-Digest": digest(sent), "Prefer": "return=representation"})
-        self.assertEqual((written.status, written.body), (201, b""))
+        self.assertEqual((written.status, written.body), (201, sent.replace(b" ", b"")))
+        self.assertNotIn("repr-digest", written.headers)
         wire = self.cluster.nodes[0].connect()  # not recorded: the contract check reads bodies as JSON
         self.addCleanup(wire.close)
         wire.request("PATCH", f"/v1/kv/document/{self.key}", gzip.compress(b'{"more":1}'), {"Content-Encoding": "gzip"})

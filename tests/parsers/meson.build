@@ -7,11 +7,11 @@
 if get_option('b_sanitize').contains('address')
   decoder_units = {
     'api_decoders': [
-      'api/access/access_request_json', 'api/data/batch_json', 'api/data/batch_reader', 'api/data/kv_fields',
-      'api/data/kv_terms', 'api/data/preconditions', 'api/http/content_coding', 'api/http/content_coding_stream',
+      'api/access/access_request_json', 'api/keys/from_json', 'api/data/kv_fields',
+      'api/data/kv_terms', 'api/keys/preconditions', 'api/http/content_coding', 'api/http/content_coding_stream',
       'api/http/json', 'api/http/json_reader', 'api/http/json_text', 'api/http/negotiation', 'api/http/problem',
       'api/http/respond', 'api/http/text', 'api/http/unsent', 'api/http/value_meta', 'api/strong/conditions',
-      'api/strong/request_json', 'api/strong/response_json', 'api/http/json_parser', 'api/http/meta_json',
+      'api/strong/request_json', 'api/strong/response_json', 'api/http/json_body', 'api/http/meta_json',
       'api/http/region_names', 'api/http/aws_response'],
     'dynamodb_api_decoders': [
       'api/dynamodb/capacity', 'api/dynamodb/api_error', 'api/dynamodb/item_request', 'api/dynamodb/item_response',

@@ -2,24 +2,7 @@
 
 #include "api/http/json_parts.hpp"
 
-#include <fmt/format.h>
-
 namespace ouro::api {
-namespace {
-
-/// Names in a warning can hold any bytes, and a field value cannot.
-std::string field_text(std::string_view text) {
-  std::string value;
-  for (const char c : text) {
-    if (c >= ' ' && c <= '~' && c != '%')
-      value += c;
-    else
-      value += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return value;
-}
-
-}  // namespace
 
 bool wants_warnings(const Call& call) {
   const std::string* const value = query_value(call, "dry_run");
@@ -37,7 +20,7 @@ std::optional<HttpResponse> warnings_response(const Call& call,
 }
 
 HttpResponse with_warnings(HttpResponse response, const std::vector<std::string>& risks) {
-  for (const std::string& risk : risks) response.fields.add("Ouro-Warning", field_text(risk));
+  for (const std::string& risk : risks) add_warning(response, risk);
   return response;
 }
 

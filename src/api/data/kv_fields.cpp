@@ -49,8 +49,15 @@ Problem repeated(std::string_view name) {
   return Problem(400, "repeated_field", std::string(name) + " is given twice");
 }
 
-/// Puts a field where it belongs. True: it was one of the known.
-Checked<bool> keep(KvFields& fields, std::string_view name, std::string_view value) {
+/// Its draft wants the key quoted, and many clients do not.
+std::string_view unquoted(std::string_view text) {
+  const bool quoted = text.size() >= 2 && text.front() == '"' && text.back() == '"';
+  return quoted ? text.substr(1, text.size() - 2) : text;
+}
+
+}  // namespace
+
+Checked<bool> keep_field(KvFields& fields, std::string_view name, std::string_view value) {
   const auto found = std::ranges::find_if(
       known, [name](const Known& each) { return same_ignoring_case(each.name, name); });
   if (found == known.end()) return false;
@@ -79,19 +86,8 @@ std::optional<Problem> keep_meta(KvFields& fields, std::string_view name, std::s
   return std::nullopt;
 }
 
-std::optional<Problem> keep_meta_items(KvFields& fields, std::string_view items) {
-  for (const MetaItem& item : read_meta(items))
-    if (auto problem = keep_meta(fields, item.name, item.value)) return problem;
-  return std::nullopt;
-}
-
-/// Its draft wants the key quoted, and many clients do not.
-std::string_view unquoted(std::string_view text) {
-  const bool quoted = text.size() >= 2 && text.front() == '"' && text.back() == '"';
-  return quoted ? text.substr(1, text.size() - 2) : text;
-}
-
-std::optional<Problem> problem_with_sizes(const KvFields& fields) {
+std::optional<Problem> finish_fields(KvFields& fields) {
+  fields.idempotency_key = unquoted(fields.idempotency_key);
   if (fields.content_type.size() > kv::content_type_size_max)
     return Problem(
         400, "bad_content_type",
@@ -106,25 +102,24 @@ std::optional<Problem> problem_with_sizes(const KvFields& fields) {
   return std::nullopt;
 }
 
-}  // namespace
-
 Checked<KvFields> read_fields(const HttpHead& head) {
-  const bool writes = head.method != HttpMethod::get && head.method != HttpMethod::head;
   KvFields fields;
+  if (auto problem = read_fields(head, fields)) return *std::move(problem);
+  return fields;
+}
+
+std::optional<Problem> read_fields(const HttpHead& head, KvFields& fields) {
+  const bool writes = head.method != HttpMethod::get && head.method != HttpMethod::head;
   for (const auto& [name, value] : head.fields) {
-    std::optional<Problem> problem;
-    const Checked<bool> kept = keep(fields, name, value);
+    const Checked<bool> kept = keep_field(fields, name, value);
     if (!kept) return kept.error();
-    if (name == raw_meta_field) fields.meta += value;
     if (!*kept && writes && name.size() >= meta_prefix.size() &&
         same_ignoring_case(name.substr(0, meta_prefix.size()), meta_prefix))
-      problem = keep_meta(fields, decode_meta_name(name.substr(meta_prefix.size())), value);
-    if (writes && name == meta_items_field) problem = keep_meta_items(fields, value);
-    if (problem) return *std::move(problem);
+      if (auto problem =
+              keep_meta(fields, decode_meta_name(name.substr(meta_prefix.size())), value))
+        return problem;
   }
-  fields.idempotency_key = unquoted(fields.idempotency_key);
-  if (auto problem = problem_with_sizes(fields)) return *std::move(problem);
-  return fields;
+  return finish_fields(fields);
 }
 
 bool names_etag(std::string_view etags, std::string_view etag) {

@@ -13,7 +13,7 @@
 
 namespace ouro::api {
 
-/// Views of the head; null data: the field is absent.
+/// Views of the head, or of a batch; null data: the field is absent.
 struct KvFields {
   std::string_view content_type;
   std::string_view content_encoding;
@@ -40,12 +40,18 @@ struct KvFields {
   std::string meta;  ///< What Ouro-Meta-* fields say, as value_meta.hpp has it.
 };
 
-/// Names the field in which a batch passes its "meta" items, encoded by add_meta(). They are read
-/// like Ouro-Meta-* headers. No HTTP header can have this name.
-constexpr std::string_view meta_items_field = ":meta-items";
-
 /// Problems: bad_content_type, bad_context, bad_idempotency_key, bad_meta, repeated_field (400).
 Checked<KvFields> read_fields(const HttpHead& head);
+/// The same, into empty `fields`.
+std::optional<Problem> read_fields(const HttpHead& head, KvFields& fields);
+
+// The steps of read_fields(), which the operations of a batch also take.
+
+/// Puts a field where it belongs. True: it was one of the known.
+Checked<bool> keep_field(KvFields& fields, std::string_view name, std::string_view value);
+std::optional<Problem> keep_meta(KvFields& fields, std::string_view name, std::string_view value);
+/// After the last field.
+std::optional<Problem> finish_fields(KvFields& fields);
 
 /// True when the list `etags` of If-Match or If-None-Match is "*", or has `etag` in any form that
 /// bare_etag() takes.

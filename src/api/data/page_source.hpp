@@ -29,6 +29,8 @@ struct EncodedPage {
 
 /// Sets Ouro-Missed, unless `missed` is empty.
 void set_missed(HttpResponse& response, const std::vector<std::string>& missed);
+/// The value of that header.
+std::string missed_names(const std::vector<std::string>& missed);
 
 /// Reads one range of one bucket. For use on the request's loop, one call at a time. It does not
 /// refer to the request, and the loop's services outlive it.

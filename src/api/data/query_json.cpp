@@ -1,10 +1,14 @@
 #include "api/data/query_json.hpp"
 
-#include "api/http/json_reader.hpp"
+#include "api/http/json_body.hpp"
 #include "api/http/json_text.hpp"
 #include "base/base64.hpp"
-#include "base/json_numbers.hpp"
 #include "base/text.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 
 namespace ouro::api {
 
@@ -12,10 +16,17 @@ std::optional<Problem> problem_with_query_json(std::string_view body,
                                                std::initializer_list<const char*> members) {
   constexpr std::size_t values_max = 2'000 + kv::query_in_values_max;
   if (body.empty()) return std::nullopt;
-  const std::string json = extract_numbers(body).json;  // the reader rejects 1e999
-  JsonReader reader(json, JsonLimits{values_max});
-  for (const char* const name : members) reader.has(name);
-  return reader.problem();
+  JsonTree tree;
+  std::optional<Problem> problem = parse_json_body(tree, body, {values_max});
+  if (problem) return problem;
+  tree.for_each_child(JsonTree::root, [&](JsonTree::Node member) {
+    const std::string name = tree.name(member);
+    if (!problem && std::find(members.begin(), members.end(), name) == members.end())
+      problem = Problem(400, "bad_body",
+                        fmt::format("unknown field {}; valid fields: {}", quoted_start(name),
+                                    fmt::join(members, ", ")));
+  });
+  return problem;
 }
 
 void put_match(std::string& out, const kv::QueryMatch& match) {

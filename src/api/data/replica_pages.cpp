@@ -41,11 +41,15 @@ class ReplicaPages final : public PageSource {
 
 }  // namespace
 
-void set_missed(HttpResponse& response, const std::vector<std::string>& missed) {
+std::string missed_names(const std::vector<std::string>& missed) {
   std::string names;
   for (const std::string& name : missed)
     names.append(names.empty() ? "" : ", ").append(percent_encode(name, false));
-  if (!names.empty()) response.set("Ouro-Missed", names);
+  return names;
+}
+
+void set_missed(HttpResponse& response, const std::vector<std::string>& missed) {
+  if (!missed.empty()) response.set("Ouro-Missed", missed_names(missed));
 }
 
 std::unique_ptr<PageSource> replica_pages(const Services& services, kv::List list) {

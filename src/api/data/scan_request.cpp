@@ -11,13 +11,6 @@
 namespace ouro::api {
 namespace {
 
-std::optional<Problem> read_limit(const std::string& value, std::size_t& limit) {
-  const std::optional<unsigned> number = parse_number(value);
-  limit = number.value_or(0);
-  if (limit >= 1 && limit <= kv::list_limit_max) return std::nullopt;
-  return bad_parameter("limit must be a number from 1 to " + std::to_string(kv::list_limit_max));
-}
-
 std::optional<Problem> read_sequence(const std::string& value, kv::ListOrder& order) {
   order = value == "key" ? kv::ListOrder::key : kv::ListOrder::token;
   if (value == "key" || value == "token") return std::nullopt;
@@ -29,7 +22,7 @@ std::optional<Problem> read_one(const std::string& name, const std::string& valu
   if (name == "start") list.start = value;
   if (name == "end") list.end = value;
   if (name == "cursor") list.cursor = value;
-  if (name == "limit") return read_limit(value, list.limit);
+  if (name == "limit") return read_list_limit(value, list.limit);
   if (name == "values") return read_flag(name, value, list.values);
   if (name == "reverse") return read_flag(name, value, list.reverse);
   if (name == "partial") return read_flag(name, value, list.partial);
@@ -38,6 +31,13 @@ std::optional<Problem> read_one(const std::string& name, const std::string& valu
 }
 
 }  // namespace
+
+std::optional<Problem> read_list_limit(const std::string& value, std::size_t& limit) {
+  const std::optional<unsigned> number = parse_number(value);
+  limit = number.value_or(0);
+  if (limit >= 1 && limit <= kv::list_limit_max) return std::nullopt;
+  return bad_parameter("limit must be a number from 1 to " + std::to_string(kv::list_limit_max));
+}
 
 bool wants_lines(const HttpHead& head) {
   return asks_for_media(joined_field(head, "Accept"), "application/x-ndjson", "application/json");

@@ -17,4 +17,7 @@ Checked<bool> wants_snapshot(const Call& call);
 /// Whether the client prefers one stream of lines to pages.
 bool wants_lines(const HttpHead& head);
 
+/// The parameter `limit`. Problem: bad_parameter.
+std::optional<Problem> read_list_limit(const std::string& value, std::size_t& limit);
+
 }  // namespace ouro::api

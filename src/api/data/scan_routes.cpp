@@ -1,5 +1,4 @@
-// Lists of a bucket's keys, and keys that the server makes.
-#include "api/data/new_key.hpp"
+// Lists of a bucket's keys.
 #include "api/data/page_source.hpp"
 #include "api/data/scan_json.hpp"
 #include "api/data/scan_request.hpp"
@@ -14,9 +13,6 @@
 #include <memory>
 #include <optional>
 #include <utility>
-#include "api/data/kv_fields.hpp"
-#include "api/http/digest.hpp"
-#include "api/http/location.hpp"
 
 namespace ouro::api {
 namespace {
@@ -186,28 +182,6 @@ Task<HttpResponse> list_keys(Call call) {
   const cluster::BucketType type = bucket_kind(call.services, call.name.bucket).type;
   if (type == cluster::BucketType::value) return list_response(std::move(call));
   return typed_list_response(std::move(call), type);
-}
-
-Task<HttpResponse> add_value(Call call) {
-  const Checked<KvFields> fields = read_fields(call.request.head);
-  if (!fields) co_return problem_response(fields.error(), call.asked);
-  if (fields->idempotency_key.empty()) {
-    call.name.key = new_key(call.services.clock.wall(), call.services.random);
-  } else {
-    // A retry must reach the key of the first attempt, which is where its receipt is.
-    SharedBytes name(call.name.bucket + "/" + std::string(fields->idempotency_key));
-    const std::string digest = co_await sha256(std::move(name));
-    call.name.key = key_from_digest(digest);
-  }
-  audit_key(call, Verb::write, call.name.key);
-  const std::string place =
-      location_for(call.request.head, "/v1/kv/" + call.name.bucket + "/" + call.name.key);
-  HttpResponse response = co_await put_value(std::move(call));
-  if (response.status < 300) {
-    response.status = 201;  // also for a retry, which finds the key there
-    response.set("Location", place);
-  }
-  co_return response;
 }
 
 }  // namespace ouro::api

@@ -3,7 +3,9 @@
 #include "api/http/route.hpp"
 #include "api/http/text.hpp"
 #include "cluster/state/access_rules.hpp"
+#include "runtime/backup_formats.hpp"
 
+#include <algorithm>
 #include <array>
 #include <string>
 
@@ -32,6 +34,10 @@ constexpr std::array restricted_header_table{
     RestrictedHeader{
         .name = "X-Method-Override", .kind = HeaderKind::method_override, .on_reads = true},
 };
+
+constexpr auto own_request_headers =
+    std::to_array<std::string_view>({"Ouro-Cluster", "Ouro-Context", "Ouro-TTL", "Ouro-Type",
+                                     "Ouro-Retry", "Ouro-Lease", backup_format_header});
 
 bool header_matches(std::string_view pattern, std::string_view name) {
   if (!pattern.ends_with('*')) return same_ignoring_case(pattern, name);
@@ -100,6 +106,19 @@ std::optional<Problem> problem_with_headers(const HttpHead& head, const Route& r
         return header_refusal(route, header);
   }
   return std::nullopt;
+}
+
+std::string_view unknown_header(const HttpHead& head) {
+  const bool reads = head.method == HttpMethod::get || head.method == HttpMethod::head;
+  for (const auto& field : head.fields) {
+    const std::string_view name = field.first;
+    if (!same_ignoring_case(name.substr(0, 5), "Ouro-")) continue;
+    const auto is_named = [name](std::string_view own) { return same_ignoring_case(own, name); };
+    if (std::ranges::none_of(own_request_headers, is_named) &&
+        (reads || !header_matches("Ouro-Meta-*", name)))
+      return name;
+  }
+  return {};
 }
 
 }  // namespace ouro::api

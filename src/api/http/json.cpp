@@ -127,32 +127,44 @@ std::string_view phase_name(cluster::ArcPhase phase) {
   return "after";
 }
 
+void put_problem_members(std::string& out, const Problem& problem, const TraceContext& trace) {
+  put_json_bytes(out, "code", problem.code);
+  put_json_name(out, "detail");
+  put_json_text(out, problem.detail);
+  out.append(R"(,"retryable":)").append(problem.retryable ? "true" : "false");
+  out.append(R"(,"indeterminate":)").append(problem.indeterminate ? "true" : "false");
+  if (problem.acked) out.append(R"(,"acked":)").append(std::to_string(*problem.acked));
+  if (problem.needed) out.append(R"(,"needed":)").append(std::to_string(*problem.needed));
+  if (problem.birth != 0) out.append(R"(,"birth":)").append(std::to_string(problem.birth));
+  if (trace.known()) put_json_bytes(out, "trace_id", trace_id(trace));
+}
+
 std::string problem_json(const Problem& problem, std::string_view request_id,
                          const TraceContext& trace) {
-  Json document{{"type", "urn:ouro:problem:" + problem.code},
-                {"title", title_of(problem.status)},
-                {"status", problem.status},
-                {"code", problem.code},
-                {"detail", problem.detail},
-                {"retryable", problem.retryable},
-                {"indeterminate", problem.indeterminate}};
-  if (problem.acked) document["acked"] = *problem.acked;
-  if (problem.needed) document["needed"] = *problem.needed;
-  if (problem.birth != 0) document["birth"] = problem.birth;
-  document["request_id"] = request_id;
-  if (trace.known()) document["trace_id"] = trace_id(trace);
-  return dump_json(document);
+  std::string out = R"({"type":)";
+  put_json_text(out, "urn:ouro:problem:" + problem.code);
+  put_json_bytes(out, "title", title_of(problem.status));
+  out.append(R"(,"status":)").append(std::to_string(problem.status));
+  put_problem_members(out, problem, trace);
+  put_json_bytes(out, "request_id", request_id);
+  out += "}\n";
+  return out;
+}
+
+void put_siblings(std::string& out, const std::vector<kv::FoundValue>& values) {
+  out += R"(,"values":[)";
+  for (const kv::FoundValue& value : values) {
+    if (&value != &values.front()) out += ',';
+    put_sibling(out, value);
+  }
+  out += ']';
 }
 
 std::string siblings_json(const kv::Found& found) {
   std::string out = R"({"context":)";
   put_json_text(out, found.context);
-  out += R"(,"values":[)";
-  for (const kv::FoundValue& value : found.values) {
-    if (&value != &found.values.front()) out += ',';
-    put_sibling(out, value);
-  }
-  out += "]}\n";
+  put_siblings(out, found.values);
+  out += "}\n";
   return out;
 }
 

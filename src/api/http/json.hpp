@@ -21,9 +21,13 @@ using Reachable = std::function<bool(NodeId)>;
 /// `trace`: unknown if nobody follows the request.
 std::string problem_json(const Problem& problem, std::string_view request_id,
                          const TraceContext& trace = {});
+/// Appends those of its members that a result in a batch has too, each after a comma.
+void put_problem_members(std::string& out, const Problem& problem, const TraceContext& trace);
 
 /// {"context","values":[{"etag","content_type","last_modified","value" or "value_base64"}]}
 std::string siblings_json(const kv::Found& found);
+/// Appends a comma and its member "values".
+void put_siblings(std::string& out, const std::vector<kv::FoundValue>& values);
 
 /// The whole ring: who owns each arc, and the members; while a change runs also who will own each
 /// (`target`) and how far it has come (`phases`). `reachable` is this node's opinion.

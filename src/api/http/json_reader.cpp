@@ -1,105 +1,54 @@
 #include "api/http/json_reader.hpp"
 
-#include "base/check.hpp"
+#include "base/text.hpp"
 
 #include <utility>
 
 namespace ouro::api {
-namespace {
-
-/// Builds a document from the parser's events.
-class DocumentBuilder final : public JsonEvents {
- public:
-  DocumentBuilder(nlohmann::json& document, const JsonReader::ItemHandler& on_item,
-                  bool exact_numbers)
-      : on_item_(on_item), exact_numbers_(exact_numbers), slot_(&document) {}
-
-  std::optional<Problem> take_problem() { return std::move(problem_); }
-
-  bool null() override { return add(nullptr); }
-  bool boolean(bool value) override { return add(value); }
-  bool number_integer(number_integer_t value) override { return add(value); }
-  bool number_unsigned(number_unsigned_t value) override { return add(value); }
-  bool number_float(number_float_t value, const string_t& text) override {
-    if (!exact_numbers_) return add(value);
-    return add(nlohmann::json::binary(std::vector<std::uint8_t>(text.begin(), text.end())));
-  }
-  bool string(string_t& text) override { return add(std::move(text)); }
-  bool binary(binary_t& /*bytes*/) override { return false; }
-
-  bool key(string_t& name) override {
-    if (on_item_ && open_.size() == 1) {
-      list_ = name.substr(0, 80);
-      // The items of the first one are already handed over, so the second cannot replace it.
-      if (open_.back()->contains(name))
-        problem_ = Problem(400, "bad_body", "field \"" + list_ + "\" is given twice");
-    }
-    slot_ = &(*open_.back())[std::move(name)];
-    return !problem_;
-  }
-  bool start_object(std::size_t /*size*/) override { return open(nlohmann::json::object()); }
-  bool start_array(std::size_t /*size*/) override { return open(nlohmann::json::array()); }
-  bool end_object() override { return close(); }
-  bool end_array() override { return close(); }
-  bool parse_error(std::size_t /*position*/, const std::string& /*token*/,
-                   const nlohmann::json::exception& /*error*/) override {
-    return false;
-  }
-
- private:
-  nlohmann::json& place(nlohmann::json value) {
-    if (!open_.empty() && open_.back()->is_array()) slot_ = &open_.back()->emplace_back();
-    return *slot_ = std::move(value);
-  }
-  bool add(nlohmann::json value) {
-    place(std::move(value));
-    return hand_over();
-  }
-  bool open(nlohmann::json container) {
-    open_.push_back(&place(std::move(container)));
-    return true;
-  }
-  bool close() {
-    open_.pop_back();
-    return hand_over();
-  }
-
-  /// Called after each complete value.
-  bool hand_over() {
-    if (!on_item_ || open_.size() != 2 || !open_[0]->is_object() || !open_[1]->is_array())
-      return true;
-    problem_ = on_item_(list_, std::move(open_[1]->back()));
-    open_[1]->clear();
-    return !problem_;
-  }
-
-  const JsonReader::ItemHandler& on_item_;
-  const bool exact_numbers_;
-  nlohmann::json* slot_;               // for the next value, unless that is an item of an array
-  std::vector<nlohmann::json*> open_;  // outermost first
-  std::string list_;
-  std::optional<Problem> problem_;
-};
-
-}  // namespace
 
 JsonReader::JsonReader(std::string_view body, const JsonLimits& limits) {
-  check(!limits.per_item);
-  parse(body, limits, nullptr);
+  JsonTree tree;
+  problem_ = parse_json_body(tree, body, limits);
+  if (!problem_) object_ = copy_of(tree, JsonTree::root, limits.exact_numbers);
+  if (problem_) object_ = nullptr;
 }
 
 JsonReader::JsonReader(std::string_view body, const ItemHandler& on_item) {
-  parse(body, {.per_item = true}, on_item);
+  JsonTree tree;
+  const auto hand_over = [&](JsonTree::Node list, JsonTree::Node node) {
+    nlohmann::json item = copy_of(tree, node, false);
+    if (!problem_) problem_ = on_item(tree.name(list).substr(0, 80), std::move(item));
+    return !problem_;
+  };
+  if (auto malformed = parse_json_body(tree, body, {}, hand_over)) fail(*std::move(malformed));
+  if (problem_) return;
+  object_ = nlohmann::json::object();
+  tree.for_each_child(JsonTree::root, [&](JsonTree::Node member) {
+    // The items of the first one are already handed over, so the second cannot replace it.
+    if (!object_.emplace(tree.name(member), copy_of(tree, member, false)).second)
+      fail("field " + quoted_start(tree.name(member)) + " is given twice");
+  });
 }
 
-void JsonReader::parse(std::string_view body, const JsonLimits& limits,
-                       const ItemHandler& on_item) {
-  DocumentBuilder builder(object_, on_item, limits.exact_numbers);
-  problem_ = parse_json(body, limits, builder);
-  if (!problem_) problem_ = builder.take_problem();
-  if (problem_) object_ = nullptr;
-  if (!object_.is_object()) fail("the body must be a JSON object");
+// NOLINTBEGIN(misc-no-recursion): the depth is limited to json_nesting_max.
+nlohmann::json JsonReader::copy_of(const JsonTree& tree, JsonTree::Node node, bool exact_numbers) {
+  const std::string_view text = tree.text(node);
+  if (tree.is_string(node)) return parse_json_string(text).value_or("");
+  if (!tree.is_scalar(node)) {
+    nlohmann::json copy = tree.is_object(node) ? nlohmann::json::object() : nlohmann::json::array();
+    tree.for_each_child(node, [&](JsonTree::Node child) {
+      (copy.is_object() ? copy[tree.name(child)] : copy.emplace_back()) =
+          copy_of(tree, child, exact_numbers);
+    });
+    return copy;
+  }
+  if (const auto whole = parse_integer<std::uint64_t>(text)) return *whole;
+  nlohmann::json scalar = nlohmann::json::parse(text, nullptr, false);
+  if (scalar.is_discarded()) fail("the body has a number that is out of range");
+  if (!exact_numbers || !scalar.is_number_float()) return scalar;
+  return nlohmann::json::binary(std::vector<std::uint8_t>(text.begin(), text.end()));
 }
+// NOLINTEND(misc-no-recursion)
 
 JsonReader::JsonReader(nlohmann::json object) : object_(std::move(object)) {
   if (!object_.is_object()) fail("the body must be a JSON object");

@@ -3,7 +3,7 @@
 // For the files that read bodies only.
 #pragma once
 
-#include "api/http/json_parser.hpp"
+#include "api/http/json_body.hpp"
 #include "api/http/problem.hpp"
 
 #include <nlohmann/json.hpp>
@@ -62,7 +62,7 @@ class JsonReader {
   std::optional<Problem> problem();
 
  private:
-  void parse(std::string_view body, const JsonLimits& limits, const ItemHandler& on_item);
+  nlohmann::json copy_of(const JsonTree& tree, JsonTree::Node node, bool exact_numbers);
   std::string members() const;
 
   nlohmann::json object_;

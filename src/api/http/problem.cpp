@@ -79,6 +79,12 @@ Problem bad_parameter(std::string detail) {
   return Problem(400, "bad_parameter", std::move(detail));
 }
 
+Problem key_too_long(std::size_t size) {
+  return Problem(414, "key_too_long",
+                 "the key has " + std::to_string(size) + " bytes: at most " +
+                     std::to_string(kv::key_size_max) + " are allowed");
+}
+
 Problem needs_strong_bucket(std::string_view what, std::string_view bucket) {
   return Problem(400, "cas_needs_strong",
                  std::string(what) + " needs a bucket with conflict=strong, and " +

@@ -42,6 +42,9 @@ Problem problem_of(const kv::Failure& failure);
 /// 400 for a parameter of the query.
 Problem bad_parameter(std::string detail);
 
+/// 414 for a key of `size` bytes.
+Problem key_too_long(std::size_t size);
+
 /// 400 cas_needs_strong. `what` is the header, parameter or request that the bucket cannot serve.
 Problem needs_strong_bucket(std::string_view what, std::string_view bucket);
 

@@ -3,6 +3,7 @@
 #include "api/http/aws_response.hpp"
 #include "api/http/json.hpp"
 #include "api/http/text.hpp"
+#include "runtime/url.hpp"
 
 #include <algorithm>
 #include <array>
@@ -51,8 +52,21 @@ HttpResponse new_response(unsigned status, const Asked& asked) {
   response.fields.add("X-Request-Id", asked.request_id);
   if (asked.trace.known()) response.set("traceresponse", traceparent(asked.trace));
   if (asked.time != 0) response.set("Ouro-Time", std::to_string(asked.time));
+  if (!asked.ignored_header.empty())
+    add_warning(response, std::string(asked.ignored_header.substr(0, 80)) +
+                              " is not a header of this request, and was ignored");
   return response;
 }
+
+void add_warning(HttpResponse& response, std::string_view text) {
+  // Names in a warning can hold any bytes, and a field value cannot.
+  std::string value;
+  for (const char& c : text)
+    value += c >= ' ' && c <= '~' && c != '%' ? std::string(1, c) : percent_encode({&c, 1}, false);
+  response.fields.add("Ouro-Warning", value);
+}
+
+void set_may_return(HttpResponse& response) { response.set("Ouro-May-Return", "true"); }
 
 void vary_by_accept(HttpResponse& response) { response.fixed_fields = negotiated_fields; }
 

@@ -22,14 +22,20 @@ struct Asked {
   HttpMethod method = HttpMethod::get;
   std::string request_id;
   TraceContext trace{};
-  bool in_batch = false;  ///< The header fields of the response become JSON, and are not sent.
-  WallTime time = 0;      ///< For Ouro-Time, from which clients derive births; 0: not sent.
+  WallTime time = 0;  ///< For Ouro-Time, from which clients derive births; 0: not sent.
   Protocol protocol = Protocol::native;
   bool retried = false;  ///< With Protocol::dynamodb: an earlier attempt may have been applied.
+  std::string_view ignored_header{};  ///< A view of the request; every response warns of it.
 };
 
 /// A response with the fields that all have: X-Request-Id and the security headers.
 HttpResponse new_response(unsigned status, const Asked& asked);
+
+/// Adds an Ouro-Warning header.
+void add_warning(HttpResponse& response, std::string_view text);
+
+/// Reports that a deleted value may return.
+void set_may_return(HttpResponse& response);
 
 /// Adds Accept to the Vary field of a response from new_response(), which names Accept-Encoding.
 void vary_by_accept(HttpResponse& response);

@@ -14,12 +14,6 @@ Task<HttpResponse> run_to_end(const Action& action, Call call) {
 
 }  // namespace
 
-const std::string* query_value(const Call& call, std::string_view name) {
-  for (const auto& [parameter, value] : call.query)
-    if (parameter == name) return &value;
-  return nullptr;
-}
-
 Continuation Action::start(Call& call, HttpResponse& response) const {
   if (eager != nullptr) return eager(call, response);
   if (waiting != nullptr) return respond_later(waiting(std::move(call)), response);

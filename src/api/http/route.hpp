@@ -40,7 +40,14 @@ struct Call {
 };
 
 /// The value of a query parameter; null if it is absent.
-const std::string* query_value(const Call& call, std::string_view name);
+inline const std::string* query_value(const Query& query, std::string_view name) {
+  for (const auto& [parameter, value] : query)
+    if (parameter == name) return &value;
+  return nullptr;
+}
+inline const std::string* query_value(const Call& call, std::string_view name) {
+  return query_value(call.query, name);
+}
 
 /// What a route does: with waiting, at once, or at once if it can.
 struct Action {

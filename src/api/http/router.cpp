@@ -135,25 +135,6 @@ bool is_bucket_character(char c) {
          c == '_' || c == '-';
 }
 
-std::optional<Problem> problem_with_bucket(const std::string& bucket) {
-  if (!bucket.empty() && bucket.size() <= kv::bucket_size_max &&
-      std::ranges::all_of(bucket, is_bucket_character))
-    return std::nullopt;
-  return Problem(400, "bad_bucket",
-                 "a bucket name must have 1 to " + std::to_string(kv::bucket_size_max) +
-                     " letters, digits, '.', '_' and '-'");
-}
-
-std::optional<Problem> problem_with_key(const std::string& key) {
-  if (key.empty())
-    return Problem(400, "key_missing",
-                   "the key is missing: put it after the bucket name and a slash");
-  if (key.size() <= kv::key_size_max) return std::nullopt;
-  return Problem(414, "key_too_long",
-                 "the key has " + std::to_string(key.size()) + " bytes: at most " +
-                     std::to_string(kv::key_size_max) + " are allowed");
-}
-
 /// Removes the parameter `key` from the query of a route that names a key, and returns its value.
 /// Browsers and proxies resolve "." and ".." in a path, even encoded, but not in a query.
 Checked<std::optional<std::string>> take_query_key(const Match& match, Query& query) {
@@ -193,14 +174,33 @@ bool has_word(std::string_view words, std::string_view word) {
   return false;
 }
 
+}  // namespace
+
+std::optional<Problem> problem_with_bucket(const std::string& bucket) {
+  if (!bucket.empty() && bucket.size() <= kv::bucket_size_max &&
+      std::ranges::all_of(bucket, is_bucket_character))
+    return std::nullopt;
+  return Problem(400, "bad_bucket",
+                 "a bucket name must have 1 to " + std::to_string(kv::bucket_size_max) +
+                     " letters, digits, '.', '_' and '-'");
+}
+
+std::optional<Problem> problem_with_key(const std::string& key) {
+  if (key.empty())
+    return Problem(400, "key_missing",
+                   "the key is missing: put it after the bucket name and a slash");
+  if (key.size() <= kv::key_size_max) return std::nullopt;
+  return key_too_long(key.size());
+}
+
 /// A parameter that is ignored silently is a promise broken silently.
-std::optional<Problem> problem_with_query(const Route& route, const Query& query) {
-  if (route.parameters == "*") return std::nullopt;
+std::optional<Problem> problem_with_query(std::string_view parameters, const Query& query) {
+  if (parameters == "*") return std::nullopt;
   for (auto at = query.begin(); at != query.end(); ++at) {
     const std::string& name = at->first;
-    if (!has_word(route.parameters, name)) {
+    if (!has_word(parameters, name)) {
       std::string detail = "unknown parameter \"" + shown(name) + "\"";
-      if (!route.parameters.empty()) detail.append("; valid parameters: ").append(route.parameters);
+      if (!parameters.empty()) detail.append("; valid parameters: ").append(parameters);
       return bad_parameter(std::move(detail));
     }
     if (std::any_of(query.begin(), at, [&](const auto& other) { return other.first == name; }))
@@ -208,8 +208,6 @@ std::optional<Problem> problem_with_query(const Route& route, const Query& query
   }
   return std::nullopt;
 }
-
-}  // namespace
 
 Checked<Match> find_route(HttpMethod method, std::string_view target) {
   const std::string_view path = path_of(target);
@@ -272,7 +270,8 @@ Checked<Named> read_target(const Match& match, std::string_view target, QueryPlu
   if (!parsed) return bad_target(parsed.error().message);
   Checked<std::optional<std::string>> query_key = take_query_key(match, parsed->query);
   if (!query_key) return query_key.error();
-  if (auto problem = problem_with_query(*match.route, parsed->query)) return *std::move(problem);
+  if (auto problem = problem_with_query(match.route->parameters, parsed->query))
+    return *std::move(problem);
   Named named{{std::string(match.route->bucket), {}}, std::move(parsed->query)};
   if (match.route->path.find('{') == std::string_view::npos) return named;
   if (names_entry(match.route->path.substr(match.route->path.find('{')))) {

@@ -47,4 +47,10 @@ struct Named {
 Checked<Named> read_target(const Match& match, std::string_view target,
                            QueryPlus plus = QueryPlus::space);
 
+// The checks of read_target(), for the operations of a batch.
+std::optional<Problem> problem_with_bucket(const std::string& bucket);
+std::optional<Problem> problem_with_key(const std::string& key);
+/// `parameters` is as Route::parameters.
+std::optional<Problem> problem_with_query(std::string_view parameters, const Query& query);
+
 }  // namespace ouro::api

@@ -10,20 +10,15 @@ struct BucketKind {
   bool is_strong = false;
   cluster::BucketType type = cluster::BucketType::value;
 
+  bool is_typed() const { return type != cluster::BucketType::value; }
   /// Neither strong nor typed.
   bool is_plain() const { return !is_strong && type == cluster::BucketType::value; }
 };
 
-// kv_routes.cpp
+// keys/key_routes.cpp
 BucketKind bucket_kind(const Services& services, std::string_view bucket);
-Continuation get_value(Call& call, HttpResponse& response);
-Task<HttpResponse> put_value(Call call);
-Task<HttpResponse> delete_value(Call call);
-Task<HttpResponse> patch_value(Call call);
-Task<HttpResponse> increment_value(Call call);
-
-// typed_routes.cpp: the routes above pass a call on to it if the bucket has a type.
-Task<HttpResponse> serve_typed_key(Call call, cluster::BucketType type);
+Continuation serve_key(Call& call, HttpResponse& response);
+Task<HttpResponse> add_value(Call call);
 
 // bucket_routes.cpp
 HttpResponse get_buckets(const Call& call);
@@ -34,12 +29,11 @@ Task<HttpResponse> delete_bucket(Call call);
 
 // scan_routes.cpp
 Task<HttpResponse> list_keys(Call call);
-Task<HttpResponse> add_value(Call call);
 
 // query_routes.cpp
 Task<HttpResponse> run_query(Call call);
 
-// batch_routes.cpp
+// keys/batch_routes.cpp
 Task<HttpResponse> run_batch(Call call);
 
 // watch_routes.cpp
@@ -61,15 +55,10 @@ Task<HttpResponse> delete_last_backup(Call call);
 // backup/restore_check_route.cpp
 Task<HttpResponse> post_backup_check(Call call);
 
-// strong/strong_call.cpp: whether the routes above pass a call on to those below.
+// strong/strong_call.cpp
 bool is_strong_bucket(const Services& services, std::string_view bucket);
 
-// strong/key_routes.cpp
-Task<HttpResponse> get_strong_value(Call call);
-Task<HttpResponse> put_strong_value(Call call);
-Task<HttpResponse> patch_strong_value(Call call);
-Task<HttpResponse> delete_strong_value(Call call);
-Task<HttpResponse> add_to_number(Call call);
+// strong/txn_route.cpp
 Task<HttpResponse> run_txn(Call call);
 
 // strong/update_route.cpp

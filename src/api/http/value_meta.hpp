@@ -43,9 +43,6 @@ bool is_well_formed_meta(std::string_view meta);
 /// Whether writing the user's items back as a JSON object gives the same `meta`.
 bool fits_json_object(std::string_view meta);
 
-/// Names the field by which a batch passes `meta` verbatim. No HTTP header can have this name.
-constexpr std::string_view raw_meta_field = ":meta";
-
 /// The value of the first item of that name; null data if there is none.
 std::string_view find_meta(std::string_view meta, std::string_view name);
 

@@ -143,7 +143,7 @@ std::string scalar_as_written(const nlohmann::json& scalar) {
   return {scalar.get_binary().begin(), scalar.get_binary().end()};
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): the depth is limited to json_depth_max.
+// NOLINTNEXTLINE(misc-no-recursion): the depth is limited to json_nesting_max.
 void append_as_written(std::string& out, const nlohmann::json& value) {
   if (value.is_primitive()) {
     out += scalar_as_written(value);
@@ -309,7 +309,7 @@ std::optional<Problem> problem_with_patch(std::string_view patch) {
 }
 
 Checked<strong::Txn> parse_txn(std::string_view body) {
-  JsonReader reader(body, JsonLimits{txn_values_max, false, 413, "txn_too_large", true});
+  JsonReader reader(body, JsonLimits{txn_values_max, 413, "txn_too_large", true});
   strong::Txn txn;
   if (reader.has("fence")) {
     JsonReader fence(reader.object("fence"));

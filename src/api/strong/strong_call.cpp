@@ -78,9 +78,10 @@ Checked<strong::Target> strong_target(const Call& call) {
   return strong::Target{call.name.bucket, call.request.received + terms->timeout};
 }
 
-strong::Caller strong_caller(const Call& call) {
-  return {std::string(call.caller.user()),
-          call.caller.may_bucket(Verb::bucket_admin, call.name.bucket)};
+strong::Caller strong_caller(const Call& call) { return strong_caller(call, call.name.bucket); }
+
+strong::Caller strong_caller(const Call& call, std::string_view bucket) {
+  return {std::string(call.caller.user()), call.caller.may_bucket(Verb::bucket_admin, bucket)};
 }
 
 HttpResponse failure_response(const strong::Failure& failure, const Asked& asked) {
@@ -89,14 +90,18 @@ HttpResponse failure_response(const strong::Failure& failure, const Asked& asked
   return response;
 }
 
-HttpResponse failure_response(const strong::Failure& failure, const Call& call) {
+void audit_lease_denial(const strong::Failure& failure, const Call& call, std::string_view bucket) {
   if (failure.code == strong::FailureCode::forbidden && call.caller.principal() != nullptr) {
     AuditRecord record;
-    record.bucket = call.name.bucket;
+    record.bucket = bucket;
     record.detail = "the lease belongs to another user";
     call.caller.gate()->record_refusal({call.caller, call.request.head, call.asked.request_id},
                                        problem_of(failure), record);
   }
+}
+
+HttpResponse failure_response(const strong::Failure& failure, const Call& call) {
+  audit_lease_denial(failure, call, call.name.bucket);
   return failure_response(failure, call.asked);
 }
 

@@ -15,6 +15,7 @@ namespace ouro::api {
 Checked<strong::Target> strong_target(const Call& call);
 
 strong::Caller strong_caller(const Call& call);
+strong::Caller strong_caller(const Call& call, std::string_view bucket);
 
 /// Executes a transaction, and records it under its first key.
 Task<strong::Outcome<strong::TxnResult>> execute_recorded(const Call& call, strong::Target target,
@@ -29,5 +30,7 @@ OperationStatus operation_status(const strong::Outcome<Value>& outcome) {
 HttpResponse failure_response(const strong::Failure& failure, const Asked& asked);
 /// The same for a call that may name a lease. If it is another user's, the denial is audited.
 HttpResponse failure_response(const strong::Failure& failure, const Call& call);
+/// Only that audit record.
+void audit_lease_denial(const strong::Failure& failure, const Call& call, std::string_view bucket);
 
 }  // namespace ouro::api

@@ -4,6 +4,7 @@
 // conditions again, so concurrent updates never both take a key that the first makes mismatch.
 #include "api/data/shard_query.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/json_body.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/http/routes.hpp"
 #include "api/strong/strong_call.hpp"
@@ -128,6 +129,7 @@ Task<HttpResponse> run_update(Call call) {
   if (!request) co_return problem_response(request.error(), call.asked);
   Checked<strong::Target> target = update_target(call);
   if (!target) co_return problem_response(target.error(), call.asked);
+  const std::optional<std::string> warning = patch_warning(request->patch.value_or(SharedBytes()));
   UpdateRun update(call, *std::move(target), *std::move(request));
   if (const auto denied = update.authorize()) co_return problem_response(*denied, call.asked);
   // Once keys have changed, the response can no longer be refused.
@@ -137,6 +139,7 @@ Task<HttpResponse> run_update(Call call) {
     co_return problem_response(*result.stopped, call.asked);
   charge_operations(call, result.items.size());
   HttpResponse response = json_response(call.asked, update_result_json(result));
+  if (warning) add_warning(response, *warning);
   response.body = call.unsent.count(std::move(response.body));
   co_return response;
 }

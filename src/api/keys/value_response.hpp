@@ -9,6 +9,12 @@
 
 namespace ouro::api {
 
+// The details of status 404.
+constexpr std::string_view nothing_to_read =
+    "the key does not exist: PUT a value to it to create it";
+constexpr std::string_view nothing_to_delete =
+    "there was nothing to delete: the key does not exist";
+
 /// 200 one value, 206 a part of it, 304 the client has it, 300 siblings as JSON or, for a client
 /// that asks for it, as multipart/mixed, 409 siblings for a client that takes neither, 404, 412,
 /// 416. `fields` are those of the request.
@@ -23,8 +29,6 @@ HttpResponse written_response(const kv::Written& written, const Asked& asked);
 /// Whether a value that was acknowledged before a delete can outlive it: the delete had no context,
 /// and reached no majority of the primaries.
 bool value_may_return(const kv::Written& deleted, bool had_context);
-/// Adds the header that reports this.
-void set_may_return(HttpResponse& response);
 
 /// Turns the response to a write into that to an increment: 200 with the decimal sum.
 void set_sum(HttpResponse& response, SharedBytes sum);

@@ -1,12 +1,11 @@
-#include "api/data/value_response.hpp"
+#include "api/keys/value_response.hpp"
 
-#include "api/data/meta_headers.hpp"
-#include "api/data/preconditions.hpp"
 #include "api/http/digest.hpp"
 #include "api/http/json.hpp"
 #include "api/http/text.hpp"
 #include "api/http/value_meta.hpp"
-#include "base/base64.hpp"
+#include "api/keys/meta_headers.hpp"
+#include "api/keys/preconditions.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -35,17 +34,12 @@ void set_answer_fields(HttpResponse& response, const Answer& answer, unsigned an
 Problem not_found(std::string detail) { return Problem(404, "not_found", std::move(detail)); }
 
 /// What is kept beside a value: Ouro-Expires, Ouro-Meta-* and Repr-Digest.
-void set_kept_fields(HttpResponse& response, const kv::FoundValue& value, bool in_batch = false) {
+void set_kept_fields(HttpResponse& response, const kv::FoundValue& value) {
   if (value.expires != 0) response.set("Ouro-Expires", rfc3339(value.expires));
   if (value.meta.empty()) return;
-  // A batch turns this field into the member "meta_base64".
-  if (in_batch && !fits_json_object(value.meta))
-    response.set("Ouro-Meta_Base64", encode_base64(value.meta, Base64::standard));
   for (const MetaItem& item : read_meta(value.meta)) {
     if (item.is_users())
-      response.set(
-          "Ouro-Meta-" + (in_batch ? std::string(item.name) : meta_name_in_header(item.name)),
-          item.value);
+      response.set("Ouro-Meta-" + meta_name_in_header(item.name), item.value);
     else if (item.name == meta_sha256)
       response.set("Repr-Digest", digest_field(item.value));
   }
@@ -116,15 +110,13 @@ HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& as
     return unsatisfiable(value.size(), asked);
   HttpResponse response = new_response(unchanged ? 304 : 200, asked);
   set_etag(response, value.etag);
-  response.fields.add("Last-Modified", last_modified(value, found));
+  if (value.modified != 0) response.fields.add("Last-Modified", last_modified(value, found));
   set_date(response, found);
   set_answer_fields(response, found, found.answered);
   if (unchanged) return response;
-  if (asked.in_batch && !is_utf8(value.content_type))
-    response.set("Ouro-Content-Type-Base64", encode_base64(value.content_type, Base64::standard));
   response.set("Content-Type", value.content_type);
-  set_kept_fields(response, value, asked.in_batch);
-  if (!value.meta.empty() && !asked.in_batch) limit_meta_headers(response, fields.prefer);
+  set_kept_fields(response, value);
+  if (!value.meta.empty()) limit_meta_headers(response, fields.prefer);
   serve(response, value, fields, asked);
   return response;
 }
@@ -197,7 +189,7 @@ HttpResponse siblings(const kv::Found& found, const KvFields& fields, const Aske
 HttpResponse found_response(kv::Found found, const KvFields& fields, const Asked& asked) {
   if (found.values.size() == 1) return one_value(found, fields, asked);
   if (found.values.size() > 1) return siblings(found, fields, asked);
-  return absent_response(found, "the key does not exist: PUT a value to it to create it", asked);
+  return absent_response(found, nothing_to_read, asked);
 }
 
 HttpResponse absent_response(const kv::Found& found, std::string_view detail, const Asked& asked) {
@@ -209,11 +201,8 @@ HttpResponse absent_response(const kv::Found& found, std::string_view detail, co
 HttpResponse written_response(const kv::Written& written, const Asked& asked) {
   HttpResponse response;
   if (asked.method == HttpMethod::del)
-    response = written.existed
-                   ? new_response(204, asked)
-                   : problem_response(not_found("there was nothing to delete: the key does not "
-                                                "exist"),
-                                      asked);
+    response = written.existed ? new_response(204, asked)
+                               : problem_response(not_found(std::string(nothing_to_delete)), asked);
   else
     response = new_response(written.existed ? 204 : 201, asked);
   if (!written.etag.empty()) set_etag(response, written.etag);
@@ -225,8 +214,6 @@ HttpResponse written_response(const kv::Written& written, const Asked& asked) {
 bool value_may_return(const kv::Written& deleted, bool had_context) {
   return !had_context && deleted.primaries <= deleted.replicas / 2;
 }
-
-void set_may_return(HttpResponse& response) { response.set("Ouro-May-Return", "true"); }
 
 void set_sum(HttpResponse& response, SharedBytes sum) {
   response.status = 200;

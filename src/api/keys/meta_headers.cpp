@@ -1,4 +1,4 @@
-#include "api/data/meta_headers.hpp"
+#include "api/keys/meta_headers.hpp"
 
 #include "api/data/kv_fields.hpp"
 
@@ -13,7 +13,12 @@ bool is_meta_header(const HttpFields::Field& field) {
   return field.first.starts_with("Ouro-Meta-");
 }
 
-}  // namespace
+/// Of the response's Ouro-Meta-* headers, as they are sent.
+struct MetaHeaderExtent {
+  std::size_t count = 0;
+  std::size_t size = 0;
+  std::size_t longest_line = 0;
+};
 
 MetaHeaderExtent meta_header_extent(const HttpResponse& response) {
   constexpr std::size_t separators = std::string_view(": \r\n").size();
@@ -27,6 +32,8 @@ MetaHeaderExtent meta_header_extent(const HttpResponse& response) {
   }
   return extent;
 }
+
+}  // namespace
 
 void limit_meta_headers(HttpResponse& response, std::string_view prefer) {
   const MetaHeaderExtent extent = meta_header_extent(response);

@@ -17,14 +17,6 @@ constexpr std::size_t meta_header_line_max = std::size_t{96} << 10;
 constexpr std::size_t small_meta_headers_max = 64;
 constexpr std::size_t small_meta_headers_size_max = std::size_t{8} << 10;
 
-/// Of the response's Ouro-Meta-* headers, as they are sent.
-struct MetaHeaderExtent {
-  std::size_t count = 0;
-  std::size_t size = 0;
-  std::size_t longest_line = 0;
-};
-MetaHeaderExtent meta_header_extent(const HttpResponse& response);
-
 /// If the Ouro-Meta-* headers exceed a limit, replaces them all by Ouro-Missing-Meta, which has
 /// their number. `prefer` is the request's Prefer header.
 void limit_meta_headers(HttpResponse& response, std::string_view prefer);

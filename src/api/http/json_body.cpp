@@ -1,0 +1,55 @@
+#include "api/http/json_body.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace ouro::api {
+
+std::optional<Problem> parse_json_body(JsonTree& tree, std::string_view body,
+                                       const JsonLimits& limits,
+                                       const JsonTree::ItemHandler& on_item) {
+  using Fault = JsonTree::Fault;
+  const JsonOptions options{.values_max = limits.values, .lenient = true};
+  if (on_item ? tree.parse_items(body, options, on_item) : tree.parse(body, options)) {
+    if (tree.is_object(JsonTree::root)) return std::nullopt;
+    return Problem(400, "bad_body", "the body must be a JSON object");
+  }
+  if (tree.fault() == Fault::nesting)
+    return Problem(
+        400, "bad_body",
+        "the body is nested more than " + std::to_string(json_nesting_max) + " levels deep");
+  if (tree.fault() == Fault::values || tree.fault() == Fault::item_values)
+    return Problem(limits.status, limits.code,
+                   std::string(tree.fault() == Fault::values ? "the body" : "an item of the body") +
+                       " has more than " + std::to_string(limits.values) + " JSON values");
+  return Problem(400, "bad_body",
+                 "the body must be a JSON object, but has a syntax error at byte " +
+                     std::to_string(tree.problem_offset() + 1));
+}
+
+std::string quoted_start(std::string_view text) {
+  return std::string(1, '"').append(text.substr(0, 80)).append(1, '"');
+}
+
+std::optional<std::string> patch_warning(std::string_view patch) {
+  // Not every name with a dollar sign: "$schema" and "$ref" are common in documents.
+  static constexpr auto operators = std::to_array<std::string_view>(
+      {"$set", "$unset", "$inc", "$mul", "$min", "$max", "$push", "$pull", "$pop", "$addToSet",
+       "$rename", "$setOnInsert", "$currentDate"});
+  constexpr std::size_t none = std::string_view::npos;
+  if (patch.find('.') == none && patch.find('$') == none) return std::nullopt;
+  JsonTree tree;
+  if (parse_json_body(tree, patch, {})) return std::nullopt;  // whoever applies it validates it
+  std::optional<std::string> warning;
+  std::string buffer;
+  tree.for_each_child(JsonTree::root, [&](JsonTree::Node member) {
+    const std::string_view name = tree.name(member, buffer);
+    if (!warning && (name.find('.') != none || std::ranges::count(operators, name) > 0))
+      warning = quoted_start(name) +
+                R"( is taken literally as the name of a field: a merge patch has no operators )"
+                R"(or paths, and sets a nested field with {"a":{"b":1}})";
+  });
+  return warning;
+}
+
+}  // namespace ouro::api

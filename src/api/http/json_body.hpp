@@ -1,0 +1,39 @@
+// Parses JSON request bodies within limits, so the work and memory that a body costs are
+// proportional to its size. Route::body_max limits the size itself.
+#pragma once
+
+#include "api/http/problem.hpp"
+#include "json/json_tree.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ouro::api {
+
+constexpr std::size_t json_values_max = 10'000;
+
+struct JsonLimits {
+  std::size_t values = json_values_max;
+  /// Of the problem for too many values.
+  unsigned status = 400;
+  const char* code = "bad_body";
+  /// JsonReader keeps the text of numbers other than 64-bit integers, as binary values.
+  bool exact_numbers = false;
+};
+
+/// Parses an object into `tree`, as JsonTree::parse_items() does if there is an `on_item`. That
+/// must bound how many items it keeps. Problems: bad_body, and the one that `limits` names.
+std::optional<Problem> parse_json_body(JsonTree& tree, std::string_view body,
+                                       const JsonLimits& limits,
+                                       const JsonTree::ItemHandler& on_item = nullptr);
+
+/// The beginning of a client's text in quotes, for a message.
+std::string quoted_start(std::string_view text);
+
+/// Warns of a merge patch that looks like an update of MongoDB: at its top level, it has an
+/// operator such as "$set", or a dotted name.
+std::optional<std::string> patch_warning(std::string_view patch);
+
+}  // namespace ouro::api

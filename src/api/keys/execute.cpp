@@ -1,0 +1,188 @@
+#include "api/keys/execute.hpp"
+
+#include "api/http/authorize.hpp"
+#include "api/http/request_recorder.hpp"
+#include "api/http/value_meta.hpp"
+#include "api/keys/preconditions.hpp"
+#include "api/keys/value_response.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+std::optional<std::string> context_of(const KvFields& fields) {
+  if (fields.context.data() == nullptr) return std::nullopt;
+  return std::string(fields.context);
+}
+
+kv::WriteTerms write_terms(const KeyRequest& request) {
+  return {.pw = request.terms.pw,
+          .durability = request.terms.durability,
+          .sloppy = request.terms.sloppy,
+          .idempotency_key = std::string(request.fields.idempotency_key),
+          .keep_ttl = request.keeps_ttl(),
+          .scope = request.terms.scope,
+          .attempt = request.fields.retry.empty() ? kv::Attempt::first : kv::Attempt::retry};
+}
+
+void record_journey(const Call& call, const KeyOperation& operation, OperationStatus status) {
+  if (call.services.recorder != nullptr)
+    call.services.recorder->record(recorded_as(operation.request.verb), operation.request.name,
+                                   operation.result.journey, status);
+}
+
+/// A digest that was stored, for example by an import, is not that of the rendered value.
+std::string without_stored_digest(std::string_view meta) {
+  std::string kept;
+  for (const MetaItem& item : read_meta(meta))
+    if (item.name != meta_sha256) add_meta(kept, item.name, item.value);
+  return kept;
+}
+
+void finish_read(const Call& call, KeyOperation& operation) {
+  kv::Outcome<kv::Found>& found = operation.result.found;
+  record_journey(call, operation, operation_status(found));
+  if (!found)
+    operation.result.problem = problem_of(found.error());
+  else if (operation.request.kind.is_typed())
+    for (kv::FoundValue& value : found->values) value.meta = without_stored_digest(value.meta);
+}
+
+/// `begun` is empty if the read has yet to begin.
+Task<void> await_read(const Call& call, KeyOperation& operation, kv::Get& get, Continuation begun) {
+  if (begun.valid())
+    co_await std::move(begun);
+  else
+    operation.result.found =
+        co_await call.services.coordinator.get(std::move(get), &operation.result.journey);
+  finish_read(call, operation);
+}
+
+Continuation read_replicas(const Call& call, KeyOperation& operation) {
+  const KvFields& fields = operation.request.fields;
+  kv::Get& get = operation.read.emplace(kv_get(operation.request));
+  if (operation.request.kind.is_typed()) return await_read(call, operation, get, {});
+  const bool is_head = call.asked.method == HttpMethod::head;
+  get.partial.slice = likely_slice(fields, is_head);
+  if (!get.partial.slice.is_whole())
+    get.partial.suffices = [&fields, is_head](const kv::FoundValue& value, WallTime now) {
+      return slice_suffices(fields, is_head, value, now);
+    };
+  if (call.services.reader == nullptr) return await_read(call, operation, get, {});
+  Continuation rest =
+      call.services.reader->start_get(get, operation.result.journey, operation.result.found);
+  if (rest.valid()) return await_read(call, operation, get, std::move(rest));
+  finish_read(call, operation);
+  return {};
+}
+
+void finish_write(KeyOperation& operation, kv::Outcome<kv::Written>&& outcome) {
+  if (!outcome) {
+    operation.result.problem = problem_of(outcome.error());
+    return;
+  }
+  const KeyRequest& request = operation.request;
+  operation.result.may_return =
+      request.verb == KeyVerb::remove &&
+      value_may_return(*outcome, request.fields.context.data() != nullptr);
+  operation.result.written = *std::move(outcome);
+}
+
+Task<kv::Outcome<kv::Written>> send_write(kv::Coordinator& coordinator, KeyOperation& operation) {
+  if (operation.request.verb == KeyVerb::remove)
+    return coordinator.remove(kv_remove(operation.request), &operation.result.journey);
+  return coordinator.put(kv_put(operation.request), &operation.result.journey);
+}
+
+Task<void> write_replicas(const Call& call, KeyOperation& operation) {
+  kv::Outcome<kv::Written> outcome = co_await send_write(call.services.coordinator, operation);
+  record_journey(call, operation, operation_status(outcome));
+  finish_write(operation, std::move(outcome));
+}
+
+}  // namespace
+
+Continuation execute(const Call& call, KeyOperation& operation) {
+  KeyRequest& request = operation.request;
+  KeyResult& result = operation.result;
+  if (request.verb == KeyVerb::add)  // its result reveals the sum
+    result.problem = check_key(call, Verb::read, request.name.bucket, request.name.key);
+  if (!result.problem)
+    result.problem = decode_options(request, call.services, call.request.received);
+  if (result.problem) return {};
+  result.began = true;
+  result.journey.arrived = call.request.received;
+  result.journey.trace = call.asked.trace;
+  if (request.kind.is_strong) return execute_on_shard(call, operation);
+  if (request.kind.type == cluster::BucketType::set) return execute_on_set(call, operation);
+  if (request.verb == KeyVerb::get) return read_replicas(call, operation);
+  return write_replicas(call, operation);
+}
+
+bool can_execute_together(const KeyRequest& request) {
+  return (request.verb == KeyVerb::put || request.verb == KeyVerb::remove) &&
+         request.kind.is_plain() && request.parameters.empty() && !request.keeps_ttl();
+}
+
+Task<void> execute_together(const Call& call, std::vector<KeyOperation*> operations) {
+  std::vector<kv::Write> writes;
+  writes.reserve(operations.size());
+  for (KeyOperation*& each : operations) {
+    each->result.problem = decode_options(each->request, call.services, call.request.received);
+    if (each->result.problem)
+      each = nullptr;
+    else if (each->request.verb == KeyVerb::put)
+      writes.emplace_back(kv_put(each->request));
+    else
+      writes.emplace_back(kv_remove(each->request));
+  }
+  std::erase(operations, nullptr);
+  if (operations.empty()) co_return;
+  const OperationTimer timer(call.services);
+  kv::ManyWritten outcomes = co_await call.services.together->write_together(
+      std::move(writes), operations.front()->request.deadline, call.asked.trace);
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    const KeyRequest& request = operations[i]->request;
+    timer.record(recorded_as(request.verb), request.name, operation_status(outcomes[i]));
+    finish_write(*operations[i], std::move(outcomes[i]));
+  }
+}
+
+kv::Operation recorded_as(KeyVerb verb) {
+  if (verb == KeyVerb::get) return kv::Operation::get;
+  return verb == KeyVerb::remove ? kv::Operation::remove : kv::Operation::put;
+}
+
+kv::Get kv_get(const KeyRequest& request) {
+  return {request.name, request.terms.r, request.deadline, request.terms.pr, request.terms.scope};
+}
+
+kv::Put kv_put(const KeyRequest& request) {
+  kv::Put put{request.name,
+              request.value,
+              std::string(request.stored_content_type()),
+              context_of(request.fields),
+              request.terms.w,
+              request.deadline,
+              write_terms(request),
+              request.ttl_seconds,
+              request.fields.meta};
+  if (request.verb == KeyVerb::patch)
+    put.update = request.renew ? kv::Update::renew : kv::Update::patch;
+  if (request.verb == KeyVerb::add) {
+    put.update = kv::Update::add;
+    put.value = SharedBytes(std::to_string(request.by));
+  }
+  return put;
+}
+
+kv::Remove kv_remove(const KeyRequest& request) {
+  return {request.name, context_of(request.fields), request.terms.w, request.deadline,
+          write_terms(request)};
+}
+
+}  // namespace ouro::api

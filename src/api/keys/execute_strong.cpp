@@ -1,0 +1,135 @@
+// An operation on a key of a strong bucket, as a transaction with one operation.
+#include "api/http/authorize.hpp"
+#include "api/keys/execute.hpp"
+#include "api/keys/preconditions.hpp"
+#include "api/strong/conditions.hpp"
+#include "api/strong/request_json.hpp"
+#include "api/strong/response_json.hpp"
+#include "api/strong/strong_call.hpp"
+#include "base/feature.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+/// Receipts hold a hash of the encoded transaction. A request must therefore set the same members
+/// in every release, or its retry after an upgrade fails.
+strong::Operation shard_operation(const KeyRequest& request) {
+  using Kind = strong::Operation::Kind;
+  constexpr std::array kinds{Kind::get, Kind::put, Kind::remove, Kind::patch, Kind::add};
+  strong::Operation operation{kinds.at(static_cast<std::size_t>(request.verb)), request.name.key};
+  if (!request.stores_value()) return operation;
+  operation.value = request.value;
+  operation.content_type = request.stored_content_type();
+  operation.meta = request.fields.meta;
+  operation.ttl_seconds = request.ttl_seconds;
+  operation.keep_ttl = request.verb == KeyVerb::put && request.keeps_ttl();
+  operation.renew = request.renew;
+  operation.by = request.by;
+  if (request.fields.lease.data() != nullptr)
+    operation.lease = revision_or_zero(request.fields.lease);
+  if (const std::string* const field = request.parameter("field")) operation.field = *field;
+  return operation;
+}
+
+std::optional<Problem> read_conditions(const Call& call, const KeyRequest& request,
+                                       strong::Txn& txn) {
+  const KvFields& fields = request.fields;
+  txn.idempotency_key = fields.idempotency_key;
+  txn.caller = strong_caller(call, request.name.bucket);
+  if (fields.if_match.data() != nullptr) txn.if_match = parse_etags(fields.if_match);
+  if (fields.if_none_match.data() != nullptr) txn.if_none_match = parse_etags(fields.if_none_match);
+  if (fields.if_fence.data() == nullptr) return std::nullopt;
+  const Checked<strong::Fence> fence = parse_fence(fields.if_fence);
+  if (!fence) return fence.error();
+  txn.fence = *fence;
+  return check_key(call, Verb::lock, request.name.bucket, fence->lock);
+}
+
+Task<strong::Outcome<strong::TxnResult>> send_to_shard(const Call& call, const KeyRequest& request,
+                                                       strong::Txn&& txn) {
+  txn.then.push_back(shard_operation(request));
+  return call.services.strong->execute({request.name.bucket, request.deadline}, std::move(txn));
+}
+
+/// Fills in Ouro-Replicas and the like. Every read and write is confirmed by a majority.
+template <class Answer>
+void set_majority(Answer& answer, unsigned& count, const Call& call, const KeyRequest& request) {
+  const auto view = call.services.metadata.view();
+  answer.replicas =
+      std::min(view->bucket(request.name.bucket).n, static_cast<unsigned>(view->nodes().size()));
+  count = answer.primaries = answer.replicas / 2 + 1;
+  answer.epoch = view->epoch();
+}
+
+/// Reads only the slice that the request is likely to need, and the whole value if that was too
+/// little.
+Task<void> read_from_shard(const Call& call, const KeyRequest& request, KeyResult& result) {
+  const OperationTimer timer(call.services, call.request.received);
+  const bool is_head = call.asked.method == HttpMethod::head;
+  const WallTime began = call.services.clock.wall();
+  ByteSlice slice = likely_slice(request.fields, is_head);
+  if (slice.is_whole() || !call.services.metadata.view()->supports(Feature::value_files))
+    slice = {};
+  const auto suffices = [&](const strong::Value& value) {
+    return value.partial_size == 0 ||
+           (value.bytes.size() == slice.size_in(value.partial_size) &&
+            slice_suffices(request.fields, is_head, found_value(value, began), began));
+  };
+  strong::Txn partial;
+  partial.slice = slice;
+  auto outcome = co_await send_to_shard(call, request, std::move(partial));
+  if (outcome && !suffices(outcome->results.front().value)) {
+    strong::Txn whole;
+    outcome = co_await send_to_shard(call, request, std::move(whole));
+  }
+  timer.record(kv::Operation::get, request.name, operation_status(outcome));
+  if (!outcome) {
+    result.problem = problem_of(outcome.error());
+    co_return;
+  }
+  strong::OperationResult& read = outcome->results.front();
+  if (read.value.lease != 0) result.lease = strong::format_revision(read.value.lease);
+  kv::Found& found = *result.found;
+  set_majority(found, found.answered, call, request);
+  // The conditions of a partial value were judged at `began`.
+  found.as_of = read.value.partial_size != 0 ? began : call.services.clock.wall();
+  if (read.existed) found.values.push_back(found_value(std::move(read.value), found.as_of));
+}
+
+Task<void> write_to_shard(const Call& call, const KeyRequest& request, KeyResult& result) {
+  strong::Txn txn;
+  result.problem = read_conditions(call, request, txn);
+  if (!result.problem && request.verb == KeyVerb::patch)
+    result.problem = problem_with_patch(request.value);
+  if (result.problem) co_return;
+  const OperationTimer timer(call.services, call.request.received);
+  const auto outcome = co_await send_to_shard(call, request, std::move(txn));
+  timer.record(recorded_as(request.verb), request.name, operation_status(outcome));
+  kv::Written& written = result.written;
+  if (!outcome) {
+    audit_lease_denial(outcome.error(), call, request.name.bucket);
+    result.problem = problem_of(outcome.error());
+    if (outcome.error().etag != 0) written.etag = strong::format_revision(outcome.error().etag);
+    co_return;
+  }
+  const strong::OperationResult& done = outcome->results.front();
+  set_majority(written, written.acknowledged, call, request);
+  written.existed = done.existed;
+  if (request.stores_value()) written.etag = strong::format_revision(done.value.etag);
+  if (request.verb == KeyVerb::add) written.sum = done.value.bytes.view();
+  result.may_return = request.verb == KeyVerb::remove && outcome->may_return;
+}
+
+}  // namespace
+
+Task<void> execute_on_shard(const Call& call, KeyOperation& operation) {
+  const auto run = operation.request.verb == KeyVerb::get ? read_from_shard : write_to_shard;
+  return run(call, operation.request, operation.result);
+}
+
+}  // namespace ouro::api

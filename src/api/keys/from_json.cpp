@@ -1,0 +1,230 @@
+#include "api/keys/from_json.hpp"
+
+#include "api/http/json_body.hpp"
+#include "api/http/value_meta.hpp"
+#include "api/keys/key_options.hpp"
+#include "base/base64.hpp"
+#include "base/text.hpp"
+#include "kv/model/batcher.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+/// Room for the most items that the metadata of a value can have.
+constexpr std::size_t operation_values_max = 25'000;
+/// Of a name or a parameter, as for the request line of a single request.
+constexpr std::size_t operation_text_max = std::size_t{16} << 10;
+
+/// Appends one item to a batch. Null counts as absent, and a whole number as its text.
+class OperationReader {
+ public:
+  OperationReader(const SharedBytes& body, const JsonTree& tree, KeyBatch& batch)
+      : body_(body), tree_(tree), batch_(batch) {}
+
+  void read(JsonTree::Node node) {
+    if (tree_.is_object(node))
+      tree_.for_each_child(node, [this](JsonTree::Node member) { read_member(member); });
+    if (!has_verb_) fail(R"(an operation must be an object with "op", "bucket" and "key")");
+    if (request_.verb == KeyVerb::add) finish_add();
+    if (request_.verb != KeyVerb::get && bad_meta_) note(std::move(bad_meta_));
+    note(finish_fields(request_.fields));
+    if (keys_ > 1 || values_ > 1)
+      request_.warnings.emplace_back("the key or the value is given twice: the last one was used");
+  }
+
+ private:
+  void fail(std::string detail) { fail(Problem(400, "bad_operation", std::move(detail))); }
+  void fail(Problem problem) {
+    if (!std::exchange(item_.is_malformed, true)) item_.result.problem = std::move(problem);
+  }
+  void note(std::optional<Problem>&& problem) {
+    if (problem && !item_.result.problem) item_.result.problem = std::move(problem);
+  }
+
+  void read_member(JsonTree::Node member) {
+    const std::string_view name = tree_.name(member, name_buffer_), text = tree_.text(member);
+    if (tree_.has_escapes(member)) return read_text(name, json_characters(text, decoded_));
+    if (tree_.is_string(member)) return read_text(name, text.substr(1, text.size() - 2));
+    if (text == "null") return;
+    if (name == "meta" && tree_.is_object(member)) return read_meta_object(member);
+    const bool is_flag = text == "true" || text == "false";
+    if (name == "by" && !is_flag && tree_.is_scalar(member))
+      return read_text(name, text == "-0" ? "0" : text);
+    if (is_flag ? name == "renew" || name == "decimal"
+                : parse_integer<std::uint64_t>(text).has_value())
+      return read_text(name, text);
+    fail(quoted_start(name) + " must be a string or a whole number");
+  }
+
+  /// `text` is a part of the body, or all of `decoded_`.
+  void read_text(std::string_view name, std::string_view text) {
+    if (name == "op") return read_verb(text);
+    if (name == "bucket") return set_bucket(text);
+    if (name == "key") return set_key(text);
+    if (name == "value") return set_value(text);
+    if (name == "key_base64") return set_key(from_base64(name, text));
+    if (name == "value_base64") return set_value(from_base64(name, text));
+    if (name == "content_type_base64") return set_field("Content-Type", from_base64(name, text));
+    if (name == "meta_base64") return add_raw_meta(from_base64(name, text));
+    for (const KeyOption& option : key_options)
+      if (option.field != nullptr && option.member == name && !name.empty())
+        return set_field(option.name, text);
+    add_parameter(name, text);
+  }
+
+  std::string_view from_base64(std::string_view name, std::string_view text) {
+    Result<std::string> bytes = decode_base64(text, Base64::standard);
+    if (!bytes) fail(quoted_start(name) + " is not valid base64: " + bytes.error().message);
+    decoded_ = bytes ? *std::move(bytes) : std::string();
+    return decoded_;
+  }
+
+  void read_verb(std::string_view name) {
+    has_verb_ = true;
+    const auto* const row = std::ranges::find(key_options, name, &KeyOption::member);
+    if (row == key_options.end() || row->form != KeyOption::Form::operation)
+      return fail("op is " + quoted_start(name) + " and must be put, get, delete, patch or add");
+    request_.verb = static_cast<KeyVerb>(row - key_options.begin());
+  }
+
+  void set_bucket(std::string_view name) {
+    if (name == "~." || name == "~..") name.remove_prefix(1);  // as in a path
+    request_.name.bucket = name.substr(0, operation_text_max);
+  }
+
+  void set_key(std::string_view key) {
+    ++keys_;
+    if (key.size() > operation_text_max) return fail(key_too_long(key.size()));
+    request_.name.key = key;
+  }
+
+  void set_value(std::string_view text) {
+    ++values_;
+    request_.value =
+        text.data() == decoded_.data()
+            ? SharedBytes(std::exchange(decoded_, {}))
+            : body_.part(static_cast<std::size_t>(text.data() - body_.view().data()), text.size());
+  }
+
+  void set_field(std::string_view header, std::string_view text) {
+    if (item_.result.problem) return;  // bounds what repetitions keep
+    if (text.data() == decoded_.data())
+      text = batch_.texts.emplace_front(std::exchange(decoded_, {}));
+    if (const Checked<bool> kept = keep_field(request_.fields, header, text); !kept)
+      note(kept.error());
+  }
+
+  void add_parameter(std::string_view name, std::string_view text) {
+    if (name.size() + text.size() > operation_text_max)
+      return fail(bad_parameter("parameter " + quoted_start(name) + " is unknown or too long"));
+    if (name == "by" && request_.parameter("by") != nullptr) return fail(R"("by" is given twice)");
+    // With so many, one is already unknown or repeated.
+    if (request_.parameters.size() < key_options.size())
+      request_.parameters.emplace_back(name, text);
+  }
+
+  void add_raw_meta(std::string_view meta) {
+    if (!is_well_formed_meta(meta))
+      fail(R"("meta_base64" is not valid metadata: send it as a get returned it)");
+    request_.fields.meta += meta;
+  }
+
+  void read_meta_object(JsonTree::Node object) {
+    tree_.for_each_child(object, [this](JsonTree::Node member) {
+      const std::string_view name = tree_.name(member, name_buffer_), text = tree_.text(member);
+      if (text == "null") return;
+      if (!tree_.is_string(member))
+        return fail("metadata " + quoted_start(name) + " must be a string");
+      if (!bad_meta_) bad_meta_ = keep_meta(request_.fields, name, json_characters(text, decoded_));
+    });
+  }
+
+  /// A batch calls the parameter `add` "by", and has its own codes for its faults.
+  void finish_add() {
+    const std::string* const decimal = request_.parameter("decimal");
+    const auto by =
+        std::ranges::find(request_.parameters, std::string_view("by"), &Query::value_type::first);
+    const bool has_amount = by != request_.parameters.end();
+    if ((decimal == nullptr || *decimal != "true") &&
+        !(has_amount && parse_integer<std::int64_t>(by->second)))
+      fail(R"("by" must be a 64-bit signed integer)");
+    if (!request_.value.empty()) fail(R"(an add has no value: give the amount as "by")");
+    if (!request_.fields.meta.empty())
+      fail(Problem(400, "unsupported_field", "an add stores no metadata: leave it out"));
+    if (has_amount) by->first = std::string("add");
+  }
+
+  const SharedBytes& body_;
+  const JsonTree& tree_;
+  KeyBatch& batch_;
+  BatchItem& item_ = batch_.items.emplace_back();
+  KeyRequest& request_ = item_.request;
+  std::string name_buffer_, decoded_;
+  std::optional<Problem> bad_meta_;  // matters only to writes, and "op" may come last
+  bool has_verb_ = false;
+  unsigned keys_ = 0, values_ = 0;
+};
+
+/// Whether an operation or a transaction has a member of that name.
+bool is_operation_member(std::string_view name) {
+  constexpr std::string_view encoded = "_base64";
+  static constexpr auto others =
+      std::to_array<std::string_view>({"op", "bucket", "key", "compare", "then", "else", "fence",
+                                       "lease", "prefix", "start", "end", "keys_only"});
+  if (name.ends_with(encoded)) name.remove_suffix(encoded.size());
+  return std::ranges::count(others, name) > 0 ||
+         (!name.empty() && std::ranges::count(key_options, name, &KeyOption::member) > 0);
+}
+
+std::optional<Problem> check_batch_members(const JsonTree& tree, KeyBatch& batch) {
+  std::size_t lists = 0;
+  for (JsonTree::Node node = JsonTree::root + 1; node < tree.after(JsonTree::root);
+       node = tree.after(node)) {
+    if (tree.text(node) == "null") continue;
+    const std::string name = tree.name(node);
+    if (name == "ops" && tree.is_array(node))
+      ++lists;
+    else if (is_operation_member(name))
+      return Problem(400, "bad_body",
+                     quoted_start(name) +
+                         " does not apply to a whole batch, so nothing was done: give options to "
+                         "each operation, and conditions to POST /v1/txn/BUCKET");
+    else if (!batch.warning)
+      batch.warning = "unknown field " + quoted_start(name) + " was ignored";
+  }
+  if (lists == 1) return std::nullopt;
+  return Problem(400, "bad_body",
+                 R"(the body must be {"ops":[{"op":"get","bucket":...,"key":...}, ...]})");
+}
+
+}  // namespace
+
+// Defined here, so that an item is not filled with zeros before its members are constructed.
+BatchItem::BatchItem() = default;
+
+std::optional<Problem> read_batch(const SharedBytes& body, KeyBatch& batch) {
+  JsonTree tree;
+  JsonTree::Node last_list = JsonTree::root;
+  bool in_operations = false;
+  std::size_t count = 0;
+  const auto on_item = [&](JsonTree::Node list, JsonTree::Node item) {
+    if (std::exchange(last_list, list) != list) in_operations = tree.name(list) == "ops";
+    if (!in_operations) return true;
+    OperationReader(body, tree, batch).read(item);
+    return ++count <= kv::batch_operations_max;
+  };
+  auto problem =
+      parse_json_body(tree, body, {operation_values_max, 413, "batch_too_large"}, on_item);
+  if (count > kv::batch_operations_max)
+    return Problem(413, "batch_too_large",
+                   "a batch may have at most " + std::to_string(kv::batch_operations_max) +
+                       " operations: split it");
+  return problem ? problem : check_batch_members(tree, batch);
+}
+
+}  // namespace ouro::api

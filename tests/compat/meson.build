@@ -1,6 +1,6 @@
 # Compatibility with the releases. upgrade_test.py and stored_test.py need their
 # binaries as well, so they are a stage of their own: scripts/test --stage upgrade.
-last_release = 'Cluster040'
+last_release = 'Cluster050'
 test('compat_golden_core_test', python, args: ['-B', files('golden_test.py'), last_release],
   env: ['OURO_BINARY=' + ouro.full_path(), 'OURO_RECORD='], depends: ouro, suite: ['compat', 'core'], timeout: 600)
 foreach name : ['backup', 'golden', 'interface', 'level', 'requests']

@@ -7,7 +7,6 @@ import json
 import os
 import pathlib
 import random
-import re
 import select
 import shutil
 import signal
@@ -416,14 +415,7 @@ class ClusterTest(unittest.TestCase):
         cls.cluster = Cluster(pathlib.Path(cls.temporary) / "demo", cls.size, cls.environment, cls.secure,
                               cls.regions)
         cls.addClassCleanup(cls.cluster.stop)
-        for restarts_left in reversed(range(SLOWDOWN_MAX)):
-            try:
-                cls.cluster.start()
-                return
-            except AssertionError as error:
-                # The demo gives up after a fixed time. It keeps its data, so a restart continues the work.
-                if not (restarts_left and slowdown() > 1 and re.search(r"error: .* within \d+ s", str(error))):
-                    raise
+        cls.cluster.start()
 
     def alone(self, node):
         """The node on a connection for this test only."""

@@ -112,7 +112,8 @@ Users expected_users(const Route& route, const Users& everybody) {
   const bool reads = route.method == HttpMethod::get;
   Users granted = everybody;
   granted.erase("nobody");
-  if (route.selector == "add" || route.method == HttpMethod::patch) return {"admin", "writer"};
+  if (route.selector == "add" || (route.method == HttpMethod::patch && path.starts_with("/v1/kv/")))
+    return {"admin", "writer"};
   if (path.starts_with("/v1/txn/")) return {"admin", "reader", "writer", "deleter", "lister"};
   if (path == "/v1/leases/{bucket}/{key}") return {"admin", "locker", "operator", "owner"};
   if (path.starts_with("/v1/leases/") || path.starts_with("/v1/locks/")) return {"admin", "locker"};

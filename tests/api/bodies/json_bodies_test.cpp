@@ -4,6 +4,7 @@
 #include "api/http/json_reader.hpp"
 #include "api/http/route.hpp"
 #include "api/keys/from_json.hpp"
+#include "base/feature.hpp"
 #include "tests/api/bench.hpp"
 #include "tests/api/bodies/heap_meter.hpp"
 #include "tests/api/bodies/hostile_bodies.hpp"
@@ -54,7 +55,11 @@ struct StrongBench : Bench {
   }
 
   HttpResponse send(const Route& route, std::string body) {
-    if (route.method == HttpMethod::patch) set_type(cluster::BucketType::set);
+    if (route.method == HttpMethod::patch) {
+      set_type(cluster::BucketType::set);
+      administration.now->feature_level = feature_level_max;
+      administration.now->access.users["a"] = cluster::User();
+    }
     std::string target(route.path);
     for (std::size_t at = target.find('{'); at != target.npos; at = target.find('{'))
       target.replace(at, target.find('}') + 1 - at, "a");

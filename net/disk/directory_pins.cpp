@@ -17,17 +17,22 @@ bool is_within(const std::string& path, const std::string& prefix) {
   return path.starts_with(prefix) && (path.size() == prefix.size() || path[prefix.size()] == '/');
 }
 
+Error replacement_error(const PinnedDirectory& pinned) {
+  if (!pinned.is_file) return directory_replaced(pinned.absolute);
+  return {ErrorCode::denied, pinned.absolute + " was deleted or replaced while it was locked"};
+}
+
 // The open descriptor keeps the inode number from being reused.
 Status verify_directory(const PinnedDirectory& directory) {
   struct stat named {};
   struct stat opened {};
   if (::stat(directory.absolute.c_str(), &named) != 0) {
-    if (errno == ENOENT || errno == ENOTDIR) return directory_replaced(directory.absolute);
+    if (errno == ENOENT || errno == ENOTDIR) return replacement_error(directory);
     return {};
   }
   if (::fstat(directory.descriptor.get(), &opened) == 0 &&
       (named.st_dev != opened.st_dev || named.st_ino != opened.st_ino))
-    return directory_replaced(directory.absolute);
+    return replacement_error(directory);
   return {};
 }
 
@@ -40,14 +45,22 @@ Result<FileDescriptor> ResolvedPath::open(int flags) const {
 }
 
 Result<std::unique_ptr<FileLock>> DirectoryPins::pin(const std::string& path) {
-  Result<FileDescriptor> descriptor = resolve(path).open(O_RDONLY | O_DIRECTORY);
+  return add(path, false);
+}
+
+Result<std::unique_ptr<FileLock>> DirectoryPins::watch_file(const std::string& path) {
+  return add(path, true);
+}
+
+Result<std::unique_ptr<FileLock>> DirectoryPins::add(const std::string& path, bool is_file) {
+  Result<FileDescriptor> descriptor = resolve(path).open(is_file ? O_PATH : O_RDONLY | O_DIRECTORY);
   if (!descriptor) return descriptor.error();
   // A relative path would not show a mount that covers the working directory.
   std::error_code error;
   const std::string absolute = std::filesystem::absolute(path, error);
   auto directory = std::make_shared<const PinnedDirectory>(
       PinnedDirectory{path.substr(0, path.find_last_not_of('/') + 1), error ? path : absolute,
-                      std::move(*descriptor)});
+                      std::move(*descriptor), is_file});
   const std::lock_guard guard(mutex_);
   std::erase_if(pins_, [](const auto& each) { return each.expired(); });
   pins_.emplace_back(directory);
@@ -70,7 +83,7 @@ ResolvedPath DirectoryPins::resolve(const std::string& path, bool through_parent
   ResolvedPath resolved{nullptr, path, path};
   for (const auto& directory : held()) {
     const std::string& prefix = directory->prefix;
-    if (!is_within(path, prefix)) continue;
+    if (directory->is_file || !is_within(path, prefix)) continue;
     if (resolved.pinned && resolved.pinned->prefix.size() >= prefix.size()) continue;
     const std::size_t rest = path.find_first_not_of('/', prefix.size());
     if (rest == std::string::npos && through_parent) continue;

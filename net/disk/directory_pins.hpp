@@ -15,6 +15,7 @@ struct PinnedDirectory {
   std::string prefix;    ///< The path as it was given, without trailing slashes.
   std::string absolute;  ///< What a new process would open.
   FileDescriptor descriptor;
+  bool is_file = false;  ///< Only verified; no path leads through it.
 };
 
 /// The arguments for openat(2) and its relatives. Keeps the descriptor open.
@@ -32,6 +33,9 @@ struct ResolvedPath {
 class DirectoryPins {
  public:
   Result<std::unique_ptr<FileLock>> pin(const std::string& path);
+  /// While the result lives, verify() also fails if this file is deleted or replaced. For a lock
+  /// file, that shows a directory that was emptied.
+  Result<std::unique_ptr<FileLock>> watch_file(const std::string& path);
   Status verify() const;
 
   /// Relative to the innermost pinned directory that is or contains `path`.
@@ -40,6 +44,7 @@ class DirectoryPins {
   ResolvedPath resolve_entry(const std::string& path) const;
 
  private:
+  Result<std::unique_ptr<FileLock>> add(const std::string& path, bool is_file);
   std::vector<std::shared_ptr<const PinnedDirectory>> held() const;
   ResolvedPath resolve(const std::string& path, bool through_parent) const;
 

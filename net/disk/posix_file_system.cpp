@@ -1,5 +1,6 @@
 #include "net/disk/posix_file_system.hpp"
 
+#include "base/directory_pin.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "net/disk/directory_pins.hpp"
@@ -230,7 +231,9 @@ Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const std::string& path)
         ErrorCode::denied,
         "lock " + path + ": already held: another process is using this directory; stop it first"};
   if (outcome != 0) return system_error(errno, "lock", path);
-  return std::unique_ptr<FileLock>(std::make_unique<PosixLock>(std::move(*file)));
+  auto watch = pins_->watch_file(path);
+  if (!watch) return watch.error();
+  return make_directory_pin(std::move(*watch), std::make_unique<PosixLock>(std::move(*file)));
 }
 
 Status PosixFileSystem::check_private(const std::string& directory) {

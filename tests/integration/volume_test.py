@@ -81,6 +81,13 @@ class SingleNode(unittest.TestCase):
         subprocess.run(["nsenter", f"--target={self.server.process.pid}", "--user", "--mount",
                         "--preserve-credentials", *command], check=True, timeout=30)
 
+    def test_a_node_whose_files_are_deleted_exits(self):
+        self.server.start()
+        for path in list((self.path / "data").iterdir()):
+            path.unlink(missing_ok=True)
+        self.assertEqual(self.server.process.wait(30), 1, self.server.text())
+        self.assertIn("LOCK was deleted", self.server.text())
+
     def test_a_switched_link_leaves_both_directories_whole(self):
         self.covered.mkdir(0o700)
         self.link_to(self.covered)
@@ -116,7 +123,7 @@ class SingleNode(unittest.TestCase):
 
     def test_a_single_database_is_watched_too(self):
         self.server.start()
-        shutil.rmtree(self.path / "data")
+        shutil.rmtree((self.path / "data").rename(self.covered))  # in one step, or LOCK may be missed first
         assert_exits(self, self.server, self.path / "data")
 
     def test_a_node_that_waits_to_join_exits_too(self):

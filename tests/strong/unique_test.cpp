@@ -54,7 +54,8 @@ TEST_CASE("a unique index rejects a value in which it would miss a field") {
   for (const std::string& value :
        {behind_mark(with_u("1")), behind_mark("\r\n" + with_u("1")),
         std::string("\xff\xfe{\0}\0", 6), std::string("\xfe\xff\0{\0}", 6),
-        with_u(R"({"$oid":"a"})"), with_u("[1,[{}]]"), with_u(R"(null,"\u0075":1)")}) {
+        std::string("\0{\0\"\0\"\0:\0[\0]\0}", 14), with_u(R"({"$oid":"a"})"), with_u("[1,[{}]]"),
+        with_u(R"(null,"\u0075":1)")}) {
     CAPTURE(value);
     CHECK(bucket.put("a", value) == "not_a_document");
   }

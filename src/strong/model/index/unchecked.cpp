@@ -15,6 +15,12 @@ std::string_view unchecked_reason(std::string_view value) {
     if (first != std::string_view::npos && value[first] == '{')
       return "it begins with a byte order mark; send UTF-8 without one";
   }
+  // Big-endian without a mark. The quote tells an object from a binary number that ends in 0x7b.
+  if (value.starts_with("\0{\0"sv) || value.starts_with("\0\0\0{\0\0\0"sv)) {
+    const std::size_t next = value.find_first_not_of(" \t\r\n\0"sv, value.find('{') + 1);
+    if (next != std::string_view::npos && value[next] == '"' && value.ends_with("\0}"sv))
+      return "it is UTF-16 or UTF-32; send UTF-8 without a byte order mark";
+  }
   return {};
 }
 

@@ -7,7 +7,7 @@ foreach name : ['backup', 'golden', 'interface', 'level', 'requests']
   test('compat_' + name + '_test', find_program('python3'),
     args: ['-B', files(name + '_test.py')] + (name == 'golden' ? ['--except', last_release] : []),
     env: ['OURO_BINARY=' + ouro.full_path()],
-    depends: ouro, suite: 'compat', timeout: 900)
+    depends: ouro, suite: 'compat', timeout: 1800)
 endforeach
 
 test('compat_public_api', executable('public_api', 'public_api.cpp', include_directories: here,

@@ -17,7 +17,7 @@ import churn_nodes
 import churn_storm
 import churn_wrk
 
-CHANGE_SECONDS = 120
+CHANGE_SECONDS = 120  # without progress
 ROLLING_RESTART = "rolling restart"
 
 
@@ -101,7 +101,7 @@ class Churn:
         self.cluster.ouro("leave", "n2")
         leaving.may_end = True
         self.carry_out("leave of n2")
-        churn_nodes.wait_until(lambda: not leaving.runs(), 30, "n2 ends once it was removed")
+        churn_nodes.wait_until(lambda: not leaving.runs(), CHANGE_SECONDS, "n2 ends once it was removed")
         self.clients_know("n1", "n3", "n4", "n5")
 
     def one_loses_its_disk(self):
@@ -122,36 +122,33 @@ class Churn:
         """An old identity without its data must be turned away with a reason."""
         lost.start()
         lost.may_end = True
-        churn_nodes.wait_until(lambda: not lost.runs(), 30, "the wiped n3 is refused")
+        churn_nodes.wait_until(lambda: not lost.runs(), CHANGE_SECONDS, "the wiped n3 is refused")
         if lost.process.returncode == 0 or "--join" not in lost.tail():
             raise churn_nodes.Stuck(f"the wiped n3 was not refused:\n{lost.tail()}")
 
     def leader_dies_in_a_change(self):
         phase = "weight of n4, leader killed"
         self.load.phase(phase)
-        self.cluster.ouro("weight", "n4", "2")
-        leader = self.cluster.leader()
-        self.moved[phase] = self.cluster.commit()
-        begin = time.monotonic()
-        churn_nodes.wait_until(self.is_under_way, 30, "the change moves an arc", 0.01)
+        # On a busy machine a change can end between two looks at it. Then another is needed.
+        for weight in ("2", "1") * 3:
+            self.cluster.ouro("weight", "n4", weight)
+            self.moved[phase] = self.cluster.commit()
+            begin, leader = time.monotonic(), self.cluster.leader()
+            change = self.cluster.follow_change(lambda change: change["phases"]["after"] > 0,
+                                                CHANGE_SECONDS, 0.01)
+            if change:
+                break
+        else:
+            raise churn_nodes.Stuck("every change ended before its leader could be killed")
         leader.kill()
-        change = (self.cluster.status() or {})["change"]
-        self.notes.append(f"{phase}: {leader.name} killed when the change was at "
-                          f"{change and change['phases']}")
+        self.notes.append(f"{phase}: {leader.name} killed when the change was at {change['phases']}")
         time.sleep(2)
         leader.start_and_wait()
         self.cluster.wait_for_change(CHANGE_SECONDS)
         self.notes.append(f"{phase}: the change took {time.monotonic() - begin:.1f} s")
 
-    def is_under_way(self):
-        status = self.cluster.status()
-        if status is None:
-            return False
-        if status["change"] is None:
-            raise churn_nodes.Stuck("the change ended before its leader could be killed")
-        return status["change"]["phases"]["after"] > 0
-
     def rolling_restart(self):
+        self.wait_until_all_serve()
         self.load.phase(ROLLING_RESTART)
         for node in self.cluster.running():
             took = node.stop()
@@ -159,8 +156,15 @@ class Churn:
             node.start_and_wait()
             self.notes.append(f"rolling restart: {node.name} ended in {took:.1f} s and was ready "
                               f"again {time.monotonic() - begin:.1f} s later")
-            time.sleep(1)
+            self.wait_until_all_serve()
 
+    def wait_until_all_serve(self):
+        """The nodes reach each other, the balancer knows it, and each client has made requests since."""
+        self.cluster.wait_for_agreement()
+        churn_nodes.wait_until(lambda: self.load.shared.ready >= {node.name for node in self.cluster.running()},
+                               churn_nodes.READY_SECONDS, "the balancer uses every node")
+        for client, number in [(client, client.number) for client in self.load.clients]:
+            churn_nodes.wait_until(lambda: client.number > number + 1, CHANGE_SECONDS, "a client writes")
 
     def storm(self):
         if self.options.storm == 0:

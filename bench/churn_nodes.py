@@ -14,6 +14,9 @@ OURO = os.environ.get("OURO_BINARY", "build/ouro")
 HOST = "127.0.0.1"
 READY_SECONDS = 60
 ASK_SECONDS = 15
+COMMAND_ATTEMPTS = 5
+UNAVAILABLE = 5  # the exit code of a command that changed nothing, as during an election
+STOP_SECONDS = 60  # a node that cannot shut down exits by itself within 50
 
 
 class Stuck(Exception):
@@ -96,6 +99,14 @@ class Node:
         finally:
             connection.close()
 
+    def status(self):
+        """Its view of the cluster, or None if it does not respond."""
+        try:
+            status, body = self.ask("GET", "/v1/cluster")
+            return json.loads(body) if status == 200 else None
+        except (OSError, http.client.HTTPException):
+            return None
+
     def runs(self):
         return self.process is not None and self.process.poll() is None
 
@@ -114,7 +125,7 @@ class Node:
         begin, self.may_end = time.monotonic(), True
         self.process.send_signal(signal.SIGTERM)
         try:
-            code = self.process.wait(30)
+            code = self.process.wait(STOP_SECONDS)
         except subprocess.TimeoutExpired:
             self.process.kill()
             self.process.wait(10)
@@ -171,21 +182,36 @@ class Cluster:
 
     def ouro(self, *arguments):
         """`ouro cluster ARGUMENTS --json`, asked of whoever runs; its JSON."""
-        done = subprocess.run(
-            [OURO, "cluster", *arguments, "--json", "--node", f"{HOST}:{self.any().http}"],
-            capture_output=True, timeout=90, check=False)
+        for _ in range(COMMAND_ATTEMPTS):
+            self.wait_for_agreement()
+            done = subprocess.run(
+                [OURO, "cluster", *arguments, "--json", "--node", f"{HOST}:{self.any().http}"],
+                capture_output=True, timeout=180, check=False)
+            if done.returncode != UNAVAILABLE:
+                break
         if done.returncode != 0:
             raise Stuck(f"ouro cluster {' '.join(arguments)}: exit code {done.returncode}: "
                         f"{done.stdout.decode()}{done.stderr.decode()}")
         return json.loads(done.stdout)
 
     def status(self):
-        """What some member says of the cluster, or nothing while none answers."""
-        try:
-            status, body = self.any().ask("GET", "/v1/cluster")
-            return json.loads(body) if status == 200 else None
-        except (OSError, http.client.HTTPException):
-            return None
+        """The newest view that a member has of the cluster, or nothing while none answers."""
+        views = filter(None, (node.status() for node in self.running()))
+        return max(views, key=lambda view: view["epoch"], default=None)
+
+    def wait_for_agreement(self):
+        """Until the nodes that stay know a leader, reach each other, and have all that was decided so far."""
+        staying = {node.name: node for node in self.running() if not node.may_end}
+        epoch = (self.status() or {"epoch": 0})["epoch"]
+
+        def agrees(node):
+            node.check()
+            view = node.status()
+            return (view and view["epoch"] >= epoch and view["metadata"]["leader"] and
+                    set(staying) <= {member["name"] for member in view["members"] if member["reachable"]})
+
+        for name, node in staying.items():
+            wait_until(lambda: agrees(node), READY_SECONDS, f"{name} has epoch {epoch} and reaches the others")
 
     def leader(self, seconds=30):
         """The node that leads the metadata group, as it says itself."""
@@ -211,14 +237,29 @@ class Cluster:
         return plan
 
     def wait_for_change(self, seconds):
-        """Until every running node has seen the end of the change."""
-        def over():
+        """Until every node that stays has seen the end of the change, which may stall for `seconds`."""
+        self.follow_change(lambda change: False, seconds, 0.1)
+        self.wait_for_agreement()
+
+    def follow_change(self, enough, seconds, pause):
+        """The change once `enough(change)`, or None once it has ended. It may stall for `seconds`."""
+        seen = []
+
+        def advances():
             self.check()
             status = self.status()
-            return status is not None and status["change"] is None
+            if status is None or (status["change"] and
+                                  status["change"]["phases"] in [each["phases"] for each in seen]):
+                return False
+            seen.append(status["change"])
+            return True
 
         try:
-            wait_until(over, seconds, "the change ends", 0.1)
+            while True:
+                wait_until(advances, seconds, "the change advances", pause)
+                if seen[-1] is None or enough(seen[-1]):
+                    return seen[-1]
+                time.sleep(pause)
         except Stuck as stuck:
             raise Stuck(f"{stuck}\n{self.picture()}") from None
 

@@ -17,6 +17,7 @@ class Usage:
     cpu: float = 0  # seconds
     read: int = 0  # bytes from files, whether or not the page cache had them
     peak: int = 0  # resident bytes
+    written: int = 0  # bytes to files
 
 
 def usage_of(server: Server) -> Usage | None:
@@ -26,8 +27,9 @@ def usage_of(server: Server) -> Usage | None:
         return None
     try:
         text = "".join(pathlib.Path(f"/proc/{pid}/{name}").read_text() for name in ("io", "status"))
-        fields = dict(re.findall(r"^(rchar|VmHWM):\s+(\d+)", text, re.M))
-        return Usage(time.clock_gettime(clock.value), int(fields["rchar"]), int(fields["VmHWM"]) * 1024)
+        fields = dict(re.findall(r"^(rchar|wchar|VmHWM):\s+(\d+)", text, re.M))
+        return Usage(time.clock_gettime(clock.value), int(fields["rchar"]), int(fields["VmHWM"]) * 1024,
+                     int(fields["wchar"]))
     except (OSError, KeyError):  # it has just exited
         return None
 
@@ -59,11 +61,12 @@ class Meter:
         self.last_traffic.update(peer_traffic(self.servers))
 
     def used(self, servers: Sequence[Server]) -> Usage:
-        """The sum of their CPU times and reads, and the largest rise of one's memory."""
+        """The sum of their CPU times, reads and writes, and the largest rise of one's memory."""
         pairs = [(self.first[server], self.last[server]) for server in servers]
         return Usage(sum(last.cpu - first.cpu for first, last in pairs),
                      sum(last.read - first.read for first, last in pairs),
-                     max((last.peak - first.peak for first, last in pairs), default=0))
+                     max((last.peak - first.peak for first, last in pairs), default=0),
+                     sum(last.written - first.written for first, last in pairs))
 
     def sent(self) -> int:
         return sum(self.last_traffic.values()) - sum(self.first_traffic.values())

@@ -3,13 +3,14 @@ import dataclasses
 import functools
 import itertools
 import json
+import pathlib
 import statistics
 import time
 from collections.abc import Callable, Sequence
 
 from growth_data import BUCKET, Dataset, send_batch
 from growth_meter import Meter
-from growth_nodes import STEP_SECONDS_MAX, Cluster, Failure, Server, temporary_cluster
+from growth_nodes import STEP_SECONDS_MAX, TRANSFER_SECONDS_MAX, Cluster, Failure, Server, temporary_cluster
 
 ARCS = 4  # the fewest for four nodes
 UNTHROTTLED = ("--loops", "1", "--scrub-mib-per-second", "0", "--transfer-mib-per-second", "0",
@@ -18,6 +19,8 @@ SECONDS_PER_KEY_MAX = 0.005
 MISSED_ONE_IN = 50
 DOT_LOG_MIB = 1
 DOT_LOG_TRIM_SECONDS = 16  # until entries have left the journal and the trimmer has seen them
+PURGE_QUIET_SECONDS = 3
+IDLE_READ_BYTES = 64 << 10  # more than an idle node reads from /proc in that time
 LONG_KEY_BYTES = 4000
 BACKUP_BUCKETS = 20
 SMALL_BUCKET, SMALL_BUCKET_KEYS = "small", 10
@@ -32,11 +35,12 @@ class Cost:
     seconds: float
     receiver_cpu: float
     source_cpu: float
-    read: float  # from files, by all nodes
+    read: float  # from files, by all nodes, except for one pass over the files that a purge replaces
     sent: float  # between all nodes
     written: float  # to the receivers' write-ahead logs
     fetched: float  # keys, by the receivers' anti-entropy
     memory: float  # the largest rise of a node's resident memory
+    purge: float = 0  # written by the old owners, which rewrite their files without the arcs that have left
 
 
 def fill(cluster: Cluster, data: Dataset, buckets: Sequence[str] = (BUCKET,)) -> None:
@@ -47,9 +51,28 @@ def fill(cluster: Cluster, data: Dataset, buckets: Sequence[str] = (BUCKET,)) ->
     cluster.contact().command("node", "compact")
 
 
+def table_files(servers: Sequence[Server]) -> dict[pathlib.Path, int]:
+    return {path: path.stat().st_size for server in servers for path in server.directory.glob("data/*.sst")}
+
+
+def wait_for_purge(cluster: Cluster, old_owners: Sequence[Server]) -> None:
+    """Nodes report that they have begun to remove their former arcs. They have finished once they stop reading."""
+    def is_quiet() -> bool:
+        meter = Meter(old_owners)
+        time.sleep(PURGE_QUIET_SECONDS)
+        meter.sample()
+        return all(meter.used([server]).read < IDLE_READ_BYTES for server in old_owners)
+
+    cluster.wait(lambda: not any(server.document("/v1/cluster")["change"] or server.repair_status()["arcs_to_hand_over"]
+                                 for server in old_owners), "the purge begins")
+    cluster.wait(is_quiet, "the purge ends", TRANSFER_SECONDS_MAX)
+
+
 def measure(cluster: Cluster, data: Dataset, receivers: Sequence[Server], start: Callable[[], object],
-            is_done: Callable[[], bool]) -> Cost:
-    """Measures from start() until is_done(), then verifies the receivers' replicas."""
+            is_done: Callable[[], bool], old_owners: Sequence[Server] = ()) -> Cost:
+    """Measures from start() until is_done(), then verifies the receivers' replicas.
+
+    The purge of `old_owners` may begin before or after is_done(), so reads are counted until it has ended."""
     def total(series: str) -> float:
         return sum(server.metric(series) for server in receivers if server.pid() is not None)
 
@@ -58,21 +81,27 @@ def measure(cluster: Cluster, data: Dataset, receivers: Sequence[Server], start:
         meter.sample()
         return done
 
-    written, fetched = total(WAL_BYTES), total(KEYS_FETCHED)
+    written, fetched, tables = total(WAL_BYTES), total(KEYS_FETCHED), table_files(old_owners)
     meter, began = Meter(cluster.servers), time.monotonic()
     start()
     cluster.wait(poll, "the operation ends", STEP_SECONDS_MAX + data.count * SECONDS_PER_KEY_MAX)
     used, receiver_cpu = meter.used(cluster.servers), meter.used(receivers).cpu
     cost = Cost(time.monotonic() - began, receiver_cpu, used.cpu - receiver_cpu, used.read, meter.sent(),
                 total(WAL_BYTES) - written, total(KEYS_FETCHED) - fetched, used.peak)
+    if old_owners:
+        wait_for_purge(cluster, old_owners)
+        meter.sample()
+        replaced = sum(size for path, size in tables.items() if not path.exists())
+        cost.read, cost.purge = meter.used(cluster.servers).read - replaced, meter.used(old_owners).written
     for server in receivers:
         data.verify(server)
     return cost
 
 
-def measure_staged(cluster: Cluster, data: Dataset, receivers: Sequence[Server]) -> Cost:
+def measure_staged(cluster: Cluster, data: Dataset, receivers: Sequence[Server],
+                   old_owners: Sequence[Server] = ()) -> Cost:
     plan = cluster.plan()
-    return measure(cluster, data, receivers, lambda: cluster.commit(plan), cluster.is_stable)
+    return measure(cluster, data, receivers, lambda: cluster.commit(plan), cluster.is_stable, old_owners)
 
 
 def set_bucket(cluster: Cluster, *properties: str) -> None:
@@ -80,9 +109,9 @@ def set_bucket(cluster: Cluster, *properties: str) -> None:
 
 
 def join(cluster: Cluster, data: Dataset) -> Cost:
-    cluster.bootstrap(3, ARCS)
+    old_owners = cluster.bootstrap(3, ARCS)
     fill(cluster, data)
-    return measure_staged(cluster, data, [cluster.stage_join()])
+    return measure_staged(cluster, data, [cluster.stage_join()], old_owners)
 
 
 def leave(cluster: Cluster, data: Dataset) -> Cost:
@@ -134,6 +163,10 @@ def catch_up(cluster: Cluster, data: Dataset, delete: bool) -> Cost:
     """A node returns after scattered changes that neither hints nor the dot log can give it."""
     *sources, absent = cluster.bootstrap(3, ARCS)
     fill(cluster, data)
+    # A start rewrites whatever is left in the dot journal, which would count as a cost of catching up.
+    cluster.wait(lambda: all(each.metric(DOTS_TRIMMED) >= data.count for each in cluster.servers),
+                 "the dot journals are trimmed")
+    cluster.contact().command("node", "compact")
     cluster.contact().command("hints", "pause")
     absent.stop()
     data.change(cluster.contact(), range(0, data.count, MISSED_ONE_IN), delete)
@@ -226,6 +259,7 @@ class Operation:
     moved: float  # what must reach the receivers
     scanned: float  # one pass over the affected arcs on each source and receiver
     flags: Sequence[str] = ()
+    rewritten: float = 0  # what the old owners keep of the files that they purge
 
     def cost(self, keys: int, flags: Sequence[str]) -> Cost:
         with temporary_cluster([*UNTHROTTLED, *self.flags, *flags]) as cluster:
@@ -236,7 +270,7 @@ SMALL_DOT_LOG = ("--dot-log-mib", str(DOT_LOG_MIB))
 SMALL_CACHE = ("--memory-mib", "4")  # so that a second pass reads the files again
 FEW_PLACES = 0.02
 OPERATIONS = {
-    "join": Operation(join, moved=0.75, scanned=1.5),
+    "join": Operation(join, moved=0.75, scanned=1.5, rewritten=2.25),
     "leave": Operation(leave, moved=0.75, scanned=1.5),
     "replace": Operation(replace, moved=1, scanned=2),
     "rebuild": Operation(rebuild, moved=1, scanned=4),  # the second source is only compared
@@ -253,6 +287,7 @@ OPERATIONS = {
 
 STORED_BYTES = 230  # of a key with its value, metadata and index entry
 HEADROOM = 2
+PURGE_HEADROOM = 1.5  # so that a second rewrite fails
 DIGEST_SHARE = 0.01  # of the data, for finding the keys that differ
 SIZE_RATIO = 10
 
@@ -276,6 +311,8 @@ def check_counts(name: str, keys: int, flags: Sequence[str]) -> bool:
     copied = HEADROOM * operation.moved + DIGEST_SHARE
     limits = {"read": HEADROOM * operation.scanned * STORED_BYTES, "sent": copied * STORED_BYTES,
               "written": copied * STORED_BYTES, "fetched": copied}
+    if operation.rewritten:
+        limits["purge"] = PURGE_HEADROOM * operation.rewritten * STORED_BYTES
     passed = True
     for count, limit in limits.items():
         before, after = getattr(small, count), getattr(large, count)

@@ -162,6 +162,10 @@ foreach name : other_tests + exclusive_tests
     is_parallel: name not in exclusive_tests, kwargs: integration)
 endforeach
 
+# The soak's schedule and checks, without a cluster.
+test('soak_test', python, args: ['-B', files('../soak/soak_test.py')],
+  suite: 'integration', kwargs: integration)
+
 # Every change of a cluster while clients write: nothing may be lost, or fail for good.
 test('churn_test', python, args: ['-B', files('../../bench/churn.py'), '--quick'],
   depends: ouro, suite: 'integration', kwargs: integration)

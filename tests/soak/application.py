@@ -1,0 +1,123 @@
+"""What all applications share: a user, a bucket, a ledger of writes, and the timing of calls."""
+import hashlib
+import json
+import random
+import time
+
+import checks
+from harness import ouro
+from ledger import Read, Registers
+from schedule import HOME
+
+GROUPS = 5
+
+
+def digest(data):
+    return hashlib.sha256(data).hexdigest()[:12]
+
+
+def json_digest(document):
+    return digest(json.dumps(document, sort_keys=True).encode())
+
+
+class Application:
+    """The only writer of its bucket. A subclass has step(), which makes a call or two; one thread runs it."""
+    properties = ""
+    ledger_type = Registers
+    indexed = False  # by the field `group`
+    uses_aws_keys = False
+    keys = 100
+
+    def __init__(self, cluster, options):
+        self.cluster, self.options, self.name = cluster, options, type(self).__name__.lower()
+        self.rng, self.ledger = random.Random(f"{options.seed} {self.name}"), self.ledger_type()
+        self.strong, self.watched = "conflict=strong" in self.properties, "watch=true" in self.properties
+        # Only strict requests promise that a write replaces the previous one while nodes fail.
+        self.consistency = "" if self.strong else "strict"
+        self.region, self.calls, self.live_bytes = HOME, [], 0
+
+    def deploy(self):
+        placement = ["regions=eu:3,us:2", "home=eu"] if self.strong and len(self.cluster.regions) > 1 else []
+        self.cluster.insist("bucket", "set", self.name, "quota=64GiB", *self.properties.split(), *placement)
+        self.cluster.add_user(self.name, self.uses_aws_keys)
+        self.token = self.cluster.credentials[self.name].get("token")
+        self.bucket = self.cluster.client(self.token).bucket(self.name)
+        self.prepare()
+
+    def prepare(self):
+        if self.indexed:
+            self.bucket.create_index("by-group", ["group"])
+
+    def key(self):
+        return f"k{self.rng.randrange(self.keys)}"
+
+    def size(self, largest):
+        """From 10 bytes, with equally many in each order of magnitude."""
+        return round(10 * (largest / 10) ** self.rng.random())
+
+    def document(self, largest):
+        return {"group": f"g{self.rng.randrange(GROUPS)}", "text": self.rng.randbytes(self.size(largest) // 2).hex()}
+
+    def write_options(self, **more):
+        return ouro.WriteOptions(consistency=self.consistency, **more)
+
+    def call(self, what, send):
+        """Returns the result of send(), or its error."""
+        began, error = time.monotonic(), ""
+        try:
+            result = send()
+        except ouro.Error as failure:
+            result, error = failure, str(failure)
+        self.calls.append(checks.Call(f"{self.name}: {what}", began, time.monotonic(), error))
+        self.cluster.report.check("calls succeed in time", checks.availability(self.calls[-1], self.cluster.outages))
+        return result
+
+    def write(self, changes, send, ttl=None):
+        writes = [self.ledger.begin(key, value, time.monotonic(), ttl) for key, value in changes.items()]
+        result = self.call(f"a write of {', '.join(changes)}", send)
+        for write in writes:
+            write.rejected = isinstance(result, ouro.NotApplied)
+            if not isinstance(result, ouro.Error):
+                write.acknowledged = time.monotonic()
+
+    def delete(self, key):
+        self.write({key: None}, lambda: self.bucket.delete(key, self.write_options()))
+
+    def read(self, key):
+        began = time.monotonic()
+        values = self.call(f"a read of {key}", lambda: self.get(key))
+        if not isinstance(values, ouro.Error):
+            self.cluster.report.check(f"a read of {self.name}",
+                                      self.ledger.check_key(key, values, Read(began, time.monotonic())))
+
+    def get(self, key):
+        return self.decode_all(self.bucket.get(key, consistency=self.consistency).values)
+
+    def decode(self, data):
+        """A stored value as the ledger has it."""
+        return json_digest(json.loads(data)) if self.indexed else digest(data)
+
+    def decode_all(self, values):
+        return sorted(self.decode(value.data) for value in values)
+
+    def contents(self, cluster, region):
+        """All keys with their siblings, in this cluster or a restored one. Also measures `live_bytes`."""
+        found, size = {}, 0
+        with cluster.client(region=region) as client:
+            bucket = client.bucket(self.name)
+            for item in bucket.scan(values=True, snapshot=self.strong, consistency=self.consistency):
+                values = [item.value]
+                if item.siblings > 1:
+                    values = bucket.get(item.key, consistency=self.consistency).values
+                found[item.key.decode()] = self.decode_all(values)
+                size += sum(len(value.data) for value in values)
+        self.live_bytes = size
+        return found
+
+    def indexed_contents(self, cluster, region):
+        with cluster.client(region=region) as client:
+            return {match.key.decode(): [json_digest(match.document)] for group in range(GROUPS)
+                    for match in client.bucket(self.name).query("by-group", {"group": f"g{group}"})}
+
+    def check(self, contents, read):
+        return self.ledger.check(contents, read)

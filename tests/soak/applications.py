@@ -1,0 +1,218 @@
+"""One application for each kind of bucket. Each bucket is named after its class."""
+import http.client
+import json
+import pathlib
+import subprocess
+import time
+
+import checks
+from application import Application, digest, json_digest
+from harness import Node, dynamodb, ouro
+from ledger import Counters
+
+TTLS = (None, 20, 3600)
+
+
+class Files(Application):
+    """Most of the data: values of all sizes, which are overwritten and deleted."""
+    properties = "conflict=siblings"
+
+    def prepare(self):
+        stored = self.keys = 0
+        while stored < self.options.data_mib * checks.MIB:
+            size = self.size(checks.VALUE_MAX) if self.keys else checks.VALUE_MAX
+            self.put(f"k{self.keys}", size)
+            stored, self.keys = stored + size, self.keys + 1
+
+    def put(self, key, size):
+        value = self.rng.randbytes(size)
+        self.write({key: digest(value)}, lambda: self.bucket.put(key, value, self.write_options()))
+
+    def step(self):
+        if self.rng.random() < 0.1:
+            self.delete(self.key())
+        else:
+            self.put(self.key(), self.size(checks.VALUE_MAX))
+        self.read(self.key())
+
+
+class Sessions(Application):
+    properties = "conflict=lww"
+    keys = 500
+
+    def step(self):
+        key, value, ttl = self.key(), self.rng.randbytes(self.size(4096)), self.rng.choice(TTLS)
+        self.write({key: digest(value)}, lambda: self.bucket.put(key, value, self.write_options(ttl=ttl)), ttl)
+        self.read(self.key())
+
+
+class Tags(Application):
+    """The ledger has a key for each member."""
+    properties = "type=set"
+    keys = 5
+
+    def step(self):
+        key, member, present = self.key(), str(self.rng.randrange(100)), self.rng.choice([True, True, None])
+        change = self.bucket.add_members if present else self.bucket.remove_members
+        self.write({f"{key}/{member}": present}, lambda: change(key, [member], self.write_options()))
+
+    def contents(self, cluster, region):
+        with cluster.client(region=region) as client:
+            return {f"k{number}/{member}": [True] for number in range(self.keys)
+                    for member in client.bucket(self.name).members(f"k{number}", consistency=self.consistency)}
+
+
+class Bank(Application):
+    """Transfers between accounts, in the bucket whose shards double."""
+    properties = "conflict=strong shards=1 watch=true"
+    ledger_type, decode, keys = Counters, int, 500
+
+    def step(self):
+        payer, payee = self.rng.sample(range(self.keys), 2)
+        amount = self.rng.randint(1, 1000)
+        changes = {f"k{payer}": -amount, f"k{payee}": amount}
+        self.write(changes, lambda: self.bucket.transact(then=[ouro.Op.add(*change) for change in changes.items()]))
+        self.read(self.key())
+
+    def check(self, contents, read):
+        return super().check(contents, read) + checks.balanced(contents)
+
+
+class Customers(Application):
+    properties = "conflict=strong shards=2 watch=true"
+    indexed, keys = True, 300
+
+    def prepare(self):
+        super().prepare()
+        self.bucket.create_index("by-email", ["email"], unique=True)
+
+    def step(self):
+        key, ttl = self.key(), self.rng.choice(TTLS)
+        document = {**self.document(128 << 10), "email": f"{key}.{self.rng.randrange(3)}@example.com"}
+        if self.rng.random() < 0.1:
+            self.delete(key)
+        else:
+            options = self.write_options(ttl=ttl)
+            self.write({key: json_digest(document)}, lambda: self.bucket.put_json(key, document, options), ttl)
+        self.read(self.key())
+
+
+class TypeScriptApplication(Application):
+    """Makes its calls through driver.mjs, in the remote region if there is one."""
+
+    def prepare(self):
+        super().prepare()
+        self.region = self.cluster.regions[-1]
+        self.driver = subprocess.Popen(["node", pathlib.Path(__file__).with_name("driver.mjs")], text=True, bufsize=1,
+                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.cluster.enter_context(self.driver)
+        self.cluster.callback(self.driver.kill)
+        options = {"token": self.token, "caFile": self.cluster.ca_file, "discover": len(self.cluster.regions) == 1}
+        nodes = [machine.url for machine in self.cluster.region(self.region)]
+        print(json.dumps([nodes, options, self.name]), file=self.driver.stdin)
+
+    def send(self, method, *arguments):
+        print(json.dumps([method, *arguments, {"consistency": self.consistency}]), file=self.driver.stdin)
+        reply = json.loads(self.driver.stdout.readline())
+        if "code" in reply:
+            raise (ouro.NotApplied if reply["notApplied"] else ouro.OutcomeUnknown)(reply["code"], reply["message"])
+        return reply.get("result")
+
+    def get(self, key):
+        value = self.send("getJson", key)
+        return [] if value is None else [self.decode(json.dumps(value))]
+
+
+class Profiles(TypeScriptApplication):
+    properties = "type=document watch=true"
+    indexed = True
+
+    def step(self):
+        key, document = self.key(), self.document(2000)
+        if self.rng.random() < 0.1:
+            self.write({key: None}, lambda: self.send("delete", key))
+        else:
+            self.write({key: json_digest(document)}, lambda: self.send("patch", key, document))
+        self.read(self.key())
+
+
+class Views(TypeScriptApplication):
+    properties = "type=counter"
+    ledger_type, decode, keys = Counters, int, 20
+
+    def step(self):
+        key = self.key()
+        self.write({key: 1}, lambda: self.send("add", key, 1))
+        self.read(self.key())
+
+
+class Logs(Application):
+    """Plain HTTP through the balancer. It uses the default sloppy quorum, and therefore writes each key only once."""
+    properties = "watch=true"
+
+    def prepare(self):
+        self.node = Node("balancer", "127.0.0.1", self.cluster.balancer.port, self.cluster.tls, self.token)
+
+    def step(self):
+        key, value = f"k{len(self.calls)}", self.rng.randbytes(self.size(4096))
+        self.write({key: digest(value)}, lambda: self.put(key, value))
+
+    def put(self, key, value):
+        end = time.monotonic() + checks.CALL_SECONDS
+        while True:
+            try:
+                outcome = self.node.put(key, value, "application/octet-stream", self.name, Idempotency_Key=key)
+                if outcome.status < 300:
+                    return
+                retryable = outcome.json()["retryable"]
+            except (OSError, http.client.HTTPException) as error:
+                outcome, retryable = error, True
+            if not retryable or time.monotonic() > end:
+                raise ouro.OutcomeUnknown("http", repr(outcome))
+            time.sleep(0.2)
+
+
+class Orders(Application):
+    """boto3 with its default retries, through the balancer."""
+    properties = "conflict=strong type=dynamodb shards=2"
+    indexed = uses_aws_keys = True
+
+    def connect(self, cluster):
+        if self.name not in cluster.credentials:
+            cluster.add_user(self.name, aws=True)
+        keys = [cluster.credentials[self.name][part] for part in ("access_key_id", "secret_access_key")]
+        return dynamodb.connect(cluster.balancer.port, keys, cluster.ca_file, f"/v1/dynamodb/{self.name}")
+
+    def prepare(self):
+        self.table = dynamodb.create_table(self.connect(self.cluster), self.name, {"id": "S"}, {"group": "S"},
+                                           GlobalSecondaryIndexes=[dynamodb.index("by-group", "group")])
+
+    @staticmethod
+    def send(operation, *arguments, **request):
+        try:
+            return operation(*arguments, **request)
+        except (dynamodb.botocore.exceptions.ClientError, dynamodb.botocore.exceptions.BotoCoreError) as error:
+            raise ouro.OutcomeUnknown("boto3", str(error)) from None
+
+    def step(self):
+        key = self.key()
+        item = {"id": key, **self.document(16 << 10)}
+        if self.rng.random() < 0.1:
+            self.write({key: None}, lambda: self.send(self.table.delete_item, Key={"id": key}))
+        else:
+            self.write({key: json_digest(item)}, lambda: self.send(self.table.put_item, Item=item))
+        self.read(self.key())
+
+    def get(self, key):
+        item = self.send(self.table.get_item, Key={"id": key}, ConsistentRead=True).get("Item")
+        return [json_digest(item)] if item else []
+
+    def contents(self, cluster, region, **request):
+        items = self.send(dynamodb.items, self.connect(cluster).Table(self.name).scan, **request)
+        return {item["id"]: [json_digest(item)] for item in items}
+
+    def indexed_contents(self, cluster, region):
+        return self.contents(cluster, region, IndexName="by-group")
+
+
+ALL = {kind.__name__.lower(): kind for kind in (Files, Sessions, Tags, Bank, Customers, Profiles, Views, Logs, Orders)}

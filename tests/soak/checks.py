@@ -1,0 +1,106 @@
+"""What users may expect of the cluster. Each check is pure, and returns a list of problems."""
+import dataclasses
+import itertools
+import math
+import re
+
+MIB = 1 << 20
+VALUE_MAX = MIB
+LOOPS = 2
+REPLICAS = 3  # in each region
+CALL_SECONDS, ATTEMPT_SECONDS = 30, 5  # the clients' defaults; the last attempt may start at the end of the timeout
+CONNECTIONS_MAX = 32
+MEMTABLES = 4
+CORRUPT, EMPTY = r'msg="[^"]*corrupt', "code=replacing"  # what a node logs about such a volume
+LAYOUT_ADVICE = ("no_arbiter",)  # true of every cluster of exactly two regions
+
+
+@dataclasses.dataclass
+class Outage:
+    """A time in which the soak keeps a node, or the link between the regions, from working."""
+    subject: str
+    began: float
+    ended: float = math.inf
+
+
+@dataclasses.dataclass(frozen=True)
+class Call:
+    what: str
+    began: float
+    ended: float
+    error: str = ""
+
+
+def outages_during(call, outages):
+    return [outage for outage in outages if outage.began <= call.ended and call.began <= outage.ended]
+
+
+def had_quorum(call, outages):
+    """Every bucket tolerates one outage. Two at once leave some keys without a majority."""
+    return not any(one.subject != other.subject and max(one.began, other.began) < min(one.ended, other.ended)
+                   for one, other in itertools.combinations(outages_during(call, outages), 2))
+
+
+def availability(call, outages):
+    seconds = call.ended - call.began
+    if (call.error or seconds > CALL_SECONDS + ATTEMPT_SECONDS) and had_quorum(call, outages):
+        return [f"{call.what} had a quorum, and ended after {seconds:.1f} s with {call.error or 'success'}"]
+    return []
+
+
+def same_contents(copy, source):
+    return [f"{key} is {copy.get(key, 'absent')} in the copy, and {source.get(key, 'absent')} in the bucket"
+            for key in sorted({*copy, *source}) if copy.get(key) != source.get(key)]
+
+
+def balanced(accounts):
+    total = sum(balance for balance, in accounts.values())
+    return [f"the balances add up to {total}, so a transfer is incomplete"] if total else []
+
+
+def memory(peak, reported_bound, memory_mib):
+    """The manual adds large values, watches, connections and idempotency keys to the bound that a node reports."""
+    bound = reported_bound + 64 * VALUE_MAX + LOOPS * 64 * MIB + CONNECTIONS_MAX * (320 << 10) + memory_mib * MIB / 8
+    return [f"{peak / MIB:.0f} MiB were resident, and the bound is {bound / MIB:.0f}"] if peak > bound else []
+
+
+def disk(sizes, live, memtable_mib):
+    """`sizes` are those of one region's nodes. The manual plans twice the live data, and a few memtables."""
+    bound = 2 * REPLICAS * live + len(sizes) * MEMTABLES * memtable_mib * MIB
+    return [f"the files take {sum(sizes) / MIB:.0f} MiB, and the bound is {bound / MIB:.0f}"] * (sum(sizes) > bound)
+
+
+def redundancy(names, status, autopilot, health, shards):
+    """Exactly these nodes are members, all replicas are in place, and the autopilot has nothing left to do."""
+    members = {member["name"]: (member["status"], member["reachable"]) for member in status["members"]}
+    problems = [f"member {name} is {members.get(name, 'missing')}" for name in sorted({*names, *members})
+                if name not in names or members.get(name) != ("active", True)]
+    if status["change"]:
+        problems.append(f"a change is running: {status['change']}")
+    problems += [f"autopilot {part}: {autopilot[part]}" for part in ("out", "waiting", "refusals") if autopilot[part]]
+    if health["status"] != "healthy":
+        problems.append(health["sentence"])
+    for bucket, report in shards.items():
+        states = {shard["state"] for shard in report["shards"]}
+        if states != {"ok"} or report.get("growth"):
+            problems.append(f"the shards of {bucket} are {sorted(states)}, with growth {report.get('growth')}")
+    return problems
+
+
+def doctor_is_silent(findings):
+    return [f"{finding['what']} [{finding['code']}]" for finding in findings
+            if finding["grade"] != "ok" and finding["code"] not in LAYOUT_ADVICE]
+
+
+def doctor_reports(findings, subject, pattern):
+    """One finding names the subject, and matches the pattern with its text or its code."""
+    lines = doctor_is_silent(findings)
+    if any(re.search(rf"\b{subject}\b", line) and re.search(pattern, line) for line in lines):
+        return []
+    return [f"doctor does not report {pattern} for {subject}, only {lines}"]
+
+
+def volume_is_intact(log, expected=None):
+    """Replicas hide the loss of one node's data from every read, so only its log shows it."""
+    return [line for line in log.splitlines()
+            for sign in (CORRUPT, EMPTY) if sign != expected and re.search(sign, line)]

@@ -1,0 +1,165 @@
+"""A cluster as docs/operating/deployment.md sets it up, with short timers, and the commands of its operator."""
+import contextlib
+import json
+import threading
+import time
+
+import checks
+from harness import AUTOPILOT, DISK_SOURCE, ouro, run_ouro, tls_context, tool
+from machine import Machine
+from network import CONNECT_SOURCE, Balancer
+from report import Failure, Repeater
+from schedule import HOME
+
+MEMORY_MIB, MEMTABLE_MIB = 16, 4
+DOWN_AFTER, STABLE_FOR = 20, 3
+STALL_SECONDS, WAIT_SECONDS_MAX = 180, 900
+LINK = "the link between the regions"
+
+
+class Deployment(contextlib.ExitStack):
+    """Any thread may use it. Leaving its scope kills the nodes."""
+
+    def __init__(self, root, regions, report, skipped):
+        super().__init__()
+        root.mkdir()
+        self.root, self.report, self.skipped = root, report, skipped
+        self.regions = sorted(set(regions.values()))
+        self.security, self.ca_file = root / "security", str(root / "security/ca.crt")
+        self.security_mutex = threading.RLock()
+        self.outages, self.epoch, self.credentials = [], 0, {}
+        self.local("security", "init", "--dir", self.security)
+        source = (DISK_SOURCE + CONNECT_SOURCE).encode()
+        tool("cc", "-shared", "-fPIC", "-x", "c", "-", "-o", root / "preload.so", input=source)
+        self.tls, self.token = tls_context(self.ca_file), (self.security / "admin.token").read_text().strip()
+        self.machines = {name: Machine(name, region, root, self.tls, self.token) for name, region in regions.items()}
+        self.balancer = Balancer(self.region(HOME))
+        self.callback(self.balancer.shutdown)
+
+    def bootstrap(self, founders):
+        for machine in self.machines.values():
+            machine.environment.update(
+                LD_PRELOAD=self.root / "preload.so", OURO_SECURITY_DIR=self.security / "nodes" / machine.name,
+                OURO_MEMORY_MIB=str(MEMORY_MIB), OURO_MEMTABLE_MIB=str(MEMTABLE_MIB))
+            if len(founders) > 1:
+                machine.arguments += [word for name in founders for word in ("--join", self.machines[name].peer)]
+                machine.arguments += ["--autopilot", "--bootstrap-expect", str(len(founders))]
+            self.supervise(machine)
+        for name in founders:
+            self.install(self.machines[name])
+        self.wait_ready(*self.running())
+        if len(founders) > 1:
+            self.insist("cluster", "autopilot", "on", f"down_after={DOWN_AFTER}s", f"stable_for={STABLE_FOR}s")
+
+    def supervise(self, machine):
+        what = f"{machine.name} keeps running"
+        self.callback(machine.unmount)
+        self.callback(machine.kill)
+        self.callback(Repeater(self.report, what, lambda: self.report.check(what, machine.supervise()), 1).stop)
+
+    def issue_certificate(self, machine):
+        with self.security_mutex:
+            self.local("security", "node", machine.name, "--host", machine.host, "--dir", self.security)
+
+    def install(self, machine):
+        """Starts a new node, with an empty volume and a new certificate."""
+        machine.wipe()
+        self.issue_certificate(machine)
+        machine.launch()
+
+    def region(self, name):
+        return [machine for machine in self.machines.values() if machine.region == name]
+
+    def running(self):
+        return [machine for machine in self.machines.values() if machine.process]
+
+    def contacts(self):
+        """The machines that the operator uses, best first."""
+        failing = {outage.subject for outage in self.outages if outage.ended > time.monotonic()}
+        return sorted(self.region(HOME), key=lambda each: (not each.process, each.name in failing, not each.serving))
+
+    @contextlib.contextmanager
+    def outage(self, subject):
+        outage = checks.Outage(subject, time.monotonic())
+        self.outages.append(outage)
+        yield
+        outage.ended = time.monotonic()
+
+    def flags(self):
+        return ["--node", ",".join(machine.url for machine in self.contacts() if machine.process),
+                "--ca-file", self.ca_file, "--token-file", self.security / "admin.token"]
+
+    def local(self, *words):
+        done = run_ouro(*words, timeout=WAIT_SECONDS_MAX)
+        if done.returncode:
+            output = (done.stdout + done.stderr).decode()[-1500:]
+            raise Failure(f"ouro {words[0]} {words[1]} exited with {done.returncode}: {output}")
+        return done.stdout.decode()
+
+    def admin(self, *words):
+        return self.local(*words, *self.flags())
+
+    def insist(self, *words):
+        """Repeats a command until it succeeds, because another event may be in its way."""
+        return self.retry(" ".join(map(str, words)), lambda: self.admin(*words))
+
+    def document(self, path):
+        return self.contacts()[0].request("GET", path).json()
+
+    def doctor(self):
+        return json.loads(run_ouro("doctor", "--json", *self.flags(), timeout=WAIT_SECONDS_MAX).stdout)
+
+    def add_user(self, name, aws=False):
+        """The user may use only the bucket of the same name."""
+        def send(method, path, **body):
+            return self.retry(path, lambda: self.contacts()[0].request(method, f"/v1/auth/{path}", json.dumps(body)))
+
+        verbs = ["read", "write", "delete", "list", "watch", "bucket_admin"]
+        send("PUT", f"roles/{name}", grants=[{"bucket": name, "verbs": verbs}, {"verbs": ["route"]}])
+        send("PUT", f"users/{name}", roles=[name])
+        self.credentials[name] = send("POST", "tokens", user=name, aws=aws).json()
+
+    def client(self, token=None, region=HOME):
+        """With two regions it does not discover the other, whose reads could miss its writes."""
+        return ouro.Client([machine.url for machine in self.region(region)], token=token or self.token,
+                           ca_file=self.ca_file, discover=len(self.regions) == 1)
+
+    def check_log(self, machine, expected=None):
+        self.report.check(f"{machine.name} keeps its data", checks.volume_is_intact(machine.new_log(), expected))
+
+    def retry(self, what, attempt):
+        """The result of attempt(), which is repeated after a failure for as long as the metadata keeps changing."""
+        began = progressed = time.monotonic()
+        epoch = self.epoch
+        while True:
+            try:
+                return attempt()
+            except (Failure, ouro.Error) as failure:
+                now = time.monotonic()
+                with contextlib.suppress(Failure):
+                    self.epoch = max(self.epoch, self.document(AUTOPILOT)["epoch"])
+                if self.epoch > epoch:
+                    epoch, progressed = self.epoch, now
+                if now - progressed > STALL_SECONDS or now - began > WAIT_SECONDS_MAX:
+                    raise Failure(f"not within {now - began:.0f} s: {what}: {failure}") from None
+                time.sleep(min(0.5 + (now - began) / 10, 3))
+
+    def wait(self, what, check):
+        """Waits until check() returns no problems."""
+        def attempt():
+            if problems := check():
+                raise Failure("; ".join(problems)[:3000])
+        self.retry(what, attempt)
+
+    def wait_ready(self, *machines):
+        for machine in machines:
+            self.wait(f"{machine.name} is ready", lambda: machine.unready("?quorum"))
+
+    def wait_reported(self, subject, pattern):
+        self.wait("doctor reports the fault", lambda: checks.doctor_reports(self.doctor(), subject, pattern))
+
+    def wait_redundant(self, strong_buckets=()):
+        self.wait("full redundancy returns", lambda: checks.redundancy(
+            [machine.name for machine in self.running()], self.document("/v1/cluster"), self.document(AUTOPILOT),
+            self.document("/v1/overview")["health"],
+            {bucket: self.document(f"/v1/shards/{bucket}") for bucket in strong_buckets}))

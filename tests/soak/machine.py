@@ -1,0 +1,111 @@
+"""One machine: its address, its volume, and a node under a supervisor."""
+import contextlib
+import http.client
+import pathlib
+import re
+import shutil
+import signal
+import threading
+
+import checks
+from harness import Node, Process, tool
+from report import Failure
+
+STOP_SECONDS = 60
+
+
+class Machine(Process):
+    """The data directory is a mount point. Any thread may use it."""
+
+    def __init__(self, name, region, root, tls, token):
+        super().__init__(name, root / name)
+        self.region, self.host = region, f"127.0.0.{10 + int(name[1:])}"
+        self.node = Node(name, self.host, self.node.port, tls, token)
+        self.url, self.peer = f"https://{self.host}:{self.node.port}", f"{self.host}:{self.node.port + 1}"
+        self.arguments[self.arguments.index("--loops") + 1] = str(checks.LOOPS)
+        self.volume, self.hanging = root / f"{name}.volume", root / f"{name}.hanging"
+        self.environment = {"OURO_BIND": self.host, "OURO_REGION": region, "HANGING": self.hanging,
+                            "FULL": root / f"{name}.full"}
+        self.mutex = threading.RLock()  # guards `process`
+        self.connections = threading.local()
+        self.serving = self.may_exit = False
+        self.peak_memory = self.log_position = 0
+        self.log.touch()
+        self.directory.mkdir(0o700)
+        self.volume.mkdir(0o700)
+        self.mount()
+
+    def mount(self):
+        tool("mount", "--bind", self.volume, self.directory)
+
+    def unmount(self):
+        tool("umount", "--lazy", self.directory)
+
+    def wipe(self):
+        for entry in self.directory.iterdir():
+            if entry.is_dir():
+                shutil.rmtree(entry)
+            else:
+                entry.unlink()
+
+    def kill(self):
+        with self.mutex:
+            self.stop(signal.SIGKILL)
+
+    def shut_down(self):
+        with self.mutex:
+            process, self.process = self.process, None
+        process.terminate()
+        if code := process.wait(STOP_SECONDS):
+            raise Failure(f"{self.name} exited with {code} at SIGTERM:\n{self.text()}")
+
+    def supervise(self):
+        """Runs the health check, and restarts a node that has exited. Returns the problem if it should not have."""
+        self.serving = not self.unready("?quorum")
+        with self.mutex:
+            if self.process is None:
+                return []
+            if (code := self.process.poll()) is None:
+                status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
+                for kib in re.findall(r"VmHWM:\s+(\d+)", status):
+                    self.peak_memory = max(self.peak_memory, int(kib) << 10)
+                return []
+            problems = [] if self.may_exit and code > 0 else [f"exit code {code}:\n{self.text()}"]
+            self.launch()
+            return problems
+
+    def request(self, method, path, body=None):
+        node = self.connections.node = getattr(self.connections, "node", None) or self.node.clone()
+        try:
+            response = node.ask(method, path, body)
+        except (OSError, http.client.HTTPException) as error:
+            raise Failure(f"{method} {path} on {self.name}: {error!r}") from None
+        if response.status >= 300:
+            raise Failure(f"{method} {path} on {self.name}: {response.status} {response.body[:600]}")
+        return response
+
+    def unready(self, query=""):
+        try:
+            self.request("GET", "/readyz" + query)
+            return []
+        except Failure as failure:
+            return [str(failure)]
+
+    def metric(self, series):
+        text = self.request("GET", "/metrics").body.decode()
+        return float(re.search(rf"^{re.escape(series)} (\S+)", text, re.M)[1])
+
+    def files(self, database):
+        """The status of each table file and value file."""
+        found = {}
+        for path in self.directory.glob(f"{database}/*"):
+            if path.suffix in (".sst", ".val"):
+                with contextlib.suppress(FileNotFoundError):  # a compaction has just deleted it
+                    found[path] = path.stat()
+        return found
+
+    def new_log(self):
+        """What the node has logged since the previous call."""
+        text = self.log.read_bytes()[self.log_position:]
+        self.log_position += len(text)
+        return text.decode(errors="replace")

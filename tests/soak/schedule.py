@@ -1,0 +1,92 @@
+"""What happens to which node and when, as a pure function of the seed."""
+import dataclasses
+import random
+
+ROUND_SECONDS = 75
+HOME, REMOTE = "eu", "us"
+DESTRUCTIVE = ("death", "wiped_volume", "late_volume", "flipped_bit")
+RESIZING = ("grow", "shrink")
+UNTARGETED = ("key_rotation", "full_quota", "region_cut")
+KINDS = (*DESTRUCTIVE, *RESIZING, *UNTARGETED, "hung_disk", "crash_loop", "cut", "rolling_restart")
+
+
+@dataclasses.dataclass(frozen=True)
+class Event:
+    kind: str
+    nodes: tuple
+    delay: int  # seconds from the start of its round
+    seconds: int  # the shortest duration of a fault that the soak ends
+    seed: int  # for the event's own choices
+
+    def __str__(self):
+        return " ".join((self.kind, *self.nodes))
+
+
+@dataclasses.dataclass(frozen=True)
+class Round:
+    """Events that overlap. A round starts only once redundancy has returned after the previous one."""
+    start: int  # its earliest second
+    shards: int  # to which the growing bucket is raised at the start
+    events: tuple
+
+
+@dataclasses.dataclass(frozen=True)
+class Schedule:
+    regions: dict  # of all machines, by name
+    founders: tuple
+    rounds: tuple
+
+
+def may_overlap(one, other):
+    return one != other and not any(one in group and other in group for group in (DESTRUCTIVE, RESIZING))
+
+
+def pairs(rng, kinds):
+    """Deals from a shuffled deck, so that all kinds occur about equally often. One without a partner occurs alone."""
+    deck = []
+    while True:
+        if not deck or not any(may_overlap(deck[0], kind) for kind in deck):
+            deck += rng.sample(kinds, len(kinds))
+        first = deck.pop(0)
+        second = next((kind for kind in deck if may_overlap(first, kind)), None)
+        if second:
+            deck.remove(second)
+        yield [first, second] if second else [first]
+
+
+def assign_nodes(rng, kinds, regions, members):
+    """Returns a round's events, no two of which share a node, and the members afterwards."""
+    events, free = [], list(members)
+    spare = [name for name in regions if name not in members]
+    delays = rng.sample([0, rng.randint(0, 5)], 2)
+    for kind in sorted(kinds, key=KINDS.index):  # a rolling restart is last, and takes the nodes that are left
+        if kind in RESIZING:
+            kind = "grow" if spare else "shrink"
+        if kind in UNTARGETED:
+            nodes = []
+        elif kind == "grow":
+            nodes = spare
+        elif kind == "rolling_restart":
+            nodes = rng.sample(free, len(free))
+        else:  # the remote region has only as many nodes as replicas, so it cannot lose one
+            nodes = [rng.choice([name for name in free if regions[name] == HOME or kind not in ("death", "shrink")])]
+        if kind in RESIZING:
+            members = sorted(set(members) ^ set(nodes))
+        free = [name for name in free if name not in nodes]
+        events.append(Event(kind, tuple(nodes), delays.pop(), rng.randint(10, 35), rng.getrandbits(32)))
+    return tuple(events), members
+
+
+def draw(seed, seconds, kinds=KINDS, shards=64):
+    """Odd seeds have one region, and even seeds two. One machine is a spare, so the cluster grows before it shrinks."""
+    rng = random.Random(seed)
+    layout = [HOME] * 5 if seed % 2 else [HOME] * 4 + [REMOTE] * 3
+    regions = {f"n{number}": region for number, region in enumerate([*layout, HOME], 1)}
+    founders = members = tuple(regions)[:-1]
+    kinds = ["cut" if kind == "region_cut" and REMOTE not in layout else kind for kind in kinds]
+    count, doublings, rounds = max(seconds // ROUND_SECONDS, 1), shards.bit_length() - 1, []
+    for number, pair in zip(range(count), pairs(rng, kinds)):
+        events, members = assign_nodes(rng, pair, regions, members)
+        remaining = doublings * (count - 1 - number) // count
+        rounds.append(Round(number * ROUND_SECONDS, shards >> remaining, events))
+    return Schedule(regions, founders, tuple(rounds))

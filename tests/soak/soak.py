@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+"""One production cluster of real processes meets overlapping faults while applications use every feature.
+
+The exit code is 1 if a check fails; the logs and the data are then kept. tests/soak/README.md has the details."""
+import argparse
+import os
+import pathlib
+import random
+import shutil
+import signal
+import sys
+import tempfile
+
+import applications
+import network
+import pending
+import schedule
+from deployment import Deployment
+from harness import ROOT
+from report import Report
+from scenario import Scenario
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="if even, two regions (random)")
+    parser.add_argument("--seconds", type=int, default=900, help=f"one round for every {schedule.ROUND_SECONDS} (900)")
+    parser.add_argument("--events", nargs="+", choices=schedule.KINDS, default=schedule.KINDS, metavar="KIND",
+                        help=f"draw only these of: {', '.join(schedule.KINDS)}")
+    parser.add_argument("--applications", nargs="+", choices=applications.ALL, default=applications.ALL,
+                        metavar="NAME", help=f"run only these of: {', '.join(applications.ALL)}")
+    parser.add_argument("--rate", type=float, default=3, help="the most writes per second of each application (3)")
+    parser.add_argument("--data-mib", type=int, default=96, help="loaded before the first round (96)")
+    parser.add_argument("--shards", type=int, default=64, choices=[1 << power for power in range(7)],
+                        help="to which the bank grows (64)")
+    parser.add_argument("--no-pauses", action="store_true", help="start each round as soon as the last has healed")
+    parser.add_argument("--pending", nargs="+", choices=pending.DISABLED, default=(), help="also run these checks")
+    parser.add_argument("--dry-run", action="store_true", help="only print the schedule")
+    parser.add_argument("--keep", action="store_true", help="keep the logs and the data of a run that passes")
+    options = parser.parse_args()
+    if min(options.seconds, options.rate, options.data_mib) <= 0:
+        parser.error("--seconds, --rate and --data-mib must be positive")
+    return options
+
+
+def print_schedule(seed, plan):
+    print(f"seed {seed}:", ", ".join(f"{name} in {plan.regions[name]}" for name in plan.founders))
+    for each in plan.rounds:
+        print(f"{each.start:5} s  {each.shards:2} shards  {' + '.join(map(str, each.events))}")
+
+
+def main():
+    options = parse_options()
+    plan = schedule.draw(options.seed, options.seconds, options.events, options.shards)
+    if options.dry_run:
+        print_schedule(options.seed, plan)
+        return 0
+    if not (ROOT / "clients/typescript/dist").exists():
+        sys.exit("the TypeScript client is not built: run npm ci in clients/typescript")
+    network.enter_namespaces()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # the first process of a namespace would ignore it
+    print_schedule(options.seed, plan)
+    root, report = pathlib.Path(tempfile.mkdtemp(prefix="ouro-soak-")), Report()
+    report.say(f"logs and data are in {root}")
+    skipped = pending.skipped(options.pending)
+    with Deployment(root / "cluster", plan.regions, report, skipped) as cluster:
+        report.guard("the soak runs to its end", Scenario(cluster, plan, options).run)
+    for text in (*skipped.values(), *pending.UNWRITTEN):
+        print("skipped:", text)
+    report.say(f"{sum(os.times()[:4]):.0f} s of CPU")
+    if report.failures:
+        print(f"FAILED with --seed {options.seed}: {'; '.join(dict.fromkeys(report.failures))}\nsee {root}")
+        return 1
+    if not options.keep:
+        shutil.rmtree(root)
+    print("passed")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,147 @@
+"""The soak's schedule and checks, without a cluster. Each check gets a case that passes and one that fails."""
+import contextlib
+import io
+import unittest
+
+import checks
+import schedule
+from checks import MIB, Call, Outage
+from ledger import EXPIRY_SLACK, Counters, Read, Registers
+from report import Repeater, Report
+
+
+class Schedules(unittest.TestCase):
+    plans = [schedule.draw(seed, 900) for seed in range(200)]
+
+    def test_the_seed_determines_the_schedule(self):
+        self.assertEqual(schedule.draw(7, 900), self.plans[7])
+        self.assertNotEqual(self.plans[5], self.plans[7])
+
+    def test_a_full_run_has_every_event_and_every_doubling(self):
+        for seed, plan in enumerate(self.plans):
+            kinds = {event.kind for each in plan.rounds for event in each.events}
+            self.assertEqual(set(schedule.KINDS) - kinds, {"region_cut"} if seed % 2 else set())
+            self.assertEqual([each.shards for each in plan.rounds[::2]], [2, 4, 8, 16, 32, 64])
+
+    def test_two_events_overlap_on_different_nodes_and_at_most_one_destroys_data(self):
+        for one, other in (each.events for plan in self.plans for each in plan.rounds):
+            self.assertFalse(set(one.nodes) & set(other.nodes))
+            self.assertFalse({one.kind, other.kind} <= set(schedule.DESTRUCTIVE))
+
+    def test_events_strike_members_and_the_cluster_keeps_its_size(self):
+        for plan in self.plans:
+            members = set(plan.founders)
+            for each in plan.rounds:
+                for event in each.events:
+                    self.assertEqual(set(event.nodes) <= members, event.kind != "grow")
+                members ^= {event.nodes[0] for event in each.events if event.kind in schedule.RESIZING}
+                self.assertGreaterEqual(len(members), len(plan.founders))
+
+    def test_an_event_without_a_partner_occurs_alone(self):
+        rounds = schedule.draw(1, 300, ["death", "late_volume"]).rounds
+        self.assertEqual([len(each.events) for each in rounds], [1] * 4)
+
+
+class Ledgers(unittest.TestCase):
+    def written(self, ledger, *values, ttl=None):
+        """Writes the key k from second 10 to 11, from 20 to 21, and so on."""
+        for number, value in enumerate(values, 1):
+            ledger.begin("k", value, 10 * number, ttl).acknowledged = 10 * number + 1
+        return ledger
+
+    def assert_accepts(self, ledger, expected, read=Read(50, 51)):
+        candidates = [None, *range(-9, 10)]
+        self.assertEqual([value for value in candidates
+                          if not ledger.check({} if value is None else {"k": [value]}, read)], expected)
+
+    def test_lost_stale_and_resurrected_values_fail(self):
+        self.assert_accepts(self.written(Registers(), 1, 2), [2])
+        self.assert_accepts(self.written(Registers(), 1, None), [None])
+
+    def test_a_stale_sibling_and_an_invented_key_fail(self):
+        self.assertTrue(self.written(Registers(), 1, 2).check({"k": [1, 2]}, Read(50, 51)))
+        self.assert_accepts(Registers(), [None])
+
+    def test_a_backup_may_have_only_the_values_of_its_interval(self):
+        self.assert_accepts(self.written(Registers(), 1, 2, 3, 4), [2, 3], Read(25, 35, restored=99))
+
+    def test_an_unknown_write_may_appear_and_a_rejected_one_may_not(self):
+        ledger = self.written(Registers(), 1)
+        ledger.begin("k", 2, 20)
+        ledger.begin("k", 3, 30).rejected = True
+        self.assert_accepts(ledger, [1, 2])
+
+    def test_early_and_late_expiry_fail(self):
+        ledger = self.written(Registers(), 1, ttl=100)
+        self.assert_accepts(ledger, [1])
+        self.assert_accepts(ledger, [None, 1], Read(50, 51, restored=120))
+        self.assert_accepts(ledger, [None], Read(120 + EXPIRY_SLACK, 999))
+
+    def test_lost_and_repeated_adds_fail(self):
+        ledger = self.written(Counters(), 5, -2)
+        self.assert_accepts(ledger, [3])
+        ledger.begin("k", 1, 30)
+        ledger.begin("k", -1, 40)
+        self.assert_accepts(ledger, [2, 3, 4])
+
+
+class Checks(unittest.TestCase):
+    def assert_separates(self, check, good, *bad):
+        self.assertEqual(check(good), [])
+        for each in bad:
+            self.assertTrue(check(each), each)
+
+    def test_a_failed_or_slow_call_fails(self):
+        self.assert_separates(lambda call: checks.availability(call, []),
+                              Call("put", 0, 30), Call("put", 0, 1, "refused"), Call("put", 0, 36))
+
+    def test_only_two_outages_at_once_excuse_a_call(self):
+        first = Outage("n1", 0, 15)
+        self.assert_separates(lambda other: checks.availability(Call("put", 10, 20, "refused"), [first, other]),
+                              Outage("n2", 12), Outage("n1", 12), Outage("n2", 16), Outage("n2", 0, 9))
+
+    def test_a_mirror_that_differs_fails(self):
+        self.assert_separates(lambda copy: checks.same_contents(copy, {"a": [1]}),
+                              {"a": [1]}, {}, {"a": [2]}, {"a": [1], "b": [1]})
+
+    def test_half_a_transfer_fails(self):
+        self.assert_separates(checks.balanced, {"a": [5], "b": [-5]}, {"a": [5]})
+
+    def test_memory_and_disk_beyond_their_bounds_fail(self):
+        self.assert_separates(lambda mib: checks.memory(mib * MIB, 200 * MIB, 16), 404, 405)
+        self.assert_separates(lambda mib: checks.disk([mib * MIB] * 3, 100 * MIB, 4), 216, 217)
+
+    def test_every_lack_of_redundancy_fails(self):
+        member = {"name": "n1", "status": "active", "reachable": True}
+        healthy = {"members": [member], "change": None, "out": [], "waiting": [], "refusals": [], "status": "healthy",
+                   "sentence": "", "shards": [{"state": "ok"}]}
+
+        def check(changes):
+            fields = {**healthy, **changes}
+            return checks.redundancy(["n1"], fields, fields, fields, {"bank": fields})
+
+        self.assert_separates(check, {}, {"members": []}, {"members": [member, {**member, "name": "old-1"}]},
+                              {"members": [{**member, "reachable": False}]}, {"status": "degraded"},
+                              {"shards": [{"state": "incoming"}]},
+                              *({field: ["x"]} for field in ("change", "out", "waiting", "refusals", "growth")))
+
+    def test_a_doctor_that_says_too_much_or_too_little_fails(self):
+        down = {"grade": "warning", "what": "n1 is down", "code": "node_down"}
+        self.assert_separates(checks.doctor_is_silent, [{**down, "grade": "ok"}], [down])
+        self.assert_separates(lambda changes: checks.doctor_reports([{**down, **changes}], "n1", "node_down"),
+                              {}, {"grade": "ok"}, {"what": "n12 is down"}, {"code": "node_slow"})
+
+    def test_a_volume_that_is_unexpectedly_corrupt_or_empty_fails(self):
+        corrupt, empty = 'msg="database is corrupt; repairing it"', 'msg="node has a fault" code=replacing'
+        self.assert_separates(checks.volume_is_intact, 'msg="node started"', corrupt, empty)
+        self.assert_separates(lambda log: checks.volume_is_intact(log, checks.EMPTY), empty, corrupt)
+
+    def test_an_exception_in_a_thread_fails_the_run(self):
+        report = Report()
+        with contextlib.redirect_stdout(io.StringIO()):
+            Repeater(report, "division", lambda: 1 / 0, 0).stop()
+        self.assertEqual(report.failures, ["division"])
+
+
+if __name__ == "__main__":
+    unittest.main()

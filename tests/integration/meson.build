@@ -153,7 +153,7 @@ foreach name : core_tests
 endforeach
 foreach name, case : core_cases
   test(name + '_core_test', python, args: ['-B', files(name + '_test.py'), case],
-    depends: core_programs, suite: ['integration', 'core'], kwargs: integration)
+    depends: core_programs, suite: ['integration', 'core'], is_parallel: name not in exclusive_tests, kwargs: integration)
 endforeach
 foreach name : other_tests + exclusive_tests
   test(name + '_test', python,

@@ -34,7 +34,7 @@ bool is_written_by_deletes(engine::TableId table, std::string_view value) {
   return object && std::ranges::all_of(object->live, &kv::Sibling::removed);
 }
 
-Result<std::unique_ptr<FileLock>> create_and_pin(FileSystem& files, const std::string& directory) {
+Status ensure_durable_directory(FileSystem& files, const std::string& directory) {
   if (const Status made = files.create_directory(directory); !made) return made.error();
   // The directory's own name must last as long as what is acknowledged inside of it.
   // A parent that this user may not read, or that does not support fsync, is the operator's.
@@ -42,7 +42,7 @@ Result<std::unique_ptr<FileLock>> create_and_pin(FileSystem& files, const std::s
       !synced && synced.error().code != ErrorCode::denied &&
       synced.error().code != ErrorCode::invalid_argument)
     return synced.error();
-  return files.pin_directory(directory);
+  return {};
 }
 
 /// Checks the keys of all databases before any is opened, so that a wrong key changes nothing.
@@ -52,13 +52,18 @@ Status unlock_storage(Storage& storage, World& world, const NodeConfig& config,
   Result<std::shared_ptr<const Keyring>> keys = std::make_shared<const Keyring>();
   if (config.load_master_keys) keys = config.load_master_keys();
   if (!keys) return keys.error();
-  auto pin = create_and_pin(world.files(), config.directory);
+  const bool is_new = !world.files().exists(config.directory);
+  if (is_new)
+    if (Status made = ensure_durable_directory(world.files(), config.directory); !made) return made;
+  auto pin = world.files().pin_directory(config.directory);
   if (!pin) return pin.error();
   storage.pin = std::move(*pin);
   if (prepare)
     if (Status prepared = prepare(); !prepared) return prepared;
   if (Status checked = check_node_keys(world.files(), config.directory, **keys); !checked)
     return checked;
+  if (!is_new)
+    if (Status kept = ensure_durable_directory(world.files(), config.directory); !kept) return kept;
   if (!config.load_master_keys) return {};
   storage.encrypted = std::make_shared<engine::EncryptedFileSystem>(world.files(), *std::move(keys),
                                                                     world.loop(0).random());

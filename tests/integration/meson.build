@@ -168,4 +168,4 @@ test('soak_test', python, args: ['-B', files('../soak/soak_test.py')],
 
 # Every change of a cluster while clients write: nothing may be lost, or fail for good.
 test('churn_test', python, args: ['-B', files('../../bench/churn.py'), '--quick'],
-  depends: ouro, suite: 'integration', kwargs: integration)
+  depends: ouro, suite: ['integration', 'exclusive'], is_parallel: false, kwargs: integration)

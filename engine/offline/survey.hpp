@@ -84,7 +84,7 @@ struct Survey {
 Result<Survey> survey_directory(FileSystem& files, const SurveyQuestion& question);
 
 /// Error not_found or denied unless `directory` holds files of a database that nobody has open. The
-/// result pins the directory, and holds its lock file. Without one, nobody can have it open.
+/// result pins the directory, and holds its lock file. Without one, it cannot be open.
 Result<std::unique_ptr<FileLock>> lock_database(FileSystem& files, const std::string& directory);
 
 }  // namespace ouro::engine

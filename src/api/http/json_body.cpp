@@ -39,7 +39,7 @@ std::optional<std::string> patch_warning(std::string_view patch) {
   constexpr std::size_t none = std::string_view::npos;
   if (patch.find('.') == none && patch.find('$') == none) return std::nullopt;
   JsonTree tree;
-  if (parse_json_body(tree, patch, {})) return std::nullopt;  // whoever applies it validates it
+  if (parse_json_body(tree, patch, {})) return std::nullopt;  // validated when it is applied
   std::optional<std::string> warning;
   std::string buffer;
   tree.for_each_child(JsonTree::root, [&](JsonTree::Node member) {

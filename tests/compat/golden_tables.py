@@ -66,7 +66,8 @@ def held_by_clients(node: Server) -> dict[str, Any]:
 
 def assert_written(test: unittest.TestCase, node: Server, places: Sequence[str]) -> None:
     """Checks the definitions, and what write() wrote."""
-    servers.wait_until_available([node], "dynamodb")
+    # The tokens of stored transactions have expired, which blocks snapshots for two minutes after a start.
+    servers.wait_until_available([node], "dynamodb", scan=f"prefix={EMPTY}")
     test.assertEqual(call(node, "ListTables")["TableNames"], [EMPTY, ORDERS, UPDATED])
     test.assertEqual(call(node, "DescribeTimeToLive", TableName=ORDERS)["TimeToLiveDescription"],
                      {"TimeToLiveStatus": "ENABLED", "AttributeName": "expires"})

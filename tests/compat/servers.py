@@ -12,7 +12,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
@@ -33,13 +32,7 @@ free_ports, main = cluster.free_ports, cluster.main
 
 
 def wait_until(holds, what, seconds=WAIT_SECONDS, interval=0.1):
-    """Polls `holds` and returns its first true result. `what` may be a function."""
-    end = time.monotonic() + seconds
-    while not (result := holds()):
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {seconds} s: {what() if callable(what) else what}")
-        time.sleep(interval)
-    return result
+    return cluster.wait_until(holds, seconds, what, interval)
 
 
 def run(binary, *arguments, cwd=None, stdin=b"", **environment):
@@ -228,10 +221,10 @@ def start_cluster(add_cleanup, names, binary, is_secure=False):
     return nodes
 
 
-def wait_until_available(servers, strong_bucket):
+def wait_until_available(servers, strong_bucket, scan="snapshot=1"):
     """Waits until every shard of a strong bucket serves through each server."""
     for server in servers:
-        wait_until(lambda: server.ask("GET", f"/v1/kv/{strong_bucket}?limit=1&snapshot=1").status == 200,
+        wait_until(lambda: server.ask("GET", f"/v1/kv/{strong_bucket}?limit=1&{scan}").status == 200,
                    lambda: f"{strong_bucket} is available on {server.name}\n{server.log_tail()}")
 
 

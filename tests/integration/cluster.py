@@ -217,15 +217,19 @@ def slowdown():
     return min(max(1, (runnable - 1) / len(os.sched_getaffinity(0))), SLOWDOWN_MAX)
 
 
-def wait_until(holds, seconds, what):
-    """`seconds` are those of an idle machine: while threads wait for a core, they pass more slowly."""
+def wait_until(holds, seconds, what, interval=0.02):
+    """Polls `holds` and returns its first true result. `what` may be a function.
+
+    `seconds` are those of an idle machine: while threads wait for a core, they pass more slowly.
+    """
     left, last = seconds, time.monotonic()
-    while not holds():
+    while not (result := holds()):
         now = time.monotonic()
         left, last = left - (now - last) / slowdown(), now
         if left < 0:
-            raise AssertionError(f"not within {seconds} s: {what}")
-        time.sleep(0.02)
+            raise AssertionError(f"not within {seconds} s: {what() if callable(what) else what}")
+        time.sleep(interval)
+    return result
 
 
 class Process:

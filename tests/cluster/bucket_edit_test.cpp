@@ -81,6 +81,16 @@ TEST_CASE("an edit is rejected if its bucket has changed since it was derived") 
   CHECK(cluster::apply(state, command()).has_value());
 }
 
+TEST_CASE("an edit of the defaults is rejected if they have changed since it was derived") {
+  State state = founded_at(6, 3);
+  SetDefaults first{state.defaults, defaults_basis(state)}, second = first;
+  first.properties.ttl_seconds = 5;
+  second.properties.siblings_max = 5;
+  CHECK(!check_level(logged(first), 5).has_value());
+  done(state, logged(first).body);
+  CHECK(refused(state, logged(second).body).code == ErrorCode::stale_epoch);
+}
+
 TEST_CASE("an edit does not bring back a user that was deleted since it was derived") {
   State state = founded_at(6, 3);
   ChangeAccess edit, removal;

@@ -63,6 +63,22 @@ class Properties(Users, ClusterTest):
                         self.expect(200, patch.result())
                     self.assert_has(self.change("PATCH", path), **dict.fromkeys(names, value))
 
+    def test_concurrent_changes_of_the_defaults_lose_no_update(self):
+        names = ("ttl", "siblings_max", "value_max")
+
+        def defaults():
+            present = self.change("PUT", "/v1/buckets", defaults={}).json()["defaults"]
+            return {name: present[name] for name in names}
+
+        self.addCleanup(self.change, "PUT", "/v1/buckets", defaults=defaults())
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for value in range(10, 18):
+                puts = [pool.submit(send, node, "PUT", "/v1/buckets", {"defaults": {name: value}})
+                        for node, name in zip(self.cluster.nodes, names)]
+                for put in puts:
+                    self.expect(200, put.result())
+                self.assertEqual(defaults(), dict.fromkeys(names, value))
+
     def test_the_commands_send_only_what_changes(self):
         self.change("PUT", "/v1/auth/users/typed", 201, roles=["monitor"])
         for kind, word, name, path in (("bucket", "ttl=7", "ttl", "/v1/buckets/typed"),

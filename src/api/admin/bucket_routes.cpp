@@ -293,6 +293,22 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
       json_response(call.asked, bucket_json(*state, call.name.bucket), creates ? 201 : 200), risks);
 }
 
+Task<Checked<HttpResponse>> configure_defaults(const Call& call, EditMethod /*method*/) {
+  const auto state = call.services.administration.state();
+  Checked<cluster::BucketProperties> wanted = parse_defaults(call.request.body.view(), *state);
+  if (!wanted) co_return wanted.error();
+  cluster::CommandBody command = cluster::SetDefaults{*wanted, cluster::defaults_basis(*state)};
+  const std::vector<std::string> risks = risks_of(call.services, command);
+  if (wants_warnings(call)) co_return *warnings_response(call, risks);
+  const Checked<bool> dry_run = wants_plan(call);
+  if (!dry_run) co_return dry_run.error();
+  cluster::BucketEdit edit{.properties = *std::move(wanted)};
+  if (*dry_run) co_return co_await plan_bucket(call, std::move(edit), risks);
+  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
+  if (!applied) co_return bucket_change_problem(applied.error());
+  co_return with_warnings(get_buckets(call), risks);
+}
+
 }  // namespace
 
 Task<Status> create_strong_bucket(const Call& call, cluster::BucketProperties properties,
@@ -325,19 +341,7 @@ HttpResponse get_bucket(const Call& call) {
 }
 
 Task<HttpResponse> put_defaults(Call call) {
-  const auto state = call.services.administration.state();
-  Checked<cluster::BucketProperties> wanted = parse_defaults(call.request.body.view(), *state);
-  if (!wanted) co_return problem_response(wanted.error(), call.asked);
-  cluster::CommandBody command = cluster::SetDefaults{*wanted};
-  const std::vector<std::string> risks = risks_of(call.services, command);
-  if (wants_warnings(call)) co_return *warnings_response(call, risks);
-  const Checked<bool> dry_run = wants_plan(call);
-  if (!dry_run) co_return problem_response(dry_run.error(), call.asked);
-  cluster::BucketEdit edit{.properties = *std::move(wanted)};
-  if (*dry_run) co_return co_await plan_bucket(call, std::move(edit), risks);
-  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
-  if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
-  co_return with_warnings(get_buckets(call), risks);
+  return edit_properties(std::move(call), configure_defaults);
 }
 
 Task<HttpResponse> put_bucket(Call call) {

@@ -47,7 +47,10 @@ void fields(auto& io, SetBucket& v) {
   if (io.trailing(v.basis != 0)) io(fixed_width(v.basis));
 }
 void fields(auto& io, DropBucket& v) { io(bucket_name_field(v.name)); }
-void fields(auto& io, SetDefaults& v) { io(v.properties); }
+void fields(auto& io, SetDefaults& v) {
+  io(v.properties);
+  if (io.trailing(v.basis != 0)) io(fixed_width(v.basis));
+}
 void fields(auto& io, DoubleArcs& v) { io(v.arcs); }
 void fields(auto& io, SetFeatureLevel& v) { io(v.level); }
 void fields(auto& /*io*/, SealBoots& /*v*/) {}

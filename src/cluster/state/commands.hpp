@@ -154,6 +154,7 @@ struct DropBucket {
 /// that follows the defaults, in one topology change.
 struct SetDefaults {
   BucketProperties properties;
+  std::uint64_t basis = 0;  ///< See edit_basis.hpp.
 };
 
 /// Cuts every arc in two, of the same owner: nothing moves.

@@ -20,6 +20,7 @@ std::uint64_t present_basis(const State& state, const CommandBody& command) {
     return bucket_basis(state, set->name);
   if (const auto* const create = std::get_if<CreateStrong>(&command))
     return bucket_basis(state, create->name);
+  if (std::holds_alternative<SetDefaults>(command)) return defaults_basis(state);
   return users_basis(state, std::get<ChangeAccess>(command));
 }
 
@@ -27,6 +28,10 @@ std::uint64_t present_basis(const State& state, const CommandBody& command) {
 
 std::uint64_t bucket_basis(const State& state, std::string_view name) {
   return basis_from(state, encode_fields(bucket(state, name)));
+}
+
+std::uint64_t defaults_basis(const State& state) {
+  return basis_from(state, encode_fields(state.defaults));
 }
 
 std::uint64_t users_basis(const State& state, const ChangeAccess& change) {
@@ -40,6 +45,7 @@ std::uint64_t users_basis(const State& state, const ChangeAccess& change) {
 std::uint64_t basis_in(const CommandBody& command) {
   if (const auto* const set = std::get_if<SetBucket>(&command)) return set->basis;
   if (const auto* const create = std::get_if<CreateStrong>(&command)) return create->basis;
+  if (const auto* const set = std::get_if<SetDefaults>(&command)) return set->basis;
   const auto* const change = std::get_if<ChangeAccess>(&command);
   return change != nullptr ? change->basis : 0;
 }

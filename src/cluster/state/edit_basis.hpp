@@ -10,8 +10,9 @@
 
 namespace ouro::cluster {
 
-/// Both return 0, which is no condition, exactly if the cluster lacks Feature::property_patches.
+/// These return 0, which is no condition, exactly if the cluster lacks Feature::property_patches.
 std::uint64_t bucket_basis(const State& state, std::string_view name);
+std::uint64_t defaults_basis(const State& state);
 /// Of the users that `change` names, whether they exist or not.
 std::uint64_t users_basis(const State& state, const ChangeAccess& change);
 

@@ -172,6 +172,8 @@ enum class Feature : std::uint16_t {
   identity_v7 = 600,
   /// Nodes look up idempotency records in each other's archives, which keep the amounts of adds.
   archive_lookups,
+  /// The replicas and the leaders of each strong bucket are balanced, and then their totals.
+  bucket_balance,
   /// Unique indexes reject values that they cannot check, and mark the stored keys that have them.
   unchecked_keys,
   /// A change of a bucket or a user can require that nothing else has changed it.

@@ -98,6 +98,36 @@ TEST_CASE("three more nodes halve the load of the busiest, and the change waits 
   CHECK(state.strong.at("b") == before);
 }
 
+void join_one_node(State& state) {
+  Join joining = join(50, "new");
+  joining.registration.features.max = state.feature_level;
+  done(state, joining);
+  done(state, plan(state));
+}
+
+TEST_CASE("from level 6, a new node takes its share of each bucket", "[bucket_balance]") {
+  for (const unsigned level : {5U, 6U}) {
+    State state = founded_at(level, 3);
+    create_strong_bucket(state, "orders", strong_properties(8));
+    for (int number = 0; number < 24; ++number)
+      create_strong_bucket(state, "locks" + std::to_string(number), strong_properties(1));
+    join_one_node(state);
+    CHECK(busiest(state.strong.at("orders")).first == (level == 6 ? 6U : 8U));
+    if (level == 6) CHECK(busiest(state.strong.at("orders")).second == 2);
+    CHECK(most_shard_replicas(state) == 24);
+  }
+}
+
+TEST_CASE("large and small buckets are spread by weight", "[bucket_balance]") {
+  State state = founded_at(6, 3);
+  state.table.seats.at(NodeId(1)).weight *= 2;
+  for (int number = 0; number < 16; ++number)
+    create_strong_bucket(state, "small" + std::to_string(number), strong_properties(1, 1));
+  CHECK(most_shard_replicas(state) == 8);
+  create_strong_bucket(state, "large", strong_properties(32, 1));
+  CHECK(busiest(state.strong.at("large")).first == 16);
+}
+
 TEST_CASE("the voters of a shard are in different zones") {
   Founding six = founding(6);
   for (Founder& founder : six.founders)

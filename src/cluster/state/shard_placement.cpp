@@ -1,8 +1,11 @@
 #include "cluster/state/shard_placement.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/state/layouts.hpp"
 
 #include <algorithm>
+#include <array>
+#include <compare>
 #include <cstdint>
 #include <optional>
 #include <tuple>
@@ -24,76 +27,131 @@ NodeList ascending(NodeList nodes) {
   return nodes;
 }
 
-/// Greedy placement. Every move strictly improves the zone spread or the balance, so it ends.
+/// What the balancer evens out. It indexes ShardCounts.
+enum ShardRole : std::uint8_t { as_replica, as_leader };
+using ShardCounts = std::array<std::uint64_t, 2>;
+
+/// An active bucket, and what each node has of it.
+struct BucketSpread {
+  StrongBucket* bucket = nullptr;
+  Layout layout{};
+  std::optional<RegionId> home{};
+  std::map<NodeId, ShardCounts> counts{};
+};
+
+struct ShardChoice {
+  ShardPlacement* shard;
+  BucketSpread* spread;
+  NodeList wanted;
+};
+
+/// The cost of a node's last replica or leader of a bucket. It rises with each that the node gets.
+struct PlacementCost {
+  /// Relative to the node's share of the bucket. The totals alone decide which nodes round their
+  /// share up; otherwise all small buckets would go to the nodes with the most weight.
+  enum class Share : std::uint8_t { within, rounded_up, exceeded };
+
+  Share share = Share::rounded_up;
+  std::uint64_t of_bucket = 0;
+  std::uint64_t total = 0;
+  std::uint64_t weight = 1;
+
+  [[nodiscard]] std::strong_ordering compare_in_bucket(const PlacementCost& other) const {
+    if (share != other.share || share == Share::rounded_up) return share <=> other.share;
+    return of_bucket * other.weight <=> other.of_bucket * weight;
+  }
+  bool operator<(const PlacementCost& other) const {
+    const std::strong_ordering order = compare_in_bucket(other);
+    return std::is_eq(order) ? total * other.weight < other.total * weight : std::is_lt(order);
+  }
+};
+
+/// Greedy placement. Its goals are the zone spread, the balance of each bucket, and that of the
+/// totals. Every move improves one of them and harms no earlier one, so it ends.
 class ShardBalancer {
  public:
-  explicit ShardBalancer(const State& state) {
-    for (const auto& [node, seat] : (state.change ? state.change->target : state.table).seats)
-      if (!state.members.at(node).lost && seat.weight > 0) nodes_[node].seat = &seat;
+  /// The last goal that justifies a move.
+  enum class Goal : bool { bucket, total };
+
+  ShardBalancer(const State& state, bool by_bucket) : by_bucket_(by_bucket) {
+    for (const auto& [node, seat] : (state.change ? state.change->target : state.table).seats) {
+      if (state.members.at(node).lost || seat.weight == 0) continue;
+      nodes_[node].seat = &seat;
+      weights_[seat.region] += seat.weight;
+    }
   }
 
-  /// Counts the members of `list` that stay, and removes the others.
-  void keep(NodeList& list, const Layout& layout) {
+  /// Counts the members that stay, and removes the others.
+  void keep(ShardChoice& choice) {
+    const Layout& layout = choice.spread->layout;
     NodeList kept;
-    for (const NodeId node : list) {
+    for (const NodeId node : choice.wanted) {
       if (!nodes_.contains(node)) continue;
       const auto part = std::ranges::find(layout, region(node), &RegionReplicas::region);
       if (part == layout.end() || count_in(kept, part->region) >= part->n) continue;
       kept.push_back(node);
-      ++nodes_.at(node).replicas;
+      add(*choice.spread, as_replica, node);
     }
-    list = std::move(kept);
+    choice.wanted = std::move(kept);
   }
 
-  void fill(NodeList& list, const Layout& layout) {
-    for (const RegionReplicas& part : layout) {
-      while (count_in(list, part.region) < part.n) {
-        const std::optional<NodeId> best = best_addition(list, part.region);
+  void fill(ShardChoice& choice) {
+    BucketSpread& spread = *choice.spread;
+    for (const RegionReplicas& part : spread.layout) {
+      while (count_in(choice.wanted, part.region) < part.n) {
+        const std::optional<NodeId> best = best_addition(spread, choice.wanted, part.region);
         if (!best) break;
-        list.push_back(*best);
-        ++nodes_.at(*best).replicas;
+        choice.wanted.push_back(*best);
+        add(spread, as_replica, *best);
       }
     }
   }
 
   /// Replaces at most one member: the most loaded one that has a better substitute.
-  bool improve(NodeList& list) {
-    NodeList by_load = list;
-    std::ranges::stable_sort(
-        by_load, [this](NodeId a, NodeId b) { return lighter(&Load::replicas, b, 0, a, 0); });
+  bool improve(ShardChoice& choice, Goal goal) {
+    BucketSpread& spread = *choice.spread;
+    NodeList by_load = choice.wanted;
+    std::ranges::stable_sort(by_load, [&](NodeId a, NodeId b) {
+      return cost(spread, as_replica, b, 0) < cost(spread, as_replica, a, 0);
+    });
     for (const NodeId member : by_load) {
-      NodeList rest = list;
+      NodeList rest = choice.wanted;
       std::erase(rest, member);
-      const std::optional<NodeId> best = best_addition(rest, region(member), member);
+      const std::optional<NodeId> best = best_addition(spread, rest, region(member), member);
       if (!best) continue;
+      const PlacementCost saved = cost(spread, as_replica, member, 0);
+      const PlacementCost added = cost(spread, as_replica, *best, 1);
+      const bool evens =
+          goal == Goal::total ? added < saved : std::is_lt(added.compare_in_bucket(saved));
       const std::size_t before = in_zone_of(rest, member), after = in_zone_of(rest, *best);
-      if (after > before || (after == before && !lighter(&Load::replicas, *best, 1, member, 0)))
-        continue;
-      --nodes_.at(member).replicas;
-      ++nodes_.at(*best).replicas;
-      *std::ranges::find(list, member) = *best;
+      if (after > before || (after == before && !evens)) continue;
+      transfer(spread, as_replica, member, *best);
+      *std::ranges::find(choice.wanted, member) = *best;
       return true;
     }
     return false;
   }
 
-  /// First moves a member in `home` to the front, if there is one.
-  void count_leader(NodeList& list, std::optional<RegionId> home) {
-    const auto at_home =
-        std::ranges::find_if(list, [&](NodeId node) { return region(node) == home; });
+  /// First moves a member in the bucket's home to the front, if there is one.
+  void count_leader(ShardChoice& choice) {
+    NodeList& list = choice.wanted;
+    const auto at_home = std::ranges::find_if(
+        list, [&](NodeId node) { return region(node) == choice.spread->home; });
     if (at_home != list.end()) std::iter_swap(list.begin(), at_home);
-    ++nodes_.at(list.front()).leaders;
+    add(*choice.spread, as_leader, list.front());
   }
 
-  /// Moves a less loaded member to the front, if there is one. A leader in `home` stays there.
-  bool improve_leader(NodeList& list, std::optional<RegionId> home) {
+  /// Moves a less loaded member to the front, if there is one. A leader at home stays there.
+  bool improve_leader(ShardChoice& choice) {
+    BucketSpread& spread = *choice.spread;
+    NodeList& list = choice.wanted;
     const auto best = std::ranges::min_element(list, [&](NodeId a, NodeId b) {
-      if ((region(a) == home) != (region(b) == home)) return region(a) == home;
-      return lighter(&Load::leaders, a, 1, b, 1);
+      if ((region(a) == spread.home) != (region(b) == spread.home)) return region(a) == spread.home;
+      return cost(spread, as_leader, a, 1) < cost(spread, as_leader, b, 1);
     });
-    if (!lighter(&Load::leaders, *best, 1, list.front(), 0)) return false;
-    --nodes_.at(list.front()).leaders;
-    ++nodes_.at(*best).leaders;
+    if (!(cost(spread, as_leader, *best, 1) < cost(spread, as_leader, list.front(), 0)))
+      return false;
+    transfer(spread, as_leader, list.front(), *best);
     std::iter_swap(list.begin(), best);
     return true;
   }
@@ -101,16 +159,38 @@ class ShardBalancer {
  private:
   struct Load {
     const Seat* seat = nullptr;
-    std::uint64_t replicas = 0;
-    std::uint64_t leaders = 0;
+    ShardCounts counts{};
   };
 
-  /// Whether `a` with `more_a` additional units has less per weight than `b` with `more_b`.
-  bool lighter(std::uint64_t Load::*what, NodeId a, unsigned more_a, NodeId b,
-               unsigned more_b) const {
-    const Load &first = nodes_.at(a), &second = nodes_.at(b);
-    return (first.*what + more_a) * second.seat->weight <
-           (second.*what + more_b) * first.seat->weight;
+  void add(BucketSpread& spread, ShardRole role, NodeId node) {
+    ++nodes_.at(node).counts.at(role);
+    ++spread.counts[node].at(role);
+  }
+
+  void transfer(BucketSpread& spread, ShardRole role, NodeId from, NodeId to) {
+    --nodes_.at(from).counts.at(role);
+    --spread.counts.at(from).at(role);
+    add(spread, role, to);
+  }
+
+  /// If `node` had `more` additional shards of the bucket in that role. It then has at least one.
+  PlacementCost cost(const BucketSpread& spread, ShardRole role, NodeId node, unsigned more) const {
+    const Load& load = nodes_.at(node);
+    PlacementCost result{.total = load.counts.at(role) + more, .weight = load.seat->weight};
+    if (!by_bucket_) return result;
+    const auto counted = spread.counts.find(node);
+    result.of_bucket = more + (counted == spread.counts.end() ? 0 : counted->second.at(role));
+    // The share is `due` divided by the weight of all nodes that compete with this one.
+    std::uint64_t due = result.weight * spread.bucket->count(), competing = 0;
+    const bool is_regional_role = role == as_replica || load.seat->region == spread.home;
+    for (const RegionReplicas& part : spread.layout) {
+      if (is_regional_role && part.region != load.seat->region) continue;
+      if (weights_.contains(part.region)) competing += weights_.at(part.region);
+      if (role == as_replica) due *= part.n;
+    }
+    if (result.of_bucket * competing <= due) result.share = PlacementCost::Share::within;
+    if ((result.of_bucket - 1) * competing >= due) result.share = PlacementCost::Share::exceeded;
+    return result;
   }
 
   RegionId region(NodeId node) const { return nodes_.at(node).seat->region; }
@@ -127,45 +207,53 @@ class ShardBalancer {
     }));
   }
 
-  std::optional<NodeId> best_addition(const NodeList& list, RegionId wanted,
-                                      NodeId except = {}) const {
+  std::optional<NodeId> best_addition(const BucketSpread& spread, const NodeList& list,
+                                      RegionId wanted, NodeId except = {}) const {
     std::optional<NodeId> best;
-    std::size_t best_shared = 0;
+    std::pair<std::size_t, PlacementCost> lowest;
     for (const auto& [node, load] : nodes_) {
       if (node == except || load.seat->region != wanted || is_listed(list, node)) continue;
-      const std::size_t shared = in_zone_of(list, node);
-      if (best && (shared > best_shared ||
-                   (shared == best_shared && !lighter(&Load::replicas, node, 1, *best, 1))))
-        continue;
+      const std::pair rank(in_zone_of(list, node), cost(spread, as_replica, node, 1));
+      if (best && rank >= lowest) continue;
       best = node;
-      best_shared = shared;
+      lowest = rank;
     }
     return best;
   }
 
+  bool by_bucket_;
   std::map<NodeId, Load> nodes_;
+  std::map<RegionId, std::uint64_t> weights_;
 };
 
-struct ShardChoice {
-  ShardPlacement* shard;
-  Layout layout;
-  std::optional<RegionId> home;
-  NodeList wanted;
-};
+std::vector<BucketSpread> active_spreads(State& state) {
+  std::vector<BucketSpread> spreads;
+  const RegionId first = (state.change ? state.change->target : state.table).first;
+  for (auto& [name, bucket] : state.strong.edit()) {
+    if (bucket.phase != StrongPhase::active) continue;
+    const BucketProperties& properties = state.buckets.at(name).properties;
+    spreads.push_back({&bucket, effective_layout(properties, first), properties.home});
+  }
+  return spreads;
+}
 
 // Ordered by shard number first, so that moves are spread over the buckets.
-std::vector<ShardChoice> active_shards(State& state) {
+std::vector<ShardChoice> active_shards(std::vector<BucketSpread>& spreads) {
   std::vector<ShardChoice> choices;
-  auto& buckets = state.strong.edit();
-  const RegionId first = (state.change ? state.change->target : state.table).first;
   for (unsigned number = 0; number < shards_max; ++number)
-    for (auto& [name, bucket] : buckets) {
-      if (bucket.phase != StrongPhase::active || number >= bucket.shards.size()) continue;
-      const BucketProperties& properties = state.buckets.at(name).properties;
-      choices.push_back({&bucket.shards[number], effective_layout(properties, first),
-                         properties.home, bucket.shards[number].wanted});
+    for (BucketSpread& spread : spreads) {
+      if (number >= spread.bucket->count()) continue;
+      ShardPlacement& shard = spread.bucket->shards[number];
+      choices.push_back({&shard, &spread, shard.wanted});
     }
   return choices;
+}
+
+void improve_until_stable(std::vector<ShardChoice>& choices, const auto& improve) {
+  for (bool moved = true; moved;) {
+    moved = false;
+    for (ShardChoice& choice : choices) moved = improve(choice) || moved;
+  }
 }
 
 void record_choice(ShardChoice& choice, Epoch epoch) {
@@ -188,23 +276,28 @@ void record_choice(ShardChoice& choice, Epoch epoch) {
 
 void place_shards(State& state, Rebalance rebalance) {
   if (state.strong.empty()) return;
-  ShardBalancer balancer(state);
-  std::vector<ShardChoice> choices = active_shards(state);
-  for (ShardChoice& choice : choices) balancer.keep(choice.wanted, choice.layout);
-  for (ShardChoice& choice : choices) balancer.fill(choice.wanted, choice.layout);
+  const bool by_bucket = supports(state.feature_level, Feature::bucket_balance);
+  ShardBalancer balancer(state, by_bucket);
+  std::vector<BucketSpread> spreads = active_spreads(state);
+  std::vector<ShardChoice> choices = active_shards(spreads);
+  for (ShardChoice& choice : choices) balancer.keep(choice);
+  for (ShardChoice& choice : choices) balancer.fill(choice);
   // A shard whose regions have only lost nodes keeps its placement until they are replaced.
   std::erase_if(choices, [](const ShardChoice& choice) { return choice.wanted.empty(); });
-  for (bool moved = rebalance == Rebalance::yes; moved;) {
-    moved = false;
-    for (ShardChoice& choice : choices) moved = balancer.improve(choice.wanted) || moved;
-  }
-  for (ShardChoice& choice : choices) balancer.count_leader(choice.wanted, choice.home);
-  for (bool moved = true; moved;) {
-    moved = false;
-    for (ShardChoice& choice : choices)
-      if (rebalance == Rebalance::yes || choice.wanted != choice.shard->wanted)
-        moved = balancer.improve_leader(choice.wanted, choice.home) || moved;
-  }
+  const auto move_replicas = [&](ShardBalancer::Goal goal) {
+    improve_until_stable(choices, [&](ShardChoice& choice) {
+      const bool is_new = by_bucket && choice.shard->wanted.empty();
+      return (rebalance == Rebalance::yes || is_new) && balancer.improve(choice, goal);
+    });
+  };
+  // Small buckets would otherwise fill a new node, and move again to make room for the large ones.
+  if (by_bucket) move_replicas(ShardBalancer::Goal::bucket);
+  move_replicas(ShardBalancer::Goal::total);
+  for (ShardChoice& choice : choices) balancer.count_leader(choice);
+  improve_until_stable(choices, [&](ShardChoice& choice) {
+    return (rebalance == Rebalance::yes || choice.wanted != choice.shard->wanted) &&
+           balancer.improve_leader(choice);
+  });
   for (ShardChoice& choice : choices) record_choice(choice, state.epoch);
 }
 

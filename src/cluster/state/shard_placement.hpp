@@ -19,7 +19,8 @@ enum class Rebalance : bool { no, yes };
 /// Gives every shard of an active bucket min(n, nodes) wanted voters among the nodes that have a
 /// seat after the running change and are not lost, in as many zones as possible. That holds
 /// in each of its regions, and the preferred leader is in its `home`. Present choices
-/// are kept, unless `rebalance` and a move evens out the replicas or the leaders by weight.
+/// are kept, unless `rebalance` and a move evens out the replicas or the leaders by weight: those
+/// of the shard's bucket, or else the totals.
 void place_shards(State& state, Rebalance rebalance);
 
 /// The largest number of shards that want one node as a voter.

@@ -367,6 +367,17 @@ TEST_CASE("a growing bucket is restored with fixed shards below feature level 5"
   CHECK(fit_properties(grown, 3, 4)->warnings.size() == 1);
 }
 
+TEST_CASE("a limit on shards changes only the buckets above it") {
+  std::vector<BucketSetup> setups{
+      {"large", R"({"n":3,"shards":64})"}, {"small", R"({"shards":2})"}, {}};
+  limit_shards(setups, 8);
+  CHECK(setups[0].properties == R"({"n":3,"shards":8})");
+  CHECK(setups[0].warnings.size() == 1);
+  CHECK(setups[1].properties == R"({"shards":2})");
+  CHECK(setups[1].warnings.empty());
+  CHECK(setups[2].properties.empty());
+}
+
 TEST_CASE("the default backup is never a guess between clusters") {
   const std::vector<CatalogEntry> catalog{{{"a", 1}}, {{"b", 2}}};
   CHECK(latest_backup(catalog, 1, 9)->id == "a");

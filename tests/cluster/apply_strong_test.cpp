@@ -1,4 +1,5 @@
 // Strong buckets in the metadata: creation, placement, recovery and the drop.
+#include "cluster/planning/topology_plan.hpp"
 #include "cluster/state/shard_placement.hpp"
 #include "cluster/state/state_view.hpp"
 #include "tests/cluster/strong_fixture.hpp"
@@ -68,7 +69,7 @@ TEST_CASE("properties that break a rule of strong buckets are refused") {
   CHECK(state.strong.at("b").shards[0].replicas.size() == 3);
 }
 
-TEST_CASE("no node gets more than 256 shard replicas") {
+TEST_CASE("below level 6, no node gets more than 256 shard replicas") {
   State state = founded(3);
   for (const char* name : {"a", "b", "c", "d"})
     create_strong_bucket(state, name, strong_properties(64));
@@ -126,6 +127,48 @@ TEST_CASE("large and small buckets are spread by weight", "[bucket_balance]") {
   CHECK(most_shard_replicas(state) == 8);
   create_strong_bucket(state, "large", strong_properties(32, 1));
   CHECK(busiest(state.strong.at("large")).first == 16);
+}
+
+/// With the buckets b0, b1 and so on, of 256 shards each.
+State with_full_buckets(unsigned nodes, int buckets) {
+  State state = founded_at(6, nodes);
+  for (int number = 0; number < buckets; ++number)
+    create_strong_bucket(state, "b" + std::to_string(number), strong_properties(shards_max));
+  return state;
+}
+
+TEST_CASE("a lost node is removed beyond the limit, with a warning", "[replica_limit]") {
+  State state = with_full_buckets(4, 9);
+  done(state, ForgetLost{{NodeId(4)}, false});
+  done(state, StageLeave{NodeId(4)});
+  const Result<TopologyPlan> planned = plan_change(state, {});
+  REQUIRE(planned.has_value());
+  CHECK(std::ranges::any_of(planned->warnings, [](const std::string& warning) {
+    return warning.starts_with("a node would have 2304 shard replicas; the limit is 2048");
+  }));
+  done(state, commit_of(*planned));
+  CHECK(refused(state, CreateStrong{"c", CreateStep::suspend, 0, strong_properties(1)}).code ==
+        ErrorCode::invalid_argument);
+}
+
+TEST_CASE("beyond the limit, a bucket is replaced by one that is no larger", "[replica_limit]") {
+  State state = with_full_buckets(4, 9);
+  create_strong_bucket(state, "c", strong_properties(1));
+  done(state, ForgetLost{{NodeId(4)}, false});
+  done(state, BeginRestore{1, "", {"c"}});
+  CHECK(refused(state, ReplaceBucket{"c", 1, strong_properties(2)}).code ==
+        ErrorCode::invalid_argument);
+  done(state, ReplaceBucket{"c", 1, strong_properties(1)});
+  report_all(state, "c", true);
+  CHECK(state.strong.at("c").phase == StrongPhase::active);
+}
+
+TEST_CASE("growth by size stops at half of the limit", "[replica_limit]") {
+  State state = with_full_buckets(3, 4);
+  create_strong_bucket(state, "c", strong_properties(1));
+  CHECK(refused(state, GrowShards{"c", state.era, 1}).code == ErrorCode::invalid_argument);
+  done(state, SetBucket{"c", strong_properties(2)});
+  CHECK(state.strong.at("c").count() == 2);
 }
 
 TEST_CASE("the voters of a shard are in different zones") {

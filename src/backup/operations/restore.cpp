@@ -274,15 +274,18 @@ class RestoreRun {
       journal_.restore_id = environment_.next() | 1;
     Status status = check_replacement(*first);
     if (status) status = check_writes(first->states);
-    if (status) status = check_setups(cluster_, environment_, first->setups);
-    if (status)
-      status = raise_era(cluster_, environment_,
-                         era_to_exceed(manifest_, options_.buckets.empty(), info_));
+    if (!status) return status.error();
+    const Result<unsigned> shards = fit_setups(cluster_, environment_, first->setups);
+    if (!shards) return shards.error();
+    limit_shards(first->setups, *shards);
+    status = raise_era(cluster_, environment_,
+                       era_to_exceed(manifest_, options_.buckets.empty(), info_));
     if (status) status = guard_.lock(info_, manifest_.buckets, options_);
     if (!status) return status.error();
     if (!guard_.is_locked() || first->occupied.size() == first->states.size()) return first;
     // Until they were locked, clients could write to the buckets that were found empty.
     Result<RestorePlan> second = plan();
+    if (second) limit_shards(second->setups, *shards);
     if (second && !std::ranges::includes(first->occupied, second->occupied))
       status = check_replacement(*second);
     return status ? second : status.error();
@@ -443,11 +446,15 @@ class RestoreRun {
     if (!states) return states.error();
     if (Status unchanged = check_target_unchanged(*states); !unchanged) return unchanged;
     if (Status completed = take_table_step(true); !completed) return completed;
-    for (const BucketBackup& bucket : manifest_.buckets) {
-      report_.buckets.push_back(bucket.info.name);
+    for (std::size_t i = 0; i < states->size(); ++i) {
+      BucketInfo bucket = manifest_.buckets[i].info;
+      report_.buckets.push_back(bucket.name);
       if (!report_.problems.empty() || !options_.prefix.empty()) continue;
-      const Status set = set_final_properties(cluster_, environment_, info_, bucket.info);
-      if (!set) return cannot_restore(bucket.info.name, set.error());
+      // This run or an interrupted one may have created it with fewer shards.
+      bucket.properties =
+          with_shards_limited(bucket.properties, shard_count_in((*states)[i].info.properties));
+      const Status set = set_final_properties(cluster_, environment_, info_, bucket);
+      if (!set) return cannot_restore(bucket.name, set.error());
     }
     // Before the users are imported, which may take the permission away.
     const auto unlock = [this] { return guard_.unlock(); };

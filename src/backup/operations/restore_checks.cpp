@@ -63,6 +63,29 @@ void add_to_survey(SelectionSurvey& survey, std::size_t bucket, const BackupReco
   }
 }
 
+Status check_setups(Cluster& cluster, Environment& environment,
+                    const std::vector<BucketSetup>& buckets) {
+  const auto stays = [](const BucketSetup& bucket) { return bucket.steps == Preparation(); };
+  if (std::ranges::all_of(buckets, stays)) return {};
+  std::vector<ConfigureStep> steps;
+  for (const BucketSetup& bucket : buckets)
+    if (bucket.steps.configure)
+      steps.push_back({bucket.name, bucket.properties, bucket.steps.drop});
+  // Even without steps, because truncating needs the leader of the metadata.
+  std::span<const ConfigureStep> rest = steps;
+  do {
+    if (environment.interrupted()) return interruption();
+    const auto part = rest.first(std::min(rest.size(), restore_check_buckets_max));
+    Status possible = with_retries(environment, [&] { return cluster.check_configure(part); });
+    if (!possible && possible.error().code == ErrorCode::closed) return possible;
+    if (!possible)
+      return Error{possible.error().code,
+                   "cannot restore: " + possible.error().message + "; nothing was changed"};
+    rest = rest.subspan(part.size());
+  } while (!rest.empty());
+  return {};
+}
+
 }  // namespace
 
 Result<Manifest> read_selection(Repository& repository, const std::string& id,
@@ -147,27 +170,19 @@ Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& enviro
   return planned;
 }
 
-Status check_setups(Cluster& cluster, Environment& environment,
-                    const std::vector<BucketSetup>& buckets) {
-  const auto stays = [](const BucketSetup& bucket) { return bucket.steps == Preparation(); };
-  if (std::ranges::all_of(buckets, stays)) return {};
-  std::vector<ConfigureStep> steps;
+Result<unsigned> fit_setups(Cluster& cluster, Environment& environment,
+                            std::vector<BucketSetup> buckets) {
+  unsigned shards = 1;
   for (const BucketSetup& bucket : buckets)
-    if (bucket.steps.configure)
-      steps.push_back({bucket.name, bucket.properties, bucket.steps.drop});
-  // Even without steps, because truncating needs the leader of the metadata.
-  std::span<const ConfigureStep> rest = steps;
-  do {
-    if (environment.interrupted()) return interruption();
-    const auto part = rest.first(std::min(rest.size(), restore_check_buckets_max));
-    Status possible = with_retries(environment, [&] { return cluster.check_configure(part); });
-    if (!possible && possible.error().code == ErrorCode::closed) return possible;
-    if (!possible)
-      return Error{possible.error().code,
-                   "cannot restore: " + possible.error().message + "; nothing was changed"};
-    rest = rest.subspan(part.size());
-  } while (!rest.empty());
-  return {};
+    shards = std::max(shards, shard_count_in(bucket.properties));
+  while (true) {
+    const Status possible = check_setups(cluster, environment, buckets);
+    if (possible) return shards;
+    const Error& error = possible.error();
+    if (shards == 1 || is_transient(error) || error.code == ErrorCode::closed) return error;
+    shards /= 2;
+    limit_shards(buckets, shards);
+  }
 }
 
 Status check_removals(Cluster& cluster, Repository& repository, const ClusterInfo& info,

@@ -132,6 +132,30 @@ Result<BucketSetup> plan_setup(const BucketInfo& source, const BucketState& targ
   return BucketSetup{bucket.name, wanted, prepare_bucket(bucket, wanted, target), fitted->warnings};
 }
 
+unsigned shard_count_in(const std::string& properties) {
+  const nlohmann::json parsed = nlohmann::json::parse(properties, nullptr, false);
+  const bool named = parsed.contains("shards") && parsed.at("shards").is_number_unsigned();
+  return named ? std::max(1U, parsed.at("shards").get<unsigned>()) : 1;
+}
+
+std::string with_shards_limited(const std::string& properties, unsigned shards) {
+  if (shard_count_in(properties) <= shards) return properties;
+  nlohmann::json limited = nlohmann::json::parse(properties, nullptr, false);
+  limited["shards"] = shards;
+  return limited.dump();
+}
+
+void limit_shards(std::vector<BucketSetup>& setups, unsigned shards) {
+  for (BucketSetup& setup : setups) {
+    const unsigned wanted = shard_count_in(setup.properties);
+    if (wanted <= shards) continue;
+    setup.properties = with_shards_limited(setup.properties, shards);
+    setup.warnings.push_back(fmt::format(
+        "warning: strong bucket {} gets shards={}, because the nodes have no room for {}",
+        setup.name, shards, wanted));
+  }
+}
+
 Status check_strong_creation(const std::vector<BucketBackup>& buckets, const ClusterInfo& target) {
   const auto strong =
       std::ranges::find_if(buckets, [](const BucketBackup& bucket) { return bucket.info.strong; });

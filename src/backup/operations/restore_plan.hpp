@@ -70,6 +70,13 @@ struct BucketSetup {
 Result<BucketSetup> plan_setup(const BucketInfo& source, const BucketState& target,
                                const ClusterInfo& cluster, bool by_prefix);
 
+/// The number of shards in a bucket's properties; 1 if they name none.
+unsigned shard_count_in(const std::string& properties);
+/// `properties` with at most that many shards.
+std::string with_shards_limited(const std::string& properties, unsigned shards);
+/// Does that to each of `setups`, and adds a warning to those that change.
+void limit_shards(std::vector<BucketSetup>& setups, unsigned shards);
+
 /// What a restore will do to its buckets.
 struct RestorePlan {
   std::vector<BucketState> states{};

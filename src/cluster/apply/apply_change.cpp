@@ -94,7 +94,7 @@ Status check_shards_fit(const State& state, const Table& target) {
   State trial = state;
   trial.table = target;
   place_shards(trial, Rebalance::yes);
-  return check_shard_room(trial);
+  return check_shard_room(trial, ShardDemand::repair);
 }
 
 // Arcs that the same nodes hold afterwards have nothing to wait for. Their lists may differ in

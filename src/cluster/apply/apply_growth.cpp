@@ -35,7 +35,9 @@ Status add_children(State& state, const std::string& name) {
   if (state.strong.at(name).shards.back().wanted.empty())
     return invalid("all nodes in the regions of bucket " + name +
                    " were declared lost: replace them first");
-  return check_shard_room(state);
+  const StrongBucket& placed = state.strong.at(name);
+  const bool is_requested = placed.count() <= bucket(state, name).shards;
+  return check_shard_room(state, is_requested ? ShardDemand::request : ShardDemand::size, &placed);
 }
 
 /// Error busy if a doubling must wait.

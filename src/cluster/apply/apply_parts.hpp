@@ -132,8 +132,6 @@ Status check_era(Era last);
 Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Origin& origin);
 Result<Applied> drop_strong_bucket(State& state, const std::string& name, const Origin& origin);
 Status check_not_strong(const State& state, const std::string& name);
-/// Error invalid_argument if a node would have too many shard replicas.
-Status check_shard_room(const State& state);
 /// Forgets the strong buckets that are being dropped and have no shard that could still serve, and
 /// installs their successors.
 void complete_drops(State& state, const Origin& origin);

@@ -81,7 +81,8 @@ void reconfigure_strong(State& state, const std::string& name, BucketProperties 
   place_shards(state, Rebalance::no);
 }
 
-Status check_creation(const State& state, const CreateStrong& create) {
+Status check_creation(const State& state, const CreateStrong& create,
+                      ShardDemand demand = ShardDemand::request) {
   if (Status checked = check_bucket_name(create.name); !checked) return checked;
   if (create.properties.conflicts != Conflicts::strong)
     return invalid("the properties of a strong bucket must have conflict=strong");
@@ -98,7 +99,7 @@ Status check_creation(const State& state, const CreateStrong& create) {
   State trial = state;
   begin(trial);
   activate_strong(trial, create);
-  return check_shard_room(trial);
+  return check_shard_room(trial, demand, find_strong(trial, create.name));
 }
 
 Result<Applied> suspend_name(State& state, const CreateStrong& create) {
@@ -124,13 +125,17 @@ void forget_strong(State& state, const std::string& name) {
   state.buckets[name] = Bucket{std::move(left), true};
 }
 
-/// For a name that forget_strong() has freed in this epoch. It has taken no eventually consistent
-/// write, so a strong successor needs no suspension.
+/// Replaces a sealed bucket, which is forgotten even after an error. Its name has taken no
+/// eventually consistent write, so a strong successor needs no suspension.
 Status install_successor(State& state, const std::string& name,
                          const BucketProperties& properties) {
+  const unsigned freed = state.strong.at(name).count() * bucket(state, name).n;
+  forget_strong(state, name);
   if (properties.conflicts != Conflicts::strong) return install_bucket(state, name, properties);
   const CreateStrong create{name, CreateStep::activate, 0, properties};
-  Status checked = check_creation(state, create);
+  const bool grows = properties.shards * properties.n > freed;
+  Status checked =
+      check_creation(state, create, grows ? ShardDemand::request : ShardDemand::repair);
   if (checked) activate_strong(state, create);
   return checked;
 }
@@ -153,13 +158,6 @@ Status check_era(Era last) {
   return refuse(ErrorCode::invalid_argument,
                 "era " + std::to_string(last) +
                     " is too high: revisions have room for eras up to " + std::to_string(era_max));
-}
-
-Status check_shard_room(const State& state) {
-  const std::size_t most = most_shard_replicas(state);
-  if (most <= shard_replicas_max) return {};
-  return invalid("a node would have " + std::to_string(most) + " shard replicas; the limit is " +
-                 std::to_string(shard_replicas_max) + ": use fewer shards or more nodes");
 }
 
 Status check_not_strong(const State& state, const std::string& name) {
@@ -204,7 +202,8 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
   State next = state;
   begin(next);
   reconfigure_strong(next, set.name, std::move(wanted));
-  if (const Status room = check_shard_room(next); !room && (moves || set.properties.n > present.n))
+  if (const Status room = check_shard_room(next, ShardDemand::request, find_strong(next, set.name));
+      !room && (moves || set.properties.n > present.n))
     return room.error();
   if (set.properties.shards > present.shards)
     if (const Status fits = check_growth(next, set.name, set.properties.shards); !fits)
@@ -236,7 +235,7 @@ void restore_odd_voters(State& state, const Origin& origin) {
     if (!check_layout(state, wanted)) continue;
     State next = state;
     reconfigure_strong(next, name, wanted);
-    if (!check_shard_room(next)) continue;
+    if (!check_shard_room(next, ShardDemand::repair)) continue;
     state = std::move(next);
     told(state, origin, strong_summary(state, name, wanted));
   }
@@ -258,7 +257,6 @@ Result<Applied> replace_strong_bucket(State& state, const ReplaceBucket& replace
   if (known.phase == StrongPhase::creating) return strong_bucket_busy(replace.name, known);
   State trial = state;
   begin(trial);
-  forget_strong(trial, replace.name);
   if (const Status fits = install_successor(trial, replace.name, replace.properties); !fits)
     return fits.error();
   state.successors[replace.name] = replace.properties;
@@ -275,9 +273,11 @@ void complete_drops(State& state, const Origin& origin) {
     if (bucket.phase == StrongPhase::dropping && std::ranges::all_of(bucket.shards, is_silent))
       names.push_back(name);
   for (const std::string& name : names) {
-    forget_strong(state, name);
     const auto successor = state.successors.extract(name);
-    if (successor.empty()) state.restore_locks.erase(name);
+    if (successor.empty()) {
+      forget_strong(state, name);
+      state.restore_locks.erase(name);
+    }
     // If a limit was reached since the replacement began, the name stays locked.
     const bool replaced = !successor.empty() && install_successor(state, name, successor.mapped());
     told(state, origin, "bucket " + name + (replaced ? " was replaced" : " was dropped"));

@@ -236,8 +236,11 @@ TopologyPlan explain_plan(const State& state, std::vector<NodeId> target,
   TopologyPlan plan = Explainer(state, after, ArcLists(state, after), knowledge).run();
   plan.hash = plan_hash(state, plan.target, plan.other_targets);
   plan.actions = state.staged;
-  if (has_regions(state) && !state.strong.empty())
-    plan.regions.shards = shard_crossings(state, with_shards_placed(state, after));
+  if (state.strong.empty()) return plan;
+  const State placed = with_shards_placed(state, after);
+  if (has_regions(state)) plan.regions.shards = shard_crossings(state, placed);
+  if (const Status room = check_shard_room(placed, ShardDemand::request); !room)
+    plan.warnings.push_back(room.error().message + " before you create or grow a strong bucket");
   return plan;
 }
 

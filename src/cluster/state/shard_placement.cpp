@@ -8,6 +8,7 @@
 #include <compare>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -301,13 +302,33 @@ void place_shards(State& state, Rebalance rebalance) {
   for (ShardChoice& choice : choices) record_choice(choice, state.epoch);
 }
 
-std::size_t most_shard_replicas(const State& state) {
+std::size_t most_shard_replicas(const State& state, const StrongBucket* among) {
   std::map<NodeId, std::size_t> replicas;
   std::size_t most = 0;
   for (const auto& [name, bucket] : state.strong)
     for (const ShardPlacement& shard : bucket.shards)
       for (const NodeId node : shard.wanted) most = std::max(most, ++replicas[node]);
+  if (among == nullptr) return most;
+  most = 0;
+  for (const ShardPlacement& shard : among->shards)
+    for (const NodeId node : shard.wanted) most = std::max(most, replicas[node]);
   return most;
+}
+
+Status check_shard_room(const State& state, ShardDemand demand, const StrongBucket* bucket) {
+  const bool is_soft = supports(state.feature_level, Feature::soft_replica_limit);
+  if (is_soft && demand == ShardDemand::repair) return {};
+  std::size_t limit = is_soft ? shard_replicas_max : hard_shard_replicas_max;
+  const char* remedy = ": use fewer shards or more nodes";
+  if (is_soft && demand == ShardDemand::size) {
+    limit = grown_shard_replicas_max;
+    remedy = " for growth by size: add nodes, or raise shards or shard_mib";
+  }
+  const std::size_t most = most_shard_replicas(state, is_soft ? bucket : nullptr);
+  if (most <= limit) return {};
+  return Error{ErrorCode::invalid_argument, "a node would have " + std::to_string(most) +
+                                                " shard replicas; the limit is " +
+                                                std::to_string(limit) + remedy};
 }
 
 bool has_lost_majority(const State& state, const ShardPlacement& shard) {

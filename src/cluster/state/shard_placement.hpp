@@ -4,9 +4,11 @@
 // new feature level.
 #pragma once
 
+#include "base/result.hpp"
 #include "cluster/state/state.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -23,8 +25,21 @@ enum class Rebalance : bool { no, yes };
 /// of the shard's bucket, or else the totals.
 void place_shards(State& state, Rebalance rebalance);
 
-/// The largest number of shards that want one node as a voter.
-std::size_t most_shard_replicas(const State& state);
+/// The largest number of shards that want one node as a voter. With `among`, only the wanted
+/// voters of that bucket are considered.
+std::size_t most_shard_replicas(const State& state, const StrongBucket* among = nullptr);
+
+/// Why nodes get more shard replicas.
+enum class ShardDemand : std::uint8_t {
+  request,  ///< A user creates or changes a bucket.
+  size,     ///< A bucket grows by itself.
+  repair,   ///< Existing replicas are moved, replaced or restored.
+};
+
+/// Error invalid_argument if `state` has too many replicas on a node for that demand. `bucket` is
+/// the one that needs them, if it is only one.
+Status check_shard_room(const State& state, ShardDemand demand,
+                        const StrongBucket* bucket = nullptr);
 
 /// Whether half or more of the shard's reported voters are removed or declared lost.
 bool has_lost_majority(const State& state, const ShardPlacement& shard);

@@ -22,8 +22,12 @@ constexpr unsigned fixed_shards_max = 64;
 /// BucketProperties::shard_mib of a new bucket that grows by size.
 constexpr std::uint32_t shard_mib_default = 2048;
 constexpr std::uint32_t shard_mib_max = std::uint32_t{1} << 20;
-/// Shard replicas on one node, over all buckets.
-constexpr std::size_t shard_replicas_max = 256;
+/// Shard replicas on one node, over all buckets. Repairs may exceed it.
+constexpr std::size_t shard_replicas_max = 2048;
+/// Growth by size leaves the rest for new buckets, restores and the replicas of lost nodes.
+constexpr std::size_t grown_shard_replicas_max = 1024;
+/// The only limit below Feature::soft_replica_limit.
+constexpr std::size_t hard_shard_replicas_max = 256;
 
 // A shard owns the tokens that share its `depth` top bits. A split raises the depth by one, and
 // gives the upper half of the tokens to a child. All shard counts are powers of two.

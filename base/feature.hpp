@@ -172,6 +172,8 @@ enum class Feature : std::uint16_t {
   identity_v7 = 600,
   /// Nodes look up idempotency records in each other's archives, which keep the amounts of adds.
   archive_lookups,
+  /// A strong bucket's receipt has a token, and a split moves it instead of copying it.
+  receipt_tokens,
   /// A node may have 2,048 shard replicas, and more after a topology change.
   soft_replica_limit,
   /// The replicas and the leaders of each strong bucket are balanced, and then their totals.

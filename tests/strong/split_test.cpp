@@ -185,6 +185,44 @@ TEST_CASE("a receipt is found after its keys were divided", "[split]") {
   for (unsigned shard = 0; shard < 4; ++shard) CHECK(bucket.count(shard, RowKind::receipt) == 0);
 }
 
+TEST_CASE("a receipt moves with its lowest token, and one from level 5 is copied", "[split]") {
+  Growing bucket;
+  std::vector<Txn> sent;
+  const auto send = [&](const std::vector<unsigned>& shards, std::vector<Operation> more = {}) {
+    Txn& txn = sent.emplace_back(txn_of(std::move(more)));
+    for (const unsigned shard : shards)
+      txn.then.push_back(add_op(bucket.key(shard, static_cast<unsigned>(sent.size()), 4), 1));
+    txn.idempotency_key = "once";
+    REQUIRE(state_of(bucket.run(txn)) == "ok");
+  };
+  const auto counts = [&](RowKind kind) {
+    return std::vector{bucket.count(0, kind), bucket.count(1, kind), bucket.count(2, kind),
+                       bucket.count(3, kind)};
+  };
+  Operation ranged = get_op("");
+  ranged.range = TxnRange{"none"};
+
+  // By token, the order of the shards is 0, 2, 1, 3.
+  send({3});
+  bucket.around.feature_level = 6;
+  send({3});
+  send({1, 2, 3});
+  send({3}, {ranged});
+  bucket.grow_until(Kind::copy);
+  send({3, 1});
+  send({2});
+  bucket.finish();
+  bucket.grow();
+  bucket.finish();
+  for (const Txn& txn : sent)
+    CHECK(bytes_of(got<TxnResult>(bucket.run(txn)).results.back()) == "1");
+  CHECK(counts(RowKind::receipt) == std::vector<std::size_t>{2, 2, 3, 2});
+  CHECK(counts(RowKind::retention) == counts(RowKind::receipt));
+  bucket.skip(61min);
+  bucket.advance(1s);
+  CHECK(counts(RowKind::receipt) == std::vector<std::size_t>(4));
+}
+
 TEST_CASE("a moved key expires on time, however long its child has waited", "[split]") {
   for (const bool steady : {true, false}) {
     Growing bucket;

@@ -18,6 +18,7 @@
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/claims.hpp"
 #include "strong/model/key_head.hpp"
+#include "strong/model/row_owner.hpp"
 
 #include <tuple>
 #include <utility>
@@ -225,6 +226,9 @@ class LeaderMachine final : public ShardMachine {
     const bool reads_existence = supports(term_.host.feature_level(), Feature::range_existence);
     TxnPlan plan = plan_txn(request.txn, caller_layout_, reads_existence);
     plan_additions(request.additions, caller_layout_, plan);
+    if (!request.txn.idempotency_key.empty() &&
+        supports(term_.host.feature_level(), Feature::receipt_tokens))
+      plan.receipt_tag = receipt_tag(lowest_token_of(request.txn, caller_layout_));
     plan.tables = std::move(request.tables);
     if (plan.shards[0].shard != term_.shard())
       return refuse(call, FailureCode::invalid_argument, "this shard is not the request's home");

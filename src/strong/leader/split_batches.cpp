@@ -66,7 +66,9 @@ std::size_t append_queue_rows(RowChanges& changes, const OwnerFilter& child,
   std::vector<QueueRow> queue;
   std::size_t bytes = 0;
   for (const RowChange& change : changes) {
-    if (!is_copied_kind(change.key) || !child.owns_row(change.key)) continue;
+    // The deletion of a receipt has no token, so the child gets each of them.
+    const std::string_view value = change.value ? change.value->view() : std::string_view();
+    if (!is_copied_kind(change.key) || !child.owns_row(change.key, value)) continue;
     if (queue.empty() || queue.back().changes.size() == queue_row_changes_max) queue.emplace_back();
     // The parent goes on changing its definitions after the cutover, so they are not read again.
     const bool reread = change.value && !change.value->empty() &&
@@ -85,7 +87,7 @@ std::size_t append_queue_rows(RowChanges& changes, const OwnerFilter& child,
 Result<RowBatch> read_rows_to_copy(const Rows& rows, const std::string& from,
                                    const OwnerFilter& child) {
   const auto select = [&child](std::string_view key, const SharedBytes& head, RowBatch& found) {
-    if (!child.owns_row(key)) return;
+    if (!child.owns_row(key, head.view())) return;
     RowChange& change = found.changes.emplace_back(delete_row(std::string(key)));
     if (is_row_head(key, head.view()))
       found.bytes += whole_row_size(key, head.view());
@@ -138,9 +140,8 @@ Result<QueueBatch> read_queue(const Rows& rows, const QueuePosition& from) {
 Result<RowBatch> read_moved_rows(const Rows& rows, const std::string& from,
                                  const OwnerFilter& parent) {
   const auto wanted = [](std::string_view row) { return is_queue_row(row) || is_copied_kind(row); };
-  const auto select = [&parent](std::string_view key, const SharedBytes& /*head*/,
-                                RowBatch& batch) {
-    if (is_queue_row(key) || !parent.owns_row(key))
+  const auto select = [&parent](std::string_view key, const SharedBytes& head, RowBatch& batch) {
+    if (is_queue_row(key) || !parent.owns_row(key, head.view()))
       batch.changes.push_back(delete_row(std::string(key)));
   };
   return scan_kinds(rows, from, wanted, select);

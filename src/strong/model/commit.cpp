@@ -1,6 +1,7 @@
 #include "strong/model/commit.hpp"
 
 #include "strong/model/encoding.hpp"
+#include "strong/model/row_owner.hpp"
 #include "strong/throttle.hpp"
 
 #include <algorithm>
@@ -79,6 +80,7 @@ void append_part(Part part, const CommitTerms& terms, StateRow& state, Alarms& a
     std::string key = row_key(RowKind::receipt, part.receipt_id);
     expire_at(terms.extended ? RowKind::retention : RowKind::expiry, state.time + terms.receipt_ms,
               key);
+    changes.back().value = part.receipt.part(0, receipt_tag_in(part.receipt.view()).size());
     changes.push_back({std::move(key), std::move(part.receipt)});
   }
 }

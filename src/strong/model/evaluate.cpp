@@ -11,6 +11,7 @@
 #include "strong/model/items.hpp"
 #include "strong/model/json_edit.hpp"
 #include "strong/model/numbers.hpp"
+#include "strong/model/row_owner.hpp"
 
 #include <algorithm>
 #include <compare>
@@ -510,7 +511,8 @@ std::uint64_t fingerprint_of(Txn txn) {
 }
 
 std::variant<Failure, TxnResult> replay(const Txn& txn, const SharedBytes& stored) {
-  std::optional<ReceiptRow> receipt = from_bytes<ReceiptRow>(stored);
+  std::optional<ReceiptRow> receipt =
+      from_bytes<ReceiptRow>(stored.part(receipt_tag_in(stored.view()).size()));
   if (!receipt) return storage_failure(corrupt_row(row_key(RowKind::receipt)));
   if (receipt->fingerprint == fingerprint_of(txn)) return std::move(receipt->outcome);
   return Failure{FailureCode::key_reused,
@@ -567,8 +569,8 @@ Evaluation evaluate(const Txn& txn, const TxnPlan& plan, std::span<const ShardRe
     const std::string& id = plan.shards[part].reads.receipt;
     if (id.empty()) continue;
     evaluation.parts[part].receipt_id = id;
-    evaluation.parts[part].receipt =
-        SharedBytes(to_bytes(ReceiptRow{fingerprint_of(txn), evaluation.outcome}));
+    evaluation.parts[part].receipt = SharedBytes(
+        plan.receipt_tag + to_bytes(ReceiptRow{fingerprint_of(txn), evaluation.outcome}));
   }
   return evaluation;
 }

@@ -299,16 +299,20 @@ TxnTraits traits_of(const Txn& txn) {
 
 std::uint32_t home_of(const Txn& txn, const KeyLayout& layout) {
   if (layout.is_single() || traits_of(txn).uses_leases) return 0;
-  std::optional<std::uint32_t> home;
+  return layout.shard_of_token(lowest_token_of(txn, layout));
+}
+
+ring::Token lowest_token_of(const Txn& txn, const KeyLayout& layout) {
+  ring::Token lowest = ~ring::Token{0};
   const auto include = [&](const auto& item) {
-    const std::uint32_t shard =
-        item.range ? layout.shards_of(item.range->prefix).front() : layout.shard_of(item.key);
-    if (!home || layout.precedes(shard, *home)) home = shard;
+    const std::string& name = item.range ? item.range->prefix : item.key;
+    const bool spans_all = item.range && !layout.is_partition(name);
+    lowest = spans_all ? 0 : std::min(lowest, layout.token_of(name));
   };
   for (const Compare& compare : txn.compare) include(compare);
   for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise})
     for (const Operation& operation : *branch) include(operation);
-  return home.value_or(0);
+  return lowest;
 }
 
 TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence) {

@@ -40,6 +40,10 @@ TxnTraits traits_of(const Txn& txn);
 /// The shard whose leader runs a valid transaction.
 std::uint32_t home_of(const Txn& txn, const KeyLayout& layout);
 
+/// The lowest token of the keys and ranges that a valid transaction names. In every layout, its
+/// owner is the shard in which plan_txn() looks for the receipt.
+ring::Token lowest_token_of(const Txn& txn, const KeyLayout& layout);
+
 struct ShardPlan {
   std::uint32_t shard = 0;
   ReadSet reads{};
@@ -51,6 +55,7 @@ struct TxnPlan {
   TxnTraits traits{};
   Splits splits{};                      ///< Of the layout that it was made for.
   std::vector<std::uint64_t> tables{};  ///< That each of the shards must serve.
+  std::string receipt_tag{};            ///< See row_owner.hpp. Empty: its receipt gets none.
 };
 
 /// What the plan reads in `shard`, which is added if it is missing.

@@ -1,9 +1,17 @@
 #include "strong/model/row_owner.hpp"
 
+#include "base/coding.hpp"
 #include "strong/model/index/index_rows.hpp"
 #include "strong/model/rows.hpp"
 
 namespace ouro::strong {
+namespace {
+
+/// An overlong varint, with which no encoded row begins.
+constexpr std::string_view receipt_tag_mark{"\x82\x00", 2};
+constexpr std::size_t receipt_tag_size = receipt_tag_mark.size() + sizeof(ring::Token);
+
+}  // namespace
 
 SplitRule split_rule_of(std::string_view row_key) {
   switch (static_cast<RowKind>(row_key.front())) {
@@ -33,7 +41,8 @@ SplitRule split_rule_of(std::string_view row_key) {
   return SplitRule::stays;
 }
 
-std::optional<ring::Token> token_of_row(const KeyLayout& layout, std::string_view row_key) {
+std::optional<ring::Token> token_of_row(const KeyLayout& layout, std::string_view row_key,
+                                        std::string_view value) {
   const auto kind = static_cast<RowKind>(row_key.front());
   if (kind == RowKind::key) return layout.token_of(row_key.substr(1));
   if (kind == RowKind::index || kind == RowKind::claim) return token_of_index_row(row_key);
@@ -42,12 +51,25 @@ std::optional<ring::Token> token_of_row(const KeyLayout& layout, std::string_vie
     if (due && due->rest.starts_with(static_cast<char>(RowKind::key)))
       return layout.token_of(due->rest.substr(1));
   }
+  if ((kind == RowKind::receipt || kind == RowKind::retention) && !receipt_tag_in(value).empty())
+    return load_fixed<ring::Token>(value.data() + receipt_tag_mark.size());
   return std::nullopt;
 }
 
-bool OwnerFilter::owns_row(std::string_view row_key) const {
+std::string receipt_tag(ring::Token token) {
+  std::string tag(receipt_tag_mark);
+  put_fixed(tag, token);
+  return tag;
+}
+
+std::string_view receipt_tag_in(std::string_view value) {
+  const bool tagged = value.size() >= receipt_tag_size && value.starts_with(receipt_tag_mark);
+  return value.substr(0, tagged ? receipt_tag_size : 0);
+}
+
+bool OwnerFilter::owns_row(std::string_view row_key, std::string_view value) const {
   if (!layout_) return true;
-  const std::optional<ring::Token> token = token_of_row(*layout_, row_key);
+  const std::optional<ring::Token> token = token_of_row(*layout_, row_key, value);
   return !token || layout_->shard_of_token(*token) == shard_;
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -21,7 +22,15 @@ enum class SplitRule : std::uint8_t {
 SplitRule split_rule_of(std::string_view row_key);
 
 /// Nothing if the row has no token.
-std::optional<ring::Token> token_of_row(const KeyLayout& layout, std::string_view row_key);
+std::optional<ring::Token> token_of_row(const KeyLayout& layout, std::string_view row_key,
+                                        std::string_view value = {});
+
+/// Begins the values of a receipt and of its retention row, so that both go with `token`. Their
+/// keys have no room for it, because a retry must also find a receipt from before
+/// Feature::receipt_tokens.
+std::string receipt_tag(ring::Token token);
+/// The tag that such a value begins with; empty if it has none.
+std::string_view receipt_tag_in(std::string_view value);
 
 /// Selects what one shard of a layout owns. Cheap to copy, and usable on any thread.
 class OwnerFilter {
@@ -34,8 +43,8 @@ class OwnerFilter {
   [[nodiscard]] bool owns(std::string_view key) const {
     return !layout_ || layout_->shard_of(key) == shard_;
   }
-  /// True for a row without a token.
-  [[nodiscard]] bool owns_row(std::string_view row_key) const;
+  /// True for a row without a token. Only a receipt's rows have theirs in `value`.
+  [[nodiscard]] bool owns_row(std::string_view row_key, std::string_view value = {}) const;
 
  private:
   std::shared_ptr<const KeyLayout> layout_;

@@ -46,13 +46,13 @@ enum class RowKind : char {
   state = 'm',        ///< StateRow.
   note = 'n',         ///< Claim, ETag: that claim may be stale. Empty.
   place = 'q',        ///< Token: PlaceRow.
-  receipt = 'r',      ///< Receipt id: ReceiptRow.
+  receipt = 'r',      ///< Receipt id: any receipt_tag(), then ReceiptRow.
   tables = 't',       ///< TablesRow.
   claim = 'u',        ///< Index id, hash of a unique value, token: the key that may have the value.
   values = 'v',       ///< Position: ValueRow.
   queue = 'w',        ///< Era, term, serial, piece: QueueRow.
   expiry = 'x',       ///< Key time, the key of the key row or receipt that expires then. Empty.
-  retention = 'y',    ///< Serving time, the key of the receipt that expires then. Empty.
+  retention = 'y',    ///< Serving time, the key of the receipt that expires then: its tag.
 };
 
 std::string row_key(RowKind kind, std::string_view rest = {});
@@ -189,7 +189,7 @@ struct Part {
   Revision revision = 0;  ///< Of the prepare that it concludes.
   std::vector<KeyWrite> writes{};
   std::string receipt_id{};  ///< Empty: it has no receipt.
-  SharedBytes receipt{};     ///< An encoded ReceiptRow.
+  SharedBytes receipt{};     ///< The value of its row.
   RowChanges rows{};         ///< Of indexes, claims and notes.
 
   bool has_effect() const { return !writes.empty() || !receipt_id.empty() || !rows.empty(); }

@@ -176,6 +176,7 @@ class ShardMachine {
   /// The number of prepared transactions, for the shard's status.
   virtual std::uint64_t prepared() const = 0;
   virtual SplitStage split_stage() const { return SplitStage::none; }
+  virtual bool is_split_stalled() const { return false; }
 };
 
 /// Must not return null. Called on any data loop. The leadership outlives the machine. The machine

@@ -53,6 +53,7 @@ struct ReplicaReport {
   std::optional<ShardContents> contents{};        ///< On the leader, once it has measured them.
   SplitStage split = SplitStage::none;            ///< On the leader.
   std::map<std::string, ShardContents> tables{};  ///< Likewise, by name.
+  bool split_stalled = false;                     ///< On the leader.
 };
 
 /// Counted since the process started.

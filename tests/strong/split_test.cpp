@@ -102,6 +102,52 @@ TEST_CASE("a prepared transaction delays the cutover, and the gate opens meanwhi
   CHECK(bucket.quiescent());
 }
 
+TEST_CASE("the gate refuses those that wait for a moving key, so that they retry", "[split]") {
+  Growing bucket;
+  bucket.start(0, HoldCall{.reads = {.keys = {{bucket.key(1)}}}, .lifetime_ms = 250});
+  const Txn add = txn_of({add_op(bucket.key(1), 1)});
+  const ReadSet reads{.keys = {{bucket.key(1), true}}};
+  const std::vector waiters{bucket.start(add), bucket.start(0, PrepareCall{{1, 1, 1, 1}, reads}),
+                            bucket.start(0, HoldCall{.reads = reads, .lifetime_ms = 1000})};
+  for (const Awaited& waiter : waiters) REQUIRE(state_of(waiter) == "waiting");
+  bucket.grow();
+  bucket.advance(100ms);
+  for (const Awaited& waiter : waiters) CHECK(state_of(waiter) == "no_leader");
+  bucket.finish();
+  CHECK(bytes_of(got<TxnResult>(bucket.run(add)).results.at(0)) == "1");
+}
+
+TEST_CASE("the gate lengthens until overlapping holds end within it", "[split]") {
+  Growing bucket;
+  const HoldCall slow{.reads = {.keys = {{bucket.key(1)}}}, .lifetime_ms = 1000};
+  bucket.grow();
+  for (int step = 0; bucket.layout().splits.empty(); ++step) {
+    REQUIRE(step < 300);
+    bucket.start(0, slow);
+    bucket.advance(100ms);
+  }
+  bucket.finish();
+}
+
+TEST_CASE("a stuck transaction closes the gate once, and the split is reported", "[split]") {
+  Growing bucket(2);
+  const std::string held = bucket.key(3, 0, 4), other = bucket.key(3, 1, 4);
+  bucket.delays = requests_to<ResolveCall>(1);
+  REQUIRE(state_of(bucket.start(txn_of({put_op(bucket.key(2, 0, 4), "a"), put_op(held, "b")}))) ==
+          "ok");
+  bucket.grow();
+  bucket.advance(1s);
+  CHECK(!bucket.leader(1).machine()->is_split_stalled());
+  for (int step = 0; step < 240; ++step) {
+    REQUIRE(bucket.read(other) == "absent");
+    bucket.advance(250ms);
+  }
+  CHECK(!bucket.leader(0).machine()->is_split_stalled());
+  CHECK(bucket.leader(1).machine()->is_split_stalled());
+  bucket.finish();
+  CHECK(!bucket.leader(1).machine()->is_split_stalled());
+}
+
 TEST_CASE("a child with a full disk delays the split and no client", "[split]") {
   Growing bucket;
   bucket.grow();

@@ -27,7 +27,7 @@ bool is_in_stage(const strong::ReplicaReport& replica) {
   return replica.split == Stage;
 }
 
-constexpr std::array<ShardFaultKind, 6> shard_fault_kinds{{
+constexpr std::array<ShardFaultKind, 7> shard_fault_kinds{{
     {"shard_stopped", "cannot run its replica of",
      [](const strong::ReplicaReport& replica) { return !replica.problem.empty(); }, false},
     {"shard_unavailable", "knows no leader of",
@@ -37,6 +37,8 @@ constexpr std::array<ShardFaultKind, 6> shard_fault_kinds{{
      [](const strong::ReplicaReport& replica) { return replica.forgot; }, true},
     {"shard_split_stalled", "cannot read the rows that it must move or delete to split",
      is_in_stage<strong::SplitStage::read_error>, false},
+    {"shard_doubling_stalled", "has made no progress for a minute in the split of",
+     [](const strong::ReplicaReport& replica) { return replica.split_stalled; }, false},
     {"shard_doubling_lost", "lacks the metadata of a doubling, which must be repeated, for",
      is_in_stage<strong::SplitStage::unplaced_child>, false},
     {"shard_rows_lost", "lacks the keys of a lost doubling, and needs a forced recovery, in",

@@ -437,6 +437,7 @@ ReplicaReport Replica::report() const {
   if (LeaderTerm* const term = serving_term()) {
     report.prepared = term->machine().prepared();
     report.split = term->machine().split_stage();
+    report.split_stalled = term->machine().is_split_stalled();
   }
   return report;
 }

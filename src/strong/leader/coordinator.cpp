@@ -79,11 +79,13 @@ void Coordinator::start(Attempt attempt) {
     });
   }
   const UniqueId id = attempt.id = term_.next_id();
-  attempt.hold = term_.holds.acquire(claims_of(attempt.plan.shards[0].reads), attempt.call.deadline,
-                                     [this, id](bool granted) {
-                                       if (!granted) return fail(take(id), holds_timed_out());
-                                       read_home(id);
-                                     });
+  attempt.hold =
+      term_.holds.acquire(claims_of(attempt.plan.shards[0].reads), attempt.call.deadline,
+                          [this, id, deadline = attempt.call.deadline](bool granted) {
+                            if (!granted)
+                              return fail(take(id), holds_not_granted(term_.host.now(), deadline));
+                            read_home(id);
+                          });
   running_.emplace(id, std::move(attempt));
 }
 

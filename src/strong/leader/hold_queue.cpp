@@ -1,5 +1,7 @@
 #include "strong/leader/hold_queue.hpp"
 
+#include "strong/leader/ownership.hpp"
+
 #include <utility>
 
 namespace ouro::strong {
@@ -50,6 +52,10 @@ Failure holds_timed_out() {
   return {FailureCode::key_busy,
           "a transaction held a key until the timeout; retry, and check that every shard of the "
           "bucket has a leader"};
+}
+
+Failure holds_not_granted(Instant now, Instant deadline) {
+  return now < deadline ? shard_splitting() : holds_timed_out();
 }
 
 }  // namespace ouro::strong

@@ -26,6 +26,8 @@ class HoldQueue {
   HoldId restore(Claims claims) { return table_.add(std::move(claims)); }
   /// Ends the holds, or the wait for them without calling `done`.
   void release(HoldId id);
+  /// Ends the wait for these holds before its deadline, for a split. Granted holds stay.
+  void refuse(HoldId id) { notify(id); }
 
   /// Calls `done` later, with true once the exclusive holds that are granted on `rows` now have
   /// ended, or with false at the deadline. It delays no other request.
@@ -54,5 +56,8 @@ class HoldQueue {
 
 /// The failure of a request whose wait for holds has timed out.
 Failure holds_timed_out();
+/// The failure of a request for which acquire() has reported false at `now`. Before the deadline,
+/// it was refused, and its caller retries it.
+Failure holds_not_granted(Instant now, Instant deadline);
 
 }  // namespace ouro::strong

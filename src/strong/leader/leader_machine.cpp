@@ -128,6 +128,7 @@ class LeaderMachine final : public ShardMachine {
   void stop() override { term_.calls.stop(term_.host.proposed()); }
 
   std::uint64_t prepared() const override { return participant_.prepared(); }
+  bool is_split_stalled() const override { return mover_.is_stalled(); }
   SplitStage split_stage() const override {
     if (loaded_) return mover_.stage();
     return intake_.has_lost_rows() ? SplitStage::lost_rows : SplitStage::none;

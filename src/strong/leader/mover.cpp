@@ -16,6 +16,10 @@ constexpr Duration split_read_error_pause = std::chrono::seconds(1);
 /// Holds on moving rows must end within this time, or within so many round trips if that is longer.
 constexpr Duration gate_time_min = std::chrono::milliseconds(300);
 constexpr int gate_round_trips = 5;
+/// That time doubles whenever it was too short. A request with the default timeout outlasts this
+/// one.
+constexpr Duration gate_time_max = std::chrono::seconds(4);
+constexpr Duration split_stall_time = std::chrono::minutes(1);
 /// After a gate that timed out, it stays open so many times as long.
 constexpr int gate_backoff = 10;
 /// A copy is abandoned, and started again, once so much is queued without a response of the child.
@@ -61,6 +65,7 @@ void Mover::enter(SplitPhase phase) {
   queue_ = {};
   queued_bytes_ = 0;
   throttle_until_ = Instant::min();
+  last_gate_time_ = without_progress_ = {};
   configure();
 }
 
@@ -70,6 +75,9 @@ Ticket Mover::save(RowChanges changes) {
 }
 
 void Mover::tick() {
+  const Instant previous = std::exchange(ticked_, term_.host.now());
+  if (stage_ != SplitStage::none && stage_ != SplitStage::other_copy)
+    without_progress_ += ticked_ - previous;
   update_gate();
   if (!paused_until_ || term_.host.now() < *paused_until_) return;
   const cluster::StrongBucket& bucket = term_.host.bucket();
@@ -88,6 +96,10 @@ SplitStage Mover::stage() const {
   if (bucket.shards.at(term_.shard()).incoming) return SplitStage::active_child;
   const bool is_unreported = !is_cut_over() && bucket.depth(term_.shard()) < row_.depth;
   return is_unreported ? SplitStage::cleanup : stage_;
+}
+
+bool Mover::is_stalled() const {
+  return without_progress_ >= split_stall_time && !read_failed_ && !is_ahead_of_metadata();
 }
 
 void Mover::proceed() {
@@ -159,6 +171,7 @@ void Mover::copy_rows() {
     send(kind, std::move(batch->changes),
          [this, resume = batch->resume, bytes = batch->bytes](bool active) {
            row_.resume = active ? std::nullopt : resume;
+           without_progress_ = {};
            save();
            if (is_cut_over()) return proceed();
            term_.effects.pace(bytes, [this] { proceed(); });
@@ -176,6 +189,8 @@ void Mover::copy_queue() {
     RowChanges changes = std::move(batch->changes);
     send(kind, std::move(changes), [this, sent = std::move(*batch)](bool active) mutable {
       queue_ = sent.next;
+      // Between two gates, it only keeps up with the writers.
+      if (last_gate_time_ == Duration()) without_progress_ = {};
       if (active && is_cut_over()) enter(SplitPhase::cleanup);
       save(std::move(sent.finished));
       if (row_.phase != SplitPhase::copy) return proceed();
@@ -191,8 +206,15 @@ void Mover::copy_queue() {
 void Mover::close_gate() {
   stage_ = SplitStage::transactions;
   if (term_.host.now() < next_gate_) return pause(split_retry_pause);
-  gate_until_ = term_.host.now() + gate_time();
+  // A hold that has outlasted a gate may wait for a shard that is down. Another would only stop
+  // clients.
+  const std::vector<HoldId> holds = moving_holds();
+  if (!holds.empty() && holds.front() <= outlasted_gate_) return pause(split_retry_pause);
+  last_gate_time_ = std::max(gate_time(), std::min(2 * last_gate_time_, gate_time_max));
+  gate_until_ = term_.host.now() + last_gate_time_;
   term_.ownership.set_gate(Ownership::Gate::closed);
+  // The queue of a hot key would outlast any gate. Its waiters have applied nothing.
+  for (const HoldId hold : holds) term_.holds.refuse(hold);
   update_gate();
 }
 
@@ -210,7 +232,8 @@ void Mover::update_gate() {
   gate_until_.reset();
   if (drained) return cut_over(SplitPhase::cutover);
   ownership.set_gate(Ownership::Gate::open);
-  next_gate_ = now + gate_backoff * gate_time();
+  for (const HoldId hold : moving_holds()) outlasted_gate_ = hold;
+  next_gate_ = now + gate_backoff * last_gate_time_;
   pause(split_retry_pause);
 }
 
@@ -218,6 +241,7 @@ void Mover::cut_over(SplitPhase next) {
   term_.host.release_copy_slot();
   term_.ownership.set_depth(++row_.depth);
   row_.phase = next;
+  without_progress_ = {};
   if (next == SplitPhase::cleanup) row_.resume.emplace();
   configure();
   const Ticket ticket = save({term_.journal.next_marker(term_.ownership.last_child())});
@@ -247,6 +271,7 @@ void Mover::clean_up() {
     read_failed_ = !batch;
     if (!batch) return pause(split_read_error_pause);
     row_.resume = std::move(batch->resume);
+    without_progress_ = {};
     save(std::move(batch->changes));
     term_.effects.pace(batch->bytes, [this] { proceed(); });
   };
@@ -292,6 +317,11 @@ bool Mover::is_ahead_of_metadata() const {
 
 std::uint32_t Mover::child() const {
   return is_cut_over() ? term_.ownership.last_child() : term_.ownership.next_child();
+}
+
+std::vector<HoldId> Mover::moving_holds() const {
+  return term_.holds.table().matching(
+      [this](const Claims& claims) { return term_.ownership.moves(claims); });
 }
 
 Duration Mover::gate_time() const {

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 namespace ouro::strong {
 
@@ -26,6 +27,9 @@ class Mover {
   void update_gate();
 
   [[nodiscard]] SplitStage stage() const;
+  /// Whether the split has made no progress for a minute, for a reason that stage() does not report
+  /// as a fault.
+  [[nodiscard]] bool is_stalled() const;
 
  private:
   void recover();
@@ -54,6 +58,8 @@ class Mover {
   [[nodiscard]] bool is_cut_over() const { return row_.phase == SplitPhase::cutover; }
   [[nodiscard]] std::uint32_t child() const;
   [[nodiscard]] Duration gate_time() const;
+  /// The holds that prevent the cutover, granted or not, oldest first.
+  [[nodiscard]] std::vector<HoldId> moving_holds() const;
 
   TermContext& term_;
   SplitRow row_;
@@ -65,6 +71,10 @@ class Mover {
   Instant throttle_until_ = Instant::min();  // set while the queue exceeds a batch
   std::optional<Instant> gate_until_;        // set while the gate is closed
   Instant next_gate_ = Instant::min();
+  Duration last_gate_time_{};  // zero until the gate has closed in this copy
+  HoldId outlasted_gate_ = 0;  // the youngest hold that remained when it timed out
+  Instant ticked_{};
+  Duration without_progress_{};            // excludes the wait for other copies
   Duration round_trip_ = Duration::max();  // the shortest of any batch
 };
 

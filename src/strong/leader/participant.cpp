@@ -29,9 +29,9 @@ void Participant::prepare(CallHandle call, PrepareCall request) {
     return term_.calls.respond(call, *failure);
   if (auto failure = term_.journal.check_writable(request.grows))
     return term_.calls.respond(call, *failure);
-  const HoldId hold =
-      term_.holds.acquire(claims_of(request.reads), call.deadline, [this, attempt](bool held) {
-        if (!held) return cancel(attempt);
+  const HoldId hold = term_.holds.acquire(
+      claims_of(request.reads), call.deadline, [this, attempt, call](bool held) {
+        if (!held) return cancel(attempt, holds_not_granted(term_.host.now(), call.deadline));
         granted(attempt);
       });
   prepares_.emplace(attempt, Prepare{{attempt, 0, std::move(request.reads)}, hold, 0, {call}});
@@ -45,7 +45,7 @@ void Participant::resolve(CallHandle call, ResolveCall request) {
     const Ticket ticket = conclude(request.attempt, named ? std::move(request.part) : Part());
     return term_.calls.respond_written(call, ticket, Acknowledged());
   }
-  if (found != prepares_.end()) cancel(request.attempt);
+  if (found != prepares_.end()) cancel(request.attempt, holds_timed_out());
   if (request.part.revision == 0) return term_.calls.respond(call, Acknowledged());
   term_.calls.respond_read(call, term_.journal.last(), Acknowledged());
 }
@@ -99,10 +99,10 @@ Participant::Prepare* Participant::find(const UniqueId& attempt, Revision revisi
   return &found->second;
 }
 
-void Participant::cancel(const UniqueId& attempt) {
+void Participant::cancel(const UniqueId& attempt, const Failure& why) {
   const Prepare prepare = std::move(prepares_.extract(attempt).mapped());
   term_.holds.release(prepare.hold);
-  for (const CallHandle call : prepare.waiting) term_.calls.respond(call, holds_timed_out());
+  for (const CallHandle call : prepare.waiting) term_.calls.respond(call, why);
 }
 
 Ticket Participant::conclude(const UniqueId& attempt, Part part) {

@@ -37,7 +37,7 @@ class Participant {
   void inquire(Prepare& prepare);
   /// Null unless the attempt is prepared with that revision.
   Prepare* find(const UniqueId& attempt, Revision revision);
-  void cancel(const UniqueId& attempt);
+  void cancel(const UniqueId& attempt, const Failure& why);
   /// Logs `part` and the end of the holds.
   Ticket conclude(const UniqueId& attempt, Part part);
 

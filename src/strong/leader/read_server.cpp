@@ -92,7 +92,7 @@ void ReadServer::hold(CallHandle call, HoldCall request) {
   auto done = [this, call, id, request = std::move(request)](bool held) {
     if (held) return granted(call, id, request);
     drop(id);
-    term_.calls.respond(call, holds_timed_out());
+    term_.calls.respond(call, holds_not_granted(term_.host.now(), call.deadline));
   };
   holds_[id].hold = term_.holds.acquire(std::move(claims), call.deadline, std::move(done));
 }
@@ -158,7 +158,7 @@ void ReadServer::page_now(CallHandle call, PageCall request, bool exact) {
   auto done = [this, call, id, exact, request = std::move(request)](bool held) mutable {
     if (!held) {
       drop(id);
-      return term_.calls.respond(call, holds_timed_out());
+      return term_.calls.respond(call, holds_not_granted(term_.host.now(), call.deadline));
     }
     if (!exact) return scan_held(call, std::move(request), id, nullptr);
     const EndedCall asked{.range = request.range};

@@ -44,6 +44,14 @@ bool HoldTable::any_of(const std::function<bool(const Claims&)>& matches) const 
                              [&](const auto& each) { return matches(each.second.claims); });
 }
 
+std::vector<HoldTable::Id> HoldTable::matching(
+    const std::function<bool(const Claims&)>& matches) const {
+  std::vector<Id> found;
+  for (const auto& [id, request] : requests_)
+    if (matches(request.claims)) found.push_back(id);
+  return found;
+}
+
 std::set<HoldTable::Id> HoldTable::writers_in(const engine::Range& rows) const {
   const Claims::Range reader{rows};
   std::set<Id> writers;

@@ -39,6 +39,8 @@ class HoldTable {
 
   /// Whether `matches` is true of any request, granted or waiting.
   bool any_of(const std::function<bool(const Claims&)>& matches) const;
+  /// Those requests, oldest first.
+  std::vector<Id> matching(const std::function<bool(const Claims&)>& matches) const;
   /// The granted requests that hold any of these rows exclusively.
   std::set<Id> writers_in(const engine::Range& rows) const;
 

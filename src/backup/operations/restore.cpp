@@ -274,10 +274,8 @@ class RestoreRun {
       journal_.restore_id = environment_.next() | 1;
     Status status = check_replacement(*first);
     if (status) status = check_writes(first->states);
-    if (!status) return status.error();
-    const Result<unsigned> shards = fit_setups(cluster_, environment_, first->setups);
+    const auto shards = status ? fit_setups(cluster_, environment_, first->setups) : status.error();
     if (!shards) return shards.error();
-    limit_shards(first->setups, *shards);
     status = raise_era(cluster_, environment_,
                        era_to_exceed(manifest_, options_.buckets.empty(), info_));
     if (status) status = guard_.lock(info_, manifest_.buckets, options_);
@@ -447,13 +445,10 @@ class RestoreRun {
     if (Status unchanged = check_target_unchanged(*states); !unchanged) return unchanged;
     if (Status completed = take_table_step(true); !completed) return completed;
     for (std::size_t i = 0; i < states->size(); ++i) {
-      BucketInfo bucket = manifest_.buckets[i].info;
+      const BucketInfo& bucket = manifest_.buckets[i].info;
       report_.buckets.push_back(bucket.name);
       if (!report_.problems.empty() || !options_.prefix.empty()) continue;
-      // This run or an interrupted one may have created it with fewer shards.
-      bucket.properties =
-          with_shards_limited(bucket.properties, shard_count_in((*states)[i].info.properties));
-      const Status set = set_final_properties(cluster_, environment_, info_, bucket);
+      const Status set = set_final_properties(cluster_, environment_, info_, bucket, (*states)[i]);
       if (!set) return cannot_restore(bucket.name, set.error());
     }
     // Before the users are imported, which may take the permission away.

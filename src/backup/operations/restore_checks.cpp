@@ -171,7 +171,7 @@ Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& enviro
 }
 
 Result<unsigned> fit_setups(Cluster& cluster, Environment& environment,
-                            std::vector<BucketSetup> buckets) {
+                            std::vector<BucketSetup>& buckets) {
   unsigned shards = 1;
   for (const BucketSetup& bucket : buckets)
     shards = std::max(shards, shard_count_in(bucket.properties));

@@ -42,10 +42,10 @@ Status check_field_expiries(Repository& repository, const Manifest& manifest,
 Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& environment,
                                            const ClusterInfo& info, const Manifest& manifest);
 
-/// The highest argument of limit_shards() with which the cluster would accept the new properties of
-/// all buckets, or the error with which it would reject one of them even with a single shard.
+/// Applies the highest limit_shards() with which the cluster would accept all new properties, and
+/// returns that limit, or the error with which it would reject a bucket even with a single shard.
 Result<unsigned> fit_setups(Cluster& cluster, Environment& environment,
-                            std::vector<BucketSetup> buckets);
+                            std::vector<BucketSetup>& buckets);
 
 /// RestoreTarget::check_removable() for each bucket in which a restore by prefix deletes keys. A
 /// value that the deletion misses would reappear among the restored keys.

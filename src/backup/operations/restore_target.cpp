@@ -157,14 +157,16 @@ Status RestoreTarget::remove_keys(std::uint64_t lock) {
 }
 
 Status set_final_properties(Cluster& cluster, Environment& environment, const ClusterInfo& info,
-                            const BucketInfo& bucket) {
+                            const BucketInfo& bucket, const BucketState& target) {
   const Result<FittedProperties> properties =
       fit_properties(bucket, nodes_for(bucket, info), info.feature_level);
   if (!properties) return properties.error();
   if (properties->final == properties->loading) return {};
   if (environment.interrupted()) return interruption();
-  return with_retries(environment,
-                      [&] { return cluster.configure(bucket.name, properties->final); });
+  // This run or an interrupted one may have created it with fewer shards.
+  const std::string wanted =
+      with_shards_limited(properties->final, shard_count_in(target.info.properties));
+  return with_retries(environment, [&] { return cluster.configure(bucket.name, wanted); });
 }
 
 }  // namespace ouro::backup

@@ -70,6 +70,6 @@ class RestoreTarget {
 
 /// Once its keys are written: gives a bucket the limits that it did not have while loading.
 Status set_final_properties(Cluster& cluster, Environment& environment, const ClusterInfo& info,
-                            const BucketInfo& bucket);
+                            const BucketInfo& bucket, const BucketState& target);
 
 }  // namespace ouro::backup

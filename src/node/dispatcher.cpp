@@ -2,11 +2,14 @@
 
 #include "base/check.hpp"
 #include "kv/archive/archive_lookup.hpp"
+#include "kv/backup/bucket_names.hpp"
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/hint_wire.hpp"
 #include "kv/rebuild/refill_door.hpp"
 #include "kv/repair/answers.hpp"
+#include "kv/repair/examiner.hpp"
 #include "kv/transfer/hand_over.hpp"
+#include "kv/wire/call.hpp"
 #include "kv/wire/transfer_wire.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
@@ -21,8 +24,9 @@ Task<Message> refuse_kind(NodeId /*from*/, Message /*request*/, Instant /*deadli
   co_return kv::refusal();
 }
 
-bool is_hand_over(std::uint16_t kind) {
-  return kind == static_cast<std::uint16_t>(kv::HandOverKind::take);
+bool is_page_order(std::uint16_t kind) {
+  return kv::is_kind_of<kv::PageOrder>(kind) ||
+         kind == static_cast<std::uint16_t>(kv::ScanKind::whole_page);
 }
 
 bool is_transfer_or_refill(std::uint16_t kind) {
@@ -39,27 +43,79 @@ auto ignoring_sender(Target& target) {
 
 }  // namespace
 
+template <class Request, class Serve>
+void Dispatcher::on(Serve handler, bool (*claims)(std::uint16_t kind)) {
+  add(claims, [handler](NodeId from, Message request, Instant deadline) {
+    return kv::serve<Request>(std::move(request), handler, Caller{from, deadline});
+  });
+}
+
 Dispatcher::Dispatcher(Parts parts) : parts_(parts), handlers_{refuse_kind} {
   add(kv::ReplicaService::is_request, ignoring_sender(parts_.store.replica()));
-  add(kv::PageSource::is_request, ignoring_sender(parts_.many.page_source()));
-  add(kv::Surveyor::is_request, ignoring_sender(parts_.many.surveyor()));
-  add(kv::FeedSource::is_request, ignoring_sender(parts_.many.feed_source()));
-  add(kv::BackupPath::is_request, ignoring_sender(parts_.many.backup_source()));
-  add(kv::FormerReplicas::is_request, ignoring_sender(parts_.former));
-  add(kv::is_archive_query, [this](NodeId /*from*/, Message request, Instant /*deadline*/) {
-    return kv::answer_archive_query(parts_.with.reader.archive(), std::move(request));
-  });
+  add(kv::is_kind_of<kv::FormerEdit, kv::FormerList>, ignoring_sender(parts_.former));
   add(kv::is_hint_request, ignoring_sender(parts_.with.hints));
   add(is_transfer_or_refill, std::bind_front(&Dispatcher::answer_transfer, this));
   add(strong::is_shard_message, std::bind_front(&PeerHandler::answer, &parts_.shards));
-  add(kv::is_repair_request, std::bind_front(&Dispatcher::answer_repair, this));
-  add(is_hand_over, [this](NodeId from, Message request, Instant /*deadline*/) {
-    kv::HandOverTarget heir{parts_.transfers, parts_.with.statistics, parts_.with.metadata.view(),
-                            parts_.with.self};
-    return kv::answer_hand_over(std::move(heir), from, std::move(request));
-  });
   add(api::NodeDocuments::takes, [this](NodeId /*from*/, Message request, Instant /*deadline*/) {
     return parts_.documents.answer(std::move(request));
+  });
+  add_reads();
+  add_repairs();
+}
+
+void Dispatcher::add_reads() {
+  on<kv::PageOrder>(
+      [this](kv::PageOrder request, Caller caller) {
+        return parts_.many.page_source().read(std::move(request), caller.deadline);
+      },
+      is_page_order);
+  on<kv::LookOrder>([this](kv::LookOrder request, Caller caller) {
+    return parts_.many.page_source().look(std::move(request), caller.deadline);
+  });
+  on<kv::NameOrder>([this](kv::NameOrder request, Caller caller) {
+    return parts_.many.page_source().names(std::move(request), caller.deadline);
+  });
+  on<kv::BacklogQuery>([this](kv::BacklogQuery request, Caller caller) {
+    return parts_.many.surveyor().own_backlog(std::move(request), caller.deadline);
+  });
+  on<kv::ChangesOrder>([this](kv::ChangesOrder request, Caller caller) {
+    return parts_.many.feed_source().changes(std::move(request), caller.deadline);
+  });
+  on<kv::ActivityOrder>([this](kv::ActivityOrder request, Caller caller) {
+    // An idle node responds early enough for the response to arrive.
+    const Instant now = parts_.with.loop.clock().now();
+    return parts_.many.feed_source().activity(request, now + (caller.deadline - now) / 2);
+  });
+  on<kv::BucketQuery>([this](kv::BucketQuery request, Caller caller) {
+    return parts_.many.backup_source().buckets_of(parts_.with.self, std::move(request),
+                                                  caller.deadline);
+  });
+  on<kv::ArchiveQuery>([this](kv::ArchiveQuery request, Caller caller) {
+    return kv::query_archive(parts_.with, parts_.with.self, std::move(request), caller.deadline);
+  });
+}
+
+void Dispatcher::add_repairs() {
+  add(kv::is_kind_of<kv::AgreeOrder>, std::bind_front(&Dispatcher::answer_agree, this));
+  on<kv::CompareOrder>([this](kv::CompareOrder request, Caller) {
+    return kv::answer_compare(parts_.with, std::move(request));
+  });
+  on<kv::SumsOrder>([this](kv::SumsOrder request, Caller) {
+    return parts_.with.repairs.sums(std::move(request));
+  });
+  on<kv::NotesOrder>([this](kv::NotesOrder request, Caller) {
+    return kv::notes_here(parts_.with, std::move(request));
+  });
+  on<kv::OldNamesOrder>([this](kv::OldNamesOrder request, Caller caller) {
+    return kv::answer_old_names(parts_.with, std::move(request), caller.deadline);
+  });
+  on<kv::RepairControl>([this](kv::RepairControl request, Caller) {
+    return kv::answer_control(parts_.with, request);
+  });
+  on<kv::PullOrder>([this](kv::PullOrder request, Caller caller) {
+    kv::HandOverTarget heir{parts_.transfers, parts_.with.statistics, parts_.with.metadata.view(),
+                            parts_.with.self};
+    return kv::answer_hand_over(std::move(heir), caller.node, std::move(request));
   });
 }
 
@@ -85,15 +141,16 @@ bool Dispatcher::try_start(NodeId from, Message& request, Instant deadline, Resp
 }
 
 bool Dispatcher::parks(const Message& request) const {
-  return strong::is_parked_shard_message(request.kind) || kv::FeedSource::parks(request);
+  return strong::is_parked_shard_message(request.kind) || has_kind(request, kv::FeedKind::activity);
 }
 
 // The seal may cover the boot number of an unregistered run, which would go on using it.
-Task<Message> Dispatcher::answer_repair(NodeId from, Message request, Instant deadline) {
-  if (has_kind(request, kv::AgreeKind::agree) && !parts_.fence.is_registered() &&
+Task<Message> Dispatcher::answer_agree(NodeId from, Message request, Instant deadline) {
+  if (!parts_.fence.is_registered() &&
       (parts_.fence.may_mint() || parts_.with.metadata.view()->has_regions()))
     return refuse_kind(from, std::move(request), deadline);
-  return kv::answer_repair(parts_.with, std::move(request), deadline);
+  return kv::serve<kv::AgreeOrder>(std::move(request),
+                                   std::bind_front(kv::answer_agree, parts_.with), deadline);
 }
 
 // An arc that is being rebuilt is only given to nodes in the same state.

@@ -8,6 +8,7 @@
 #include "kv/replica/fence.hpp"
 #include "kv/store.hpp"
 #include "kv/transfer/transfer_homes.hpp"
+#include "kv/wire/rpc.hpp"
 #include "runtime/peers.hpp"
 
 #include <array>
@@ -44,8 +45,18 @@ class Dispatcher final : public PeerHandler {
   /// Kinds of requests on a data loop are below this.
   static constexpr std::size_t kind_limit = 256;
 
+  struct Caller {
+    NodeId node;
+    Instant deadline;
+  };
+
   void add(bool (*claims)(std::uint16_t kind), Handler handler);
-  Task<Message> answer_repair(NodeId from, Message request, Instant deadline);
+  /// `handler(Request, Caller)` returns the task of the response.
+  template <class Request, class Serve>
+  void on(Serve handler, bool (*claims)(std::uint16_t kind) = kv::is_kind_of<Request>);
+  void add_reads();
+  void add_repairs();
+  Task<Message> answer_agree(NodeId from, Message request, Instant deadline);
   Task<Message> answer_transfer(NodeId from, Message request, Instant deadline);
 
   Parts parts_;

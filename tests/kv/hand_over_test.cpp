@@ -1,7 +1,6 @@
 #include "kv/transfer/hand_over.hpp"
 
 #include "kv/replica/homes.hpp"
-#include "kv/wire/wire_parts.hpp"
 #include "tests/kv/transfer_steps.hpp"
 
 namespace ouro::kv::hand_over_test {
@@ -15,21 +14,13 @@ struct HandOver : Transfer {
   }
 
   Status ask(ArcId arc, Epoch epoch) {
-    std::string meta = encode_fields(arc);
-    put_fixed(meta, epoch);
-    put_fixed(meta, std::uint8_t{1});
     Loop& loop = b().world().loop(0);
     Homes stores({{&loop, &b().home()}}, HomeMap(), 0);
     TransferHomes homes(stores, {{&b().source(), &b().receiver()}});
     Statistics statistics;
     const HandOverTarget heir{homes, statistics, std::make_shared<const cluster::View>(view()),
                               source_b};
-    const Message order = make_message(HandOverKind::take, meta);
-    const Message reply = b().run(answer_hand_over(heir, source_a, order));
-    FieldDecoder<Syntax::canonical> io(reply.meta);
-    Status taken = wire_parts::read_status(io);
-    REQUIRE(io.done());
-    return taken;
+    return b().run(answer_hand_over(heir, source_a, PullOrder{arc, NodeId(), epoch}));
   }
 };
 

@@ -72,7 +72,7 @@ TEST_CASE("rows travel as they lie in the table") {
   DeliverOrder order{
       12,
       {{hint_key(one), joined(encode_hint(one))}, {hint_key(other), joined(encode_hint(other))}}};
-  const Result<DeliverOrder> read = decode_deliver(received(encode(order)));
+  const Result<DeliverOrder> read = decode<DeliverOrder>(received(encode(order)));
   REQUIRE(read.has_value());
   CHECK(read->epoch == 12);
   REQUIRE(read->rows.size() == 2);
@@ -80,29 +80,31 @@ TEST_CASE("rows travel as they lie in the table") {
 
   Message longer = received(encode(order));
   longer.meta.push_back('\0');
-  CHECK_FALSE(decode_deliver(longer).has_value());
+  CHECK_FALSE(decode<DeliverOrder>(longer).has_value());
 }
 
 TEST_CASE("each delivered row has an answer of its own") {
   Deliveries deliveries(3);
   deliveries[1] = Error{ErrorCode::stale_epoch, "not mine"};
-  const Message message = encode_deliver_reply(deliveries);
-  const Result<Deliveries> read = decode_deliver_reply(message, 3);
+  const Message message = encode_reply<DeliverOrder>(deliveries);
+  const Result<Deliveries> read = decode_reply<DeliverOrder>(message);
   REQUIRE(read.has_value());
   CHECK((*read)[0].has_value());
   CHECK((*read)[1].error().code == ErrorCode::stale_epoch);
   CHECK((*read)[2].has_value());
-  CHECK_FALSE(decode_deliver_reply(message, 2).has_value());
-  CHECK_FALSE(decode_deliver_reply(message, 4).has_value());
+  CHECK(status_per_row(read, 3)[0].has_value());
+  CHECK(status_per_row(read, 2)[0].error().code == ErrorCode::io);
+  CHECK(status_per_row(read, 4)[3].error().code == ErrorCode::io);
+  CHECK(status_per_row(decode_reply<DeliverOrder>(Message()), 1)[0].error().code == ErrorCode::io);
 }
 
 TEST_CASE("a request to keep a hint and an operator's wish arrive as they were sent") {
-  const Result<KeepOrder> keep = decode_keep(received(encode(KeepOrder{4, sample()})));
+  const Result<KeepOrder> keep = decode<KeepOrder>(received(encode(KeepOrder{4, sample()})));
   REQUIRE(keep.has_value());
   CHECK(keep->epoch == 4);
   CHECK(keep->hint.target == n2);
   const HintControl sync{HintControl::Verb::sync, n1};
-  const Result<HintControl> control = decode_hint_control(encode(sync));
+  const Result<HintControl> control = decode<HintControl>(encode(sync));
   REQUIRE(control.has_value());
   CHECK(control->verb == HintControl::Verb::sync);
   CHECK(control->target == n1);

@@ -6,7 +6,7 @@
 #include "kv/feed/feed_cursor.hpp"
 #include "kv/feed/news_round.hpp"
 #include "kv/scan/coverage.hpp"
-#include "kv/scan/name_wire.hpp"
+#include "kv/scan/name_page.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "kv/wire/wire.hpp"
@@ -189,12 +189,12 @@ TEST_CASE("the mark of a global read reaches the replica") {
     page.arcs = {0};
     page.keys = 1;
     page.global = global;
-    CHECK(decode_page_order(encode(page))->global == global);
+    CHECK(decode<PageOrder>(encode(page))->global == global);
     NameOrder names;
     names.arc_count = names.keys = 8;
     names.arcs = names.full = ArcMask(8);
     names.global = global;
-    CHECK(decode_name_order(encode(names))->global == global);
+    CHECK(decode<NameOrder>(encode(names))->global == global);
   }
 }
 

@@ -140,10 +140,10 @@ TEST_CASE("a gap keeps the records of its key until its latest version is remove
 
 TEST_CASE("a lookup in an archive has a bounded number of IDs", "[archive]") {
   ArchiveQuery query{std::vector<std::uint64_t>(ArchiveQuery::ids_max, 7)};
-  const Result<ArchiveQuery> decoded = decode_archive_query(encode(query));
+  const Result<ArchiveQuery> decoded = decode<ArchiveQuery>(encode(query));
   CHECK((decoded && decoded->ids == query.ids));
   query.ids.push_back(7);
-  CHECK_FALSE(decode_archive_query(encode(query)).has_value());
+  CHECK_FALSE(decode<ArchiveQuery>(encode(query)).has_value());
 }
 
 TEST_CASE("old records of another replica do not displace those of the window", "[archive]") {

@@ -6,10 +6,12 @@
 #include "kv/storage/halving.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/transfer/hand_over.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <bit>
 #include <cstdio>
+#include <functional>
 #include <stdexcept>
 #include <utility>
 
@@ -151,20 +153,22 @@ Task<Message> TransferHost::answer(NodeId from, Message request, Instant deadlin
   if (on_request) on_request(request);
   if (hints != nullptr && is_hint_request(request.kind))
     co_return co_await hints->answer(std::move(request), deadline);
-  const Result<CompareOrder> order = decode_compare(request);
+  const Result<CompareOrder> order = decode<CompareOrder>(request);
   if (order) {
     const Result<Compared> compared = co_await life_->repairs->compare(order->marks);
-    co_return encode_reply(compared);
+    co_return encode_reply<CompareOrder>(compared);
   }
-  if (const Result<SumsOrder> sums_order = decode_sums(request); sums_order) {
+  if (const Result<SumsOrder> sums_order = decode<SumsOrder>(request); sums_order) {
     const Result<Sums> sums = co_await life_->repairs->sums(*sums_order);
-    co_return encode_reply(sums);
+    co_return encode_reply<SumsOrder>(sums);
   }
   if (has_kind(request, HandOverKind::take)) {
     TransferHomes homes(*life_->homes, {{&source(), &receiver()}});
     Statistics statistics;
     const HandOverTarget heir{homes, statistics, metadata_.view(), id};
-    co_return co_await answer_hand_over(heir, from, std::move(request));
+    Task<Message> serving =
+        serve<PullOrder>(std::move(request), std::bind_front(answer_hand_over, heir, from));
+    co_return co_await std::move(serving);
   }
   Message answer = co_await source().answer(from, std::move(request), deadline);
   if (on_answer) on_answer(answer);

@@ -4,6 +4,7 @@
 #include "kv/model/archive_row.hpp"
 #include "kv/model/corrections.hpp"
 #include "kv/model/failure.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/message_kinds.hpp"
 #include "runtime/when_all.hpp"
@@ -86,21 +87,7 @@ Task<Result<ArchiveReply>> query_archive(Collaborators with, NodeId node, Archiv
                                          Instant deadline) {
   if (node == with.self) co_return matches_in(with.reader.archive(), query);
   if (!with.metadata.view()->supports(Feature::archive_lookups)) co_return ArchiveReply();
-  Message request = encode(query);
-  const Result<Message> reply =
-      co_await with.loop.peers().call(node, PeerLane::foreground, std::move(request), deadline);
-  if (!reply) co_return reply.error();
-  co_return decode_archive_reply(*reply);
-}
-
-bool is_archive_query(std::uint16_t kind) {
-  return kind == static_cast<std::uint16_t>(ArchiveKind::lookup);
-}
-
-Task<Message> answer_archive_query(const RequestArchive& archive, Message request) {
-  const Result<ArchiveQuery> query = decode_archive_query(request);
-  if (!query) co_return encode_archive_reply(query.error());
-  co_return encode_archive_reply(matches_in(archive, *query));
+  co_return co_await call(with.loop.peers(), node, PeerLane::foreground, query, deadline);
 }
 
 }  // namespace ouro::kv

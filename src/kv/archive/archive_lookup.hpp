@@ -40,7 +40,4 @@ Instant archive_failover_at(Instant now, Instant deadline);
 Task<Result<ArchiveReply>> query_archive(Collaborators with, NodeId node, ArchiveQuery query,
                                          Instant deadline);
 
-bool is_archive_query(std::uint16_t kind);
-Task<Message> answer_archive_query(const RequestArchive& archive, Message request);
-
 }  // namespace ouro::kv

@@ -14,6 +14,7 @@
 #include "kv/scan/page_wire.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "kv/scan/unmerged_keys.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -439,31 +440,13 @@ Task<Outcome<BucketNames>> BackupPath::buckets(std::string cursor, cluster::Scop
 }
 
 Task<Result<BucketReply>> BackupPath::buckets_of(NodeId node, BucketQuery query, Instant deadline) {
-  if (node != parts_.with.self) {
-    Message request = encode(query);
-    const auto reply =
-        co_await parts_.with.loop.peers().call(node, PeerLane::bulk, std::move(request), deadline);
-    if (!reply) co_return reply.error();
-    co_return decode_bucket_reply(*reply);
-  }
+  if (node != parts_.with.self)
+    return call(parts_.with.loop.peers(), node, PeerLane::bulk, query, deadline);
   auto work = [&db = parts_.db, view = parts_.with.metadata.view(), query] {
     return local_buckets(db, *view, query);
   };
   const Deadline until{&parts_.with.loop.clock(), deadline};
-  auto reading = on_lane<BucketReply>(parts_.lane, disk_queue_, until, std::move(work));
-  co_return co_await std::move(reading);
-}
-
-bool BackupPath::is_request(std::uint16_t kind) {
-  return kind == static_cast<std::uint16_t>(ScanKind::buckets);
-}
-
-Task<Message> BackupPath::answer(Message request, Instant deadline) {
-  Result<BucketQuery> query = decode_bucket_query(request);
-  if (!query) co_return encode_bucket_reply(query.error());
-  const Result<BucketReply> reply =
-      co_await buckets_of(parts_.with.self, *std::move(query), deadline);
-  co_return encode_bucket_reply(reply);
+  return on_lane<BucketReply>(parts_.lane, disk_queue_, until, std::move(work));
 }
 
 }  // namespace ouro::kv

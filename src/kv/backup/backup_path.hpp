@@ -32,15 +32,12 @@ class BackupPath final : public BackupSource {
   Task<Outcome<BucketNames>> buckets(std::string cursor, cluster::Scope scope,
                                      Instant deadline) override;
 
-  static bool is_request(std::uint16_t kind);
-  /// Serves a peer's request for which is_request() is true.
-  Task<Message> answer(Message request, Instant deadline);
+  /// `node` may be this one.
+  Task<Result<BucketReply>> buckets_of(NodeId node, BucketQuery query, Instant deadline);
 
  private:
   static constexpr std::size_t reads_at_once = 8;
   static constexpr std::size_t waiting_max = 256;
-
-  Task<Result<BucketReply>> buckets_of(NodeId node, BucketQuery query, Instant deadline);
 
   Parts parts_;
   LoopSemaphore reads_{reads_at_once, waiting_max};

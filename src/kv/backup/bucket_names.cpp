@@ -58,19 +58,8 @@ void attachment_fields(auto& io, BucketReply& v) {
   io(v.next, at_most(v.names, bucket_reply_names_max));
 }
 
-Message encode(const BucketQuery& query) { return wire_parts::to_wire(ScanKind::buckets, query); }
-
-Result<BucketQuery> decode_bucket_query(const Message& message) {
-  return wire_parts::from_wire<BucketQuery, Syntax::extensible>(ScanKind::buckets, message);
-}
-
-Message encode_bucket_reply(const Result<BucketReply>& reply) {
-  return wire_parts::reply_to_wire(ScanKind::buckets_reply, reply);
-}
-
-Result<BucketReply> decode_bucket_reply(const Message& message) {
-  return wire_parts::reply_from_wire<BucketReply, Syntax::extensible>(ScanKind::buckets_reply,
-                                                                      message);
-}
+constinit const Rpc<BucketQuery, BucketReply> BucketQuery::rpc{
+    wire_parts::extensible_codec<ScanKind::buckets>,
+    wire_parts::extensible_codec<ScanKind::buckets_reply>};
 
 }  // namespace ouro::kv

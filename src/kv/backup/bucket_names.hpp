@@ -4,7 +4,7 @@
 #include "base/result.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "runtime/message.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <string>
 #include <vector>
@@ -12,6 +12,7 @@
 namespace ouro::kv {
 
 struct BucketQuery {
+  static const Rpc<BucketQuery, struct BucketReply> rpc;
   bool hints = false;      ///< Look at the hints, not at the data.
   std::string position{};  ///< BucketReply::next of the previous reply, or empty.
 };
@@ -24,11 +25,5 @@ struct BucketReply {
 /// Blocking, with bounded work. Error busy while the node rebuilds its index of buckets.
 Result<BucketReply> local_buckets(engine::Db& db, const cluster::View& view,
                                   const BucketQuery& query);
-
-Message encode(const BucketQuery& query);
-Message encode_bucket_reply(const Result<BucketReply>& reply);
-/// Errors: corruption; for a reply also the error that the peer returned.
-Result<BucketQuery> decode_bucket_query(const Message& message);
-Result<BucketReply> decode_bucket_reply(const Message& message);
 
 }  // namespace ouro::kv

@@ -6,7 +6,8 @@
 #include "kv/model/failure.hpp"
 #include "kv/model/read_scope.hpp"
 #include "kv/replica/replica_read.hpp"
-#include "kv/wire/fetch.hpp"
+#include "kv/wire/call.hpp"
+#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
@@ -35,13 +36,14 @@ using Answers = Inbox<Answer>;
 // The object only if it is not what this node has, nor nothing.
 Task<void> ask(Collaborators with, NodeId node, FetchOrder order, std::uint64_t digest_here,
                Instant deadline, std::shared_ptr<Answers> answers) {
-  Result<FetchAnswer> answer = co_await fetch_from(with.loop.peers(), node, order, deadline);
+  Result<FetchAnswer> answer =
+      co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   if (answer && !order.digest_only) answer->digest = digest(*answer->object);
   if (answer && (answer->digest == digest_here || answer->context.empty())) {
     answer->object.reset();
   } else if (answer && order.digest_only) {
     order.digest_only = false;
-    answer = co_await fetch_from(with.loop.peers(), node, order, deadline);
+    answer = co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   }
   answers->send({node, order.kept, std::move(answer)});
 }

@@ -16,6 +16,7 @@
 #include "kv/model/targets.hpp"
 #include "kv/model/types/rendered.hpp"
 #include "kv/replica/replica_read.hpp"
+#include "kv/wire/call.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -94,10 +95,7 @@ Task<void> repair(HintCollaborators with, NodeId node, ArcId arc, ApplyOrder ord
     repaired.status = co_await with.homes.apply(std::move(told));
   } else {
     const Instant deadline = with.loop.clock().now() + repair_time;
-    Message message = encode(order);
-    const auto reply =
-        co_await with.loop.peers().call(node, PeerLane::foreground, std::move(message), deadline);
-    repaired.status = reply ? decode_apply_reply(*reply) : Status(reply.error());
+    repaired.status = co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   }
   answers->send(std::move(repaired));
 }

@@ -43,33 +43,34 @@ void fields(auto& io, ArcNews& v) {
 void attachment_fields(auto& io, ChangesOrder& v) { io(at_most(v.arcs, arcs_max)); }
 void attachment_fields(auto& io, std::vector<ArcNews>& v) { io(at_most(v, arcs_max)); }
 
-Message encode(const ActivityOrder& order) { return to_wire(FeedKind::activity, order); }
+namespace {
+
+Message encode_activity_order(const ActivityOrder& order) {
+  Message message = to_wire(FeedKind::activity, order);
+  message.parks = true;
+  return message;
+}
 
 Result<ActivityOrder> decode_activity_order(const Message& message) {
   return from_wire<ActivityOrder, Syntax::extensible>(FeedKind::activity, message);
 }
 
-Message encode_reply(const Activity& activity) {
-  return to_wire(FeedKind::activity_reply, activity);
+// This response has no status, so an error has the kind of the other.
+Message encode_activity(const Result<Activity>& activity) {
+  if (!activity) return encode_reply<ChangesOrder>(activity.error());
+  return to_wire(FeedKind::activity_reply, *activity);
 }
 
 Result<Activity> decode_activity(const Message& message) {
   return from_wire<Activity, Syntax::extensible>(FeedKind::activity_reply, message);
 }
 
-Message encode(const ChangesOrder& order) { return to_wire(FeedKind::changes, order); }
+}  // namespace
 
-Result<ChangesOrder> decode_changes_order(const Message& message) {
-  return from_wire<ChangesOrder, Syntax::extensible>(FeedKind::changes, message);
-}
-
-Message encode_reply(const Result<std::vector<ArcNews>>& news) {
-  return reply_to_wire(FeedKind::changes_reply, news);
-}
-
-Result<std::vector<ArcNews>> decode_news(const Message& message) {
-  return reply_from_wire<std::vector<ArcNews>, Syntax::extensible>(FeedKind::changes_reply,
-                                                                   message);
-}
+constinit const Rpc<ActivityOrder, Activity> ActivityOrder::rpc{
+    {FeedKind::activity, encode_activity_order, decode_activity_order},
+    {FeedKind::activity_reply, encode_activity, decode_activity}};
+constinit const Rpc<ChangesOrder, std::vector<ArcNews>> ChangesOrder::rpc{
+    extensible_codec<FeedKind::changes>, extensible_codec<FeedKind::changes_reply>};
 
 }  // namespace ouro::kv

@@ -8,9 +8,8 @@
 #include "base/result.hpp"
 #include "kv/model/bucket_tag.hpp"
 #include "kv/model/dot_set.hpp"
+#include "kv/wire/rpc.hpp"
 #include "ring/token.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -22,6 +21,7 @@ namespace ouro::kv {
 /// "In which arcs has something changed since?" Answered as soon as there is one, or with none at
 /// the deadline.
 struct ActivityOrder {
+  static const Rpc<ActivityOrder, struct Activity> rpc;
   std::uint64_t run = 0;    ///< Of the node that is asked, as it last said; 0: not known.
   std::uint64_t after = 0;  ///< The number of the last change that is known.
   /// Respond before the deadline only if a bucket that can be watched was written.
@@ -43,6 +43,7 @@ struct ArcTold {
 
 /// "Which writes have you seen beyond these, and to which keys of the bucket?"
 struct ChangesOrder {
+  static const Rpc<ChangesOrder, std::vector<struct ArcNews>> rpc;
   Epoch epoch = 0;
   std::uint32_t arc_count = 0;
   std::uint32_t n = 0;
@@ -69,16 +70,5 @@ struct ArcNews {
   bool ended = false;
   std::vector<ChangedKey> keys;
 };
-
-Message encode(const ActivityOrder& order);
-Message encode(const ChangesOrder& order);
-Message encode_reply(const Activity& activity);
-Message encode_reply(const Result<std::vector<ArcNews>>& news);
-
-/// Errors: corruption for what does not decode; for replies also the error that the peer answered.
-Result<ActivityOrder> decode_activity_order(const Message& message);
-Result<ChangesOrder> decode_changes_order(const Message& message);
-Result<Activity> decode_activity(const Message& message);
-Result<std::vector<ArcNews>> decode_news(const Message& message);
 
 }  // namespace ouro::kv

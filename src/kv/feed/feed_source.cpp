@@ -25,30 +25,6 @@ constexpr Duration quiet_look_interval = std::chrono::milliseconds(500);
 
 }  // namespace
 
-bool FeedSource::is_request(std::uint16_t kind) {
-  return kind == static_cast<std::uint16_t>(FeedKind::activity) ||
-         kind == static_cast<std::uint16_t>(FeedKind::changes);
-}
-
-bool FeedSource::parks(const Message& request) {
-  return request.kind == static_cast<std::uint16_t>(FeedKind::activity);
-}
-
-Task<Message> FeedSource::answer(Message request, Instant deadline) {
-  if (request.kind == static_cast<std::uint16_t>(FeedKind::activity)) {
-    const Result<ActivityOrder> order = decode_activity_order(request);
-    if (!order) co_return encode_reply(Result<std::vector<ArcNews>>(order.error()));
-    // A node where nothing happens answers in time to be heard.
-    const Instant now = parts_.clock.now();
-    const Activity told = co_await activity(*order, now + (deadline - now) / 2);
-    co_return encode_reply(told);
-  }
-  Result<ChangesOrder> order = decode_changes_order(request);
-  if (!order) co_return encode_reply(Result<std::vector<ArcNews>>(order.error()));
-  const Result<std::vector<ArcNews>> news = co_await changes(std::move(*order), deadline);
-  co_return encode_reply(news);
-}
-
 Task<Activity> FeedSource::activity(ActivityOrder order, Instant deadline) {
   Activity told;
   told.run = parts_.run;

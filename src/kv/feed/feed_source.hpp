@@ -34,11 +34,6 @@ class FeedSource {
   };
   explicit FeedSource(Parts parts) : parts_(parts) {}
 
-  static bool is_request(std::uint16_t kind);
-  /// True for a request that waits for a change; see PeerHandler::parks().
-  static bool parks(const Message& request);
-  Task<Message> answer(Message request, Instant deadline);
-
   Task<Activity> activity(ActivityOrder order, Instant deadline);
   /// Errors: stale_epoch if this node is not, or not any more, a replica of one of the arcs; busy
   /// if too many wait already; what the engine says.

@@ -1,5 +1,6 @@
 #include "kv/feed/news_round.hpp"
 
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
@@ -26,14 +27,7 @@ Task<void> ask(Collaborators with, FeedSource& source, NodeId node, ChangesOrder
   if (node == with.self) {
     answer = co_await source.changes(std::move(order), deadline);
   } else {
-    Message request = encode(order);
-    const auto reply =
-        co_await with.loop.peers().call(node, PeerLane::foreground, std::move(request), deadline);
-    if (reply) {
-      answer = decode_news(*reply);
-    } else {
-      answer = reply.error();
-    }
+    answer = co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   }
   answers->send(std::move(answer));
 }

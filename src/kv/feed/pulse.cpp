@@ -2,6 +2,7 @@
 
 #include "base/feature.hpp"
 #include "kv/feed/news_round.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -115,13 +116,9 @@ Task<void> Pulse::follow(NodeId node) {
 Task<Result<Activity>> Pulse::ask(NodeId node, ActivityOrder order) {
   const Instant deadline = with_.loop.clock().now() + pulse_wait;
   if (node == with_.self) co_return co_await source_.activity(order, deadline);
-  Message request = encode(order);
-  request.parks = true;
   // A quiet node answers after half of the time.
-  const auto reply = co_await with_.loop.peers().call(node, PeerLane::foreground,
-                                                      std::move(request), deadline + pulse_wait);
-  if (!reply) co_return reply.error();
-  co_return decode_activity(*reply);
+  co_return co_await call(with_.loop.peers(), node, PeerLane::foreground, order,
+                          deadline + pulse_wait);
 }
 
 void Pulse::changed(const Activity& activity) {

@@ -3,6 +3,7 @@
 #include "base/feature.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "kv/flow/epochs.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/reply.hpp"
@@ -61,12 +62,8 @@ Task<void> note_lacking(Task<Lacking> waiting, cluster::ArcBitmap arcs, std::str
 
 Task<Result<PendingArcs>> ask_holder(const HintDesk::Parts& parts, NodeId node, ArcSyncOrder order,
                                      Instant deadline) {
-  if (node == parts.self) co_return co_await pass_on_arcs(parts, std::move(order), deadline);
-  Message request = encode(order);
-  const Result<Message> reply =
-      co_await parts.loop.peers().call(node, PeerLane::foreground, std::move(request), deadline);
-  if (!reply) co_return reply.error();
-  co_return decode_arc_sync_reply(*reply);
+  if (node == parts.self) return pass_on_arcs(parts, std::move(order), deadline);
+  return call(parts.loop.peers(), node, PeerLane::foreground, order, deadline);
 }
 
 Task<void> send_holder_reply(Task<Result<PendingArcs>> asking, NodeId node,

@@ -4,11 +4,13 @@
 #include "kv/flow/epochs.hpp"
 #include "kv/hints/arc_sync.hpp"
 #include "kv/hints/hint_route.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -24,14 +26,10 @@ struct Answer {
 };
 using Answers = Inbox<Answer>;
 
-Task<void> ask(Peers& peers, NodeId node, Message message, Instant deadline,
+Task<void> ask(Peers& peers, NodeId node, HintControl order, Instant deadline,
                std::shared_ptr<Answers> answers) {
-  const auto reply = co_await peers.call(node, PeerLane::foreground, std::move(message), deadline);
   Answer answer{node, {}};
-  if (reply)
-    answer.status = decode_hint_reply(HintKind::control_reply, *reply);
-  else
-    answer.status = reply.error();
+  answer.status = co_await call(peers, node, PeerLane::foreground, order, deadline);
   answers->send(std::move(answer));
 }
 
@@ -195,7 +193,7 @@ Task<Status> HintDesk::everywhere(HintControl order, std::set<NodeId> nodes, Ins
   for (const NodeId node : nodes) {
     // Nobody keeps hints for itself.
     if (node == parts_.self || node == order.target) continue;
-    parts_.nursery.spawn(ask(parts_.loop.peers(), node, encode(order), deadline, answers));
+    parts_.nursery.spawn(ask(parts_.loop.peers(), node, order, deadline, answers));
     ++asked;
   }
   Status first = co_await carry_out(order, deadline);
@@ -274,34 +272,18 @@ Task<Status> HintDesk::bring_level(NodeId target, Instant deadline) {
 }
 
 Task<Message> HintDesk::answer(Message request, Instant deadline) {
-  if (request.kind == static_cast<std::uint16_t>(HintKind::keep)) {
-    Result<KeepOrder> order = decode_keep(request);
-    Status kept;
-    if (order)
-      kept = co_await keep_for(std::move(*order), deadline);
-    else
-      kept = order.error();
-    co_return encode_hint_reply(HintKind::keep_reply, kept);
-  }
-  if (request.kind == static_cast<std::uint16_t>(HintKind::control)) {
-    const Result<HintControl> order = decode_hint_control(request);
-    Status done;
-    if (order)
-      done = co_await carry_out(*order, deadline);
-    else
-      done = order.error();
-    co_return encode_hint_reply(HintKind::control_reply, done);
-  }
-  if (request.kind == static_cast<std::uint16_t>(HintKind::sync_arcs)) {
-    Result<ArcSyncOrder> order = decode_arc_sync(request);
-    if (!order) co_return encode_arc_sync_reply(order.error());
-    const Result<PendingArcs> pending = co_await pass_on_arcs(parts_, *std::move(order), deadline);
-    co_return encode_arc_sync_reply(pending);
-  }
-  Result<DeliverOrder> order = decode_deliver(request);
-  if (!order) co_return encode_hint_reply(HintKind::deliver_reply, order.error());
-  const Deliveries deliveries = co_await parts_.taker.take(std::move(*order), deadline);
-  co_return encode_deliver_reply(deliveries);
+  if (is_kind_of<KeepOrder>(request.kind))
+    return serve<KeepOrder>(std::move(request), std::bind_front(&HintDesk::keep_for, this),
+                            deadline);
+  if (is_kind_of<HintControl>(request.kind))
+    return serve<HintControl>(std::move(request), std::bind_front(&HintDesk::carry_out, this),
+                              deadline);
+  if (is_kind_of<ArcSyncOrder>(request.kind))
+    return serve<ArcSyncOrder>(std::move(request), std::bind_front(pass_on_arcs, std::cref(parts_)),
+                               deadline);
+  return serve<DeliverOrder>(std::move(request), [this, deadline](DeliverOrder order) {
+    return parts_.taker.take(std::move(order), deadline);
+  });
 }
 
 // The write's quorum is of lists that were good at its epoch.

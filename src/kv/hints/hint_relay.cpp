@@ -1,6 +1,7 @@
 #include "kv/hints/hint_relay.hpp"
 
 #include "kv/hints/stand_ins.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/bulk_call.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -65,12 +66,11 @@ Task<bool> HintRelay::pass_one(const HintRow& row) {
   for (const NodeId node : other_keepers(*view, *key, parts_.self)) {
     if (!parts_.loop.peers().reachable(node)) continue;
     if (++attempts > attempts_max || is_closing(parts_.nursery)) break;
-    const BulkCall call{node, PeerLane::bulk, answer_within,
+    const BulkCall bulk{node, PeerLane::bulk, answer_within,
                         [this] { return is_closing(parts_.nursery); }};
-    Message message = encode(KeepOrder{view->epoch(), *hint});
-    const auto reply =
-        co_await call_bulk(parts_.loop.peers(), parts_.loop.clock(), call, std::move(message));
-    if (reply && decode_hint_reply(HintKind::keep_reply, *reply)) co_return true;
+    const KeepOrder order{view->epoch(), *hint};
+    const Status kept = co_await call(parts_.loop.peers(), parts_.loop.clock(), bulk, order);
+    if (kept) co_return true;
   }
   co_return false;
 }

@@ -1,6 +1,7 @@
 #include "kv/hints/hint_sender.hpp"
 
 #include "kv/model/placed.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/bulk_call.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -173,13 +174,9 @@ Task<void> HintSender::bring(NodeId target) {
 Task<Status> HintSender::tell_of_dropped(Round& round) {
   const std::uint64_t dropped = parts_.shelf.dropped(round.target);
   if (dropped == 0 || !parts_.loop.peers().reachable(round.target)) co_return Status();
-  const BulkCall call{round.target, PeerLane::bulk, answer_within, [this] { return closing(); }};
+  const BulkCall bulk{round.target, PeerLane::bulk, answer_within, [this] { return closing(); }};
   const HintControl order{HintControl::Verb::dropped, round.target};
-  Message message = encode(order);
-  const Result<Message> reply =
-      co_await call_bulk(parts_.loop.peers(), parts_.loop.clock(), call, std::move(message));
-  if (!reply) co_return reply.error();
-  Status heard = decode_hint_reply(HintKind::control_reply, *reply);
+  Status heard = co_await call(parts_.loop.peers(), parts_.loop.clock(), bulk, order);
   // An earlier version waits for what never comes until it has missed it for long.
   if (!heard && heard.error().code != ErrorCode::unsupported) co_return heard;
   round.told = dropped;
@@ -303,15 +300,10 @@ Task<Deliveries> HintSender::deliver(NodeId to, std::vector<HintRow> rows) {
   const Instant deadline = parts_.loop.clock().now() + answer_within;
   DeliverOrder order{parts_.metadata.view()->epoch(), std::move(rows)};
   if (to == parts_.self) co_return co_await parts_.taker.take(std::move(order), deadline);
-  Message message = encode(order);
-  const BulkCall call{to, PeerLane::bulk, answer_within, [this] { return closing(); }};
-  const Result<Message> reply =
-      co_await call_bulk(parts_.loop.peers(), parts_.loop.clock(), call, std::move(message));
-  if (!reply) co_return Deliveries(count, reply.error());
-  Result<Deliveries> deliveries = decode_deliver_reply(*reply, count);
-  if (deliveries) co_return std::move(*deliveries);
-  // The reply is damaged, not the rows.
-  co_return Deliveries(count, Error{ErrorCode::io, deliveries.error().message});
+  const BulkCall bulk{to, PeerLane::bulk, answer_within, [this] { return closing(); }};
+  Result<Deliveries> response =
+      co_await call(parts_.loop.peers(), parts_.loop.clock(), bulk, order);
+  co_return status_per_row(std::move(response), count);
 }
 
 HintRoute HintSender::route(const HintRow& row) const {

@@ -24,18 +24,19 @@ void fields(auto& io, PendingArcs& v) {
 }
 
 bool is_hint_request(std::uint16_t kind) {
-  switch (static_cast<HintKind>(kind)) {
-    case HintKind::keep:
-    case HintKind::deliver:
-    case HintKind::control:
-    case HintKind::sync_arcs:
-      return true;
-    default:
-      return false;
-  }
+  return is_kind_of<KeepOrder, DeliverOrder, HintControl, ArcSyncOrder>(kind);
 }
 
-Message encode(const KeepOrder& order) {
+Deliveries status_per_row(Result<Deliveries> response, std::size_t rows) {
+  if (response && response->size() == rows) return std::move(*response);
+  Error error = response ? malformed(make_message(HintKind::deliver_reply)) : response.error();
+  if (error.code == ErrorCode::corruption) error.code = ErrorCode::io;
+  return Deliveries(rows, error);
+}
+
+namespace {
+
+Message encode_keep(const KeepOrder& order) {
   Message message =
       make_message(HintKind::keep, encode_fields(fixed_width(order.epoch), hint_key(order.hint)));
   message.attachment = encode_hint(order.hint);
@@ -55,7 +56,7 @@ Result<KeepOrder> decode_keep(const Message& message) {
 }
 
 // The meta has the key and size of each row; the values are the attachment.
-Message encode(const DeliverOrder& order) {
+Message encode_deliver(const DeliverOrder& order) {
   Message message = make_message(HintKind::deliver);
   FieldEncoder io(message.meta);
   io(fixed_width(order.epoch), sequence_of(order.rows, order_rows_max, [&](const HintRow& row) {
@@ -80,7 +81,7 @@ Result<DeliverOrder> decode_deliver(const Message& message) {
   return order;
 }
 
-Message encode(const HintControl& order) { return to_wire(HintKind::control, order); }
+Message encode_hint_control(const HintControl& order) { return to_wire(HintKind::control, order); }
 
 Result<HintControl> decode_hint_control(const Message& message) {
   Result<HintControl> order = from_wire<HintControl>(HintKind::control, message);
@@ -90,43 +91,32 @@ Result<HintControl> decode_hint_control(const Message& message) {
   return order;
 }
 
-Message encode(const ArcSyncOrder& order) { return to_wire(HintKind::sync_arcs, order); }
-
-Result<ArcSyncOrder> decode_arc_sync(const Message& message) {
-  return from_wire<ArcSyncOrder>(HintKind::sync_arcs, message);
-}
-
-Message encode_arc_sync_reply(const Result<PendingArcs>& pending) {
-  return reply_to_wire(HintKind::sync_arcs_reply, pending);
-}
-
-Result<PendingArcs> decode_arc_sync_reply(const Message& message) {
-  return reply_from_wire<PendingArcs>(HintKind::sync_arcs_reply, message);
-}
-
-Message encode_hint_reply(HintKind kind, const Status& status) {
-  return make_message(kind, encode_status(status));
-}
-
-Status decode_hint_reply(HintKind kind, const Message& message) {
-  FieldDecoder<Syntax::canonical> io(message.meta);
-  Status status = read_status(io);
-  if (!has_kind(message, kind) || !io.done()) return malformed(message);
-  return status;
-}
-
-Message encode_deliver_reply(const Deliveries& deliveries) {
+Message encode_deliver_reply(const Result<Deliveries>& deliveries) {
+  if (!deliveries) return make_message(HintKind::deliver_reply, encode_status(deliveries.error()));
   Message message = make_message(HintKind::deliver_reply);
-  for (const Status& status : deliveries) message.meta += encode_status(status);
+  for (const Status& status : *deliveries) message.meta += encode_status(status);
   return message;
 }
 
-Result<Deliveries> decode_deliver_reply(const Message& message, std::size_t rows) {
+Result<Deliveries> decode_deliver_reply(const Message& message) {
   FieldDecoder<Syntax::canonical> io(message.meta);
   Deliveries deliveries;
-  while (deliveries.size() < rows && io.ok()) deliveries.push_back(read_status(io));
+  while (deliveries.size() < order_rows_max && io.trailing()) deliveries.push_back(read_status(io));
   if (!has_kind(message, HintKind::deliver_reply) || !io.done()) return malformed(message);
   return deliveries;
 }
+
+}  // namespace
+
+constinit const Rpc<KeepOrder, void> KeepOrder::rpc{{HintKind::keep, encode_keep, decode_keep},
+                                                    canonical_codec<HintKind::keep_reply>};
+constinit const Rpc<DeliverOrder, Deliveries> DeliverOrder::rpc{
+    {HintKind::deliver, encode_deliver, decode_deliver},
+    {HintKind::deliver_reply, encode_deliver_reply, decode_deliver_reply}};
+constinit const Rpc<HintControl, void> HintControl::rpc{
+    {HintKind::control, encode_hint_control, decode_hint_control},
+    canonical_codec<HintKind::control_reply>};
+constinit const Rpc<ArcSyncOrder, PendingArcs> ArcSyncOrder::rpc{
+    canonical_codec<HintKind::sync_arcs>, canonical_codec<HintKind::sync_arcs_reply>};
 
 }  // namespace ouro::kv

@@ -7,8 +7,7 @@
 #include "base/result.hpp"
 #include "cluster/state/arc_bitmap.hpp"
 #include "kv/hints/hint.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -22,6 +21,7 @@ bool is_hint_request(std::uint16_t kind);
 
 /// "Keep this for its target." Every request carries the epoch at which its operation started.
 struct KeepOrder {
+  static const Rpc<KeepOrder, void> rpc;
   Epoch epoch = 0;
   Hint hint;
 };
@@ -32,17 +32,23 @@ struct HintRow {
   SharedBytes value;
 };
 
+/// What became of each row, in order.
+using Deliveries = std::vector<Status>;
+
 /// "These were kept for you, or are yours now."
 struct DeliverOrder {
+  static const Rpc<DeliverOrder, Deliveries> rpc;
   Epoch epoch = 0;
   std::vector<HintRow> rows;
 };
 
-/// What became of each row, in order.
-using Deliveries = std::vector<Status>;
+/// One status for each of the order's `rows`. A damaged response is the error io for each, because
+/// corruption would mean that the row is damaged.
+Deliveries status_per_row(Result<Deliveries> response, std::size_t rows);
 
 /// What an operator asks of all members, and what who keeps hints tells their target.
 struct HintControl {
+  static const Rpc<HintControl, void> rpc;
   enum class Verb : std::uint8_t {
     pause = 1,
     resume = 2,
@@ -55,6 +61,7 @@ struct HintControl {
 
 /// Asks a holder to pass on all writes that it has of some arcs. Needs Feature::arc_holders.
 struct ArcSyncOrder {
+  static const Rpc<ArcSyncOrder, struct PendingArcs> rpc;
   Epoch epoch = 0;  ///< The holders must be those of this epoch.
   cluster::ArcBitmap arcs{};
   NodeId replica{};  ///< Only the buckets of which this node is a replica count. NodeId{}: all.
@@ -71,22 +78,5 @@ struct PendingArcs {
     arcs.insert(more);
   }
 };
-
-Message encode(const ArcSyncOrder& order);
-Message encode_arc_sync_reply(const Result<PendingArcs>& pending);
-Message encode(const KeepOrder& order);
-Message encode(const DeliverOrder& order);
-Message encode(const HintControl& order);
-Message encode_hint_reply(HintKind kind, const Status& status);
-Message encode_deliver_reply(const Deliveries& deliveries);
-
-/// Errors: corruption for what does not decode; for replies also the error that the peer answered.
-Result<KeepOrder> decode_keep(const Message& message);
-Result<DeliverOrder> decode_deliver(const Message& message);
-Result<HintControl> decode_hint_control(const Message& message);
-Result<ArcSyncOrder> decode_arc_sync(const Message& message);
-Result<PendingArcs> decode_arc_sync_reply(const Message& message);
-Status decode_hint_reply(HintKind kind, const Message& message);
-Result<Deliveries> decode_deliver_reply(const Message& message, std::size_t rows);
 
 }  // namespace ouro::kv

@@ -2,6 +2,7 @@
 
 #include "kv/hints/hint_desk.hpp"
 #include "kv/hints/hint_wire.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -164,11 +165,8 @@ std::optional<NodeId> StandIns::next(NodeId replica, Instant deadline) {
 }
 
 Task<Status> StandIns::ask(NodeId fallback, const Hint& hint, Instant deadline) {
-  Message message = encode(KeepOrder{view_->epoch(), hint});
-  const auto reply = co_await with_.loop.peers().call(fallback, PeerLane::foreground,
-                                                      std::move(message), deadline);
-  if (!reply) co_return reply.error();
-  co_return decode_hint_reply(HintKind::keep_reply, *reply);
+  return call(with_.loop.peers(), fallback, PeerLane::foreground, KeepOrder{view_->epoch(), hint},
+              deadline);
 }
 
 }  // namespace ouro::kv

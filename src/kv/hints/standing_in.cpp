@@ -2,7 +2,8 @@
 
 #include "kv/hints/stand_ins.hpp"
 #include "kv/model/read_quorum.hpp"
-#include "kv/wire/fetch.hpp"
+#include "kv/wire/call.hpp"
+#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
@@ -31,7 +32,7 @@ using Answers = Inbox<Answer>;
 Task<void> ask(HintCollaborators with, NodeId node, FetchOrder order, Instant deadline,
                std::shared_ptr<Answers> answers) {
   Answer answer{node, {}};
-  answer.fetched = co_await fetch_from(with.loop.peers(), node, std::move(order), deadline);
+  answer.fetched = co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   answers->send(std::move(answer));
 }
 

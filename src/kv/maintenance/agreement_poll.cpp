@@ -1,5 +1,6 @@
 #include "kv/maintenance/agreement_poll.hpp"
 
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -12,16 +13,11 @@ namespace {
 constexpr Duration agreement_timeout = std::chrono::seconds(20);
 
 Task<Result<Agreement>> ask_for_agreement(const AgreementPoll& poll, NodeId member,
-                                          Message request) {
+                                          const AgreeOrder& order) {
   const Instant deadline = poll.loop.clock().now() + agreement_timeout;
-  if (member == poll.node) {
-    const Message own = co_await poll.self.answer(member, std::move(request), deadline);
-    co_return decode_agree_reply(own);
-  }
-  const Result<Message> reply =
-      co_await poll.loop.peers().call(member, PeerLane::bulk, std::move(request), deadline);
-  if (!reply) co_return reply.error();
-  co_return decode_agree_reply(*reply);
+  if (member == poll.node)
+    return response_to<AgreeOrder>(poll.self.answer(member, encode(order), deadline));
+  return call(poll.loop.peers(), member, PeerLane::bulk, order, deadline);
 }
 
 }  // namespace
@@ -30,7 +26,7 @@ Task<Result<Agreements>> AgreementPoll::run(std::shared_ptr<const cluster::State
                                             AgreeOrder order) const {
   Agreements answers;
   for (const auto& [id, member] : state->members) {
-    Result<Agreement> answer = co_await ask_for_agreement(*this, id, encode(order));
+    Result<Agreement> answer = co_await ask_for_agreement(*this, id, order);
     if (!answer) co_return Error{answer.error().code, member.name + ": " + answer.error().message};
     if (answer->keeps_hints)
       co_return Error{ErrorCode::busy, member.name + " has hints or arcs to hand over"};

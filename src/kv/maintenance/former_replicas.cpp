@@ -10,7 +10,8 @@
 #include "kv/replica/replica_read.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
-#include "kv/wire/fetch.hpp"
+#include "kv/wire/call.hpp"
+#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/message_kinds.hpp"
@@ -18,6 +19,7 @@
 #include "runtime/when_all.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -121,7 +123,7 @@ Task<void> FormerReplicas::merge_copy(const FormerKey& key, NodeId owner, Instan
                      .n = key.arc.n,
                      .as_of = with.time()};
     Result<FetchAnswer> fetched =
-        co_await fetch_from(with.loop.peers(), owner, std::move(order), deadline);
+        co_await call(with.loop.peers(), owner, PeerLane::foreground, order, deadline);
     if (fetched) copy = std::move(*fetched);
   }
   if (copy.object)
@@ -145,8 +147,8 @@ Task<Status> FormerReplicas::edit(const FormerKey& key, DotSet removed, Instant 
     if (!responds(owner)) continue;
     if (owner != with.self && !key.view->supports(Feature::former_tombstones)) continue;
     const Instant now = with.loop.clock().now();
-    const Result<Message> reply = co_await call(owner, encode(order), now + (deadline - now) / 2);
-    done = reply ? decode_former_edit_reply(*reply) : Status(reply.error());
+    done = co_await response_to<FormerEdit>(
+        exchange(owner, encode(order), now + (deadline - now) / 2));
     if (done) break;
   }
   co_return done;
@@ -154,12 +156,10 @@ Task<Status> FormerReplicas::edit(const FormerKey& key, DotSet removed, Instant 
 
 Task<Result<FormerNames>> FormerReplicas::list(NodeId node, FormerList order, Instant deadline) {
   if (!responds(node)) co_return Error{ErrorCode::unreachable, "a member is unreachable"};
-  const Result<Message> reply = co_await call(node, encode(order), deadline);
-  if (!reply) co_return reply.error();
-  co_return decode_former_names(*reply);
+  co_return co_await response_to<FormerList>(exchange(node, encode(order), deadline));
 }
 
-Task<Result<Message>> FormerReplicas::call(NodeId node, Message request, Instant deadline) {
+Task<Result<Message>> FormerReplicas::exchange(NodeId node, Message request, Instant deadline) {
   const Collaborators& with = parts_.with;
   if (node != with.self)
     co_return co_await with.loop.peers().call(node, PeerLane::foreground, std::move(request),
@@ -172,31 +172,25 @@ Task<Result<Message>> FormerReplicas::call(NodeId node, Message request, Instant
   co_return std::move(*reply);
 }
 
-bool FormerReplicas::is_request(std::uint16_t kind) {
-  return kind == static_cast<std::uint16_t>(FormerKind::edit) ||
-         kind == static_cast<std::uint16_t>(FormerKind::list);
+Task<Message> FormerReplicas::answer(Message request, Instant deadline) {
+  if (is_kind_of<FormerEdit>(request.kind))
+    return serve<FormerEdit>(std::move(request), std::bind_front(&FormerReplicas::edit_here, this),
+                             deadline);
+  return serve<FormerList>(std::move(request), std::bind_front(&FormerReplicas::list_here, this));
 }
 
-Task<Message> FormerReplicas::answer(Message request, Instant deadline) {
-  if (has_kind(request, FormerKind::edit)) {
-    Result<FormerEdit> order = decode_former_edit(request);
-    if (!order) co_return encode_former_edit_reply(order.error());
-    const Status done = co_await edit_here(std::move(*order), deadline);
-    co_return encode_former_edit_reply(done);
-  }
-  const Result<FormerList> order = decode_former_list(request);
-  if (!order) co_return encode_reply(Result<FormerNames>(order.error()));
+Task<Result<FormerNames>> FormerReplicas::list_here(FormerList order) {
   const bool is_whole = !parts_.with.reader.rebuilding().active();
   const std::uint64_t synced = is_whole ? parts_.progress.synced.load() : 0;
   const auto pass = parts_.progress.pass.share();
-  auto work = [&db = parts_.db, wanted = *order, now = parts_.with.clocks.span().steady] {
+  auto work = [&db = parts_.db, wanted = std::move(order), now = parts_.with.clocks.span().steady] {
     return read_former_names(db, wanted, now);
   };
   auto reading = on_lane<FormerNames>(parts_.lane, std::move(work));
   Result<FormerNames> names = co_await std::move(reading);
   if (names) names->synced = synced;
   if (names && is_whole && pass) names->pass = *pass;
-  co_return encode_reply(names);
+  co_return names;
 }
 
 Task<Status> FormerReplicas::edit_here(FormerEdit order, Instant deadline) {

@@ -75,12 +75,13 @@ class FormerReplicas {
 
   [[nodiscard]] bool responds(NodeId node) const;
 
-  static bool is_request(std::uint16_t kind);
+  /// To a FormerEdit or a FormerList.
   Task<Message> answer(Message request, Instant deadline);
 
  private:
   Task<void> merge_copy(const FormerKey& key, NodeId owner, Instant deadline, Merged& merged);
-  Task<Result<Message>> call(NodeId node, Message request, Instant deadline);
+  Task<Result<Message>> exchange(NodeId node, Message request, Instant deadline);
+  Task<Result<FormerNames>> list_here(FormerList order);
   Task<Status> edit_here(FormerEdit order, Instant deadline);
 
   Parts parts_;

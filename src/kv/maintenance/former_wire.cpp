@@ -25,34 +25,11 @@ void fields(auto& io, FormerNames& v) {
   io.require(v.pass.generation != 0);
 }
 
-Message encode(const FormerEdit& edit) { return wire_parts::to_wire(FormerKind::edit, edit); }
-Message encode(const FormerList& list) { return wire_parts::to_wire(FormerKind::list, list); }
-
-Message encode_former_edit_reply(const Status& status) {
-  return make_message(FormerKind::edit_reply, wire_parts::encode_status(status));
-}
-
-Message encode_reply(const Result<FormerNames>& names) {
-  return wire_parts::reply_to_wire(FormerKind::list_reply, names);
-}
-
-Result<FormerEdit> decode_former_edit(const Message& message) {
-  return wire_parts::from_wire<FormerEdit>(FormerKind::edit, message);
-}
-
-Result<FormerList> decode_former_list(const Message& message) {
-  return wire_parts::from_wire<FormerList>(FormerKind::list, message);
-}
-
-Status decode_former_edit_reply(const Message& message) {
-  const auto body =
-      wire_parts::reply_body(static_cast<std::uint16_t>(FormerKind::edit_reply), message);
-  if (!body) return body.error();
-  return {};
-}
-
-Result<FormerNames> decode_former_names(const Message& message) {
-  return wire_parts::reply_from_wire<FormerNames>(FormerKind::list_reply, message);
-}
+constinit const Rpc<FormerEdit, void> FormerEdit::rpc{
+    wire_parts::canonical_codec<FormerKind::edit>,
+    wire_parts::extensible_codec<FormerKind::edit_reply>};
+constinit const Rpc<FormerList, FormerNames> FormerList::rpc{
+    wire_parts::canonical_codec<FormerKind::list>,
+    wire_parts::canonical_codec<FormerKind::list_reply>};
 
 }  // namespace ouro::kv

@@ -5,7 +5,7 @@
 #include "base/result.hpp"
 #include "cluster/state/arc_bitmap.hpp"
 #include "kv/model/dot_set.hpp"
-#include "runtime/message.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -16,6 +16,7 @@ namespace ouro::kv {
 
 /// Asks an owner to coordinate a write, which anti-entropy then spreads.
 struct FormerEdit {
+  static const Rpc<FormerEdit, void> rpc;
   Epoch epoch = 0;
   std::string data_key{};
   DotSet removed{};  ///< The values to remove. If it is empty, a tombstone is written.
@@ -25,6 +26,7 @@ struct FormerEdit {
 
 /// Asks for the keys that a node stores in [start, end). An empty `end` is no bound.
 struct FormerList {
+  static const Rpc<FormerList, struct FormerNames> rpc;
   static constexpr std::size_t keys_max = 4096;
 
   std::string bucket{};
@@ -47,16 +49,5 @@ struct FormerNames {
   std::vector<std::string> keys{};  ///< Without tombstones and expired keys.
   SyncedArcs pass{};
 };
-
-Message encode(const FormerEdit& edit);
-Message encode(const FormerList& list);
-Message encode_former_edit_reply(const Status& status);
-Message encode_reply(const Result<FormerNames>& names);
-
-// Errors: corruption, or the one that the peer sent.
-Result<FormerEdit> decode_former_edit(const Message& message);
-Result<FormerList> decode_former_list(const Message& message);
-Status decode_former_edit_reply(const Message& message);
-Result<FormerNames> decode_former_names(const Message& message);
 
 }  // namespace ouro::kv

@@ -2,6 +2,7 @@
 
 #include "cluster/state/names.hpp"
 #include "kv/maintenance/agreement_poll.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -88,7 +89,7 @@ Task<Result<NameCloser::Names>> NameCloser::unused(Names names) {
   if (!all_up) co_return all_up.error();
   const OldNamesOrder order{state->epoch, state->next_generation - 1, names};
   for (const auto& [node, member] : state->members) {
-    const Result<OldNames> answer = co_await ask(node, encode(order));
+    const Result<OldNames> answer = co_await ask(node, order);
     if (!answer) co_return Error{answer.error().code, member.name + ": " + answer.error().message};
     if (!answer->swept || closing())
       co_return Error{ErrorCode::busy, member.name + " has not swept its dropped buckets yet"};
@@ -99,16 +100,11 @@ Task<Result<NameCloser::Names>> NameCloser::unused(Names names) {
   co_return names;
 }
 
-Task<Result<OldNames>> NameCloser::ask(NodeId node, Message request) {
+Task<Result<OldNames>> NameCloser::ask(NodeId node, const OldNamesOrder& order) {
   const Instant deadline = parts_.loop.clock().now() + names_within;
-  if (node == parts_.node) {
-    const Message own = co_await parts_.self.answer(node, std::move(request), deadline);
-    co_return decode_old_names_reply(own);
-  }
-  const Result<Message> reply =
-      co_await parts_.loop.peers().call(node, PeerLane::bulk, std::move(request), deadline);
-  if (!reply) co_return reply.error();
-  co_return decode_old_names_reply(*reply);
+  if (node == parts_.node)
+    return response_to<OldNamesOrder>(parts_.self.answer(node, encode(order), deadline));
+  return call(parts_.loop.peers(), node, PeerLane::bulk, order, deadline);
 }
 
 Task<Status> NameCloser::propose(cluster::CommandBody body) {

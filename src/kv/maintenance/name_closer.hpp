@@ -34,7 +34,7 @@ class NameCloser final : public Worker {
   Task<Status> close_names();
   Task<Status> forget();
   Task<Result<Names>> unused(Names names);
-  Task<Result<OldNames>> ask(NodeId node, Message request);
+  Task<Result<OldNames>> ask(NodeId node, const OldNamesOrder& order);
   Task<Status> propose(cluster::CommandBody body);
 
   BootCloser::Parts parts_;

@@ -5,7 +5,8 @@
 #include "kv/replica/replica_read.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
-#include "kv/wire/fetch.hpp"
+#include "kv/wire/call.hpp"
+#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 #include "runtime/when_all.hpp"
@@ -66,8 +67,9 @@ class KeyReconciliation {
     FetchOrder order = order_;
     order.kept = hints;
     Task<Result<FetchAnswer>> fetching =
-        node == with_.self ? fetch_here(hints)
-                           : fetch_from(with_.loop.peers(), node, std::move(order), deadline());
+        node == with_.self
+            ? fetch_here(hints)
+            : call(with_.loop.peers(), node, PeerLane::foreground, order, deadline());
     Result<FetchAnswer> answer = co_await std::move(fetching);
     if (!answer || !answer->object) {
       complete_ = false;
@@ -102,10 +104,8 @@ class KeyReconciliation {
       AddressedFrame told{arc_, order_.data_key, std::move(frame), order_.epoch};
       taken = co_await with_.homes.apply(std::move(told));
     } else {
-      Message request = encode(ApplyOrder{order_.epoch, order_.data_key, arc_.n, std::move(frame)});
-      const Result<Message> reply = co_await with_.loop.peers().call(
-          owner, PeerLane::foreground, std::move(request), deadline());
-      taken = reply ? decode_apply_reply(*reply) : Status(reply.error());
+      const ApplyOrder order{order_.epoch, order_.data_key, arc_.n, std::move(frame)};
+      taken = co_await call(with_.loop.peers(), owner, PeerLane::foreground, order, deadline());
     }
     if (!taken) complete_ = false;
   }

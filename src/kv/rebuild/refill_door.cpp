@@ -17,7 +17,7 @@ constexpr Duration refill_within = std::chrono::seconds(2);
 /// it.
 bool wants_differences(const Message& request) {
   if (request.kind != static_cast<std::uint16_t>(TransferKind::round)) return false;
-  const Result<RoundOrder> order = decode_round(request);
+  const Result<RoundOrder> order = decode<RoundOrder>(request);
   return order && !order->full;
 }
 
@@ -41,7 +41,7 @@ Task<Message> RefillDoor::answer(NodeId from, Message request, Instant deadline)
   if (wants_differences(request)) {
     Round round;
     round.full_needed = true;
-    co_return encode_reply(Result<Round>(std::move(round)));
+    co_return encode_reply<RoundOrder>(std::move(round));
   }
   Task<std::optional<Message>> answering =
       homes_.answer_transfer(from, std::move(request), deadline);

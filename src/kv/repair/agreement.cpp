@@ -12,18 +12,8 @@ void fields(auto& io, ArcAgreement& v) { io(v.arc, fixed_width(v.seen), fixed_wi
 void fields(auto& io, Agreement& v) { io(v.keeps_hints); }
 void attachment_fields(auto& io, Agreement& v) { io(until_end(v.arcs, input_limited)); }
 
-Message encode(const AgreeOrder& order) { return to_wire(AgreeKind::agree, order); }
-
-Result<AgreeOrder> decode_agree(const Message& message) {
-  return from_wire<AgreeOrder>(AgreeKind::agree, message);
-}
-
-Message encode_reply(const Result<Agreement>& answer) {
-  return reply_to_wire(AgreeKind::agree_reply, answer);
-}
-
-Result<Agreement> decode_agree_reply(const Message& message) {
-  return reply_from_wire<Agreement>(AgreeKind::agree_reply, message);
-}
+constinit const Rpc<AgreeOrder, Agreement> AgreeOrder::rpc{canonical_codec<AgreeKind::agree>,
+                                                           canonical_codec<AgreeKind::agree_reply>,
+                                                           IfMalformed::refuse};
 
 }  // namespace ouro::kv

@@ -6,8 +6,7 @@
 #include "base/result.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstdint>
 #include <vector>
@@ -16,6 +15,7 @@ namespace ouro::kv {
 
 /// "What have you seen of these boots?" Answered once the node has applied the seal.
 struct AgreeOrder {
+  static const Rpc<AgreeOrder, struct Agreement> rpc;
   Epoch sealed = 0;
   DotSet boots;  ///< Closed beginnings.
 };
@@ -32,10 +32,5 @@ struct Agreement {
   bool keeps_hints = false;        ///< Or left arcs: they may hold what no owner has.
   std::vector<ArcAgreement> arcs;  ///< That the node owns.
 };
-
-Message encode(const AgreeOrder& order);
-Message encode_reply(const Result<Agreement>& answer);
-Result<AgreeOrder> decode_agree(const Message& message);
-Result<Agreement> decode_agree_reply(const Message& message);
 
 }  // namespace ouro::kv

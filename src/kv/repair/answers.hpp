@@ -1,16 +1,15 @@
 // What other nodes' anti-entropy asks of this node.
 #pragma once
 
+#include "kv/repair/door.hpp"
 #include "kv/repair/repair_collaborators.hpp"
-#include "runtime/message.hpp"
-
-#include <cstdint>
 
 namespace ouro::kv {
 
-/// Is a message of this kind a request for answer_repair()?
-bool is_repair_request(std::uint16_t kind);
-
-Task<Message> answer_repair(RepairCollaborators with, Message request, Instant deadline);
+Task<Result<Compared>> answer_compare(RepairCollaborators with, CompareOrder order);
+Task<Result<Agreement>> answer_agree(RepairCollaborators with, AgreeOrder order, Instant deadline);
+Task<Result<OldNames>> answer_old_names(RepairCollaborators with, OldNamesOrder order,
+                                        Instant deadline);
+Task<Status> answer_control(RepairCollaborators with, RepairControl control);
 
 }  // namespace ouro::kv

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "kv/repair/arc_status.hpp"
 #include "kv/repair/dot_log.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -201,10 +202,7 @@ Task<bool> AntiEntropy::compare_some(NodeId peer, std::vector<ArcId> arcs) {
   const bool remote = arcs_.is_remote(peer);
   const PeerLane lane = remote ? PeerLane::foreground : PeerLane::bulk;
   const Instant deadline = asked + (remote ? remote_answer_within : answer_within);
-  const Result<Message> reply =
-      co_await parts_.loop.peers().call(peer, lane, encode(order), deadline);
-  if (!reply) co_return false;
-  Result<Compared> compared = decode_compare_reply(*reply);
+  Result<Compared> compared = co_await call(parts_.loop.peers(), peer, lane, order, deadline);
   if (!compared) co_return false;
   take(peer, asked, std::move(sent), std::move(*compared));
   co_return true;

@@ -3,6 +3,7 @@
 #include "kv/model/placed.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/repair/in_pieces.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -283,10 +284,7 @@ Task<Result<std::optional<ArcScrub::Pair>>> ArcScrub::try_both(SumsOrder order, 
 
 Task<Result<Sums>> ArcScrub::ask(NodeId other, SumsOrder order) {
   const Instant deadline = parts_.loop.clock().now() + sums_within;
-  const Result<Message> reply =
-      co_await parts_.loop.peers().call(other, PeerLane::bulk, encode(order), deadline);
-  if (!reply) co_return reply.error();
-  co_return decode_sums_reply(*reply);
+  return call(parts_.loop.peers(), other, PeerLane::bulk, order, deadline);
 }
 
 Task<Result<Sums>> ArcScrub::sums(SumsOrder order) {

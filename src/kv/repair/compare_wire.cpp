@@ -18,18 +18,8 @@ void attachment_fields(auto& io, Compared& v) {
   io(until_end(v.different, CompareOrder::marks_max));
 }
 
-Message encode(const CompareOrder& order) { return to_wire(CompareKind::compare, order); }
-
-Result<CompareOrder> decode_compare(const Message& message) {
-  return from_wire<CompareOrder>(CompareKind::compare, message);
-}
-
-Message encode_reply(const Result<Compared>& answer) {
-  return reply_to_wire(CompareKind::compare_reply, answer);
-}
-
-Result<Compared> decode_compare_reply(const Message& message) {
-  return reply_from_wire<Compared>(CompareKind::compare_reply, message);
-}
+constinit const Rpc<CompareOrder, Compared> CompareOrder::rpc{
+    canonical_codec<CompareKind::compare>, canonical_codec<CompareKind::compare_reply>,
+    IfMalformed::refuse};
 
 }  // namespace ouro::kv

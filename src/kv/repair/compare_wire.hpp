@@ -5,9 +5,8 @@
 #include "base/result.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/wire/rpc.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -21,6 +20,7 @@ struct ClockMark {
   std::uint64_t hash = 0;
 };
 struct CompareOrder {
+  static const Rpc<CompareOrder, struct Compared> rpc;
   static constexpr std::size_t marks_max = 4096;
   std::uint32_t arc_count = 0;  ///< Of the ring that the arcs belong to: both must mean the same.
   std::vector<ClockMark> marks;
@@ -37,11 +37,5 @@ struct Compared {
   /// Those of the arcs that the node is fetching from another region. Empty without regions.
   std::vector<ArcId> fetching = {};
 };
-
-Message encode(const CompareOrder& order);
-Message encode_reply(const Result<Compared>& answer);
-/// Errors: corruption for what does not decode; of a reply also the peer's.
-Result<CompareOrder> decode_compare(const Message& message);
-Result<Compared> decode_compare_reply(const Message& message);
 
 }  // namespace ouro::kv

@@ -1,5 +1,6 @@
 #include "kv/repair/door.hpp"
 
+#include "kv/wire/call.hpp"
 #include "kv/wire/wire_parts.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -20,17 +21,9 @@ void fields(auto& io, RepairControl& v) {
   if (io.trailing(v.arc.has_value())) io(fixed_width(io.decoding ? v.arc.emplace() : *v.arc));
 }
 
-Message encode(const RepairControl& control) {
-  return wire_parts::to_wire(RepairControlKind::control, control);
-}
-
-Result<RepairControl> decode_repair_control(const Message& message) {
-  return wire_parts::from_wire<RepairControl>(RepairControlKind::control, message);
-}
-
-Message encode_repair_control_reply() {
-  return make_message(RepairControlKind::control_reply, wire_parts::encode_status({}));
-}
+constinit const Rpc<RepairControl, void> RepairControl::rpc{
+    wire_parts::canonical_codec<RepairControlKind::control>,
+    wire_parts::extensible_codec<RepairControlKind::control_reply>, IfMalformed::refuse};
 
 Task<RepairStatus> RepairDoor::status(bool all_arcs) { return node_.status(all_arcs); }
 
@@ -56,10 +49,9 @@ Task<std::string> RepairDoor::everywhere(RepairControl control) {
     bool done = false;
     if (with_.loop.peers().reachable(node.id)) {
       const Instant deadline = with_.loop.clock().now() + part_within;
-      Message order = encode(control);
-      const Result<Message> reply = co_await with_.loop.peers().call(node.id, PeerLane::foreground,
-                                                                     std::move(order), deadline);
-      done = reply && reply->kind == static_cast<std::uint16_t>(RepairControlKind::control_reply);
+      const Status status =
+          co_await call(with_.loop.peers(), node.id, PeerLane::foreground, control, deadline);
+      done = status.has_value();
     }
     if (!done) silent += (silent.empty() ? "" : ", ") + node.name;
   }

@@ -4,8 +4,7 @@
 
 #include "kv/repair/desk.hpp"
 #include "kv/repair/repair_collaborators.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -14,15 +13,11 @@
 namespace ouro::kv {
 
 struct RepairControl {
+  static const Rpc<RepairControl, void> rpc;
   enum class Action : std::uint8_t { pause, resume, run };
   Action action = Action::run;
   std::optional<ring::Arc> arc;  ///< Of run; nothing: all.
 };
-
-Message encode(const RepairControl& control);
-/// Error corruption.
-Result<RepairControl> decode_repair_control(const Message& message);
-Message encode_repair_control_reply();
 
 /// As seen from one loop; for use on that loop only. `node` tells of this node alone.
 class RepairDoor final : public RepairDesk {

@@ -8,7 +8,8 @@
 #include "kv/model/targets.hpp"
 #include "kv/repair/key_notes.hpp"
 #include "kv/replica/replica_read.hpp"
-#include "kv/wire/fetch.hpp"
+#include "kv/wire/call.hpp"
+#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
@@ -53,7 +54,8 @@ Task<Result<KeptObject>> held_there(RepairCollaborators with, std::shared_ptr<co
                                     NodeId node, bool primary, Instant deadline) {
   const FetchOrder order{
       placed->view->epoch(), placed->data_key, placed->arc.n, false, !primary, before_all};
-  Result<FetchAnswer> answer = co_await fetch_from(with.loop.peers(), node, order, deadline);
+  Result<FetchAnswer> answer =
+      co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   if (!answer) co_return answer.error();
   co_return KeptObject{std::move(answer->object).value_or(Object()), std::move(answer->context)};
 }
@@ -65,9 +67,7 @@ Task<KeyNotes> notes_of(RepairCollaborators with, std::shared_ptr<const Placed> 
   if (node == with.self) {
     notes = co_await notes_here(with, std::move(order));
   } else {
-    const Result<Message> reply =
-        co_await with.loop.peers().call(node, PeerLane::foreground, encode(order), deadline);
-    if (reply) notes = decode_notes_reply(*reply);
+    notes = co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   }
   if (!notes) co_return KeyNotes();
   co_return std::move(*notes);

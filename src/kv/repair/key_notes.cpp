@@ -15,7 +15,9 @@ void attachment_fields(auto& io, KeyNotes& v) {
   if (io.trailing(true)) io(fixed_width(v.log_read), v.logged);
 }
 
-Message encode(const NotesOrder& order) {
+namespace {
+
+Message encode_notes(const NotesOrder& order) {
   return make_message(NotesKind::notes, encode_fields(order.arc) + order.data_key);
 }
 
@@ -29,12 +31,11 @@ Result<NotesOrder> decode_notes(const Message& message) {
   return order;
 }
 
-Message encode_reply(const Result<KeyNotes>& answer) {
-  return reply_to_wire(NotesKind::notes_reply, answer);
-}
+}  // namespace
 
-Result<KeyNotes> decode_notes_reply(const Message& message) {
-  return reply_from_wire<KeyNotes>(NotesKind::notes_reply, message);
-}
+constinit const Rpc<NotesOrder, KeyNotes> NotesOrder::rpc{
+    {NotesKind::notes, encode_notes, decode_notes},
+    canonical_codec<NotesKind::notes_reply>,
+    IfMalformed::refuse};
 
 }  // namespace ouro::kv

@@ -3,8 +3,7 @@
 
 #include "base/result.hpp"
 #include "kv/repair/forensics.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstdint>
 #include <string>
@@ -12,13 +11,9 @@
 namespace ouro::kv {
 
 struct NotesOrder {
+  static const Rpc<NotesOrder, KeyNotes> rpc;
   ArcId arc;
   std::string data_key;
 };
-
-Message encode(const NotesOrder& order);
-Message encode_reply(const Result<KeyNotes>& answer);
-Result<NotesOrder> decode_notes(const Message& message);
-Result<KeyNotes> decode_notes_reply(const Message& message);
 
 }  // namespace ouro::kv

@@ -23,19 +23,8 @@ void fields(auto& io, OldNames& v) {
   io(v.swept, sequence_of(v.used, names_max, at_most(name_size_max)));
 }
 
-Message encode(const OldNamesOrder& order) { return to_wire(OldNamesKind::ask, order); }
-
-Result<OldNamesOrder> decode_old_names(const Message& message) {
-  return from_wire<OldNamesOrder>(OldNamesKind::ask, message);
-}
-
-Message encode_reply(const Result<OldNames>& answer) {
-  return reply_to_wire(OldNamesKind::answer, answer);
-}
-
-Result<OldNames> decode_old_names_reply(const Message& message) {
-  return reply_from_wire<OldNames>(OldNamesKind::answer, message);
-}
+constinit const Rpc<OldNamesOrder, OldNames> OldNamesOrder::rpc{
+    canonical_codec<OldNamesKind::ask>, canonical_codec<OldNamesKind::answer>, IfMalformed::refuse};
 
 Result<OldNames> look_for(engine::Db& db, const OldNamesOrder& order) {
   OldNames names;

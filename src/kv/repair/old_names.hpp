@@ -5,8 +5,7 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "engine/db.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstdint>
 #include <string>
@@ -16,6 +15,7 @@ namespace ouro::kv {
 
 /// "Of which of these have you keys?" Answered once the node has applied the epoch.
 struct OldNamesOrder {
+  static const Rpc<OldNamesOrder, struct OldNames> rpc;
   Epoch epoch = 0;
   std::uint64_t generation = 0;    ///< The newest one: what was dropped by then must be gone.
   std::vector<std::string> names;  ///< Of dropped buckets, ascending.
@@ -24,12 +24,6 @@ struct OldNames {
   bool swept = false;             ///< And nothing is kept for others that might have such keys.
   std::vector<std::string> used;  ///< Somebody has written to them since they were dropped.
 };
-
-Message encode(const OldNamesOrder& order);
-Message encode_reply(const Result<OldNames>& answer);
-/// Error corruption for what does not decode; of a reply also the error that the peer answered.
-Result<OldNamesOrder> decode_old_names(const Message& message);
-Result<OldNames> decode_old_names_reply(const Message& message);
 
 /// Blocking.
 Result<OldNames> look_for(engine::Db& db, const OldNamesOrder& order);

@@ -117,18 +117,7 @@ void attachment_fields(auto& io, Sums& v) {
     for (auto& [key, hash] : keys) v.keys[std::move(key)] = hash;
 }
 
-Message encode(const SumsOrder& order) { return to_wire(SumsKind::sums, order); }
-
-Result<SumsOrder> decode_sums(const Message& message) {
-  return from_wire<SumsOrder>(SumsKind::sums, message);
-}
-
-Message encode_reply(const Result<Sums>& answer) {
-  return reply_to_wire(SumsKind::sums_reply, answer);
-}
-
-Result<Sums> decode_sums_reply(const Message& message) {
-  return reply_from_wire<Sums>(SumsKind::sums_reply, message);
-}
+constinit const Rpc<SumsOrder, Sums> SumsOrder::rpc{
+    canonical_codec<SumsKind::sums>, canonical_codec<SumsKind::sums_reply>, IfMalformed::refuse};
 
 }  // namespace ouro::kv

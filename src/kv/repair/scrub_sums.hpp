@@ -7,9 +7,8 @@
 
 #include "base/result.hpp"
 #include "kv/storage/transfer_scan.hpp"
+#include "kv/wire/rpc.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
 
 #include <array>
 #include <cstddef>
@@ -23,6 +22,7 @@ namespace ouro::kv {
 /// "What do you hold?" Values that expire before `as_of` or soon after it do not count: their
 /// owners drop them at different moments.
 struct SumsOrder {
+  static const Rpc<SumsOrder, struct Sums> rpc;
   ArcId arc;
   WallTime as_of = 0;
   /// Each key in this stretch of data keys instead, as many as an answer takes.
@@ -59,10 +59,5 @@ struct SumsStep {
 };
 Result<SumsStep> add_sums(const ArcSnapshot& at, const SumsOrder& order, SumsStep step,
                           const ScanLimits& limits);
-
-Message encode(const SumsOrder& order);
-Message encode_reply(const Result<Sums>& answer);
-Result<SumsOrder> decode_sums(const Message& message);
-Result<Sums> decode_sums_reply(const Message& message);
 
 }  // namespace ouro::kv

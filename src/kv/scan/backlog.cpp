@@ -68,20 +68,9 @@ void fields(auto& io, Backlog& v) {
   io(at_most(v.targets, backlog_nodes_max), bit_flags(v.misplaced, v.lagging));
 }
 
-Message encode(const BacklogQuery& query) { return wire_parts::to_wire(ScanKind::backlog, query); }
-
-Result<BacklogQuery> decode_backlog_query(const Message& message) {
-  return wire_parts::from_wire<BacklogQuery, Syntax::extensible>(ScanKind::backlog, message);
-}
-
-Message encode_backlog(const Result<Backlog>& backlog) {
-  return wire_parts::reply_to_wire(ScanKind::backlog_reply, backlog);
-}
-
-Result<Backlog> decode_backlog(const Message& message) {
-  if (has_kind(message, MessageKind::refused))
-    return Error{ErrorCode::unsupported, "the node does not report its hints to scans yet"};
-  return wire_parts::reply_from_wire<Backlog, Syntax::extensible>(ScanKind::backlog_reply, message);
-}
+constinit const Rpc<BacklogQuery, Backlog> BacklogQuery::rpc{
+    wire_parts::extensible_codec<ScanKind::backlog>,
+    wire_parts::extensible_codec<ScanKind::backlog_reply>, IfMalformed::report,
+    "the node does not report its hints to scans yet"};
 
 }  // namespace ouro::kv

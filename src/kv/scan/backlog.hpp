@@ -6,7 +6,7 @@
 
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "runtime/message.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -17,6 +17,7 @@
 namespace ouro::kv {
 
 struct BacklogQuery {
+  static const Rpc<BacklogQuery, struct Backlog> rpc;
   std::string bucket{};
   std::uint64_t generation = 0;
   std::optional<ring::Token> token{};  ///< Only this partition.
@@ -35,11 +36,5 @@ constexpr std::size_t backlog_bytes_max = std::size_t{256} << 10;
 /// Sets all but `lagging`. `self` is the node of `db`. Blocking.
 Result<Backlog> read_backlog(engine::Db& db, const cluster::View& view, const BacklogQuery& query,
                              NodeId self);
-
-Message encode(const BacklogQuery& query);
-Result<BacklogQuery> decode_backlog_query(const Message& message);
-Message encode_backlog(const Result<Backlog>& backlog);
-/// Errors: unsupported if the peer is of release 0.3.0 or earlier; corruption; the peer's.
-Result<Backlog> decode_backlog(const Message& message);
 
 }  // namespace ouro::kv

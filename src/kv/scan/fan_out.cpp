@@ -1,8 +1,7 @@
 #include "kv/scan/fan_out.hpp"
 
 #include "base/check.hpp"
-#include "kv/scan/name_wire.hpp"
-#include "kv/scan/page_wire.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 
@@ -28,15 +27,6 @@ PeerLane lane_of(const NameOrder& order) {
   return order.keys <= few_names ? PeerLane::foreground : PeerLane::bulk;
 }
 
-template <class Reply>
-Result<Reply> page_of_reply(const Result<Message>& reply) {
-  if (!reply) return reply.error();
-  if constexpr (std::is_same_v<Reply, NamePage>)
-    return decode_names(*reply);
-  else
-    return decode_page(*reply);
-}
-
 /// One request. It holds nothing of the FanOut, which may be gone before the node responds.
 template <class Reply>
 struct PageCall {
@@ -54,10 +44,8 @@ Task<void> request_page(PageCall<Reply> call, Order order) {
     call.responses->send({call.node, std::move(page)});
     co_return;
   }
-  const PeerLane lane = lane_of(order);
-  Message request = encode(order);
-  const auto reply = co_await call.peers.call(call.node, lane, std::move(request), call.until);
-  call.responses->send({call.node, page_of_reply<Reply>(reply)});
+  Result<Reply> page = co_await kv::call(call.peers, call.node, lane_of(order), order, call.until);
+  call.responses->send({call.node, std::move(page)});
 }
 
 }  // namespace

@@ -9,7 +9,6 @@
 #include <memory>
 #include <optional>
 #include <span>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -29,7 +28,7 @@ constexpr Duration page_failover_time = std::chrono::seconds(2);
 template <class Order>
 class FanOut {
  public:
-  using Reply = std::conditional_t<std::is_same_v<Order, NameOrder>, NamePage, Page>;
+  using Reply = typename ResponseTo<Order>::value_type;
 
   /// Both lists are in order of arrival.
   struct Responses {

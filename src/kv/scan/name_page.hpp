@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "kv/scan/page.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -46,6 +47,7 @@ struct PushedQuery {
 
 /// "Which keys come next?"
 struct NameOrder {
+  static const Rpc<NameOrder, struct NamePage> rpc;
   Epoch epoch = 0;
   std::uint32_t arc_count = 0;  ///< Of the ring that the arcs belong to. A power of two.
   std::uint32_t n = 0;

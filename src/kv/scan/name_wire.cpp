@@ -1,7 +1,7 @@
-#include "kv/scan/name_wire.hpp"
-
+// The encoding of NameOrder and NamePage (docs/formats.md, "Scan messages").
 #include "kv/model/index/query.hpp"
 #include "kv/model/object.hpp"
+#include "kv/scan/name_page.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/wire/wire_parts.hpp"
 
@@ -68,20 +68,8 @@ void attachment_fields(auto& io, NamePage& v) {
     io.require(std::ranges::is_sorted(v.keys, std::ranges::less_equal{}, &NamedKey::name));
 }
 
-Message encode(const NameOrder& order) { return to_wire(ScanKind::names, order); }
-
-Result<NameOrder> decode_name_order(const Message& message) {
-  return from_wire<NameOrder, Syntax::extensible>(ScanKind::names, message);
-}
-
-Message encode_names(const Result<NamePage>& page) {
-  return reply_to_wire(ScanKind::names_reply, page);
-}
-
-Result<NamePage> decode_names(const Message& message) {
-  if (has_kind(message, MessageKind::refused))
-    return Error{ErrorCode::unsupported, "a node does not support scans in key order yet"};
-  return reply_from_wire<NamePage, Syntax::extensible>(ScanKind::names_reply, message);
-}
+constinit const Rpc<NameOrder, NamePage> NameOrder::rpc{
+    extensible_codec<ScanKind::names>, extensible_codec<ScanKind::names_reply>, IfMalformed::report,
+    "a node does not support scans in key order yet"};
 
 }  // namespace ouro::kv

@@ -7,6 +7,7 @@
 #include "kv/model/passed.hpp"
 #include "kv/model/stamp.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/wire/rpc.hpp"
 #include "ring/token.hpp"
 
 #include <cstddef>
@@ -33,6 +34,7 @@ struct KeyFilter {
 
 /// "Which keys do you hold here?"
 struct PageOrder {
+  static const Rpc<PageOrder, struct Page> rpc;
   Epoch epoch = 0;
   std::uint32_t arc_count = 0;  ///< Of the ring that `arcs` belong to.
   std::uint32_t n = 0;
@@ -97,6 +99,7 @@ struct Page {
 
 /// "What do you hold of these keys?" Answered by a Page of one arc.
 struct LookOrder {
+  static const Rpc<LookOrder, Page> rpc;
   Epoch epoch = 0;
   std::uint32_t arc_count = 0;
   std::uint32_t n = 0;

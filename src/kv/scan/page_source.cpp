@@ -3,7 +3,6 @@
 #include "kv/flow/epochs.hpp"
 #include "kv/model/read_scope.hpp"
 #include "kv/scan/name_scan.hpp"
-#include "kv/scan/name_wire.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/scan/replica_check.hpp"
 #include "runtime/on_lane.hpp"
@@ -34,32 +33,6 @@ bool is_index_gone(const cluster::View& view, const NameOrder& order) {
 }
 
 }  // namespace
-
-bool PageSource::is_request(std::uint16_t kind) {
-  return kind == static_cast<std::uint16_t>(ScanKind::page) ||
-         kind == static_cast<std::uint16_t>(ScanKind::whole_page) ||
-         kind == static_cast<std::uint16_t>(ScanKind::look) ||
-         kind == static_cast<std::uint16_t>(ScanKind::names);
-}
-
-Task<Message> PageSource::answer(Message request, Instant deadline) {
-  if (request.kind == static_cast<std::uint16_t>(ScanKind::names)) {
-    Result<NameOrder> order = decode_name_order(request);
-    if (!order) co_return encode_names(order.error());
-    co_return encode_names(co_await names(std::move(*order), deadline));
-  }
-  Result<Page> page = Page();
-  if (request.kind == static_cast<std::uint16_t>(ScanKind::look)) {
-    Result<LookOrder> order = decode_look_order(request);
-    if (!order) co_return encode_reply(Result<Page>(order.error()));
-    page = co_await look(std::move(*order), deadline);
-  } else {
-    Result<PageOrder> order = decode_page_order(request);
-    if (!order) co_return encode_reply(Result<Page>(order.error()));
-    page = co_await read(std::move(*order), deadline);
-  }
-  co_return encode_reply(page);
-}
 
 Task<Result<Page>> PageSource::read(PageOrder order, Instant deadline) {
   Task<bool> catch_up = reach_epoch(parts_.metadata, parts_.clock, order.epoch, deadline);

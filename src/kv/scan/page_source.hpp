@@ -12,7 +12,6 @@
 #include "kv/storage/rebuild_gate.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/deadline.hpp"
-#include "runtime/message.hpp"
 #include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
 
@@ -36,9 +35,6 @@ class PageSource {
     const RebuildGate* rebuilding = nullptr;  ///< Null: no arc is ever rebuilt.
   };
   explicit PageSource(Parts parts) : parts_(parts) {}
-
-  static bool is_request(std::uint16_t kind);
-  Task<Message> answer(Message request, Instant deadline);
 
   /// Errors: stale_epoch if this node is not, or not any more, a replica of one of the arcs (unless
   /// the order asks for what is kept for those); busy if too many wait already; timeout as soon as

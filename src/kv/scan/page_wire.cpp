@@ -54,7 +54,9 @@ void fields(auto& io, ArcPage& v) {
 }
 void attachment_fields(auto& io, Page& v) { io(at_most(v.arcs, arcs_max)); }
 
-Message encode(const PageOrder& order) {
+namespace {
+
+Message encode_page_order(const PageOrder& order) {
   return to_wire(order.whole ? ScanKind::whole_page : ScanKind::page, order);
 }
 
@@ -69,16 +71,11 @@ Result<PageOrder> decode_page_order(const Message& message) {
   return order;
 }
 
-Message encode(const LookOrder& order) { return to_wire(ScanKind::look, order); }
+}  // namespace
 
-Result<LookOrder> decode_look_order(const Message& message) {
-  return from_wire<LookOrder, Syntax::extensible>(ScanKind::look, message);
-}
-
-Message encode_reply(const Result<Page>& page) { return reply_to_wire(ScanKind::page_reply, page); }
-
-Result<Page> decode_page(const Message& message) {
-  return reply_from_wire<Page, Syntax::extensible>(ScanKind::page_reply, message);
-}
+constinit const Rpc<PageOrder, Page> PageOrder::rpc{
+    {ScanKind::page, encode_page_order, decode_page_order}, extensible_codec<ScanKind::page_reply>};
+constinit const Rpc<LookOrder, Page> LookOrder::rpc{extensible_codec<ScanKind::look>,
+                                                    extensible_codec<ScanKind::page_reply>};
 
 }  // namespace ouro::kv

@@ -5,13 +5,9 @@
 #pragma once
 
 #include "base/fields.hpp"
-#include "base/result.hpp"
 #include "kv/scan/page.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
 
 #include <cstdint>
-#include <string>
 
 namespace ouro::kv {
 
@@ -29,15 +25,5 @@ void fields(auto& io, PageValue& v) {
   io(v.size, v.content_type, v.value);
   io.require(well_formed(v.dot));
 }
-
-Message encode(const PageOrder& order);
-Message encode(const LookOrder& order);
-Message encode_reply(const Result<Page>& page);
-
-/// Errors: corruption for what does not decode; for the reply also the error that the peer
-/// answered.
-Result<PageOrder> decode_page_order(const Message& message);
-Result<LookOrder> decode_look_order(const Message& message);
-Result<Page> decode_page(const Message& message);
 
 }  // namespace ouro::kv

@@ -1,8 +1,8 @@
 #include "kv/scan/surveyor.hpp"
 
+#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
-#include "runtime/message_kinds.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <memory>
@@ -14,10 +14,10 @@ namespace {
 
 using BacklogInbox = Inbox<std::pair<NodeId, Result<Backlog>>>;
 
-Task<void> request_backlog(Peers& peers, NodeId node, Message request, Instant deadline,
+Task<void> request_backlog(Peers& peers, NodeId node, BacklogQuery query, Instant deadline,
                            std::shared_ptr<BacklogInbox> backlogs) {
-  const auto reply = co_await peers.call(node, PeerLane::foreground, std::move(request), deadline);
-  backlogs->send({node, reply ? decode_backlog(*reply) : Result<Backlog>(reply.error())});
+  Result<Backlog> backlog = co_await call(peers, node, PeerLane::foreground, query, deadline);
+  backlogs->send({node, std::move(backlog)});
 }
 
 }  // namespace
@@ -39,7 +39,7 @@ Task<ReplicaSurvey> Surveyor::survey(const cluster::View& view, std::vector<Node
   const bool includes_self = outstanding.erase(with.self) > 0;
   const auto backlogs = std::make_shared<BacklogInbox>(with.loop.clock());
   for (const NodeId node : outstanding)
-    with.nursery.spawn(request_backlog(with.loop.peers(), node, encode(query), deadline, backlogs));
+    with.nursery.spawn(request_backlog(with.loop.peers(), node, query, deadline, backlogs));
   if (includes_self) {
     const Result<Backlog> own = co_await own_backlog(std::move(query), deadline);
     found.add(with.self, own);
@@ -52,17 +52,6 @@ Task<ReplicaSurvey> Surveyor::survey(const cluster::View& view, std::vector<Node
   }
   for (const NodeId node : outstanding) found.add(node, silence);
   co_return found;
-}
-
-bool Surveyor::is_request(std::uint16_t kind) {
-  return kind == static_cast<std::uint16_t>(ScanKind::backlog);
-}
-
-Task<Message> Surveyor::answer(Message request, Instant deadline) {
-  Result<BacklogQuery> query = decode_backlog_query(request);
-  if (!query) co_return encode_backlog(query.error());
-  const Result<Backlog> backlog = co_await own_backlog(*std::move(query), deadline);
-  co_return encode_backlog(backlog);
 }
 
 Task<Result<Backlog>> Surveyor::own_backlog(BacklogQuery query, Instant deadline) {

@@ -28,11 +28,9 @@ class Surveyor {
   Task<ReplicaSurvey> survey(const cluster::View& view, std::vector<NodeId> nodes,
                              BacklogQuery query, Instant deadline);
 
-  static bool is_request(std::uint16_t kind);
-  Task<Message> answer(Message request, Instant deadline);
+  Task<Result<Backlog>> own_backlog(BacklogQuery query, Instant deadline);
 
  private:
-  Task<Result<Backlog>> own_backlog(BacklogQuery query, Instant deadline);
   bool is_lagging(const BacklogQuery& query) const;
 
   Parts parts_;

@@ -7,6 +7,7 @@
 #include "kv/storage/range_reconciler.hpp"
 #include "kv/transfer/archive_chunk.hpp"
 #include "kv/transfer/transfer_cost.hpp"
+#include "kv/wire/call.hpp"
 #include "runtime/bulk_call.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -146,7 +147,7 @@ Task<Result<Pulled>> ArcPull::run() {
   // Not waited for long: a session that is not closed ends by itself.
   const CloseOrder close{order_.arc, session_};
   order_.deadline = std::min(order_.deadline, parts_.clock.now() + 1s);
-  co_await ask(encode(close));
+  co_await exchange(encode(close));
   co_return std::move(pulled_);
 }
 
@@ -154,8 +155,7 @@ Task<Result<Pulled>> ArcPull::run() {
 Task<Status> ArcPull::run_session() {
   const ArcId arc = order_.arc;
   const OpenOrder order{arc, parts_.metadata.view()->ring().arc_count(), order_.epoch};
-  const Result<Message> reply = co_await ask(encode(order));
-  Result<Opened> opened = decoded(reply, decode_open_reply);
+  Result<Opened> opened = co_await ask(order);
   if (!opened) co_return opened.error();
   session_ = opened->session;
   pulled_.fence_clock = std::move(opened->clock);
@@ -207,8 +207,7 @@ bool ArcPull::needs_full_round() const {
 
 Task<Result<bool>> ArcPull::run_round(bool full) {
   const RoundOrder order{order_.arc, session_, full, pulled_.clock};
-  const Result<Message> reply = co_await ask(encode(order));
-  Result<Round> round = decoded(reply, decode_round_reply);
+  Result<Round> round = co_await ask(order);
   if (!round) co_return round.error();
   if (round->full_needed) co_return false;
   ++pulled_.rounds;
@@ -382,8 +381,7 @@ Task<Result<bool>> ArcPull::reconcile(std::shared_ptr<RangeReconciler> local, Se
       SetSketch::size_for(std::max(own, omitted.count) - std::min(own, omitted.count));
   for (; cells <= SetSketch::cells_max; cells *= 4) {
     const SketchOrder order{order_.arc, session_, omitted, cells};
-    const Result<Message> reply = co_await ask(encode(order));
-    Result<SetSketch> sketch = decoded(reply, decode_sketch_reply);
+    Result<SetSketch> sketch = co_await ask(order);
     if (!sketch) co_return sketch.error();
     count_received(0, cells * sizeof(SetSketch::Cell));
     auto work = [local, theirs = std::move(*sketch)]() -> Result<bool> {
@@ -401,8 +399,7 @@ Task<Status> ArcPull::copy_log() {
   if (!range_streams_ || !parts_.metadata.view()->watches(order_.arc.n)) co_return Status();
   LogOrder order{order_.arc, session_, log_position_};
   for (bool more = true; more;) {
-    const Result<Message> reply = co_await ask(encode(order));
-    Result<LogPage> page = decoded(reply, decode_log_reply);
+    Result<LogPage> page = co_await ask(order);
     // An unreadable log costs watches a resync, and must not keep the data from moving.
     if (!page && (page.error().code == ErrorCode::corruption || page.error().code == ErrorCode::io))
       break;
@@ -527,8 +524,7 @@ Task<Result<Chunk>> ArcPull::fetch(ChunkOrder order, bool streams) {
   Error last{ErrorCode::timeout, "no chunk was received"};
   for (unsigned attempt = 0; attempt < chunk_attempts; ++attempt) {
     const Instant asked = parts_.clock.now();
-    const Result<Message> reply = co_await ask(encode(order));
-    Result<Chunk> chunk = reply ? decode_chunk_reply(*reply) : Result<Chunk>(reply.error());
+    Result<Chunk> chunk = co_await response_to<ChunkOrder>(exchange(encode(order)));
     if (chunk && !order.filtered && chunk->omitted.count != 0) chunk = bad_chunk("it omits keys");
     if (chunk && order.archive && chunk->entries.empty()) co_return chunk;
     if (chunk) {
@@ -553,7 +549,16 @@ Task<Result<Chunk>> ArcPull::fetch(ChunkOrder order, bool streams) {
   co_return last;
 }
 
-Task<Result<Message>> ArcPull::ask(Message request) {
+template <class Request>
+Task<ResponseTo<Request>> ArcPull::ask(const Request& request) {
+  const Result<Message> reply = co_await exchange(encode(request));
+  if (!reply) co_return reply.error();
+  ResponseTo<Request> response = decode_reply<Request>(*reply);
+  if (response) source_failed_ = false;
+  co_return response;
+}
+
+Task<Result<Message>> ArcPull::exchange(Message request) {
   const auto wanted = [this]() -> Status {
     if (shared_.ending) return Error{ErrorCode::closed, "this node is shutting down"};
     if (parts_.metadata.view()->changed_at(order_.arc.arc) > order_.epoch)

@@ -51,13 +51,10 @@ class ArcPull {
   Task<Status> merge(StreamPart part, const Chunk* chunk, const StreamMerger::Watch* watch);
   Task<Result<Chunk>> fetch(bool streams, bool filtered);
   Task<Result<Chunk>> fetch(ChunkOrder order, bool streams);
-  Task<Result<Message>> ask(Message request);
-  template <class T>
-  Result<T> decoded(const Result<Message>& reply, Result<T> (*decode)(const Message&)) {
-    Result<T> value = reply ? decode(*reply) : Result<T>(reply.error());
-    if (value) source_failed_ = false;
-    return value;
-  }
+  Task<Result<Message>> exchange(Message request);
+  /// As call(). A successful response clears source_failed().
+  template <class Request>
+  Task<ResponseTo<Request>> ask(const Request& request);
   void count_received(std::uint64_t keys, std::uint64_t bytes);
   /// Whether the error is about this node's own copy of some keys.
   bool is_unreadable(const Error& error) const;

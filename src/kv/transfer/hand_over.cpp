@@ -2,7 +2,7 @@
 
 #include "base/check.hpp"
 #include "kv/transfer/transfer_homes.hpp"
-#include "kv/wire/wire.hpp"
+#include "kv/wire/call.hpp"
 #include "kv/wire/wire_parts.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -18,14 +18,14 @@ namespace ouro::kv {
 /// The sender is the source.
 void fields(auto& io, PullOrder& v) { io(v.arc, fixed_width(v.epoch), fixed_width(v.may_stream)); }
 
+constinit const Rpc<PullOrder, void> PullOrder::rpc{
+    wire_parts::canonical_codec<HandOverKind::take>,
+    wire_parts::extensible_codec<HandOverKind::take_reply>, IfMalformed::refuse};
+
 namespace {
 
 /// A node that ends waits for the answer.
 constexpr Duration taken_within = std::chrono::seconds(5);
-
-Message encode_take_reply(const Status& taken) {
-  return make_message(HandOverKind::take_reply, wire_parts::encode_status(taken));
-}
 
 Status check_heir(const HandOverTarget& heir, const PullOrder& order) {
   const cluster::View& view = *heir.view;
@@ -41,15 +41,7 @@ Status check_heir(const HandOverTarget& heir, const PullOrder& order) {
 }  // namespace
 
 Task<Status> ask_to_take(Loop& loop, NodeId owner, PullOrder order) {
-  const Instant deadline = loop.clock().now() + taken_within;
-  Message request = wire_parts::to_wire(HandOverKind::take, order);
-  const Result<Message> reply =
-      co_await loop.peers().call(owner, PeerLane::bulk, std::move(request), deadline);
-  if (!reply) co_return reply.error();
-  const auto body =
-      wire_parts::reply_body(static_cast<std::uint16_t>(HandOverKind::take_reply), *reply);
-  if (!body) co_return body.error();
-  co_return Status();
+  return call(loop.peers(), owner, PeerLane::bulk, order, loop.clock().now() + taken_within);
 }
 
 Task<Status> hand_over(Loop& loop, HomeStore& home, std::shared_ptr<const cluster::View> view,
@@ -87,15 +79,13 @@ Task<Status> hand_over(Loop& loop, HomeStore& home, std::shared_ptr<const cluste
   co_return taken;
 }
 
-Task<Message> answer_hand_over(HandOverTarget heir, NodeId from, Message request) {
-  Result<PullOrder> order = wire_parts::from_wire<PullOrder>(HandOverKind::take, request);
-  if (!order) co_return refusal();
-  if (const Status owns = check_heir(heir, *order); !owns) co_return encode_take_reply(owns);
-  order->source = from;
+Task<Status> answer_hand_over(HandOverTarget heir, NodeId from, PullOrder order) {
+  if (Status owns = check_heir(heir, order); !owns) co_return owns;
+  order.source = from;
   // A pull that makes progress outlasts the request. The sender asks again until it has ended.
-  order->retry_time = taken_within;
+  order.retry_time = taken_within;
   bool source_failed = false;
-  const Result<Pulled> pulled = co_await heir.homes.pull(*order, &source_failed);
+  const Result<Pulled> pulled = co_await heir.homes.pull(order, &source_failed);
   Status taken;
   if (pulled && pulled->stream_needed)
     taken = Error{ErrorCode::busy, "the dot log cannot identify the missing writes"};
@@ -104,7 +94,7 @@ Task<Message> answer_hand_over(HandOverTarget heir, NodeId from, Message request
     heir.statistics.hand_overs_damaged.add();
   else if (!pulled)
     taken = pulled.error();
-  co_return encode_take_reply(taken);
+  co_return taken;
 }
 
 }  // namespace ouro::kv

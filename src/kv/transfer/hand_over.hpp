@@ -11,8 +11,6 @@
 #include "cluster/state/view.hpp"
 #include "kv/flow/statistics.hpp"
 #include "kv/model/storage_key.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
 #include "runtime/task.hpp"
 #include "runtime/world.hpp"
 
@@ -43,6 +41,6 @@ struct HandOverTarget {
 };
 
 /// Pulls the arc from `from`. Answers stale_epoch unless it is an owner, at the order's epoch.
-Task<Message> answer_hand_over(HandOverTarget heir, NodeId from, Message request);
+Task<Status> answer_hand_over(HandOverTarget heir, NodeId from, PullOrder order);
 
 }  // namespace ouro::kv

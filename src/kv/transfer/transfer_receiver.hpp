@@ -8,6 +8,7 @@
 #include "kv/flow/governor.hpp"
 #include "kv/replica/home_store.hpp"
 #include "kv/storage/transfer_scan.hpp"
+#include "kv/wire/rpc.hpp"
 #include "kv/wire/transfer_wire.hpp"
 #include "runtime/peers.hpp"
 
@@ -32,6 +33,7 @@ struct PullProgress {
 
 /// "Bring this node's copy of the arc up to what `source` had when its fence was at `epoch`."
 struct PullOrder {
+  static const Rpc<PullOrder, void> rpc;  ///< Of a hand-over; see ask_to_take().
   ArcId arc;
   NodeId source{};
   Epoch epoch = 0;  ///< At which the arc changed last; of a move: its session.

@@ -3,10 +3,12 @@
 #include "base/check.hpp"
 #include "kv/transfer/archive_chunk.hpp"
 #include "kv/transfer/transfer_cost.hpp"
+#include "kv/wire/call.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -71,48 +73,27 @@ Result<Prepared> prepare(const ArcSnapshot& at, bool full, const DotSet& theirs,
 
 }  // namespace
 
+// A coroutine, because the caller may be on another loop until the task starts.
 Task<Message> TransferSource::answer(NodeId from, Message request, Instant) {
   expire();
-  switch (static_cast<TransferKind>(request.kind)) {
-    case TransferKind::open: {
-      const Result<OpenOrder> order = decode_open(request);
-      if (!order) co_return refusal();
-      const Result<Opened> opened = co_await open(from, *order);
-      co_return encode_reply(opened);
-    }
-    case TransferKind::round: {
-      Result<RoundOrder> order = decode_round(request);
-      if (!order) co_return refusal();
-      const Result<Round> round = co_await begin_round(from, std::move(*order));
-      co_return encode_reply(round);
-    }
-    case TransferKind::chunk: {
-      Result<ChunkOrder> order = decode_chunk(request);
-      if (!order) co_return refusal();
-      const Result<Chunk> chunk = co_await read_chunk(from, std::move(*order));
-      co_return encode_reply(chunk);
-    }
-    case TransferKind::sketch: {
-      const Result<SketchOrder> order = decode_sketch(request);
-      if (!order) co_return refusal();
-      const Result<SetSketch> cells = co_await sketch(from, *order);
-      co_return encode_reply(cells);
-    }
-    case TransferKind::log: {
-      const Result<LogOrder> order = decode_log(request);
-      if (!order) co_return refusal();
-      const Result<LogPage> page = co_await read_log(from, *order);
-      co_return encode_reply(page);
-    }
-    case TransferKind::close: {
-      const Result<CloseOrder> order = decode_close(request);
-      if (!order) co_return refusal();
-      if (find(from, order->arc, order->session)) sessions_.erase(order->session);
-      co_return encode_close_reply();
-    }
-    default:
-      co_return refusal();
-  }
+  if (!is_kind_of<CloseOrder>(request.kind)) co_return co_await dispatch(from, std::move(request));
+  const Result<CloseOrder> order = decode<CloseOrder>(request);
+  if (!order) co_return refusal();
+  if (find(from, order->arc, order->session)) sessions_.erase(order->session);
+  co_return encode_reply<CloseOrder>(Status());
+}
+
+Task<Message> TransferSource::dispatch(NodeId from, Message request) {
+  const auto by = [this, from](auto method) { return std::bind_front(method, this, from); };
+  if (is_kind_of<RoundOrder>(request.kind))
+    return serve<RoundOrder>(std::move(request), by(&TransferSource::begin_round));
+  if (is_kind_of<ChunkOrder>(request.kind))
+    return serve<ChunkOrder>(std::move(request), by(&TransferSource::read_chunk));
+  if (is_kind_of<SketchOrder>(request.kind))
+    return serve<SketchOrder>(std::move(request), by(&TransferSource::sketch));
+  if (is_kind_of<LogOrder>(request.kind))
+    return serve<LogOrder>(std::move(request), by(&TransferSource::read_log));
+  return serve<OpenOrder>(std::move(request), by(&TransferSource::open));  // refuses other kinds
 }
 
 Task<Result<Opened>> TransferSource::open(NodeId from, OpenOrder order) {

@@ -60,6 +60,7 @@ class TransferSource {
   struct Session;
   using SessionPointer = std::shared_ptr<Session>;
 
+  Task<Message> dispatch(NodeId from, Message request);
   Task<Result<Opened>> open(NodeId from, OpenOrder order);
   Task<Result<Round>> begin_round(NodeId from, RoundOrder order);
   Task<Result<Chunk>> read_chunk(NodeId from, ChunkOrder order);

@@ -24,20 +24,8 @@ void fields(auto& io, ArchiveMatch& v) {
 
 void attachment_fields(auto& io, ArchiveReply& v) { io(at_most(v.matches, ArchiveQuery::ids_max)); }
 
-Message encode(const ArchiveQuery& query) {
-  return wire_parts::to_wire(ArchiveKind::lookup, query);
-}
-
-Message encode_archive_reply(const Result<ArchiveReply>& reply) {
-  return wire_parts::reply_to_wire(ArchiveKind::lookup_reply, reply);
-}
-
-Result<ArchiveQuery> decode_archive_query(const Message& message) {
-  return wire_parts::from_wire<ArchiveQuery>(ArchiveKind::lookup, message);
-}
-
-Result<ArchiveReply> decode_archive_reply(const Message& message) {
-  return wire_parts::reply_from_wire<ArchiveReply>(ArchiveKind::lookup_reply, message);
-}
+constinit const Rpc<ArchiveQuery, ArchiveReply> ArchiveQuery::rpc{
+    wire_parts::canonical_codec<ArchiveKind::lookup>,
+    wire_parts::canonical_codec<ArchiveKind::lookup_reply>};
 
 }  // namespace ouro::kv

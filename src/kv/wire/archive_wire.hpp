@@ -3,7 +3,7 @@
 
 #include "base/result.hpp"
 #include "kv/model/archived_request.hpp"
-#include "runtime/message.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,6 +12,7 @@
 namespace ouro::kv {
 
 struct ArchiveQuery {
+  static const Rpc<ArchiveQuery, struct ArchiveReply> rpc;
   static constexpr std::size_t ids_max = 2048;
   std::vector<std::uint64_t> ids{};  ///< ArchiveRowKey::id of each wanted record.
 };
@@ -24,12 +25,5 @@ struct ArchiveMatch {
 struct ArchiveReply {
   std::vector<ArchiveMatch> matches{};
 };
-
-Message encode(const ArchiveQuery& query);
-Message encode_archive_reply(const Result<ArchiveReply>& reply);
-
-/// Errors: corruption for what does not decode; for the reply also the peer's error.
-Result<ArchiveQuery> decode_archive_query(const Message& message);
-Result<ArchiveReply> decode_archive_reply(const Message& message);
 
 }  // namespace ouro::kv

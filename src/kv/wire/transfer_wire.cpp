@@ -101,17 +101,7 @@ void attachment_fields(auto& io, LogPage& v) {
 }
 
 bool is_transfer_request(std::uint16_t kind) {
-  switch (static_cast<TransferKind>(kind)) {
-    case TransferKind::open:
-    case TransferKind::round:
-    case TransferKind::chunk:
-    case TransferKind::sketch:
-    case TransferKind::log:
-    case TransferKind::close:
-      return true;
-    default:
-      return false;
-  }
+  return is_kind_of<OpenOrder, RoundOrder, ChunkOrder, SketchOrder, LogOrder, CloseOrder>(kind);
 }
 
 Result<ArcId> transfer_arc(const Message& request) {
@@ -121,47 +111,9 @@ Result<ArcId> transfer_arc(const Message& request) {
   return arc;
 }
 
-Message encode(const OpenOrder& order) { return to_wire(TransferKind::open, order); }
+namespace {
 
-Result<OpenOrder> decode_open(const Message& message) {
-  return from_wire<OpenOrder>(TransferKind::open, message);
-}
-
-Message encode(const RoundOrder& order) { return to_wire(TransferKind::round, order); }
-
-Result<RoundOrder> decode_round(const Message& message) {
-  return from_wire<RoundOrder>(TransferKind::round, message);
-}
-
-Message encode(const ChunkOrder& order) { return to_wire(TransferKind::chunk, order); }
-
-Result<ChunkOrder> decode_chunk(const Message& message) {
-  return from_wire<ChunkOrder>(TransferKind::chunk, message);
-}
-
-Message encode(const CloseOrder& order) { return to_wire(TransferKind::close, order); }
-
-Result<CloseOrder> decode_close(const Message& message) {
-  return from_wire<CloseOrder>(TransferKind::close, message);
-}
-
-Message encode_reply(const Result<Opened>& answer) {
-  return reply_to_wire(TransferKind::open_reply, answer);
-}
-
-Result<Opened> decode_open_reply(const Message& message) {
-  return reply_from_wire<Opened>(TransferKind::open_reply, message);
-}
-
-Message encode_reply(const Result<Round>& answer) {
-  return reply_to_wire(TransferKind::round_reply, answer);
-}
-
-Result<Round> decode_round_reply(const Message& message) {
-  return reply_from_wire<Round>(TransferKind::round_reply, message);
-}
-
-Message encode_reply(const Result<Chunk>& answer) {
+Message encode_chunk_reply(const Result<Chunk>& answer) {
   if (!answer) return make_message(TransferKind::chunk_reply, encode_status(answer.error()));
   const std::string body = encode_fields(*answer);
   Message message = make_message(TransferKind::chunk_reply, encode_status({}));
@@ -181,38 +133,30 @@ Result<Chunk> decode_chunk_reply(const Message& message) {
   if (!reader.ok() || expected != checksum(reader.rest(), chunk.records))
     return Error{ErrorCode::corruption, "a chunk does not match its checksum"};
   if (!decode_fields<Syntax::canonical>(reader.rest(), chunk) || !is_consistent(chunk))
-    return malformed(message);
+    return wire_parts::malformed(message);
   return chunk;
 }
 
-Message encode(const SketchOrder& order) { return to_wire(TransferKind::sketch, order); }
+}  // namespace
 
-Result<SketchOrder> decode_sketch(const Message& message) {
-  return from_wire<SketchOrder>(TransferKind::sketch, message);
-}
-
-Message encode_reply(const Result<SetSketch>& answer) {
-  return reply_to_wire(TransferKind::sketch_reply, answer);
-}
-
-Result<SetSketch> decode_sketch_reply(const Message& message) {
-  return reply_from_wire<SetSketch>(TransferKind::sketch_reply, message);
-}
-
-Message encode(const LogOrder& order) { return to_wire(TransferKind::log, order); }
-
-Result<LogOrder> decode_log(const Message& message) {
-  return from_wire<LogOrder>(TransferKind::log, message);
-}
-
-Message encode_reply(const Result<LogPage>& answer) {
-  return reply_to_wire(TransferKind::log_reply, answer);
-}
-
-Result<LogPage> decode_log_reply(const Message& message) {
-  return reply_from_wire<LogPage>(TransferKind::log_reply, message);
-}
-
-Message encode_close_reply() { return make_message(TransferKind::close_reply, encode_status({})); }
+constinit const Rpc<OpenOrder, Opened> OpenOrder::rpc{canonical_codec<TransferKind::open>,
+                                                      canonical_codec<TransferKind::open_reply>,
+                                                      IfMalformed::refuse};
+constinit const Rpc<RoundOrder, Round> RoundOrder::rpc{canonical_codec<TransferKind::round>,
+                                                       canonical_codec<TransferKind::round_reply>,
+                                                       IfMalformed::refuse};
+constinit const Rpc<ChunkOrder, Chunk> ChunkOrder::rpc{
+    canonical_codec<TransferKind::chunk>,
+    {TransferKind::chunk_reply, encode_chunk_reply, decode_chunk_reply},
+    IfMalformed::refuse};
+constinit const Rpc<SketchOrder, SetSketch> SketchOrder::rpc{
+    canonical_codec<TransferKind::sketch>, canonical_codec<TransferKind::sketch_reply>,
+    IfMalformed::refuse};
+constinit const Rpc<LogOrder, LogPage> LogOrder::rpc{canonical_codec<TransferKind::log>,
+                                                     canonical_codec<TransferKind::log_reply>,
+                                                     IfMalformed::refuse};
+constinit const Rpc<CloseOrder, void> CloseOrder::rpc{canonical_codec<TransferKind::close>,
+                                                      canonical_codec<TransferKind::close_reply>,
+                                                      IfMalformed::refuse};
 
 }  // namespace ouro::kv

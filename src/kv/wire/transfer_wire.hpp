@@ -10,8 +10,7 @@
 #include "kv/model/passed.hpp"
 #include "kv/model/set_sketch.hpp"
 #include "kv/model/storage_key.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -25,6 +24,7 @@ bool is_transfer_request(std::uint16_t kind);
 
 /// "Let me read this arc." Refused while the source's fence is not at `epoch`.
 struct OpenOrder {
+  static const Rpc<OpenOrder, struct Opened> rpc;
   ArcId arc;
   std::uint32_t arc_count = 0;  ///< Of the ring that `arc` belongs to: both must mean the same.
   Epoch epoch = 0;
@@ -38,6 +38,7 @@ struct Opened {
 
 /// "Take a snapshot." What an earlier round of the session had is let go.
 struct RoundOrder {
+  static const Rpc<RoundOrder, struct Round> rpc;
   ArcId arc;
   std::uint64_t session = 0;
   bool full = false;  ///< The whole arc; else what `clock` lacks.
@@ -50,6 +51,7 @@ struct Round {
 
 /// "Go on from this key."
 struct ChunkOrder {
+  static const Rpc<ChunkOrder, struct Chunk> rpc;
   ArcId arc;
   std::uint64_t session = 0;
   std::string start;  ///< The first key wanted; empty: the arc's first.
@@ -74,6 +76,7 @@ struct Chunk {
 
 /// Requests a SetSketch of the values that the session's last chunk omitted.
 struct SketchOrder {
+  static const Rpc<SketchOrder, SetSketch> rpc;
   ArcId arc;
   std::uint64_t session = 0;
   SetDigest omitted;  ///< Identifies the chunk.
@@ -82,6 +85,7 @@ struct SketchOrder {
 
 /// Requests the dot log's entries for the dots that the receiver lacked when the round began.
 struct LogOrder {
+  static const Rpc<LogOrder, struct LogPage> rpc;
   ArcId arc;
   std::uint64_t session = 0;
   std::optional<Dot> after;  ///< The last dot of the previous page.
@@ -96,35 +100,12 @@ struct LogPage {
 };
 
 struct CloseOrder {
+  static const Rpc<CloseOrder, void> rpc;
   ArcId arc;
   std::uint64_t session = 0;
 };
 
-Message encode(const OpenOrder& order);
-Message encode(const RoundOrder& order);
-Message encode(const ChunkOrder& order);
-Message encode(const SketchOrder& order);
-Message encode(const LogOrder& order);
-Message encode(const CloseOrder& order);
-Message encode_reply(const Result<Opened>& answer);
-Message encode_reply(const Result<Round>& answer);
-Message encode_reply(const Result<Chunk>& answer);
-Message encode_reply(const Result<SetSketch>& answer);
-Message encode_reply(const Result<LogPage>& answer);
-Message encode_close_reply();
-
-/// Errors: corruption for what does not decode; for replies also the error that the peer answered.
-Result<ArcId> transfer_arc(const Message& request);  ///< Of any of the requests.
-Result<OpenOrder> decode_open(const Message& message);
-Result<RoundOrder> decode_round(const Message& message);
-Result<ChunkOrder> decode_chunk(const Message& message);
-Result<SketchOrder> decode_sketch(const Message& message);
-Result<LogOrder> decode_log(const Message& message);
-Result<CloseOrder> decode_close(const Message& message);
-Result<Opened> decode_open_reply(const Message& message);
-Result<Round> decode_round_reply(const Message& message);
-Result<Chunk> decode_chunk_reply(const Message& message);
-Result<SetSketch> decode_sketch_reply(const Message& message);
-Result<LogPage> decode_log_reply(const Message& message);
+/// Of any of the requests. Error corruption.
+Result<ArcId> transfer_arc(const Message& request);
 
 }  // namespace ouro::kv

@@ -11,8 +11,7 @@
 #include "kv/model/object.hpp"
 #include "kv/request.hpp"
 #include "kv/wire/message_view.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -67,6 +66,7 @@ struct RelayedVote {
 
 /// "Merge this frame."
 struct ApplyOrder {
+  static const Rpc<ApplyOrder, void> rpc;
   Epoch epoch = 0;
   std::string data_key;
   std::uint32_t n = 0;
@@ -81,6 +81,7 @@ struct ApplyOrder {
 
 /// "What do you hold?"
 struct FetchOrder {
+  static const Rpc<FetchOrder, struct FetchAnswer> rpc;
   Epoch epoch = 0;
   std::string data_key;
   std::uint32_t n = 0;

@@ -9,12 +9,12 @@
 #include "base/result.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
-#include "runtime/message.hpp"
-#include "runtime/message_kinds.hpp"
+#include "kv/wire/rpc.hpp"
 
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 namespace ouro::kv {
@@ -72,12 +72,6 @@ Message to_wire(KindOfMessage auto kind, const T& value, std::string meta = {}) 
   return message;
 }
 
-template <class T>
-Message reply_to_wire(KindOfMessage auto kind, const Result<T>& answer) {
-  if (!answer) return make_message(kind, encode_status(answer.error()));
-  return to_wire(kind, *answer, encode_status({}));
-}
-
 /// Decodes `meta`, which is a part of the message's meta, and the attachment.
 template <class T, Syntax syntax>
 Result<T> decode_parts(const Message& message, std::string_view meta) {
@@ -101,13 +95,51 @@ Result<T> from_wire(KindOfMessage auto kind, const Message& message) {
   return decode_parts<T, syntax>(message, message.meta);
 }
 
-/// Errors: corruption, or the one that the peer answered.
-template <class T, Syntax syntax = Syntax::canonical>
-Result<T> reply_from_wire(KindOfMessage auto kind, const Message& message) {
-  const Result<std::string_view> body = reply_body(static_cast<std::uint16_t>(kind), message);
-  if (!body) return body.error();
-  return decode_parts<T, syntax>(message, *body);
-}
+/// Converts to the MessageCodec of a request or a response whose fields have a description.
+template <auto kind, Syntax syntax>
+struct DescribedCodec {
+  template <class T>
+  constexpr operator MessageCodec<T, T>() const {
+    return {kind, &write<T>, &read<T>};
+  }
+  template <class T>
+  constexpr operator MessageCodec<Result<T>, T>() const {
+    return {kind, &write_reply<T>, &read_reply<T>};
+  }
+
+ private:
+  template <class T>
+  static Message write(const T& request) {
+    return to_wire(kind, request);
+  }
+  template <class T>
+  static Result<T> read(const Message& message) {
+    return from_wire<T, syntax>(kind, message);
+  }
+
+  template <class T>
+  static Message write_reply(const Result<T>& response) {
+    if (!response) return make_message(kind, encode_status(response.error()));
+    if constexpr (std::is_void_v<T>)
+      return make_message(kind, encode_status({}));
+    else
+      return to_wire(kind, *response, encode_status({}));
+  }
+  template <class T>
+  static Result<T> read_reply(const Message& message) {
+    const Result<std::string_view> body = reply_body(static_cast<std::uint16_t>(kind), message);
+    if (!body) return body.error();
+    if constexpr (std::is_void_v<T>)
+      return body->empty() || syntax == Syntax::extensible ? Status() : Status(malformed(message));
+    else
+      return decode_parts<T, syntax>(message, *body);
+  }
+};
+
+template <auto kind>
+constexpr DescribedCodec<kind, Syntax::canonical> canonical_codec{};
+template <auto kind>
+constexpr DescribedCodec<kind, Syntax::extensible> extensible_codec{};
 
 }  // namespace wire_parts
 }  // namespace ouro::kv

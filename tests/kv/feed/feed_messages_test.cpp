@@ -9,13 +9,13 @@ using namespace ouro;
 using namespace ouro::kv;
 
 TEST_CASE("questions about changes arrive as they were sent") {
-  const Result<ActivityOrder> activity = decode_activity_order(encode(ActivityOrder{7, 99}));
+  const Result<ActivityOrder> activity = decode<ActivityOrder>(encode(ActivityOrder{7, 99}));
   REQUIRE(activity.has_value());
   CHECK(activity->run == 7);
   CHECK(activity->after == 99);
 
   ChangesOrder order{9, 256, 3, "users", 4, "a/", true, {{5, {dot(n0, 1)}}, {6, {}}}};
-  const Result<ChangesOrder> read = decode_changes_order(encode(order));
+  const Result<ChangesOrder> read = decode<ChangesOrder>(encode(order));
   REQUIRE(read.has_value());
   CHECK(read->epoch == 9);
   CHECK(read->arc_count == 256);
@@ -30,7 +30,8 @@ TEST_CASE("questions about changes arrive as they were sent") {
 }
 
 TEST_CASE("answers about changes arrive as they were sent") {
-  const Result<Activity> activity = decode_activity(encode_reply(Activity{7, 99, {1, 2}}));
+  const Result<Activity> activity =
+      decode_reply<ActivityOrder>(encode_reply<ActivityOrder>(Activity{7, 99, {1, 2}}));
   REQUIRE(activity.has_value());
   CHECK(activity->run == 7);
   CHECK(activity->last == 99);
@@ -42,7 +43,8 @@ TEST_CASE("answers about changes arrive as they were sent") {
   arc.seen = {dot(n0, 1), dot(n0, 2)};
   arc.others = {dot(n0, 2)};
   arc.keys.push_back({"key", {dot(n0, 1)}});
-  const Result<std::vector<ArcNews>> news = decode_news(encode_reply(std::vector{arc}));
+  const Result<std::vector<ArcNews>> news =
+      decode_reply<ChangesOrder>(encode_reply<ChangesOrder>(std::vector{arc}));
   REQUIRE(news.has_value());
   REQUIRE(news->size() == 1);
   CHECK(news->front().arc == 5);
@@ -52,20 +54,20 @@ TEST_CASE("answers about changes arrive as they were sent") {
   CHECK(news->front().keys.at(0).data_key == "key");
   CHECK(news->front().keys.at(0).dots == DotSet{dot(n0, 1)});
 
-  const auto refused = decode_news(
-      encode_reply(Result<std::vector<ArcNews>>(Error{ErrorCode::stale_epoch, "older"})));
+  const auto refused = decode_reply<ChangesOrder>(
+      encode_reply<ChangesOrder>(Error{ErrorCode::stale_epoch, "older"}));
   CHECK(refused.error().code == ErrorCode::stale_epoch);
 }
 
 TEST_CASE("what was cut off is no answer") {
   ArcNews arc;
   arc.keys.push_back({"key", {dot(n0, 1)}});
-  const Message whole = encode_reply(std::vector{arc});
+  const Message whole = encode_reply<ChangesOrder>(std::vector{arc});
   const std::string bytes(whole.attachment.front().view());
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     Message cut = whole;
     cut.attachment = {SharedBytes(bytes.substr(0, size))};
-    CHECK_FALSE(decode_news(cut).has_value());
+    CHECK_FALSE(decode_reply<ChangesOrder>(cut).has_value());
   }
 }
 

@@ -24,12 +24,12 @@ TEST_CASE("a repaired node that is asked for differences offers all that it has 
   TransferHomes homes{stores, {{&left.source()}}};
   RefillDoor door(loop, homes);
   const Instant deadline = loop.clock().now() + 10s;
-  const Result<Opened> opened = decode_open_reply(
+  const Result<Opened> opened = decode_reply<OpenOrder>(
       left.run(left.source().answer(joiner, encode(OpenOrder{arc1, 4, fence_epoch}), deadline)));
   REQUIRE(opened);
   const RoundOrder differences{arc1, opened->session, false, t.a().clock()};
   const Result<Round> round =
-      decode_round_reply(left.run(door.answer(joiner, encode(differences), deadline)));
+      decode_reply<RoundOrder>(left.run(door.answer(joiner, encode(differences), deadline)));
   REQUIRE(round);
   CHECK(round->full_needed);
 }

@@ -289,7 +289,7 @@ TEST_CASE("the scrub reads no arc whose clocks differ", "[repair]") {
   for (const NodeId id : Scrubbed::all) t.host(id).repair().pause(true);
   std::size_t requests = 0, scans = 0;
   const auto count = [&](const Message& request) {
-    const Result<SumsOrder> order = decode_sums(request);
+    const Result<SumsOrder> order = decode<SumsOrder>(request);
     requests += order ? 1U : 0U;
     scans += order && !order->keys ? 1U : 0U;
   };

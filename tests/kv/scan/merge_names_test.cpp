@@ -1,6 +1,6 @@
 #include "kv/scan/merge_names.hpp"
 
-#include "kv/scan/name_wire.hpp"
+#include "kv/scan/name_page.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/wire/wire.hpp"
 #include "tests/support/catch.hpp"
@@ -65,7 +65,7 @@ Message sent(Message message) {
 
 TEST_CASE("pages of names arrive as they were sent", "[names]") {
   const NamePage page{{full("a", 1), short_form("b", 2, 255)}, "c"};
-  const Result<NamePage> read = decode_names(sent(encode_names(page)));
+  const Result<NamePage> read = decode_reply<NameOrder>(sent(encode_reply<NameOrder>(page)));
   REQUIRE(read);
   CHECK(read->end == "c");
   REQUIRE(read->keys.size() == 2);
@@ -73,11 +73,11 @@ TEST_CASE("pages of names arrive as they were sent", "[names]") {
   CHECK(read->keys[0].live.at(0).value.view() == "bytes");
   CHECK(read->keys[1].arc == 255);
   CHECK(read->keys[1].digest == 2);
-  const Message whole = sent(encode_names(page));
+  const Message whole = sent(encode_reply<NameOrder>(page));
   for (std::size_t size = 0; size < whole.attachment[0].size(); ++size) {
     Message cut = whole;
     cut.attachment[0] = whole.attachment[0].part(0, size);
-    CHECK_FALSE(decode_names(cut));
+    CHECK_FALSE(decode_reply<NameOrder>(cut));
   }
 }
 
@@ -95,25 +95,25 @@ TEST_CASE("an order for names arrives as it was sent, and one without sense is r
   order.end = "to";
   order.keys = 100;
   order.backwards = true;
-  const Result<NameOrder> read = decode_name_order(encode(order));
+  const Result<NameOrder> read = decode<NameOrder>(encode(order));
   REQUIRE(read);
   CHECK((read->epoch == 9 && read->arc_count == 256 && read->n == 3 && read->generation == 4));
   CHECK((read->bucket == "users" && read->start == "from" && read->end == "to"));
   CHECK((read->keys == 100 && read->backwards && !read->values));
   CHECK((read->arcs.contains(255) && !read->arcs.contains(254) && read->full.count() == 0));
   order.full = ArcMask(128);
-  CHECK_FALSE(decode_name_order(encode(order)));
+  CHECK_FALSE(decode<NameOrder>(encode(order)));
   order.full = ArcMask(256);
   order.keys = 0;
-  CHECK_FALSE(decode_name_order(encode(order)));
+  CHECK_FALSE(decode<NameOrder>(encode(order)));
 }
 
 TEST_CASE("a node that does not know the request is told from one that failed", "[names]") {
   Message refused;
   refused.kind = static_cast<std::uint16_t>(MessageKind::refused);
-  CHECK(decode_names(refused).error().code == ErrorCode::unsupported);
+  CHECK(decode_reply<NameOrder>(refused).error().code == ErrorCode::unsupported);
   const Error busy{ErrorCode::busy, "too many"};
-  CHECK(decode_names(encode_names(busy)).error().code == ErrorCode::busy);
+  CHECK(decode_reply<NameOrder>(encode_reply<NameOrder>(busy)).error().code == ErrorCode::busy);
 }
 
 }  // namespace

@@ -39,7 +39,7 @@ PageOrder some_order() {
 
 TEST_CASE("an order for a page arrives as it was sent") {
   const PageOrder order = some_order();
-  const Result<PageOrder> read = decode_page_order(sent(encode(order)));
+  const Result<PageOrder> read = decode<PageOrder>(sent(encode(order)));
   REQUIRE(read.has_value());
   CHECK(read->epoch == order.epoch);
   CHECK(read->arc_count == order.arc_count);
@@ -58,15 +58,15 @@ TEST_CASE("an order for a page arrives as it was sent") {
 TEST_CASE("orders that make no sense are refused") {
   PageOrder order = some_order();
   order.arcs = {7, 7};
-  CHECK_FALSE(decode_page_order(encode(order)).has_value());
+  CHECK_FALSE(decode<PageOrder>(encode(order)).has_value());
   order.arcs = {};
-  CHECK_FALSE(decode_page_order(encode(order)).has_value());
+  CHECK_FALSE(decode<PageOrder>(encode(order)).has_value());
   order = some_order();
   order.keys = 0;
-  CHECK_FALSE(decode_page_order(encode(order)).has_value());
+  CHECK_FALSE(decode<PageOrder>(encode(order)).has_value());
   order = some_order();
   order.backwards = true;
-  CHECK_FALSE(decode_page_order(encode(order)).has_value());
+  CHECK_FALSE(decode<PageOrder>(encode(order)).has_value());
 }
 
 TEST_CASE("a page arrives as it was sent, with the bytes of its values") {
@@ -75,7 +75,7 @@ TEST_CASE("a page arrives as it was sent, with the bytes of its values") {
   page.arcs.front().passed.add({"", "m", {dot(n2, 1)}});
   const PageValue value{dot(n0, 1), {77}, 5, 5, "a/b", SharedBytes(std::string("bytes"))};
   page.arcs.front().keys.push_back({"key", {value}, {dot(n2, 9)}});
-  const Result<Page> read = decode_page(sent(encode_reply(page)));
+  const Result<Page> read = decode_reply<PageOrder>(sent(encode_reply<PageOrder>(page)));
   REQUIRE(read.has_value());
   REQUIRE(read->arcs.size() == 1);
   const ArcPage& arc = read->arcs.front();
@@ -97,19 +97,19 @@ TEST_CASE("a page arrives as it was sent, with the bytes of its values") {
 }
 
 TEST_CASE("an error arrives in place of a page, and damage is no page") {
-  const Message refused = encode_reply(Result<Page>(Error{ErrorCode::busy, "later"}));
-  const Result<Page> read = decode_page(sent(refused));
+  const Message refused = encode_reply<PageOrder>(Error{ErrorCode::busy, "later"});
+  const Result<Page> read = decode_reply<PageOrder>(sent(refused));
   REQUIRE_FALSE(read.has_value());
   CHECK(read.error().code == ErrorCode::busy);
   CHECK(read.error().message == "later");
 
   Page page;
   page.arcs.push_back({3, {dot(n0, 1)}, {}, {{"key", {}, {dot(n2, 9)}}}, {}});
-  const std::string bytes(encode_reply(page).attachment.front().view());
+  const std::string bytes(encode_reply<PageOrder>(page).attachment.front().view());
   for (std::size_t size = 0; size < bytes.size(); ++size) {
-    Message cut = encode_reply(page);
+    Message cut = encode_reply<PageOrder>(page);
     cut.attachment = {SharedBytes(bytes.substr(0, size))};
-    CHECK_FALSE(decode_page(cut).has_value());
+    CHECK_FALSE(decode_reply<PageOrder>(cut).has_value());
   }
 }
 

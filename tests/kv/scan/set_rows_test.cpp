@@ -67,8 +67,8 @@ TEST_CASE("a look request is longer only if it asks for records", "[types]") {
   order.records = true;
   const Message typed = encode(order);
   CHECK(typed.meta.size() == plain.meta.size() + 1);
-  CHECK(must(decode_look_order(typed)).records);
-  CHECK_FALSE(must(decode_look_order(plain)).records);
+  CHECK(must(decode<LookOrder>(typed)).records);
+  CHECK_FALSE(must(decode<LookOrder>(plain)).records);
 }
 
 }  // namespace

@@ -40,6 +40,7 @@ api_units = {
     'http/router.cpp',
     'http/supervision.cpp',
     'http/text.cpp',
+    'http/turns.cpp',
     'http/unsent.cpp',
     'http/value_meta.cpp',
     'http/meter.cpp',

@@ -28,7 +28,7 @@ struct Paced {
       rate = heavy.is_paced() ? std::min(20'000.0, 1e9 / static_cast<double>(heavy.spacing.count()))
                               : 20'000;
       heavy.turns = static_cast<std::uint64_t>(rate / 4);
-      heavy.work = heavy.turns * kv::operation_work;
+      heavy.work = heavy.turns * request_operations * kv::operation_work;
       heavy.end_window(kv::FairShare::window);
       kv::LoadReport load = share.report(tenants);
       load.add(peers);
@@ -38,7 +38,8 @@ struct Paced {
   }
 
   Instant now{1h};
-  kv::Tenant heavy;
+  std::uint64_t request_operations = 1;
+  kv::Tenant heavy{.is_user = true};
   kv::FairShare::Tenants tenants{{"heavy", &heavy}};
   kv::FairShare share;
 };
@@ -58,6 +59,18 @@ TEST_CASE("a tenant is not paced alone, beside its equal, or without a queue", "
   const std::vector<kv::LoadReport> peers{
       {{}, 1}, {{{"equal", 15'000}}, 1}, {{{"probe", 1}}, 1}, {{{"light", 100}}, 0.1}};
   for (const kv::LoadReport& load : peers) CHECK(Paced().run(5s, load) > 19'999);
+}
+
+TEST_CASE("a heavy bucket keeps its rate, and only its large requests take turns", "[tenants]") {
+  Paced loop;
+  loop.heavy.is_user = false;
+  CHECK(loop.run(5s, {{{"light", 10}}, 1}) > 19'999);
+  CHECK_FALSE(loop.heavy.takes_turns());
+  loop.request_operations = 1000;
+  CHECK(loop.run(5s, {{{"light", 10}}, 1}) > 19'999);
+  CHECK(loop.heavy.turn_size == kv::slice_operations);
+  loop.run(1s, {{}, 1});
+  CHECK_FALSE(loop.heavy.takes_turns());
 }
 
 TEST_CASE("rare long stalls count as a queue for as long as they last", "[tenants]") {
@@ -115,9 +128,25 @@ TEST_CASE("a tenant that fills the node gets 429, and another is served at once"
   CHECK(status_in(heavy) == 429);
 }
 
+TEST_CASE("a light request passes heavy ones, which then run without pauses", "[tenants]") {
+  Metered node;
+  Account& account = *node.meter.bucket("heavy");
+  account.tenant.turn_size = kv::slice_operations;
+  LoopSemaphore::Permit current = account.slice.try_acquire(kv::slice_operations);
+  const auto first = node.get("/v1/kv/heavy/k"), second = node.get("/v1/kv/heavy/k");
+  const auto light = node.get("/v1/kv/light/k");
+  node.scheduler.run_for(10ms);
+  CHECK((light->has_value() && !first->has_value() && !second->has_value()));
+  current.release();
+  node.scheduler.run_for(1ms);
+  CHECK((status_in(first) == 404 && status_in(second) == 404));
+  CHECK(account.usage.delayed == 2);
+}
+
 TEST_CASE("a paced tenant waits, and its large body stays unread meanwhile", "[tenants]") {
   Metered node;
-  node.meter.bucket("heavy")->tenant = {.spacing = 100ms, .next_turn = node.clock.now() + 100ms};
+  node.meter.bucket("heavy")->tenant = {
+      .spacing = 100ms, .next_turn = node.clock.now() + 100ms, .turn_size = 1};
   HttpRequest put;
   put.head.method = HttpMethod::put;
   put.head.target = "/v1/kv/heavy/k";
@@ -137,7 +166,8 @@ TEST_CASE("a paced tenant waits, and its large body stays unread meanwhile", "[t
 
 TEST_CASE("a paced request waits for up to a quarter of its timeout", "[tenants]") {
   Metered node;
-  node.meter.bucket("heavy")->tenant = {.spacing = 1s, .next_turn = node.clock.now() + 10s};
+  node.meter.bucket("heavy")->tenant = {
+      .spacing = 1s, .next_turn = node.clock.now() + 10s, .turn_size = 1};
   const auto heavy = node.get("/v1/kv/heavy/k?timeout=4000");
   node.scheduler.run_for(900ms);
   CHECK_FALSE(heavy->has_value());

@@ -3,6 +3,7 @@
 #include "api/http/body_admission.hpp"
 #include "api/http/meter.hpp"
 #include "api/http/router.hpp"
+#include "api/http/turns.hpp"
 #include "api/http/unsent.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
@@ -35,7 +36,7 @@ kv::Tenant* tenant_of(const HttpHead& head) {
 }
 
 bool needs_turn(const RequestAccounts* accounts) {
-  return accounts != nullptr && accounts->tenant && accounts->tenant->tenant.is_paced() &&
+  return accounts != nullptr && accounts->tenant && accounts->tenant->tenant.takes_turns() &&
          !accounts->had_turn;
 }
 
@@ -47,7 +48,7 @@ HttpHandler::Admission Guard::admit(const HttpHead& head) {
   if (admission.refusal.status == 0 && large && is_for_data(head)) {
     if (!door_.open_to(tenant_of(head))) {
       admission.refusal = turn_away(head);
-    } else if (needs_turn(accounts_of(head))) {
+    } else if (needs_turn(accounts_of(head)) && tenant_of(head)->is_paced()) {
       admission.refusal.status = http_undecided;
       admission.route = &waiting_route;
     }
@@ -83,12 +84,12 @@ Continuation Guard::enter(HttpRequest& request, HttpResponse& response) {
 Continuation Guard::wait_for_turn(RequestAccounts& accounts, HttpRequest& request,
                                   HttpResponse& response) {
   const Instant now = clock_.now();
-  const Instant turn = accounts.tenant->tenant.reserve_turn(
-      now, std::min(turn_wait_max, request_timeout(request.head) / 4));
-  if (turn > now) {
-    ++accounts.tenant->usage.delayed;
-    co_await sleep_until(clock_, turn);
-  }
+  const Duration wait_max = std::min(turn_wait_max, request_timeout(request.head) / 4);
+  kv::Tenant& tenant = accounts.tenant->tenant;
+  const Instant turn = tenant.is_paced() ? tenant.reserve_turn(now, wait_max) : now;
+  if (turn > now) co_await sleep_until(clock_, turn);
+  const bool queued = co_await await_slice(accounts.tenant, clock_, now + wait_max);
+  if (turn > now || queued) ++accounts.tenant->usage.delayed;
   if (request.head.route == &waiting_route) {
     accounts.had_turn = true;
     response.status = http_undecided;

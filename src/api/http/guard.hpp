@@ -26,7 +26,7 @@ struct RequestAccounts;
 /// connection costs two refusals a second at most, and who finds room by then is served. Only a
 /// large body is not let in for that: those that wait would take the memory of those that work.
 ///
-/// Requests of a tenant that is paced (kv/flow/fair_share.hpp) first wait for their turn. A tenant
+/// Requests of a heavy tenant (kv/flow/fair_share.hpp) first wait for their turn. A tenant
 /// that is rejected while it has more than its share of the room gets 429.
 class Guard final : public HttpHandler {
  public:

@@ -108,11 +108,12 @@ void Meter::tick(Instant now, Duration late) {
     UsageCounts counts;
     for (const auto& [name, each] : accounts) {
       if (each->usage.work() > 0) counts[name] = std::exchange(each->usage, {});
+      each->tenant.is_user = &accounts == &accounts_.users;
       each->tenant.end_window(length);
       if (each->tenant.is_active())
         tenants[kind + name] = &each->tenant;
       else
-        each->tenant.spacing = Duration();
+        each->tenant.set_light();
     }
     std::erase_if(accounts, [](const auto& each) {
       return each.second.use_count() == 1 && !each.second->tenant.is_active();

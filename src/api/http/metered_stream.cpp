@@ -1,6 +1,7 @@
 #include "api/http/metered_stream.hpp"
 
 #include "api/http/guard.hpp"
+#include "api/http/turns.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -47,6 +48,9 @@ class MeteredStream final : public HttpBodySource {
   Task<void> take_turn() {
     if (accounts_.tenant && accounts_.tenant->tenant.is_paced())
       co_await wait_until(accounts_.tenant->tenant.reserve_turn(clock_.now(), Guard::outside));
+    if (accounts_.tenant && accounts_.tenant->tenant.takes_turns())
+      static_cast<void>(
+          co_await await_slice(accounts_.tenant, clock_, clock_.now() + Guard::outside));
     accounts_.charge_turn();
   }
 

@@ -8,6 +8,7 @@
 #include "api/http/request_recorder.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
+#include "api/http/turns.hpp"
 #include "api/http/value_meta.hpp"
 #include "api/keys/execute.hpp"
 #include "api/keys/from_json.hpp"
@@ -20,6 +21,7 @@
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <span>
@@ -163,6 +165,26 @@ Task<void> carry_out_in_order(Batch& batch, SameKey items) {
   }
 }
 
+Task<void> execute_slice(const Call& call, std::vector<KeyOperation*> writes) {
+  constexpr Duration wait_max = std::chrono::milliseconds(100);
+  Clock& clock = call.services.clock;
+  const RequestAccounts& accounts = *accounts_of(call.request.head);
+  static_cast<void>(co_await await_slice(accounts.tenant, clock, clock.now() + wait_max));
+  co_await execute_together(call, std::move(writes));
+}
+
+/// Moves all but one slice of a heavy tenant's writes into tasks of their own.
+void split_slices(const Call& call, std::vector<KeyOperation*>& writes,
+                  std::vector<Task<void>>& tasks) {
+  const RequestAccounts* const accounts = accounts_of(call.request.head);
+  if (accounts == nullptr || !accounts->tenant || !accounts->tenant->tenant.takes_turns()) return;
+  while (writes.size() > kv::slice_operations) {
+    const auto slice = std::span(writes).last(kv::slice_operations);
+    tasks.push_back(execute_slice(call, {slice.begin(), slice.end()}));
+    writes.resize(writes.size() - slice.size());
+  }
+}
+
 /// One task for the writes that can go together, and one for each other key. They refer to `items`.
 std::vector<Task<void>> batch_tasks(Batch& batch, std::vector<BatchItem*>& items) {
   const auto name_of = [](const BatchItem* item) {
@@ -182,6 +204,7 @@ std::vector<Task<void>> batch_tasks(Batch& batch, std::vector<BatchItem*>& items
     if (can_join(key)) group.push_back(key.front());
   std::vector<Task<void>> tasks;
   if (group.size() > 1 && batch.call.services.together != nullptr) {
+    if (group.size() > kv::slice_operations) split_slices(batch.call, group, tasks);
     tasks.push_back(execute_together(batch.call, std::move(group)));
     std::erase_if(keys, can_join);
   }

@@ -4,6 +4,7 @@
 #include "kv/flow/fair_share.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
+#include "runtime/semaphore.hpp"
 #include "security/rate_limiter.hpp"
 
 #include <cstdint>
@@ -47,6 +48,7 @@ struct Account {
   std::string name;
   Usage<std::uint64_t> usage{};  ///< In the current window.
   kv::Tenant tenant{};
+  LoopSemaphore slice{kv::slice_operations};  ///< The connections bound its waiters.
 };
 
 /// The accounts of a connection's current request. The next request usually has the same ones, and

@@ -10,7 +10,7 @@ namespace ouro::kv {
 namespace {
 
 /// A timer that is later than this has waited behind other work.
-constexpr Duration queue_delay = std::chrono::microseconds(200);
+constexpr Duration queue_delay = std::chrono::microseconds(400);
 /// Pacing tightens above the first value of LoadReport::queued, and relaxes below the second.
 constexpr double queued_high = 0.35, queued_low = 0.2;
 /// In operations per second. A tenant that sends only a health check causes no pacing.
@@ -18,6 +18,8 @@ constexpr double active_work_rate = 5, heavy_work_rate = 2000;
 /// A tenant becomes heavy at the first multiple of the lightest one's work, and stays so down to
 /// the second.
 constexpr double heavy_ratio = 4, still_heavy_ratio = 1.5;
+/// In operations. For smaller requests, waiting for a slice would cost more than it saves.
+constexpr double sliced_turn_min = 32;
 /// Queues may have other causes, so a heavy tenant always keeps this much of its rate.
 constexpr double paced_share_min = 0.25;
 constexpr Duration share_probe_interval = std::chrono::seconds(15);
@@ -31,8 +33,8 @@ std::vector<Tenant*> heavy_tenants(const FairShare::Tenants& tenants, const Load
   for (const auto& [name, tenant] : tenants) {
     const auto total = cluster.tenants.find(name);
     if (total == cluster.tenants.end() || !tenant->is_active()) continue;
-    const double threshold = tenant->is_paced() ? still_heavy_ratio * lightest
-                                                : std::max(heavy_ratio * lightest, heavy_work_rate);
+    const double threshold = tenant->is_heavy ? still_heavy_ratio * lightest
+                                              : std::max(heavy_ratio * lightest, heavy_work_rate);
     if (total->second >= threshold) heavy.push_back(tenant);
   }
   return heavy;
@@ -63,6 +65,12 @@ bool LoadReport::has_heavy_tenant() const {
 }
 
 bool Tenant::is_active() const { return turn_rate >= 0.1; }
+
+void Tenant::set_light() {
+  is_heavy = false;
+  turn_size = 0;
+  spacing = Duration();
+}
 
 Instant Tenant::reserve_turn(Instant now, Duration wait_max) {
   const Instant turn = std::max(next_turn, now);
@@ -99,23 +107,37 @@ LoadReport FairShare::report(const Tenants& tenants) const {
 
 void FairShare::adjust(Instant now, const Tenants& tenants, const LoadReport& cluster) {
   const std::vector<Tenant*> heavy = heavy_tenants(tenants, cluster);
-  for (const auto& [name, tenant] : tenants) tenant->spacing = Duration();
+  for (const auto& [name, tenant] : tenants) tenant->set_light();
+  std::vector<Tenant*> users;
+  for (Tenant* const tenant : heavy) {
+    tenant->is_heavy = true;
+    if (const double size = tenant->work_rate / tenant->turn_rate; size >= sliced_turn_min)
+      tenant->turn_size = std::min(static_cast<std::size_t>(size), slice_operations);
+    if (tenant->is_user) users.push_back(tenant);
+  }
+  pace(now, users, cluster.queued);
+}
+
+void FairShare::pace(Instant now, const std::vector<Tenant*>& users, double queued) {
+  // The rate of a load that has just begun is still rising, and would pass for its full rate.
+  if (users.empty()) probe_at_ = now;
   double heaviest = 0;
-  for (const Tenant* const tenant : heavy) heaviest = std::max(heaviest, tenant->work_rate);
-  const bool congested = cluster.queued > queued_high;
+  for (const Tenant* const tenant : users) heaviest = std::max(heaviest, tenant->work_rate);
+  const bool congested = queued > queued_high;
   if (rate_ == 0) {
     if (!congested || heaviest == 0 || now < probe_at_ + share_probe_time) return;
     rate_ = full_rate_ = heaviest;
     probe_at_ = now + share_probe_interval;
   }
   if (congested) rate_ = std::max(rate_ * 0.7, full_rate_ * paced_share_min);
-  if (cluster.queued < queued_low) rate_ *= 1.1;
-  if (heavy.empty() || rate_ > full_rate_ || now >= probe_at_) {
+  if (queued < queued_low) rate_ *= 1.1;
+  if (rate_ > full_rate_ || now >= probe_at_) {
     rate_ = 0;
     probe_at_ = now;
     return;
   }
-  for (Tenant* const tenant : heavy) {
+  for (Tenant* const tenant : users) {
+    tenant->turn_size = std::max<std::size_t>(tenant->turn_size, 1);
     const double seconds = std::min(1.0, tenant->work_rate / tenant->turn_rate / rate_);
     tenant->spacing = std::chrono::ceil<Duration>(std::chrono::duration<double>(seconds));
   }

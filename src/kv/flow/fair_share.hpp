@@ -1,8 +1,10 @@
-// Decides which tenants are paced, and how fast they may go. Pure.
+// Decides which tenants are heavy, and how fast those that are users may go. Pure.
 //
 // A tenant is a user, or a bucket for requests without one. Its requests queue in the event loops
 // of all replicas, where they can no longer be reordered or refused without harm. So the nodes
 // report their queues to the node that admits the requests, and the heavy tenants wait there.
+// A heavy tenant begins one slice of work in each turn of the loop, which leaves no CPU idle.
+// Pacing does, so it applies only to users: the buckets of a cluster without users have one owner.
 // See docs/internals/flow-control.md.
 #pragma once
 
@@ -14,11 +16,14 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace ouro::kv {
 
 /// Work is counted in bytes of values. An operation counts like this many.
 constexpr std::uint64_t operation_work = 4096;
+/// The operations that a heavy tenant may begin in one turn of a loop.
+constexpr std::size_t slice_operations = 256;
 
 /// The load on an event loop, a node or a cluster.
 struct LoadReport {
@@ -41,16 +46,23 @@ struct Tenant {
   double work_rate = 0;     ///< Recent operations per second.
   Duration spacing{};       ///< Between two turns; zero unless it is paced.
   Instant next_turn{};
+  bool is_user = false;
+  bool is_heavy = false;
+  /// The operations of a slice that one turn takes. 0 if the tenant never waits for a turn.
+  std::size_t turn_size = 0;
 
   bool is_paced() const { return spacing != Duration(); }
+  bool takes_turns() const { return turn_size != 0; }
   bool is_active() const;
+  /// Ends its slicing and pacing.
+  void set_light();
   /// When a request that arrives now may begin: in its turn, but after `wait_max` at the latest.
   Instant reserve_turn(Instant now, Duration wait_max);
   /// Updates the rates at the end of a window of this length.
   void end_window(Duration length);
 };
 
-/// The pacing of one event loop. All heavy tenants get the same rate, which gives max-min fairness.
+/// The pacing of one event loop. All heavy users get the same rate, which gives max-min fairness.
 class FairShare {
  public:
   static constexpr Duration window = std::chrono::milliseconds(250);
@@ -60,10 +72,12 @@ class FairShare {
   void sample(Duration late);
   /// The report of this loop.
   LoadReport report(const Tenants& tenants) const;
-  /// Once in a window: sets the spacing of the loop's tenants. `cluster` includes this loop.
+  /// Once in a window: sets the turns of the loop's tenants. `cluster` includes this loop.
   void adjust(Instant now, const Tenants& tenants, const LoadReport& cluster);
 
  private:
+  void pace(Instant now, const std::vector<Tenant*>& users, double queued);
+
   double queued_ = 0;
   double rate_ = 0;       // of each heavy tenant, in operations per second; 0: none is paced
   double full_rate_ = 0;  // of the heaviest one without pacing

@@ -8,6 +8,7 @@
 #include "api/http/meter.hpp"
 #include "api/http/metered_stream.hpp"
 #include "api/http/origin.hpp"
+#include "api/http/reservation.hpp"
 #include "api/http/router.hpp"
 #include "api/http/supervision.hpp"
 #include "api/http/text.hpp"
@@ -135,6 +136,11 @@ std::string new_request_id(std::uint64_t random) {
 
 }  // namespace
 
+Handler::Handler(Services services, std::size_t unsent)
+    : services_(std::move(services)), unsent_(unsent) {
+  services_.read_budget = make_read_budget(unsent, unsent_, services_.clock);
+}
+
 Asked Handler::asked(const HttpHead& head) {
   const std::string_view given = head.field("X-Request-Id");
   Asked asked{head.method,
@@ -231,7 +237,7 @@ HttpHandler::Admission Handler::admit(const HttpHead& head) {
   if (problem)
     admission.refusal = problem_response(*problem, asked(head));
   else
-    admit_body(head, match->route->body_max, admission);
+    admit_body(head, *match->route, admission);
   return admission;
 }
 

@@ -29,8 +29,7 @@ class Handler final : public HttpHandler {
   /// Bytes of answers that may wait for their clients: as many as of requests under way.
   static constexpr std::size_t unsent_max = std::size_t{256} << 20;
 
-  explicit Handler(Services services, std::size_t unsent = unsent_max)
-      : services_(std::move(services)), unsent_(unsent) {}
+  explicit Handler(Services services, std::size_t unsent = unsent_max);
 
   Admission admit(const HttpHead& head) override;
   Task<HttpResponse> answer(HttpRequest& request) override;

@@ -35,6 +35,7 @@ api_units = {
     'http/region_names.cpp',
     'http/request_body.cpp',
     'http/request_recorder.cpp',
+    'http/reservation.cpp',
     'http/respond.cpp',
     'http/route.cpp',
     'http/router.cpp',

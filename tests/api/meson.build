@@ -38,6 +38,7 @@ suites += {'api': [
     'regions_test.cpp',
     'repair_routes_test.cpp',
     'request_recorder_test.cpp',
+    'reservation_test.cpp',
     'router_test.cpp',
     'scan_routes_test.cpp',
     'text_test.cpp',

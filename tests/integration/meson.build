@@ -44,6 +44,7 @@ other_tests = [
   'bounds',
   'browser_requests',
   'buckets',
+  'burst',
   'command',
   'cpp_client',
   'crash',

@@ -1,5 +1,6 @@
 // Queries without an index that the replicas cannot evaluate, such as those of strong buckets.
 #include "api/data/query_source.hpp"
+#include "api/http/reservation.hpp"
 #include "kv/scan/query_cursor.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -59,6 +60,9 @@ Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv
     list.cursor = cursor->scan;
     Checked<kv::Listing> keys = co_await scan.read(list);
     if (!keys) co_return keys.error();
+    std::size_t read = 0;
+    for (const kv::Listed& listed : keys->items) read += listed.newest.value.size();
+    if (scan.memory != nullptr) scan.memory->hold(std::max(read, bytes));
     if (!keys->missed.empty()) page.missed = std::move(keys->missed);
     if (scan.snapshot && !cursor->position.empty())
       std::erase_if(keys->items, [&](const kv::Listed& listed) {

@@ -12,11 +12,15 @@
 
 namespace ouro::api {
 
+class Reservation;
+
 struct PageRequest {
   std::string cursor;  ///< Of the previous page; empty for the first.
   std::size_t limit = 0;
   Instant deadline{};
   bool lines = false;  ///< One item per line, instead of one JSON document.
+  Reservation* memory =
+      nullptr;  ///< Set during a read, for a source that reads more than it returns.
 };
 
 struct EncodedPage {

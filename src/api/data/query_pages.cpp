@@ -31,7 +31,7 @@ class QueryPages final : public PageSource {
     query.list.cursor = std::move(request.cursor);
     query.list.limit = request.limit;
     query.list.deadline = request.deadline;
-    Checked<kv::QueryPage> page = co_await run(std::move(query));
+    Checked<kv::QueryPage> page = co_await run(std::move(query), request.memory);
     if (!page) co_return page.error();
     std::string text = request.lines ? match_lines(*page) : query_page_json(*page, *query_.body);
     const bool more = !page->cursor.empty();
@@ -40,7 +40,7 @@ class QueryPages final : public PageSource {
   }
 
  private:
-  Task<Checked<kv::QueryPage>> run(kv::IndexQuery query) const {
+  Task<Checked<kv::QueryPage>> run(kv::IndexQuery query, Reservation* memory) const {
     const bool may_scan = query.index.empty();
     if (strong_ && !may_scan) {
       strong::IndexQuery page{std::move(query.index), std::move(query.body), query.list.limit,
@@ -53,14 +53,15 @@ class QueryPages final : public PageSource {
       if (!may_scan || page.error().code != kv::FailureCode::index_building)
         co_return problem_of(page.error());
     }
-    co_return co_await by_scan(std::move(query.list));
+    co_return co_await by_scan(std::move(query.list), memory);
   }
 
-  Task<Checked<kv::QueryPage>> by_scan(kv::List list) const {
+  Task<Checked<kv::QueryPage>> by_scan(kv::List list, Reservation* memory) const {
     const std::shared_ptr<const cluster::View> view = services_.metadata.view();
     if (const auto wrong = kv::check_queryable(*view, list.bucket)) co_return problem_of(*wrong);
     ValueScan scan{std::bind_front(replica_values, std::ref(services_.lister))};
     if (strong_) scan = shard_values(services_, snapshot_);
+    scan.memory = memory;
     co_return co_await filter_scan(std::move(scan), std::move(list), *query_.body, *view,
                                    services_.clock);
   }

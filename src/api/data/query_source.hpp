@@ -14,7 +14,8 @@ namespace ouro::api {
 /// A scan with values, in key order.
 struct ValueScan {
   std::function<Task<Checked<kv::Listing>>(kv::List)> read;
-  bool snapshot = false;  ///< Its pages show one cut, which its cursors name.
+  bool snapshot = false;          ///< Its pages show one cut, which its cursors name.
+  Reservation* memory = nullptr;  ///< Learns the size of each page.
 };
 
 /// For a strong bucket. The expiry times of its values are relative.

@@ -4,7 +4,9 @@
 #include "api/data/scan_request.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/request_recorder.hpp"
+#include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
+#include "kv/model/index/query.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -24,12 +26,21 @@ bool has_limit(const Query& query) {
   return std::ranges::any_of(query, [](const auto& each) { return each.first == "limit"; });
 }
 
-/// Reads a page, and records it as one scan.
+/// Reads a page within a reservation, and records it as one scan.
 Task<Checked<EncodedPage>> read_recorded_page(const Services& services, std::string bucket,
                                               PageSource& source, PageRequest request) {
   const OperationTimer timer(services);
   const kv::KeyName name{std::move(bucket), ""};
-  Checked<EncodedPage> page = co_await source.read(std::move(request));
+  Reservation memory(services.read_budget, {ReadDemand::Kind::page, name.bucket, request.limit,
+                                            kv::value_size_max, kv::query_page_bytes_max});
+  if (!memory.granted()) co_await memory.wait(request.deadline);
+  request.memory = &memory;
+  Checked<EncodedPage> page = EncodedPage();
+  if (memory.granted())
+    page = co_await source.read(std::move(request));
+  else
+    page = problem_of(too_much_unsent());
+  if (page) memory.hold(page->text.size());
   timer.record(kv::Operation::scan, name, operation_status(page));
   co_return page;
 }
@@ -61,15 +72,14 @@ class LineStream final : public HttpBodySource {
   std::vector<std::string> missed() const { return missed_.value_or(std::vector<std::string>()); }
 
   Task<Result<SharedBytes>> next() override {
-    std::string lines = std::exchange(ready_, std::string());
+    SharedBytes lines = std::exchange(ready_, SharedBytes());
     while (lines.empty() && !ended_) {
       // The client sees a body that was cut off, behind a line that says why.
       if (broken_) co_return Error{ErrorCode::io, broken_->detail};
       broken_ = co_await read_patiently(lines);
-      if (broken_) lines = problem_line(*broken_, page_.cursor);
+      if (broken_) lines = SharedBytes(problem_line(*broken_, page_.cursor));
     }
-    SharedBytes piece(std::move(lines));
-    co_return unsent_.count(std::move(piece));
+    co_return lines;
   }
 
   /// At shutdown the list continues. If it outlasts the drain time the server aborts the response,
@@ -78,7 +88,7 @@ class LineStream final : public HttpBodySource {
 
  private:
   /// The client has a part of the list by now, and would lose more by its end than by waiting.
-  Task<std::optional<Problem>> read_patiently(std::string& lines) {
+  Task<std::optional<Problem>> read_patiently(SharedBytes& lines) {
     const Instant until = clock_.now() + time_;
     std::optional<Problem> problem = co_await read(lines);
     while (problem && problem->code == "overloaded" && !ended_ && clock_.now() < until) {
@@ -88,17 +98,17 @@ class LineStream final : public HttpBodySource {
     co_return problem;
   }
 
-  Task<std::optional<Problem>> read(std::string& lines) {
+  Task<std::optional<Problem>> read(SharedBytes& lines) {
     page_.deadline = clock_.now() + time_;
     Checked<EncodedPage> page = co_await read_recorded_page(services_, bucket_, *source_, page_);
     if (!page) co_return page.error();
     if (!missed_) missed_ = page->missed;
     if (missed_->empty() && !page->missed.empty()) co_return missed_midway();
     if (unsent_.refuses(page->text)) co_return problem_of(too_much_unsent());
-    lines = std::move(page->text);
     if (limited_) page_.limit -= std::min(page_.limit, page->items);
     ended_ = ended_ || !page->more || page_.limit == 0;
-    if (page->more && page_.limit == 0) lines += more_line(page->cursor);
+    if (page->more && page_.limit == 0) page->text += more_line(page->cursor);
+    lines = unsent_.count(SharedBytes(std::move(page->text)));
     page_.cursor = std::move(page->cursor);
     co_return std::nullopt;
   }
@@ -111,7 +121,7 @@ class LineStream final : public HttpBodySource {
   Duration time_;                  // for each page
   bool limited_;                   // page_.limit counts down the items of the whole stream
   PageRequest page_;               // the next
-  std::string ready_;              // that next() has not given yet
+  SharedBytes ready_;              // that next() has not given yet
   std::optional<Problem> broken_;  // why there are no more
   bool ended_ = false;
   std::optional<std::vector<std::string>> missed_;  // of the first page

@@ -5,6 +5,7 @@
 #include "api/dynamodb/item_txn.hpp"
 #include "api/dynamodb/table_lookup.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/reservation.hpp"
 #include "api/strong/strong_call.hpp"
 #include "base/coding.hpp"
 #include "runtime/coroutine.hpp"
@@ -100,9 +101,11 @@ Task<void> run_batch_action(const Context& context, ItemRequest& request, ItemAc
   action.failure = co_await run_actions(context, request, std::span(&action, 1));
 }
 
-Task<std::optional<ApiError>> run_batch(const Context& context, ItemRequest& request) {
+Task<std::optional<ApiError>> run_batch(const Context& context, ItemRequest& request,
+                                        Reservation& memory) {
   std::span<ItemAction> rest = request.actions;
-  for (std::size_t bytes = 0; !rest.empty() && bytes <= batch_read_size_max;) {
+  for (std::size_t bytes = 0;
+       !rest.empty() && bytes <= batch_read_size_max && !memory.overdrawn();) {
     const std::span<ItemAction> wave = rest.first(std::min(rest.size(), batch_wave_size));
     rest = rest.subspan(wave.size());
     std::vector<Task<void>> tasks;
@@ -110,6 +113,7 @@ Task<std::optional<ApiError>> run_batch(const Context& context, ItemRequest& req
     for (ItemAction& action : wave) tasks.push_back(run_batch_action(context, request, action));
     co_await when_all(context.services().clock, std::move(tasks));
     bytes += returned_bytes(wave);
+    memory.hold(bytes);
   }
   for (ItemAction& action : rest) action.failure = unavailable("The response is full");
   co_return batch_error(request, context.call.asked.retried);
@@ -144,6 +148,25 @@ Task<Expected<std::string>> large_response(const Context& context, const ItemReq
   co_return response;
 }
 
+ReadDemand items_demand(const ItemRequest& request) {
+  ReadDemand demand{ReadDemand::Kind::item,
+                    request.actions.front().table_name,
+                    0,
+                    dynamodb::item_size_max,
+                    batch_read_size_max,
+                    request.reads()};
+  if (request.form == ItemRequest::Form::batch) demand.kind = ReadDemand::Kind::batch;
+  if (request.form == ItemRequest::Form::transaction) {
+    demand.kind = ReadDemand::Kind::transaction;
+    demand.total_bytes = transaction_size_max;
+  }
+  for (const ItemAction& action : request.actions)
+    if (request.reads() || request.counts_index_writes() || action.returns > Returns::sizes ||
+        action.returns_on_failure)
+      ++demand.items;
+  return demand;
+}
+
 Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemRequest> decoded) {
   if (!decoded) co_return decoded.error();
   ItemRequest& request = *decoded;
@@ -158,15 +181,23 @@ Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemReq
     request.token.clear();
   if (request.form != ItemRequest::Form::single)
     charge_operations(context.call, request.actions.size());
+  Reservation memory(context.services().read_budget, items_demand(request));
+  if (!memory.granted()) co_await memory.wait(context.deadline());
+  if (!memory.granted()) co_return ApiError(problem_of(too_much_unsent()));
   if (request.form == ItemRequest::Form::batch)
-    error = co_await run_batch(context, request);
+    error = co_await run_batch(context, request, memory);
   else
     error = co_await run_actions(context, request, request.actions);
+  memory.hold(error ? error->members.size() : returned_bytes(request.actions));
   if (error) co_return *error;
   if (request.collection_metrics) co_await measure_collections(context, request);
+  Expected<std::string> response;
   if (request.reads() && needs_lane(context.call, returned_bytes(request.actions)))
-    co_return co_await large_response(context, request);
-  co_return item_response(request);
+    response = co_await large_response(context, request);
+  else
+    response = item_response(request);
+  if (response) memory.hold(response->size());
+  co_return response;
 }
 
 }  // namespace

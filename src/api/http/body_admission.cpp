@@ -1,11 +1,13 @@
 #include "api/http/body_admission.hpp"
 
+#include "api/http/route.hpp"
 #include "base/text.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cstdint>
 #include <string_view>
 
 namespace ouro::api {
@@ -24,15 +26,19 @@ Duration request_timeout(const HttpHead& head) {
   return fallback;
 }
 
-void admit_body(const HttpHead& head, std::uint64_t body_max, HttpHandler::Admission& admission) {
+void admit_body(const HttpHead& head, const Route& route, HttpHandler::Admission& admission) {
   constexpr std::uint64_t gzip_ratio_max = 1100;
+  const std::uint64_t body_max = route.body_max;
   admission.body_size_max = body_max;
   if (!head.chunked && head.content_length == 0) return;
   if (head.field("Content-Encoding").data() != nullptr)
     admission.body_expansion =
         head.chunked ? body_max : std::min(body_max, head.content_length * gzip_ratio_max);
-  if (head.chunked || head.content_length + admission.body_expansion > HttpHandler::small_body)
-    admission.timeout = request_timeout(head);
+  if (!head.chunked && head.content_length + admission.body_expansion <= HttpHandler::small_body)
+    return;
+  admission.timeout = request_timeout(head);
+  // Items are also held decoded and in their stored form.
+  if (route.protocol == Protocol::dynamodb) admission.body_expansion += head.content_length;
 }
 
 bool is_monitoring_request(const HttpHead& head) {

@@ -3,17 +3,17 @@
 
 #include "runtime/http.hpp"
 
-#include <cstdint>
-
 namespace ouro::api {
+
+struct Route;
 
 /// The request's `timeout` parameter, or the default if it is absent or invalid. An invalid value
 /// is reported by the route.
 Duration request_timeout(const HttpHead& head);
 
 /// Sets the body limit of `admission`, and for a body that may have to wait for memory also its
-/// timeout and the memory that decompression may take.
-void admit_body(const HttpHead& head, std::uint64_t body_max, HttpHandler::Admission& admission);
+/// timeout and the memory that decompression and decoding may take.
+void admit_body(const HttpHead& head, const Route& route, HttpHandler::Admission& admission);
 
 /// True for the health probes, /metrics and /v1/overview, which are served even when the node is at
 /// its connection limit.

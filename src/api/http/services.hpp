@@ -23,6 +23,7 @@
 #include "runtime/world.hpp"
 
 #include <functional>
+#include <memory>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -46,6 +47,7 @@ class Observatory;
 class HttpCounts;
 class Meter;
 class RequestRecorder;
+struct ReadBudget;
 struct Trouble;
 
 /// Of one event loop. All outlive its handler and belong to that loop, or may be used from any
@@ -88,6 +90,7 @@ struct Services {
   kv::Querier* querier = nullptr;       ///< Null: there are no indexes.
   Meter* meter = nullptr;               ///< Null: usage is not counted.
   Lane* lane = nullptr;                 ///< For large bodies. Null: they are processed on the loop.
+  std::shared_ptr<ReadBudget> read_budget{};  ///< Set by the handler.
 
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }

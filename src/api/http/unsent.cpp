@@ -35,6 +35,8 @@ Unsent::Unsent(std::size_t max) : all_(std::make_shared<All>(All{LoopSemaphore(m
 
 bool Unsent::full() const { return all_->budget.used() >= all_->budget.capacity(); }
 
+std::size_t Unsent::size() const { return all_->budget.used(); }
+
 bool Unsent::refuses(std::string_view body) const {
   return body.size() > small && full() && !all_->bodies.contains(place_of(body));
 }
@@ -58,8 +60,8 @@ kv::Failure too_much_unsent() {
   kv::Failure failure;
   failure.code = kv::FailureCode::overloaded;
   failure.detail =
-      "the memory limit for responses that clients have not read yet is reached: retry shortly, or "
-      "use another node";
+      "the memory limit for responses that are being built or that clients have not read yet is "
+      "reached: retry shortly, or use another node";
   failure.retryable = true;
   return failure;
 }

@@ -25,6 +25,8 @@ class Unsent {
   bool refuses(std::string_view body) const;
   /// For any that is large?
   bool full() const;
+  /// The bytes that count now.
+  std::size_t size() const;
   /// Has the body count from now on, whatever there is.
   SharedBytes count(SharedBytes body) const;
   /// The same for the answer to a request that changed nothing: 503 in its place if there is too

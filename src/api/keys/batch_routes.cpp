@@ -6,6 +6,7 @@
 #include "api/http/json.hpp"
 #include "api/http/meter.hpp"
 #include "api/http/request_recorder.hpp"
+#include "api/http/reservation.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/turns.hpp"
@@ -51,6 +52,7 @@ Problem answers_too_large() {
 /// A batch that is carried out one by one, and how much it has to answer.
 struct Batch {
   const Call& call;
+  Reservation& memory;
   std::size_t answered = 0;  // bytes
   bool full = false;
 
@@ -70,6 +72,7 @@ struct Batch {
     full = full || (answered > 0 && answered + size > batch_answers_max);
     if (full) return omit(item, answers_too_large());
     answered += size;
+    memory.hold(answered);
     item.body = call.unsent.count(std::move(body));
     for (kv::FoundValue& value : item.result.found->values) value.value = {};
   }
@@ -272,16 +275,26 @@ Task<HttpResponse> run_batch(Call call) {
   call.asked.time = call.services.clock.wall();
 
   std::vector<BatchItem*> admitted;
+  admitted.reserve(batch.items.size());
+  ReadDemand demand{ReadDemand::Kind::batch, {}, 0, kv::value_size_max, batch_answers_max, false};
   for (BatchItem& item : batch.items) {
     if (has_idempotency_key(item)) item.request.fields.retry = fields->retry;
-    if (!item.result.problem) admitted.push_back(&item);
+    if (item.result.problem) continue;
+    admitted.push_back(&item);
+    if (item.request.verb == KeyVerb::get && demand.items++ == 0)
+      demand.source = item.request.name.bucket;
   }
-  Batch running{call};
+  Reservation memory(call.services.read_budget, demand);
+  if (!memory.granted())
+    co_await memory.wait(call.request.received + admitted.front()->request.terms.timeout);
+  if (!memory.granted()) co_return refuse(call, batch, problem_of(too_much_unsent()));
+  Batch running{call, memory};
   std::vector<Task<void>> tasks = batch_tasks(running, admitted);
   const kv::Outcome<void> done = co_await call.services.batcher.run(std::move(tasks));
   if (!done) co_return refuse(call, batch, problem_of(done.error()));
   if (call.services.meter != nullptr) charge_buckets(*call.services.meter, batch);
   HttpResponse response = json_response(call.asked, results_json(batch, call.asked.trace));
+  memory.hold(response.body.size());
   if (batch.warning) add_warning(response, *batch.warning);
   response.body =
       call.unsent.count(std::move(response.body));  // some of it may have changed things

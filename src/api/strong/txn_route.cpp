@@ -2,11 +2,13 @@
 #include "api/data/kv_fields.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/json_body.hpp"
+#include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
 #include "api/strong/request_json.hpp"
 #include "api/strong/response_json.hpp"
 #include "api/strong/strong_call.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/model/txn_limits.hpp"
 
 #include <algorithm>
 #include <string>
@@ -81,6 +83,21 @@ std::optional<std::string> first_patch_warning(const strong::Txn& txn) {
   return std::nullopt;
 }
 
+ReadDemand txn_demand(const Call& call, const strong::Txn& txn) {
+  std::size_t items = 0;
+  for (const auto* const branch : {&txn.then, &txn.otherwise})
+    for (const strong::Operation& operation : *branch)
+      if (operation.kind == TxnVerb::get) items += operation.range ? strong::txn_range_keys_max : 1;
+  const auto view = call.services.metadata.view();
+  const strong::TxnLimits& limits = strong::limits_of(view->bucket(call.name.bucket));
+  return {ReadDemand::Kind::transaction,
+          call.name.bucket,
+          items,
+          limits.value_size,
+          limits.read_size,
+          false};
+}
+
 }  // namespace
 
 Task<HttpResponse> run_txn(Call call) {
@@ -95,10 +112,14 @@ Task<HttpResponse> run_txn(Call call) {
   txn->idempotency_key = fields->idempotency_key;
   txn->caller = strong_caller(call);
   const std::optional<std::string> warning = first_patch_warning(*txn);
+  Reservation memory(call.services.read_budget, txn_demand(call, *txn));
+  if (!memory.granted()) co_await memory.wait(target->deadline);
+  if (!memory.granted()) co_return problem_response(problem_of(too_much_unsent()), call.asked);
   const strong::Outcome<strong::TxnResult> outcome =
       co_await execute_recorded(call, *std::move(target), *std::move(txn));
   if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   HttpResponse response = json_response(call.asked, txn_result_json(*outcome));
+  memory.hold(response.body.size());
   if (warning) add_warning(response, *warning);
   if (outcome->may_return) set_may_return(response);
   response.body =

@@ -6,6 +6,7 @@
 #include "api/http/authorize.hpp"
 #include "api/http/json_body.hpp"
 #include "api/http/request_recorder.hpp"
+#include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
 #include "api/strong/strong_call.hpp"
 #include "api/strong/update_json.hpp"
@@ -130,15 +131,23 @@ Task<HttpResponse> run_update(Call call) {
   Checked<strong::Target> target = update_target(call);
   if (!target) co_return problem_response(target.error(), call.asked);
   const std::optional<std::string> warning = patch_warning(request->patch.value_or(SharedBytes()));
+  const ReadDemand demand{ReadDemand::Kind::update,      call.name.bucket,         request->limit,
+                          strong::strong_value_size_max, kv::query_page_bytes_max, false};
+  // No change begins in the last third of the time.
+  const Instant halfway = target->deadline - (target->deadline - call.request.received) / 2;
   UpdateRun update(call, *std::move(target), *std::move(request));
   if (const auto denied = update.authorize()) co_return problem_response(*denied, call.asked);
+  Reservation memory(call.services.read_budget, demand);
+  if (!memory.granted()) co_await memory.wait(halfway);
   // Once keys have changed, the response can no longer be refused.
-  if (call.unsent.full()) co_return problem_response(problem_of(too_much_unsent()), call.asked);
+  if (!memory.granted() || call.unsent.full())
+    co_return problem_response(problem_of(too_much_unsent()), call.asked);
   const UpdateResult result = co_await update.run();
   if (result.stopped && result.items.empty())
     co_return problem_response(*result.stopped, call.asked);
   charge_operations(call, result.items.size());
   HttpResponse response = json_response(call.asked, update_result_json(result));
+  memory.hold(response.body.size());
   if (warning) add_warning(response, *warning);
   response.body = call.unsent.count(std::move(response.body));
   co_return response;

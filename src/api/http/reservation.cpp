@@ -1,0 +1,136 @@
+#include "api/http/reservation.hpp"
+
+#include "base/check.hpp"
+#include "base/hash.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/semaphore.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+namespace ouro::api {
+namespace {
+
+/// A value exists as it was read, as JSON, and again while that text grows.
+constexpr std::size_t read_copies = 3;
+/// The least reservation is this much for each item, up to an eighth of the most that can be read.
+constexpr std::size_t reserved_item_min = std::size_t{32} << 10;
+/// Beyond it, idle sources are forgotten.
+constexpr std::size_t read_sources_max = 4096;
+constexpr Duration reservation_poll_interval = std::chrono::milliseconds(2);
+
+}  // namespace
+
+struct Reservation::Source {
+  std::optional<std::size_t>
+      recent;  // the largest size, which falls by an eighth with each request
+  std::size_t running = 0;
+  LoopSemaphore queue{1, 4096};
+};
+
+struct ReadBudget {
+  std::size_t capacity;
+  Unsent unsent;
+  Clock& clock;
+  // Least reservations have their own pool, so they wait neither for large ones nor for clients.
+  std::size_t small_pool = 0, large_pool = 0;
+  std::map<std::uint64_t, std::shared_ptr<Reservation::Source>> sources{};
+  std::list<Reservation*> unexpired{};  // the oldest first
+
+  std::shared_ptr<Reservation::Source> source_of(const ReadDemand& demand) {
+    const std::uint64_t key = hash64(demand.source, static_cast<std::uint64_t>(demand.kind));
+    if (const auto known = sources.find(key); known != sources.end()) return known->second;
+    if (sources.size() >= read_sources_max)
+      std::erase_if(sources, [](const auto& each) { return each.second.use_count() == 1; });
+    return sources[key] = std::make_shared<Reservation::Source>();
+  }
+
+  void expire(Instant now) {
+    for (; !unexpired.empty() && unexpired.front()->expires_ <= now; unexpired.pop_front()) {
+      Reservation& oldest = *unexpired.front();
+      oldest.expired_ = true;
+      oldest.resize(read_copies * oldest.held_);
+    }
+  }
+};
+
+std::shared_ptr<ReadBudget> make_read_budget(std::size_t capacity, Unsent unsent, Clock& clock) {
+  return std::make_shared<ReadBudget>(ReadBudget{capacity, std::move(unsent), clock});
+}
+
+Reservation::Reservation(const std::shared_ptr<ReadBudget>& budget, const ReadDemand& demand) {
+  const std::size_t bytes = std::min(demand.items * demand.item_bytes, demand.total_bytes);
+  if (bytes <= Unsent::small) return;
+  budget_ = budget;
+  source_ = budget_->source_of(demand);
+  most_ = read_copies * bytes;
+  least_ = std::min(bytes / 8, demand.items * reserved_item_min);
+  refusable_ = demand.refusable;
+  granted_ = source_->queue.used() == 0 && try_grant(false);
+}
+
+Reservation::~Reservation() {
+  if (!budget_ || !granted_) return;
+  resize(0);
+  if (!expired_) budget_->unexpired.erase(position_);
+  --source_->running;
+  if (held_ > 0) source_->recent = std::max(held_, source_->recent.value_or(0) / 8 * 7);
+}
+
+Task<void> Reservation::wait(Instant deadline) {
+  check(!granted_);
+  Clock& clock = budget_->clock;
+  const Instant until = deadline - (deadline - clock.now()) / 5;
+  const LoopSemaphore::Permit first = co_await source_->queue.acquire(clock, 1, until);
+  while (first.granted() && clock.now() < until) {
+    granted_ = try_grant(false);
+    if (granted_) co_return;
+    co_await sleep_until(clock, clock.now() + reservation_poll_interval);
+  }
+  granted_ = try_grant(refusable_);  // its response may be small after all
+}
+
+// As with Unsent, the last reservation may exceed the capacity, so small ones cannot starve it.
+bool Reservation::try_grant(bool ignores_unsent) {
+  const Instant now = budget_->clock.now();
+  budget_->expire(now);
+  const std::optional<std::size_t> recent = source_->recent;
+  estimate_ = recent ? std::clamp(read_copies * *recent, least_, most_) : most_;
+  const bool needs_unsent =
+      !ignores_unsent && recent.value_or(0) > Unsent::small && (estimate_ > least_ || !refusable_);
+  const std::size_t used = pool() + (needs_unsent ? budget_->unsent.size() : 0);
+  // A busy source must not keep out the only request of another.
+  const bool has_headroom = source_->running == 0 && !(needs_unsent && budget_->unsent.full());
+  if (used >= budget_->capacity * (has_headroom ? 2 : 1)) return false;
+  resize(estimate_);
+  ++source_->running;
+  expires_ = now + lifetime;
+  position_ = budget_->unexpired.insert(budget_->unexpired.end(), this);
+  return true;
+}
+
+void Reservation::hold(std::size_t bytes) {
+  check(granted_);
+  if (!budget_) return;
+  held_ = std::max(held_, bytes);
+  // A part of a first result says too little about the whole.
+  if (source_->recent) source_->recent = std::max(*source_->recent, held_);
+  resize(std::max(reserved_, read_copies * held_));
+}
+
+bool Reservation::overdrawn() const {
+  return reserved_ > estimate_ && pool() - reserved_ >= budget_->capacity;
+}
+
+void Reservation::resize(std::size_t bytes) {
+  pool() = pool() - reserved_ + bytes;
+  reserved_ = bytes;
+}
+
+std::size_t& Reservation::pool() const {
+  return estimate_ > least_ ? budget_->large_pool : budget_->small_pool;
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,77 @@
+// Reserves memory for what a request reads and renders, before it reads.
+//
+// Sizes are unknown until the values arrive, and always reserving the maximum would allow only a
+// few concurrent requests. So only the first request of a kind for a bucket or table reserves that.
+// Later ones reserve by recent sizes. See docs/internals/flow-control.md.
+#pragma once
+
+#include "api/http/unsent.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/task.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <string_view>
+
+namespace ouro::api {
+
+/// The most that a request can read.
+struct ReadDemand {
+  enum class Kind : std::uint8_t { item, batch, transaction, page, update };
+
+  Kind kind = Kind::item;
+  std::string_view source;  ///< A bucket or a table.
+  std::size_t items = 0;
+  std::size_t item_bytes = 0;
+  std::size_t total_bytes = 0;
+  bool refusable = true;  ///< Its response is dropped if Unsent refuses it.
+};
+
+/// The reservations of one event loop.
+struct ReadBudget;
+/// Large reservations share `capacity` with `unsent`. The clock must outlive all waits.
+std::shared_ptr<ReadBudget> make_read_budget(std::size_t capacity, Unsent unsent, Clock& clock);
+
+/// The memory of one request or page, until its response counts as unsent. For its loop only.
+class Reservation {
+ public:
+  /// After this time only what has arrived stays reserved, so that requests for an unavailable
+  /// shard do not hold up others.
+  static constexpr Duration lifetime = std::chrono::seconds(1);
+
+  /// Granted at once if there is room, or if the demand is at most Unsent::small.
+  Reservation(const std::shared_ptr<ReadBudget>& budget, const ReadDemand& demand);
+  ~Reservation();
+  Reservation(const Reservation&) = delete;
+  Reservation& operator=(const Reservation&) = delete;
+
+  bool granted() const { return granted_; }
+  /// Waits behind earlier requests of its kind and source, for up to four fifths of the time until
+  /// `deadline`. If it is not granted then, the request must fail with too_much_unsent().
+  Task<void> wait(Instant deadline);
+  /// Reports that the request now has so many bytes of values or text. It must be granted.
+  void hold(std::size_t bytes);
+  /// It has outgrown its estimate, and others use the budget. It should read no more.
+  bool overdrawn() const;
+
+ private:
+  friend struct ReadBudget;
+  struct Source;
+
+  bool try_grant(bool ignores_unsent);
+  void resize(std::size_t bytes);
+  std::size_t& pool() const;
+
+  std::shared_ptr<ReadBudget> budget_;  // null if nothing needs to be reserved
+  std::shared_ptr<Source> source_;
+  std::size_t most_ = 0, least_ = 0;  // the limits of the estimate
+  std::size_t estimate_ = 0, held_ = 0, reserved_ = 0;
+  Instant expires_{};
+  std::list<Reservation*>::iterator position_{};  // once granted, until it has expired
+  bool refusable_ = true, granted_ = true, expired_ = false;
+};
+
+}  // namespace ouro::api

@@ -1,0 +1,96 @@
+// Memory that requests reserve before they read.
+#include "api/http/reservation.hpp"
+
+#include "tests/api/bench.hpp"
+
+#include <deque>
+#include <string>
+
+namespace ouro::api::reservation_test {
+namespace {
+
+constexpr std::size_t mib = std::size_t{1} << 20;
+
+struct Budgeted : Bench {
+  Reservation& reserve(std::string_view source = "b", bool refusable = true) {
+    return all.emplace_back(
+        budget, ReadDemand{ReadDemand::Kind::page, source, 100, mib, 4 * mib, refusable});
+  }
+  /// Returns how many requests are granted. The last of `all` is not.
+  std::size_t fill() {
+    std::size_t granted = 0;
+    while (granted < 1000 && reserve().granted()) ++granted;
+    return granted;
+  }
+  void complete(std::size_t bytes, std::string_view source = "b") {
+    reserve(source).hold(bytes);
+    all.pop_back();
+  }
+  auto wait(Reservation& reservation) {
+    REQUIRE_FALSE(reservation.granted());
+    return sim::start(scheduler, life, reservation.wait(clock.now() + 5s));
+  }
+
+  Unsent unsent{32 * mib};
+  std::shared_ptr<ReadBudget> budget = make_read_budget(32 * mib, unsent, clock);
+  std::deque<Reservation> all;
+};
+
+TEST_CASE("requests reserve their maximum until their sizes are known", "[reservations]") {
+  Budgeted loop;
+  CHECK(loop.fill() == 3);
+  CHECK(loop.reserve("other").granted());
+  loop.all.clear();
+  loop.complete(100);
+  CHECK(loop.fill() == 64);
+  loop.all.clear();
+  loop.complete(2 * mib);
+  CHECK(loop.fill() == 6);
+}
+
+TEST_CASE("a request waits for memory that is in use, but not for stalled reads",
+          "[reservations]") {
+  Budgeted loop;
+  const std::size_t granted = loop.fill();
+  loop.wait(loop.all.back());
+  loop.scheduler.run_for(Reservation::lifetime / 2);
+  CHECK_FALSE(loop.all.back().granted());
+  SECTION("no values arrive") { loop.scheduler.run_for(Reservation::lifetime); }
+  SECTION("the values have arrived") {
+    for (std::size_t i = 0; i < granted; ++i) loop.all[i].hold(4 * mib);
+    loop.scheduler.run_for(2s);
+    CHECK_FALSE(loop.all.back().granted());
+    loop.all.pop_front();
+    loop.scheduler.run_for(10ms);
+  }
+  CHECK(loop.all.back().granted());
+}
+
+TEST_CASE("slow clients hold up only requests that are expected to be large", "[reservations]") {
+  Budgeted loop;
+  loop.complete(4 * mib);
+  loop.complete(100, "small");
+  const SharedBytes unread = loop.unsent.count(SharedBytes(std::string(32 * mib, 'x')));
+  CHECK(loop.reserve("small", false).granted());
+  Reservation& read = loop.reserve();
+  Reservation& write = loop.reserve("b", false);
+  loop.wait(read);
+  loop.wait(write);
+  loop.scheduler.run_for(5s);
+  CHECK(read.granted());  // its response can still be refused
+  CHECK_FALSE(write.granted());
+}
+
+TEST_CASE("a request may outgrow its estimate until others need the memory", "[reservations]") {
+  Budgeted loop;
+  loop.complete(100);
+  loop.fill();
+  loop.all[0].hold(4 * mib);
+  CHECK_FALSE(loop.all[0].overdrawn());
+  loop.all[1].hold(4 * mib);
+  CHECK(loop.all[1].overdrawn());
+  CHECK_FALSE(loop.all[2].overdrawn());
+}
+
+}  // namespace
+}  // namespace ouro::api::reservation_test

@@ -186,6 +186,10 @@ class KeyTable(ClusterTest):
         self.assertIn("Ouro-TLL", warning("put", **{"Ouro-TLL": 60}))
         self.assertIn("Ouro-Meta-a", warning("get", meta={"a": "b"}))
         self.assertIn("Ouro-TTL", warning("delete", ttl=60))
+        for path in "/v1/kv/value", "/v1/ring":
+            for name in "Ouro-TTL", "Ouro-Context", "Ouro-Type", "Ouro-Lease", "Ouro-Retry":
+                self.assertIn(name, self.ask("GET", path, headers={name: "1"}).headers["ouro-warning"])
+        self.assertIn("Ouro-Lease", warning("get", lease="1"))
         self.assertIn("ouro-x", self.ask("GET", "/v1/kv/value", headers={"ouro-x": "1"}).headers["ouro-warning"])
         results = self.batch(*({"op": "delete", "bucket": "value", "key": f"k{v}", "value": v} for v in ("", "v")))
         self.assertEqual([result.get("warnings") for result in results],

@@ -35,19 +35,15 @@ constexpr std::array restricted_header_table{
         .name = "X-Method-Override", .kind = HeaderKind::method_override, .on_reads = true},
 };
 
-constexpr auto own_request_headers =
-    std::to_array<std::string_view>({"Ouro-Cluster", "Ouro-Context", "Ouro-TTL", "Ouro-Type",
-                                     "Ouro-Retry", "Ouro-Lease", backup_format_header});
-
 bool header_matches(std::string_view pattern, std::string_view name) {
   if (!pattern.ends_with('*')) return same_ignoring_case(pattern, name);
   pattern.remove_suffix(1);
   return same_ignoring_case(pattern, name.substr(0, pattern.size()));
 }
 
-bool route_takes(const Route& route, const RestrictedHeader& header) {
+bool route_takes(const Route& route, std::string_view header) {
   for (std::string_view names = route.headers; !names.empty();)
-    if (next_item(names, ' ') == header.name) return true;
+    if (next_item(names, ' ') == header) return true;
   return false;
 }
 
@@ -92,6 +88,18 @@ Problem header_refusal(const Route& route, const RestrictedHeader& header) {
               ", so nothing was done: send the request without it"};
 }
 
+/// `name` begins with "Ouro-". On the routes of one key, the table of options warns of the rest.
+bool reads_own_header(const Route& route, std::string_view name) {
+  const auto is = [name](std::string_view pattern) { return header_matches(pattern, name); };
+  if (is("Ouro-Cluster")) return true;
+  const bool writes = route.method != HttpMethod::get;
+  if (route.traffic == RouteTraffic::key || (writes && route.path == "/v1/kv/{bucket}"))
+    return is("Ouro-Context") || is("Ouro-TTL") || is("Ouro-Type") ||
+           (writes && (is("Ouro-Retry") || is("Ouro-Lease") || is("Ouro-Meta-*")));
+  if (is("Ouro-Retry")) return route_takes(route, "Idempotency-Key");
+  return is(backup_format_header) && route.path.starts_with("/v1/backup");
+}
+
 }  // namespace
 
 std::span<const RestrictedHeader> restricted_headers() { return restricted_header_table; }
@@ -101,23 +109,17 @@ std::optional<Problem> problem_with_headers(const HttpHead& head, const Route& r
   for (const RestrictedHeader& header : restricted_header_table) {
     if (reads && !header.on_reads) continue;
     for (const auto& [name, value] : head.fields)
-      if (header_matches(header.name, name) && !route_takes(route, header) &&
+      if (header_matches(header.name, name) && !route_takes(route, header.name) &&
           !is_harmless(header, value, head, route))
         return header_refusal(route, header);
   }
   return std::nullopt;
 }
 
-std::string_view unknown_header(const HttpHead& head) {
-  const bool reads = head.method == HttpMethod::get || head.method == HttpMethod::head;
-  for (const auto& field : head.fields) {
-    const std::string_view name = field.first;
-    if (!same_ignoring_case(name.substr(0, 5), "Ouro-")) continue;
-    const auto is_named = [name](std::string_view own) { return same_ignoring_case(own, name); };
-    if (std::ranges::none_of(own_request_headers, is_named) &&
-        (reads || !header_matches("Ouro-Meta-*", name)))
+std::string_view ignored_header(const HttpHead& head, const Route& route) {
+  for (const auto& [name, value] : head.fields)
+    if (same_ignoring_case(name.substr(0, 5), "Ouro-") && !reads_own_header(route, name))
       return name;
-  }
   return {};
 }
 

@@ -38,8 +38,8 @@ std::span<const RestrictedHeader> restricted_headers();
 /// Problems (400): cas_needs_strong for a condition on a write of a key, else unsupported_field.
 std::optional<Problem> problem_with_headers(const HttpHead& head, const Route& route);
 
-/// The name of the first header that begins with "Ouro-" and that no route reads; empty if there is
-/// none.
-std::string_view unknown_header(const HttpHead& head);
+/// The name of the first header that begins with "Ouro-" and that the route ignores; empty if there
+/// is none.
+std::string_view ignored_header(const HttpHead& head, const Route& route);
 
 }  // namespace ouro::api

@@ -12,13 +12,16 @@
 
 namespace ouro::api {
 
-std::optional<Problem> problem_with_query_json(std::string_view body,
-                                               std::initializer_list<const char*> members) {
+std::optional<Problem> parse_query_body(JsonTree& tree, std::string_view body,
+                                        std::initializer_list<const char*> members) {
   constexpr std::size_t values_max = 2'000 + kv::query_in_values_max;
-  if (body.empty()) return std::nullopt;
-  JsonTree tree;
-  std::optional<Problem> problem = parse_json_body(tree, body, {values_max});
-  if (problem) return problem;
+  if (body.empty()) body = "{}";
+  if (!tree.parse(body, {.values_max = values_max}) || !tree.is_object(JsonTree::root)) {
+    // Faults that all routes reject get their usual message.
+    const Problem strict(400, "bad_body", tree.problem());
+    return parse_json_body(tree, body, {values_max}).value_or(strict);
+  }
+  std::optional<Problem> problem;
   tree.for_each_child(JsonTree::root, [&](JsonTree::Node member) {
     const std::string name = tree.name(member);
     if (!problem && std::find(members.begin(), members.end(), name) == members.end())

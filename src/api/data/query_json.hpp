@@ -11,10 +11,10 @@
 
 namespace ouro::api {
 
-/// The parser of queries keeps numbers exact, but lacks the bounds of all other request bodies.
-/// This applies them, and rejects what is not among `members`.
-std::optional<Problem> problem_with_query_json(std::string_view body,
-                                               std::initializer_list<const char*> members);
+/// Parses an object within the bounds of request bodies, and rejects repeated names and what is not
+/// among `members`. An empty body is an empty object.
+std::optional<Problem> parse_query_body(JsonTree& tree, std::string_view body,
+                                        std::initializer_list<const char*> members);
 
 void put_match(std::string& out, const kv::QueryMatch& match);
 std::string match_lines(const kv::QueryPage& page);

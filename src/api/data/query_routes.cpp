@@ -17,9 +17,10 @@ namespace {
 
 Checked<OpenedList> open_query(const Call& call) {
   const std::string& index = call.name.key;
-  if (auto problem = problem_with_query_json(
-          call.request.body.view(), {"where", "prefix", "reverse", "limit", "cursor", "fields",
-                                     "count", "sum", "min", "max", "group_by"}))
+  JsonTree tree;
+  if (auto problem = parse_query_body(tree, call.request.body.view(),
+                                      {"where", "prefix", "reverse", "limit", "cursor", "fields",
+                                       "count", "sum", "min", "max", "group_by"}))
     return *std::move(problem);
   if (!index.empty() && call.services.querier == nullptr)
     return Problem(404, "no_such_route", "this node has no indexes");
@@ -29,7 +30,7 @@ Checked<OpenedList> open_query(const Call& call) {
     if (auto problem = problem_with_shard_list(call)) return *std::move(problem);
   Checked<kv::List> list = read_list(call);
   if (!list) return list.error();
-  kv::Outcome<kv::QueryBody> query = kv::parse_query(call.request.body.view());
+  kv::Outcome<kv::QueryBody> query = kv::query_from_tree(tree);
   if (!query) return problem_of(query.error());
   const std::string keys = ShardQuery(call.services, call.name).key_prefix(query->prefix);
   for (const Verb verb : {Verb::list, Verb::read})

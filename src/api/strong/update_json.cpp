@@ -10,12 +10,10 @@
 namespace ouro::api {
 
 Checked<UpdateRequest> parse_update(std::string_view body) {
-  if (body.empty()) body = "{}";
-  if (auto problem =
-          problem_with_query_json(body, {"where", "prefix", "reverse", "limit", "patch", "delete"}))
-    return *std::move(problem);
   JsonTree tree;
-  if (!tree.parse(body)) return Problem(400, "bad_body", tree.problem());
+  if (auto problem =
+          parse_query_body(tree, body, {"where", "prefix", "reverse", "limit", "patch", "delete"}))
+    return *std::move(problem);
   const auto member = [&tree](std::string_view name, std::string_view absent) {
     const auto node = tree.member(JsonTree::root, name);
     return std::string(node ? tree.text(*node) : absent);

@@ -113,15 +113,19 @@ Failure query_failure(const Error& error) {
 }
 
 Outcome<QueryBody> parse_query(std::string_view json) {
-  QueryBody query;
   if (json.empty()) json = "{}";
-  query.text = json;
   JsonTree tree;
   if (!tree.parse_object(json)) {
     const Result<JsonValue> value = parse_json_value(json);
     return bad_query(value ? R"(a query must be a JSON object, such as {"where":{"name":"ann"}})"
                            : value.error().message);
   }
+  return query_from_tree(tree);
+}
+
+Outcome<QueryBody> query_from_tree(const JsonTree& tree) {
+  QueryBody query;
+  query.text = tree.text(JsonTree::root);
   Status read;
   tree.for_each_child(JsonTree::root, [&](JsonTree::Node member) {
     if (read) read = read_query_member(tree, member, query);

@@ -36,6 +36,8 @@ struct QueryBody {
 
 /// An empty text is the query without conditions. Failure: bad_body.
 Outcome<QueryBody> parse_query(std::string_view json);
+/// The same for an object that is already parsed.
+Outcome<QueryBody> query_from_tree(const JsonTree& tree);
 
 /// Failure bad_body.
 Failure bad_query(std::string detail);

@@ -3,6 +3,7 @@
 #include "api/http/reservation.hpp"
 #include "kv/scan/query_cursor.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -37,7 +38,8 @@ Result<std::size_t> add_matches(std::vector<kv::Listed>& keys, const kv::QueryBo
 }  // namespace
 
 Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv::QueryBody& query,
-                                         const cluster::View& view, const Clock& clock) {
+                                         const cluster::View& view, const Services& services) {
+  const Clock& clock = services.clock;
   const kv::QueryCursors cursors(view, list.bucket, nullptr, query);
   kv::Outcome<kv::QueryCursor> cursor = cursors.decode(list.cursor);
   if (!cursor) co_return problem_of(cursor.error());
@@ -68,7 +70,12 @@ Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv
       std::erase_if(keys->items, [&](const kv::Listed& listed) {
         return (listed.key < cursor->position) != query.reverse;
       });
-    const Result<std::size_t> examined = add_matches(keys->items, query, limit, page, bytes);
+    const auto filter = [&] { return add_matches(keys->items, query, limit, page, bytes); };
+    Result<std::size_t> examined = std::size_t{0};
+    if (services.needs_lane(read))  // the reservations bound its queue
+      examined = co_await on_lane<std::size_t>(*services.lane, filter);
+    else
+      examined = filter();
     if (!examined) co_return problem_of(kv::query_failure(examined.error()));
     if (*examined < keys->items.size()) {
       const std::string& next = keys->items[*examined].key;

@@ -63,7 +63,7 @@ class QueryPages final : public PageSource {
     if (strong_) scan = shard_values(services_, snapshot_);
     scan.memory = memory;
     co_return co_await filter_scan(std::move(scan), std::move(list), *query_.body, *view,
-                                   services_.clock);
+                                   services_);
   }
 
   const Services& services_;

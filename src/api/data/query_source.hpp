@@ -24,7 +24,7 @@ ValueScan shard_values(const Services& services, bool snapshot);
 /// Filters a key scan. `list` has the bucket, the quorum, and the limit, cursor and deadline of the
 /// page. The query and the view must outlive the task.
 Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv::QueryBody& query,
-                                         const cluster::View& view, const Clock& clock);
+                                         const cluster::View& view, const Services& services);
 
 /// The cursor, limit and deadline of `query` are replaced by those of each PageRequest. `snapshot`
 /// is for a strong bucket.

@@ -40,7 +40,7 @@ Task<Checked<EncodedPage>> read_recorded_page(const Services& services, std::str
     page = co_await source.read(std::move(request));
   else
     page = problem_of(too_much_unsent());
-  if (page) memory.hold(page->text.size());
+  if (page) memory.hold(sizeof *page + page->text.size());
   timer.record(kv::Operation::scan, name, operation_status(page));
   co_return page;
 }

@@ -27,11 +27,6 @@ std::optional<ApiError> Context::authorize(Verbs verbs, std::string_view table) 
   return std::nullopt;
 }
 
-bool needs_lane(const Call& call, std::size_t bytes) {
-  constexpr std::size_t loop_bytes_max = std::size_t{256} << 10;
-  return bytes > loop_bytes_max && call.services.lane != nullptr;
-}
-
 Task<std::optional<ApiError>> run_on_lane(const Call& call, Job work) {
   const auto in_time = [&call, &work]() -> Status {
     if (call.services.clock.now() >= call.request.received + request_timeout)

@@ -34,9 +34,7 @@ struct Context {
   std::optional<ApiError> authorize(Verbs verbs, std::string_view table) const;
 };
 
-/// Whether so many bytes of JSON would occupy the event loop for too long, and there is a lane.
-bool needs_lane(const Call& call, std::size_t bytes);
-/// Runs pure `work` on that lane, and waits for it, so it may refer to the caller's variables.
+/// Runs pure `work` on Services::lane, and waits for it, so it may refer to the caller's variables.
 /// Fails with a 503 if the request's time is over before its turn. Admission bounds the queue.
 Task<std::optional<ApiError>> run_on_lane(const Call& call, Job work);
 

@@ -192,7 +192,7 @@ Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemReq
   if (error) co_return *error;
   if (request.collection_metrics) co_await measure_collections(context, request);
   Expected<std::string> response;
-  if (request.reads() && needs_lane(context.call, returned_bytes(request.actions)))
+  if (request.reads() && context.call.services.needs_lane(returned_bytes(request.actions)))
     response = co_await large_response(context, request);
   else
     response = item_response(request);

@@ -3,9 +3,12 @@
 #include "api/dynamodb/decode_and_serve.hpp"
 #include "api/dynamodb/page_builder.hpp"
 #include "api/dynamodb/table_lookup.hpp"
+#include "api/http/reservation.hpp"
 #include "api/strong/strong_call.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,6 +17,9 @@
 namespace ouro::api::ddb {
 namespace {
 
+/// What one list of the bucket returns.
+constexpr std::size_t listed_items_max = 1000, listed_bytes_max = std::size_t{4} << 20;
+
 strong::Outcome<void> add_listed(const std::vector<strong::Listed>& items, PageBuilder& page) {
   for (const strong::Listed& item : items)
     if (!page.full() && !page.add(item.value.bytes))
@@ -21,32 +27,66 @@ strong::Outcome<void> add_listed(const std::vector<strong::Listed>& items, PageB
   return {};
 }
 
+/// A page that reports its memory, and filters large lists on a lane. Borrows its arguments.
+class ReservedPage : public PageBuilder {
+ public:
+  ReservedPage(const Call& call, const PageRequest& request, const PagePlan& plan,
+               Reservation& memory)
+      : PageBuilder(request, plan),
+        call_(call),
+        memory_(memory),
+        filters_(request.expressions.filter.has_value()) {}
+
+  Task<strong::Outcome<void>> add_all(const std::vector<strong::Listed>& items) {
+    std::size_t bytes = 0;
+    for (const strong::Listed& item : items) bytes += item.value.bytes.size();
+    memory_.hold(bytes);
+    if (!filters_ || !call_.services.needs_lane(bytes)) co_return add_listed(items, *this);
+    strong::Outcome<void> added;
+    const auto work = [&] { added = add_listed(items, *this); };
+    const std::optional<ApiError> late = co_await run_on_lane(call_, work);
+    if (late) added = strong::Failure{strong::FailureCode::overloaded, late->problem.detail};
+    co_return added;
+  }
+
+  std::string body() && {
+    std::string text = static_cast<PageBuilder&&>(*this).finish();
+    memory_.hold(text.size());
+    return text;
+  }
+
+ private:
+  const Call& call_;
+  Reservation& memory_;
+  const bool filters_;
+};
+
 Task<strong::Outcome<void>> read_table(strong::Service& service, strong::Target target,
-                                       strong::List list, PageBuilder& page) {
+                                       strong::List list, ReservedPage& page) {
   while (true) {
     list.limit = page.wanted();
     strong::Outcome<strong::Listing> listing = co_await service.list(target, list);
     if (!listing) co_return listing.error();
-    const strong::Outcome<void> added = add_listed(listing->items, page);
+    const strong::Outcome<void> added = co_await page.add_all(listing->items);
     if (!added || page.full() || !listing->more) co_return added;
     list.cursor = std::move(listing->cursor);
   }
 }
 
 Task<strong::Outcome<void>> read_index(strong::Service& service, strong::Target target,
-                                       strong::IndexScan scan, PageBuilder& page) {
+                                       strong::IndexScan scan, ReservedPage& page) {
   while (true) {
     scan.limit = page.wanted();
     strong::Outcome<strong::IndexListing> listing = co_await service.scan_index(target, scan);
     if (!listing) co_return listing.error();
-    const strong::Outcome<void> added = add_listed(listing->items, page);
+    const strong::Outcome<void> added = co_await page.add_all(listing->items);
     if (!added || page.full() || !listing->more) co_return added;
     (scan.reverse ? scan.end : scan.start) = std::move(listing->next);
   }
 }
 
 Task<strong::Outcome<void>> fill_page(const Context& context, const PagePlan& plan, bool reverse,
-                                      PageBuilder& page) {
+                                      ReservedPage& page) {
   strong::Service& service = *context.services().strong;
   strong::Target target = context.target();
   target.tables.push_back(plan.table->id);
@@ -84,12 +124,17 @@ Task<Expected<std::string>> serve_page(const Context& context, Expected<PageRequ
       if (!current) co_return current.error();
       plan = *std::move(current);
     }
-    PageBuilder page(*request, *plan);
-    if (plan->span.start >= plan->span.end) co_return std::move(page).finish();
+    Reservation memory(context.services().read_budget, {ReadDemand::Kind::page, request->table_name,
+                                                        std::min(request->limit, listed_items_max),
+                                                        dynamodb::item_size_max, listed_bytes_max});
+    if (!memory.granted()) co_await memory.wait(context.deadline());
+    if (!memory.granted()) co_return ApiError(problem_of(too_much_unsent()));
+    ReservedPage page(context.call, *request, *plan, memory);
+    if (plan->span.start >= plan->span.end) co_return std::move(page).body();
     const OperationTimer timer(context.services(), context.call.request.received);
     const strong::Outcome<void> read = co_await fill_page(context, *plan, request->reverse, page);
     timer.record(kv::Operation::scan, context.call.name, operation_status(read));
-    if (read) co_return std::move(page).finish();
+    if (read) co_return std::move(page).body();
     if (!is_outdated(read.error()) || attempt == table_attempts_max)
       co_return error_of(read.error());
   }

@@ -92,6 +92,10 @@ struct Services {
   Lane* lane = nullptr;                 ///< For large bodies. Null: they are processed on the loop.
   std::shared_ptr<ReadBudget> read_budget{};  ///< Set by the handler.
 
+  /// Whether so many bytes of JSON would occupy the loop for too long, and there is a lane.
+  bool needs_lane(std::size_t bytes) const {
+    return bytes > (std::size_t{256} << 10) && lane != nullptr;
+  }
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }
 };

@@ -3,6 +3,7 @@
 
 #include "strong/request.hpp"
 
+#include <cstdint>
 #include <optional>
 #include <string_view>
 
@@ -11,8 +12,10 @@ namespace ouro::strong {
 /// Fails with invalid_argument if `compare` is a malformed `where`.
 std::optional<Failure> check_where(const Compare& compare);
 
-/// A value that is no JSON object matches nothing.
-Outcome<bool> where_passes(const Compare& compare, std::string_view value);
+/// A value that is no JSON object matches nothing. `steps_left` is as in
+/// kv::Filter::matches_within().
+Outcome<bool> where_passes(const Compare& compare, std::string_view value,
+                           std::int64_t& steps_left);
 
 /// What the transaction uses that needs Feature::strong_indexes, for a message; empty if nothing.
 std::string_view where_use_of(const Txn& txn);

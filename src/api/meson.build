@@ -73,6 +73,8 @@ api_units = {
     'keys/preconditions.cpp',
     'keys/to_http.cpp',
     'keys/to_json.cpp',
+    'keys/txn_json.cpp',
+    'keys/txn_route.cpp',
     'keys/value_response.cpp',
     'strong/conditions.cpp',
     'strong/failure_problem.cpp',
@@ -85,7 +87,6 @@ api_units = {
     'strong/shard_pages.cpp',
     'strong/shard_routes.cpp',
     'strong/strong_call.cpp',
-    'strong/txn_route.cpp',
     # Apart from their folder, where a file-local name clashes.
     'http/control_escapes.cpp',
     'http/digest.cpp',

@@ -1,6 +1,8 @@
+#include "api/keys/txn_json.hpp"
 #include "api/strong/conditions.hpp"
 #include "api/strong/request_json.hpp"
 #include "api/strong/response_json.hpp"
+#include "strong/model/encoding.hpp"
 #include "tests/support/catch.hpp"
 
 #include <limits>
@@ -65,6 +67,31 @@ TEST_CASE("every write takes a TTL, and only a put has to keep one") {
   CHECK(txn.then.at(0).ttl_seconds == 60U);
   CHECK((!txn.then.at(1).keep_ttl && !txn.then.at(1).ttl_seconds));
   CHECK((txn.then.at(2).keep_ttl && !txn.then.at(2).ttl_seconds));
+}
+
+// Receipts hash these bytes, so a retry across an upgrade depends on them.
+TEST_CASE("the operations of a transaction are encoded as in release 0.5.0") {
+  const strong::Txn txn = accepted(parse_txn(R"({"then":[
+      {"op":"put","key":1,"key":"k","value":"a\n","content_type":"","meta":{"a":"1","B":"2"}},
+      {"op":"append","key":"k","value_base64":"YQ==","ttl":"keep"},
+      {"op":"add","key":"k","by":1.50,"decimal":true,"field":"f"},
+      {"op":"add","key":"k","by":-0,"decimal":true},
+      {"op":"add","key":"k","by":-3,"decimal":false,"ttl":"keep"},
+      {"key":"k","value":"{}","renew":true,"ttl":5,"op":"patch"},{"op":"delete","key":"k"}]})"));
+  const auto bytes = [](const char* text) { return SharedBytes(std::string(text)); };
+  strong::Txn expected;
+  expected.then = {
+      {Kind::put, "k", bytes("a\n"), "application/octet-stream", "\001b\0012\001a\0011"},
+      {Kind::append, "k", bytes("a"), "application/octet-stream"},
+      {Kind::add, "k", bytes("1.50"), "application/json"},
+      {Kind::add, "k", bytes("0"), "text/plain"},
+      {Kind::add, "k", {}, "text/plain"},
+      {Kind::patch, "k", bytes("{}"), "application/json", "", 5},
+      {Kind::remove, "k"}};
+  expected.then[2].field = "f";
+  expected.then[4].by = -3;
+  expected.then[5].renew = true;
+  CHECK(strong::to_bytes(txn) == strong::to_bytes(expected));
 }
 
 TEST_CASE("a malformed transaction is a bad body") {

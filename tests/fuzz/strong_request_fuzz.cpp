@@ -1,5 +1,6 @@
 // The bodies and conditional headers of requests to strong buckets: each is rejected as the
 // client's error, or parsed to a request within the limits.
+#include "api/keys/txn_json.hpp"
 #include "api/strong/conditions.hpp"
 #include "api/strong/request_json.hpp"
 #include "base/check.hpp"

@@ -12,7 +12,8 @@ if get_option('b_sanitize').contains('address')
       'api/http/json', 'api/http/json_reader', 'api/http/json_text', 'api/http/negotiation', 'api/http/problem',
       'api/http/respond', 'api/http/text', 'api/http/unsent', 'api/http/value_meta', 'api/strong/conditions',
       'api/strong/request_json', 'api/strong/response_json', 'api/http/json_body', 'api/http/meta_json',
-      'api/http/region_names', 'api/http/aws_response'],
+      'api/http/region_names', 'api/http/aws_response', 'api/keys/key_options', 'api/keys/key_request',
+      'api/keys/txn_json'],
     'dynamodb_api_decoders': [
       'api/dynamodb/capacity', 'api/dynamodb/api_error', 'api/dynamodb/item_request', 'api/dynamodb/item_response',
       'api/dynamodb/item_txn', 'api/dynamodb/page_builder', 'api/dynamodb/page_request', 'api/dynamodb/parameters',

@@ -19,8 +19,6 @@ struct JsonLimits {
   /// Of the problem for too many values.
   unsigned status = 400;
   const char* code = "bad_body";
-  /// JsonReader keeps the text of numbers other than 64-bit integers, as binary values.
-  bool exact_numbers = false;
 };
 
 /// Parses an object into `tree`, as JsonTree::parse_items() does if there is an `on_item`. That

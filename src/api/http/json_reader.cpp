@@ -9,7 +9,7 @@ namespace ouro::api {
 JsonReader::JsonReader(std::string_view body, const JsonLimits& limits) {
   JsonTree tree;
   problem_ = parse_json_body(tree, body, limits);
-  if (!problem_) object_ = copy_of(tree, JsonTree::root, limits.exact_numbers);
+  if (!problem_) object_ = copy_of(tree, JsonTree::root, false);
   if (problem_) object_ = nullptr;
 }
 
@@ -27,6 +27,15 @@ JsonReader::JsonReader(std::string_view body, const ItemHandler& on_item) {
     // The items of the first one are already handed over, so the second cannot replace it.
     if (!object_.emplace(tree.name(member), copy_of(tree, member, false)).second)
       fail("field " + quoted_start(tree.name(member)) + " is given twice");
+  });
+}
+
+JsonReader::JsonReader(const JsonTree& tree, JsonTree::Node object,
+                       const std::function<bool(std::string_view, JsonTree::Node)>& takes)
+    : object_(nlohmann::json::object()) {
+  tree.for_each_child(object, [&](JsonTree::Node member) {
+    std::string name = tree.name(member);
+    if (!takes || !takes(name, member)) object_[std::move(name)] = copy_of(tree, member, true);
   });
 }
 

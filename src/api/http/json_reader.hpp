@@ -31,6 +31,11 @@ class JsonReader {
   /// arrays stay empty. Each item has the default limits.
   JsonReader(std::string_view body, const ItemHandler& on_item);
   explicit JsonReader(nlohmann::json object);
+  /// Reads an object of `tree`, without the members for which `takes` returns true. Numbers other
+  /// than 64-bit integers keep their text, as binary values.
+  JsonReader(
+      const JsonTree& tree, JsonTree::Node object,
+      const std::function<bool(std::string_view name, JsonTree::Node member)>& takes = nullptr);
 
   /// Is there a member of that name? It is known then.
   bool has(const char* name);

@@ -58,7 +58,7 @@ Task<HttpResponse> post_backup_check(Call call);
 // strong/strong_call.cpp
 bool is_strong_bucket(const Services& services, std::string_view bucket);
 
-// strong/txn_route.cpp
+// keys/txn_route.cpp
 Task<HttpResponse> run_txn(Call call);
 
 // strong/update_route.cpp

@@ -2,6 +2,7 @@
 #include "api/http/authorize.hpp"
 #include "api/keys/execute.hpp"
 #include "api/keys/preconditions.hpp"
+#include "api/keys/txn_json.hpp"
 #include "api/strong/conditions.hpp"
 #include "api/strong/request_json.hpp"
 #include "api/strong/response_json.hpp"
@@ -10,31 +11,10 @@
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace ouro::api {
 namespace {
-
-/// Receipts hold a hash of the encoded transaction. A request must therefore set the same members
-/// in every release, or its retry after an upgrade fails.
-strong::Operation shard_operation(const KeyRequest& request) {
-  using Kind = strong::Operation::Kind;
-  constexpr std::array kinds{Kind::get, Kind::put, Kind::remove, Kind::patch, Kind::add};
-  strong::Operation operation{kinds.at(static_cast<std::size_t>(request.verb)), request.name.key};
-  if (!request.stores_value()) return operation;
-  operation.value = request.value;
-  operation.content_type = request.stored_content_type();
-  operation.meta = request.fields.meta;
-  operation.ttl_seconds = request.ttl_seconds;
-  operation.keep_ttl = request.verb == KeyVerb::put && request.keeps_ttl();
-  operation.renew = request.renew;
-  operation.by = request.by;
-  if (request.fields.lease.data() != nullptr)
-    operation.lease = revision_or_zero(request.fields.lease);
-  if (const std::string* const field = request.parameter("field")) operation.field = *field;
-  return operation;
-}
 
 std::optional<Problem> read_conditions(const Call& call, const KeyRequest& request,
                                        strong::Txn& txn) {

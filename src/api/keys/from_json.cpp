@@ -30,6 +30,17 @@ class OperationReader {
     if (tree_.is_object(node))
       tree_.for_each_child(node, [this](JsonTree::Node member) { read_member(member); });
     if (!has_verb_) fail(R"(an operation must be an object with "op", "bucket" and "key")");
+    finish();
+  }
+
+  void read(std::span<const JsonTree::Node> members, KeyVerb verb) {
+    request_.verb = verb;
+    for (const JsonTree::Node member : members) read_member(member);
+    finish();
+  }
+
+ private:
+  void finish() {
     if (request_.verb == KeyVerb::add) finish_add();
     if (request_.verb != KeyVerb::get && bad_meta_) note(std::move(bad_meta_));
     note(finish_fields(request_.fields));
@@ -37,7 +48,6 @@ class OperationReader {
       request_.warnings.emplace_back("the key or the value is given twice: the last one was used");
   }
 
- private:
   void fail(std::string detail) { fail(Problem(400, "bad_operation", std::move(detail))); }
   void fail(Problem problem) {
     if (!std::exchange(item_.is_malformed, true)) item_.result.problem = std::move(problem);
@@ -206,6 +216,12 @@ std::optional<Problem> check_batch_members(const JsonTree& tree, KeyBatch& batch
 
 // Defined here, so that an item is not filled with zeros before its members are constructed.
 BatchItem::BatchItem() = default;
+
+void read_operation(const JsonTree& tree, std::span<const JsonTree::Node> members, KeyVerb verb,
+                    KeyBatch& batch) {
+  const SharedBytes borrowed(nullptr, tree.text(JsonTree::root));
+  OperationReader(borrowed, tree, batch).read(members, verb);
+}
 
 std::optional<Problem> read_batch(const SharedBytes& body, KeyBatch& batch) {
   JsonTree tree;

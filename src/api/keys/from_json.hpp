@@ -1,13 +1,15 @@
-// Reads the operations of a batch. Pure.
+// Reads the operations of a batch or a transaction. Pure.
 #pragma once
 
 #include "api/keys/key_request.hpp"
+#include "json/json_tree.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <forward_list>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -36,5 +38,9 @@ struct KeyBatch {
 /// batch. Problems: bad_body, and batch_too_large (413) for too many operations, or too many values
 /// in one.
 std::optional<Problem> read_batch(const SharedBytes& body, KeyBatch& batch);
+
+/// Appends one operation with these members, which exclude "op". It borrows the text of `tree`.
+void read_operation(const JsonTree& tree, std::span<const JsonTree::Node> members, KeyVerb verb,
+                    KeyBatch& batch);
 
 }  // namespace ouro::api

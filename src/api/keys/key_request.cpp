@@ -60,6 +60,10 @@ std::optional<Problem> decode_options(KeyRequest& request, const Services& servi
   }
   request.deadline = received + request.terms.timeout;
   if (!request.stores_value()) return std::nullopt;
+  return decode_write_options(request);
+}
+
+std::optional<Problem> decode_write_options(KeyRequest& request) {
   if (auto problem = decode_ttl(request)) return problem;
   if (request.verb == KeyVerb::put) return std::nullopt;
   return request.verb == KeyVerb::patch ? decode_patch(request) : decode_add(request);

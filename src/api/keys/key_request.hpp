@@ -52,6 +52,8 @@ struct KeyRequest {
 /// Problems: those of the table and of read_terms(), bad_parameter and bad_ttl.
 std::optional<Problem> decode_options(KeyRequest& request, const Services& services,
                                       Instant received);
+/// The part of that for the TTL, `renew` and the amount, if the request stores_value().
+std::optional<Problem> decode_write_options(KeyRequest& request);
 
 /// `problem`, or else `found` for a get and `written` for the others. A missing key is no problem.
 struct KeyResult {

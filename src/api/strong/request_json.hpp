@@ -20,9 +20,6 @@ constexpr std::uint64_t coordination_body_max = 4 * 1024;
 /// Why `patch` is no merge patch of a strong bucket. Other problem: value_too_large.
 std::optional<Problem> problem_with_patch(std::string_view patch);
 
-/// Other problems: bad_ttl, txn_too_large.
-Checked<strong::Txn> parse_txn(std::string_view body);
-
 /// {"ttl":SECONDS}. Other problem: bad_ttl.
 Checked<std::uint64_t> parse_lease_ttl(std::string_view body);
 

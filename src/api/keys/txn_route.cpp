@@ -4,7 +4,7 @@
 #include "api/http/json_body.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
-#include "api/strong/request_json.hpp"
+#include "api/keys/txn_json.hpp"
 #include "api/strong/response_json.hpp"
 #include "api/strong/strong_call.hpp"
 #include "runtime/coroutine.hpp"

@@ -26,9 +26,13 @@ struct Budgeted : Bench {
     reserve(source).hold(bytes);
     all.pop_back();
   }
-  auto wait(Reservation& reservation) {
+  static Task<bool> await_grant(Reservation& reservation, Instant deadline) {
+    co_await reservation.wait(deadline);
+    co_return reservation.granted();
+  }
+  void wait(Reservation& reservation) {
     REQUIRE_FALSE(reservation.granted());
-    return sim::start(scheduler, life, reservation.wait(clock.now() + 5s));
+    sim::start(scheduler, life, await_grant(reservation, clock.now() + 5s));
   }
 
   Unsent unsent{32 * mib};

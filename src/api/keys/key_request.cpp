@@ -22,8 +22,6 @@ std::optional<Problem> decode_patch(KeyRequest& request) {
     if (auto problem = read_flag("renew", *flag, request.renew)) return problem;
   if (request.renew && request.keeps_ttl())
     return Problem(400, "bad_ttl", "renew sets a new TTL, so the TTL cannot be keep");
-  if (request.kind.type != cluster::BucketType::set)
-    if (const auto warning = patch_warning(request.value)) request.warnings.push_back(*warning);
   return std::nullopt;
 }
 
@@ -60,7 +58,10 @@ std::optional<Problem> decode_options(KeyRequest& request, const Services& servi
   }
   request.deadline = received + request.terms.timeout;
   if (!request.stores_value()) return std::nullopt;
-  return decode_write_options(request);
+  if (auto problem = decode_write_options(request)) return problem;
+  if (request.verb == KeyVerb::patch && request.kind.type != cluster::BucketType::set)
+    if (const auto warning = patch_warning(request.value)) request.warnings.push_back(*warning);
+  return std::nullopt;
 }
 
 std::optional<Problem> decode_write_options(KeyRequest& request) {

@@ -32,4 +32,15 @@ inline std::optional<std::vector<std::string>> nominating_rows(const QueryPlan& 
   return positions;
 }
 
+/// The position of a row without links that shows the key "key" to match.
+inline std::optional<std::string> proving_row(const QueryPlan& plan, const JsonTree& document) {
+  const RecordRows record = plan.index().rows_of_value("key", document);
+  for (const IndexRow& row : record.rows) {
+    std::string position = row.key.substr(index_prefix_size);
+    if (row.links.empty() && plan.bounds().contains(position) && plan.proves_match(position))
+      return position;
+  }
+  return std::nullopt;
+}
+
 }  // namespace ouro::kv

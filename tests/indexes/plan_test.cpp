@@ -100,9 +100,11 @@ TEST_CASE("a query reads the row at which a match is listed", "[plan]") {
       JsonTree document;
       REQUIRE(document.parse(json));
       const std::optional<std::string> tuple = plan.listed_tuple(document);
+      CAPTURE(round, declared, conditions, json);
+      if (const auto proven = proving_row(plan, document))
+        REQUIRE(*proven == tuple.value_or("") + "key");
       if (!tuple) continue;
       ++matched;
-      CAPTURE(round, declared, conditions, json);
       const auto rows = nominating_rows(plan, json);
       REQUIRE((!rows || std::ranges::count(*rows, *tuple + "key") == 1));
     }
@@ -116,6 +118,19 @@ TEST_CASE("one row of an array nominates its key, however many are in the range"
     const QueryPlan plan(where(R"({"n":{"gt":1,"lt":6}})"), index, reverse);
     CHECK(nominating_rows(plan, R"({"n":[1,2,3,4,5,6]})").value_or(Texts()).size() == 1);
   }
+}
+
+TEST_CASE("a row proves a match only if the index decides every condition") {
+  const IndexSchema index = index_on({"a", "b"});
+  JsonTree document;
+  REQUIRE(document.parse(R"({"a":1,"b":2,"c":3})"));
+  const auto proves = [&](const char* conditions) {
+    return proving_row(QueryPlan(where(conditions), index, false), document).has_value();
+  };
+  CHECK(proves(R"({"a":1,"b":{"gt":1}})"));
+  CHECK(!proves(R"({"a":1,"b":{"gt":2}})"));
+  CHECK(!proves(R"({"a":1,"b":{"gt":1,"ne":2}})"));
+  CHECK(!proves(R"({"a":1,"c":3})"));
 }
 
 TEST_CASE("in seeks each combination of values") {

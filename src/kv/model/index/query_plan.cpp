@@ -188,4 +188,14 @@ bool QueryPlan::may_list(std::string_view position, const RowLinks& links) const
          fit_of(earlier, joint_) != Fit::yes;
 }
 
+bool QueryPlan::proves_match(std::string_view position) const {
+  // A row also has the term of null for a field that is no scalar.
+  const auto is_decided = [this](const PathCondition& condition) {
+    return std::ranges::count(all_, &condition) > 0 && !condition.excluded && !condition.exists &&
+           condition.element.empty() && !condition.accepts("null");
+  };
+  return index_.layout().per_element && filter_.alternatives.empty() &&
+         std::ranges::all_of(filter_.conditions, is_decided) && fit_of(position, all_) == Fit::yes;
+}
+
 }  // namespace ouro::kv

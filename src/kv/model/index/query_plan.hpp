@@ -53,6 +53,8 @@ class QueryPlan {
 
   /// False if no match is listed at the row with this position (rule I7).
   bool may_list(std::string_view position, const RowLinks& links) const;
+  /// True if a record whose only row has this position matches. False leaves it open.
+  bool proves_match(std::string_view position) const;
 
  private:
   enum class Fit : std::uint8_t { no, unknown, yes };

@@ -180,6 +180,10 @@ enum class Feature : std::uint16_t {
   bucket_balance,
   /// Unique indexes reject values that they cannot check, and mark the stored keys that have them.
   unchecked_keys,
+  /// Shards send the outline of a page before its values, and project the items of tables.
+  page_outlines,
+  /// Updates by query reserve their candidates.
+  reservations,
   /// A change of a bucket or a user can require that nothing else has changed it.
   property_patches,
 };

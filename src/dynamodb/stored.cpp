@@ -5,6 +5,7 @@
 #include "dynamodb/wire.hpp"
 #include "json/json_string.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::dynamodb {
@@ -200,6 +201,22 @@ std::optional<Value> stored_attribute(const JsonTree& item, std::string_view att
                                  : item.member(JsonTree::root, attribute);
   if (!found) return std::nullopt;
   return value_from_stored({item, *found});
+}
+
+std::optional<std::string> project_stored(std::string_view stored,
+                                          const std::vector<std::string>& attributes) {
+  JsonTree tree;
+  if (!tree.parse_object(stored)) return std::nullopt;
+  std::string out = "{", buffer;
+  tree.for_each_child(JsonTree::root, [&](JsonTree::Node field) {
+    std::string_view attribute = tree.name(field, buffer);
+    if (attribute.starts_with('$')) attribute.remove_prefix(1);
+    if (std::ranges::find(attributes, attribute) == attributes.end()) return;
+    if (out.size() > 1) out += ',';
+    out.append(tree.quoted_name(field)).append(1, ':').append(tree.text(field));
+  });
+  out += '}';
+  return out;
 }
 
 bool append_stored_as_wire(std::string& out, std::string_view stored, std::size_t* size) {

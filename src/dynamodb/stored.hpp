@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ouro::dynamodb {
 
@@ -22,6 +23,10 @@ std::optional<Value> value_from_stored(Json json);
 
 /// One attribute of a parsed item, without decoding the others. Nothing if absent or malformed.
 std::optional<Value> stored_attribute(const JsonTree& item, std::string_view attribute);
+
+/// The item with only these attributes. Nothing if `stored` is not a JSON object.
+std::optional<std::string> project_stored(std::string_view stored,
+                                          const std::vector<std::string>& attributes);
 
 /// Like append_wire() of from_stored(), without building the item. False if `stored` is not a JSON
 /// object; `out` is then unspecified. `size` receives size_of() the item.

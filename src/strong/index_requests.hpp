@@ -34,7 +34,10 @@ struct IndexScan {
   std::string start{};  ///< Inclusive; empty: from the first position.
   std::string end{};    ///< Exclusive; empty: to the last position.
   bool reverse = false;
-  std::size_t limit = 1000;  ///< 1 to 10,000.
+  std::size_t limit = 1000;                   ///< 1 to 10,000.
+  std::size_t bytes_max = listing_bytes_max;  ///< As in List.
+  /// If not empty, the items of a table may lack all other attributes.
+  std::vector<std::string> attributes{};
 };
 
 struct IndexListing {
@@ -42,6 +45,18 @@ struct IndexListing {
   std::vector<Listed> items{};
   bool more = false;
   std::string next{};  ///< If `more`: the `start` of the next page or, in reverse, its `end`.
+};
+
+/// Reserves, for about a second, the first `count` candidates of an update that are not reserved.
+/// Each is a hash of a key and its ETag, so a write makes its key free.
+struct Reserve {
+  std::vector<std::uint64_t> candidates{};  ///< Up to listing_items_max.
+  std::uint32_t count = 0;
+  std::vector<std::uint64_t> released{};  ///< Earlier reservations that were not used.
+};
+
+struct Reserved {
+  std::vector<std::uint32_t> places{};  ///< In Reserve::candidates, ascending.
 };
 
 struct IndexProgress {

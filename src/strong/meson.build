@@ -43,10 +43,16 @@ strong_units = {
     'model/index/index_reader.cpp',
     'model/index/index_rows.cpp',
     'model/index/json_schema.cpp',
-    'model/index/page_merge.cpp',
     'model/index/shard_index.cpp',
     'model/index/unchecked.cpp',
     'model/index/where.cpp',
+  ),
+  # The pages of lists and indexes.
+  'strong_pages': files(
+    'leader/page_scan.cpp',
+    'leader/page_server.cpp',
+    'model/page_merge.cpp',
+    'model/settled_range.cpp',
   ),
   # The tables of the DynamoDB API.
   'strong_tables': files(
@@ -101,6 +107,7 @@ strong_units = {
     'service/feed_fetch.cpp',
     'service/index_queries.cpp',
     'service/listing.cpp',
+    'service/page_rounds.cpp',
     'service/routing_service.cpp',
     'service/shard_client.cpp',
     'service/shard_feed.cpp',

@@ -284,6 +284,10 @@ struct HeldLocks {
   bool more = false;
 };
 
+/// Of a page of a list or of an index. It may be exceeded by one item for each shard.
+constexpr std::size_t listing_bytes_max = std::size_t{4} << 20;
+constexpr std::size_t listing_items_max = 10'000;
+
 struct List {
   std::string prefix{};
   std::string start{};       ///< Inclusive; empty: from the first key.
@@ -293,6 +297,7 @@ struct List {
   bool snapshot = false;  ///< All pages show one cut.
   std::string cursor{};   ///< Of the previous page. Prefix, range and `snapshot` must not change.
   bool reverse = false;   ///< In descending key order. It must not change either.
+  std::size_t bytes_max = listing_bytes_max;  ///< Roughly how much the caller can use.
 };
 
 struct Listing {

@@ -21,6 +21,9 @@ class RefusingService : public Service {
                                                            std::vector<std::uint64_t>) override {
     return refuse<std::vector<IndexProgress>>();
   }
+  Task<Outcome<Reserved>> reserve(Target, std::string, Reserve) override {
+    return refuse<Reserved>();
+  }
   Task<Outcome<Lease>> grant_lease(Target, std::uint64_t, Caller) override {
     return refuse<Lease>();
   }

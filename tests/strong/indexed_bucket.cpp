@@ -1,12 +1,13 @@
 #include "tests/strong/indexed_bucket.hpp"
 
+#include "base/feature.hpp"
 #include "base/text.hpp"
 #include "strong/model/index/claims.hpp"
 #include "strong/model/index/index_census.hpp"
 #include "strong/model/index/index_rows.hpp"
 #include "strong/model/index/json_schema.hpp"
-#include "strong/model/index/page_merge.hpp"
 #include "strong/model/key_head.hpp"
+#include "tests/strong/merged_page.hpp"
 
 #include <utility>
 
@@ -53,21 +54,12 @@ std::string IndexedBucket::write(Txn txn) {
 
 std::string IndexedBucket::list(IndexRange range, bool reverse, std::uint32_t page_size) {
   for (std::string keys;;) {
-    std::vector<ShardResponse> responses;
-    for (const std::uint32_t shard : layout().all()) {
-      const Awaited awaited = start(
-          shard,
-          PageCall{
-              .items_max = page_size, .bytes_max = 1 << 20, .reverse = reverse, .index = range});
-      if (!*awaited) return "waiting";
-      responses.push_back(awaited->value());
-    }
-    const Outcome<MergedPage> page =
-        merge_index_pages(std::move(responses), page_size + 1, reverse);
-    if (!page) return std::string(name(page.error().code));
-    for (const Listed& item : page->listing.items) keys += item.key + " ";
-    if (!page->listing.more) return keys;
-    (reverse ? range.end : range.start) = page->listing.next;
+    const MergeRun page = merge_page(*this, {{.reverse = reverse, .index = range}, page_size},
+                                     supports(around.feature_level, Feature::page_outlines));
+    if (page.state != "ok") return page.state;
+    for (const Listed& item : page.listing.items) keys += item.key + " ";
+    if (!page.listing.more) return keys;
+    (reverse ? range.end : range.start) = page.listing.next;
   }
 }
 

@@ -1,5 +1,6 @@
 // List pages, cuts, events and cursors.
 #include "strong/model/cursors.hpp"
+#include "strong/model/page_merge.hpp"
 #include "tests/strong/fake_bucket.hpp"
 #include "tests/support/catch.hpp"
 
@@ -158,6 +159,15 @@ TEST_CASE("once a watch has begun, a leader that does not know of the property l
   const Events events = got<Events>(bucket.start(0, PollCall{start}));
   REQUIRE(events.groups.size() == 1);
   CHECK(events.groups[0].events.at(0).key == "after");
+}
+
+Page merge_shard_pages(const std::vector<Page>& pages, std::size_t limit, bool reverse = false) {
+  PageMerge merge({{.reverse = reverse}, limit}, pages.size(), false);
+  REQUIRE(merge.next_round(true).size() == pages.size());
+  REQUIRE(!merge.take({pages.begin(), pages.end()}));
+  REQUIRE(merge.next_round(true).empty());
+  const IndexListing listing = std::move(merge).finish().listing;
+  return {listing.items, listing.more};
 }
 
 TEST_CASE("merged pages end where a shard may have omitted keys") {

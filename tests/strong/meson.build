@@ -14,6 +14,7 @@ suites += {'strong': [
     'indexes_test.cpp',
     'leases_test.cpp',
     'lists_test.cpp',
+    'pages_test.cpp',
     'protocol_faults_test.cpp',
     'protocol_test.cpp',
     'ranges_test.cpp',

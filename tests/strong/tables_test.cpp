@@ -74,6 +74,18 @@ TEST_CASE("every shard of a request refuses a table that it does not serve") {
   CHECK(bucket.read(first) == "absent");
 }
 
+TEST_CASE("a list fails if its table is deleted while it waits") {
+  TableBucket bucket(1);
+  bucket.put("orders/a", "{}");
+  bucket.faults(0).confirms = false;
+  const Awaited page = bucket.start(0, PageCall{.items_max = 1, .tables = {1}});
+  bucket.declare({});
+  bucket.advance(100ms);
+  bucket.faults(0).confirms = true;
+  bucket.settle();
+  CHECK(state_of(page) == "no_table");
+}
+
 TEST_CASE("a leader with older metadata deletes nothing") {
   TableBucket bucket(1);
   bucket.put("orders/a", "{}");

@@ -6,6 +6,7 @@
 #include "dynamodb/keys.hpp"
 
 #include <algorithm>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -16,6 +17,18 @@ inline bool is_projected(const cluster::TableDefinition& table, const cluster::T
   return index.projection == cluster::ProjectionType::all ||
          dynamodb::is_key(table.key, attribute) || dynamodb::is_key(index.key, attribute) ||
          std::ranges::find(index.included, attribute) != index.included.end();
+}
+
+/// Those for which is_projected() holds. Empty if it holds for all.
+inline std::vector<std::string> projected_attributes(const cluster::TableDefinition& table,
+                                                     const cluster::TableIndex& index) {
+  if (index.projection == cluster::ProjectionType::all) return {};
+  std::vector<std::string> names = index.included;
+  for (const cluster::KeySchema* const key : {&table.key, &index.key}) {
+    names.push_back(key->partition.name);
+    if (key->sort) names.push_back(key->sort->name);
+  }
+  return names;
 }
 
 inline dynamodb::Item index_entry(const cluster::TableDefinition& table,

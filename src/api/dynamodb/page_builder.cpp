@@ -28,13 +28,20 @@ std::size_t PageBuilder::wanted() const {
   return std::min({request_.limit - examined_, fitting, read_items_max});
 }
 
-bool PageBuilder::add(std::string_view stored) {
+std::size_t PageBuilder::wanted_bytes() const {
+  // A listing also counts keys and the syntax of JSON.
+  constexpr std::size_t item_margin = 256;
+  const std::size_t room = page_size_max - size_;
+  return room + room / 8 + wanted() * item_margin;
+}
+
+bool PageBuilder::add(std::string_view stored, std::size_t whole_size) {
   check(!full());
   const std::optional<std::size_t> size = examine(stored);
   if (!size) return false;
   ++examined_;
   size_ += *size;
-  stored_size_ += stored.size();
+  stored_size_ += std::max(stored.size(), whole_size);
   if (examined_ < request_.limit && size_ < page_size_max && stored_size_ < page_stored_size_max)
     return true;
   if (const auto last = dynamodb::from_stored(stored)) last_key_ = position_key(plan_, *last);

@@ -23,8 +23,11 @@ class PageBuilder {
   bool full() const { return last_key_.has_value(); }
   /// How many items to read next, judging by the sizes so far. The page must not be full.
   std::size_t wanted() const;
+  /// How many bytes of a listing are likely to fill the page.
+  std::size_t wanted_bytes() const;
   /// Examines the next item. False if `stored` is not an item. The page must not be full.
-  [[nodiscard]] bool add(std::string_view stored);
+  /// `whole_size`: of the stored item, if `stored` is only its projection.
+  [[nodiscard]] bool add(std::string_view stored, std::size_t whole_size = 0);
   /// The body. A page that is not full is the last.
   std::string finish() &&;
 

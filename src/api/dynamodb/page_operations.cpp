@@ -1,6 +1,7 @@
 // Runs Query and Scan: repeats the bucket's short pages until the response is full.
 #include "api/dynamodb/data_operations.hpp"
 #include "api/dynamodb/decode_and_serve.hpp"
+#include "api/dynamodb/index_projection.hpp"
 #include "api/dynamodb/page_builder.hpp"
 #include "api/dynamodb/table_lookup.hpp"
 #include "api/http/reservation.hpp"
@@ -22,7 +23,7 @@ constexpr std::size_t listed_items_max = 1000, listed_bytes_max = std::size_t{4}
 
 strong::Outcome<void> add_listed(const std::vector<strong::Listed>& items, PageBuilder& page) {
   for (const strong::Listed& item : items)
-    if (!page.full() && !page.add(item.value.bytes))
+    if (!page.full() && !page.add(item.value.bytes, item.size))
       return strong::Failure{strong::FailureCode::storage, corrupt_item().problem.detail};
   return {};
 }
@@ -65,6 +66,7 @@ Task<strong::Outcome<void>> read_table(strong::Service& service, strong::Target 
                                        strong::List list, ReservedPage& page) {
   while (true) {
     list.limit = page.wanted();
+    list.bytes_max = page.wanted_bytes();
     strong::Outcome<strong::Listing> listing = co_await service.list(target, list);
     if (!listing) co_return listing.error();
     const strong::Outcome<void> added = co_await page.add_all(listing->items);
@@ -77,6 +79,7 @@ Task<strong::Outcome<void>> read_index(strong::Service& service, strong::Target 
                                        strong::IndexScan scan, ReservedPage& page) {
   while (true) {
     scan.limit = page.wanted();
+    scan.bytes_max = page.wanted_bytes();
     strong::Outcome<strong::IndexListing> listing = co_await service.scan_index(target, scan);
     if (!listing) co_return listing.error();
     const strong::Outcome<void> added = co_await page.add_all(listing->items);
@@ -90,10 +93,12 @@ Task<strong::Outcome<void>> fill_page(const Context& context, const PagePlan& pl
   strong::Service& service = *context.services().strong;
   strong::Target target = context.target();
   target.tables.push_back(plan.table->id);
-  if (plan.index != nullptr)
-    return read_index(service, std::move(target),
-                      {plan.index->id, plan.key_prefix, plan.span.start, plan.span.end, reverse},
-                      page);
+  if (plan.index != nullptr) {
+    strong::IndexScan scan{plan.index->id, plan.key_prefix, plan.span.start, plan.span.end,
+                           reverse};
+    if (!plan.fetches) scan.attributes = projected_attributes(*plan.table, *plan.index);
+    return read_index(service, std::move(target), std::move(scan), page);
+  }
   return read_table(service, std::move(target),
                     {.prefix = plan.key_prefix,
                      .start = plan.span.start,

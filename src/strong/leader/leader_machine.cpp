@@ -8,6 +8,7 @@
 #include "strong/leader/intake.hpp"
 #include "strong/leader/lease_server.hpp"
 #include "strong/leader/mover.hpp"
+#include "strong/leader/page_server.hpp"
 #include "strong/leader/participant.hpp"
 #include "strong/leader/read_coordinator.hpp"
 #include "strong/leader/read_server.hpp"
@@ -17,6 +18,7 @@
 #include "strong/leader/term_context.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/claims.hpp"
+#include "strong/model/index/reservations.hpp"
 #include "strong/model/key_head.hpp"
 #include "strong/model/row_owner.hpp"
 
@@ -56,7 +58,8 @@ bool is_routed(const ShardRequest& request) {
   if (const auto* const page = std::get_if<PageCall>(&request)) return !page->pin;
   if (const auto* const poll = std::get_if<PollCall>(&request)) return !poll->after;
   return !is_any_of<IntakeCall, ResolveCall, InquireCall, ReleaseCall, UnpinCall, GrantCall,
-                    LeaseCall, AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall>(request);
+                    LeaseCall, AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall, Reserve>(
+      request);
 }
 
 KeyLayout layout_of(const Leadership& host) {
@@ -113,6 +116,8 @@ class LeaderMachine final : public ShardMachine {
     delivery_.tick();
     participant_.tick(now);
     reads_.tick(now);
+    pages_.tick(now);
+    reservations_.expire(now);
     events_.update(now);
     indexer_.tick();
     tables_.tick();
@@ -244,6 +249,9 @@ class LeaderMachine final : public ShardMachine {
     coordinator_.execute(call, std::move(request), std::move(plan));
   }
   void handle(CallHandle call, IndexStateCall& it) { indexer_.report(call, it); }
+  void handle(CallHandle call, Reserve& request) {
+    term_.calls.respond(call, reservations_.reserve(request, term_.host.now()));
+  }
   void handle(CallHandle call, TablesCall& request) {
     indexer_.tick();  // the indexes of a deleted table stop serving before its items go
     tables_.survey(call, request);
@@ -277,13 +285,15 @@ class LeaderMachine final : public ShardMachine {
   Delivery delivery_{term_};
   Coordinator coordinator_{term_, delivery_};
   Participant participant_{term_};
-  ReadServer reads_{term_};
+  TableServer tables_{term_};
+  PageServer pages_{term_, participant_, tables_};
+  ReadServer reads_{term_, pages_};
   ReadCoordinator read_coordinator_{term_};
   LeaseServer leases_{term_, coordinator_};
   EventServer events_{term_};
   Sweeper sweeper_{term_};
   Indexer indexer_{term_};
-  TableServer tables_{term_};
+  Reservations reservations_;
   Mover mover_{term_};
   Intake intake_{term_, [this] { load(); }};
 

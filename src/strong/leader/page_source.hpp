@@ -9,17 +9,15 @@
 
 namespace ouro::strong {
 
-constexpr std::size_t shard_page_bytes_max = std::size_t{4} << 20;
 /// Of the rows that are read for a page, whether or not it returns their values.
 constexpr std::size_t shard_page_visited_max = std::size_t{16} << 20;
-constexpr std::size_t listed_item_overhead = 64;
 
 /// What a page is read from.
 struct PageSource {
-  std::shared_ptr<const engine::Snapshot> snapshot;
-  std::shared_ptr<const EndedLeases> ended;  // may be null
-  ShardTime time = 0;                        // for the remaining TTLs
-  ShardTime arrived = 0;                     // see CallHandle
+  std::shared_ptr<const engine::Snapshot> snapshot{};
+  std::shared_ptr<const EndedLeases> ended{};  // may be null
+  ShardTime time = 0;                          // for the remaining TTLs
+  ShardTime arrived = 0;                       // see CallHandle
   OwnerFilter owned{};
 };
 

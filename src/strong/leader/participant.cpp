@@ -55,6 +55,14 @@ void Participant::tick(Instant now) {
     if (prepare.inquire_at <= now) inquire(prepare);
 }
 
+std::vector<const ReadSet*> Participant::unsettled() const {
+  std::vector<const ReadSet*> all;
+  for (const auto& [attempt, prepare] : prepares_)
+    if (prepare.row.revision != 0) all.push_back(&prepare.row.reads);
+  for (const ReadSet& reads : resolving_) all.push_back(&reads);
+  return all;
+}
+
 void Participant::granted(const UniqueId& attempt) {
   Prepare& prepare = prepares_.at(attempt);
   prepare.row.revision = term_.journal.next_revision();
@@ -106,11 +114,17 @@ void Participant::cancel(const UniqueId& attempt, const Failure& why) {
 }
 
 Ticket Participant::conclude(const UniqueId& attempt, Part part) {
-  const Prepare prepare = std::move(prepares_.extract(attempt).mapped());
+  Prepare prepare = std::move(prepares_.extract(attempt).mapped());
   check(prepare.row.revision != 0 && (!part.has_effect() || part.revision == prepare.row.revision));
   term_.holds.release(prepare.hold);
-  return term_.journal.write(std::move(part),
-                             {delete_row(row_key(RowKind::hold, to_bytes(attempt)))});
+  const bool writes = !part.writes.empty();
+  const Ticket ticket =
+      term_.journal.write(std::move(part), {delete_row(row_key(RowKind::hold, to_bytes(attempt)))});
+  if (writes) {
+    resolving_.push_back(std::move(prepare.row.reads));
+    term_.journal.after_apply([this] { resolving_.pop_front(); });
+  }
+  return ticket;
 }
 
 }  // namespace ouro::strong

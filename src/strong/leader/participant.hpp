@@ -3,6 +3,7 @@
 
 #include "strong/leader/term_context.hpp"
 
+#include <deque>
 #include <map>
 #include <vector>
 
@@ -22,6 +23,9 @@ class Participant {
   void tick(Instant now);
 
   std::size_t prepared() const { return prepares_.size(); }
+  /// The holds of the attempts that a snapshot, if taken now, may show as prepared and not
+  /// resolved. Valid until the next call.
+  std::vector<const ReadSet*> unsettled() const;
 
  private:
   struct Prepare {
@@ -43,6 +47,7 @@ class Participant {
 
   TermContext& term_;
   std::map<UniqueId, Prepare> prepares_;
+  std::deque<ReadSet> resolving_;  // of the concluded attempts whose writes are not applied
 };
 
 }  // namespace ouro::strong

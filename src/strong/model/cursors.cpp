@@ -57,27 +57,4 @@ KeyRange remaining_range(const List& list, const Cursor& cursor) {
   return range;
 }
 
-Page merge_shard_pages(std::vector<Page> pages, std::size_t limit, bool reverse) {
-  const auto precedes = [reverse](const std::string& a, const std::string& b) {
-    return reverse ? b < a : a < b;
-  };
-  std::optional<std::string> complete_to;
-  for (const Page& page : pages)
-    if (page.more && !page.items.empty() &&
-        (!complete_to || precedes(page.items.back().key, *complete_to)))
-      complete_to = page.items.back().key;
-  std::vector<Listed*> order;
-  for (Page& page : pages)
-    for (Listed& item : page.items)
-      if (!complete_to || !precedes(*complete_to, item.key)) order.push_back(&item);
-  std::sort(order.begin(), order.end(),
-            [&precedes](const Listed* a, const Listed* b) { return precedes(a->key, b->key); });
-
-  Page merged{.more = complete_to.has_value() || order.size() > limit};
-  order.resize(std::min(order.size(), limit));
-  merged.items.reserve(order.size());
-  for (Listed* item : order) merged.items.push_back(std::move(*item));
-  return merged;
-}
-
 }  // namespace ouro::strong

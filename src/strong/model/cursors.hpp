@@ -1,4 +1,4 @@
-// The cursors of lists and watches, and the merging of the pages of several shards. Pure.
+// The cursors of lists and watches. Pure.
 #pragma once
 
 #include "cluster/state/founding_mark.hpp"
@@ -41,9 +41,5 @@ KeyRange range_of(const List& list);
 
 /// The part of range_of() that remains after `cursor`.
 KeyRange remaining_range(const List& list, const Cursor& cursor);
-
-/// The first `limit` items of all pages in key order, or in descending order if `reverse`, as far
-/// as no shard can have omitted a key.
-Page merge_shard_pages(std::vector<Page> pages, std::size_t limit, bool reverse = false);
 
 }  // namespace ouro::strong

@@ -22,6 +22,7 @@ constexpr bool is_known(Operation::Returns returns) {
   return returns <= Operation::Returns::updated_new;
 }
 constexpr bool is_known(RangeDetail detail) { return detail <= RangeDetail::existence; }
+constexpr bool is_known(PageStep step) { return step <= PageStep::fetch; }
 constexpr bool is_known(LeaseCall::Action action) { return action <= LeaseCall::Action::revoke; }
 
 /// An enumerator whose bit 6 says that members of a later feature follow the others.
@@ -176,9 +177,16 @@ void fields(auto& io, CutCall& v) {
 }
 void fields(auto& io, PageCall& v) {
   io(v.range, v.items_max, v.bytes_max, v.values, v.pin);
-  if (io.trailing(v.reverse || v.index)) io(v.reverse);
-  if (io.trailing(v.index.has_value())) io(v.index);
+  const bool stepped = v.step != PageStep::whole || v.brief || !v.attributes.empty();
+  if (io.trailing(v.reverse || v.index || stepped)) io(v.reverse);
+  if (io.trailing(v.index || stepped)) io(v.index);
+  if (io.trailing(stepped)) io(v.step, v.brief, at_most(v.keys, listing_items_max), v.attributes);
+  io.require(v.pin || (!v.brief && v.step != PageStep::fetch));
 }
+void fields(auto& io, Reserve& v) {
+  io(at_most(v.candidates, listing_items_max), v.count, at_most(v.released, listing_items_max));
+}
+void fields(auto& io, Reserved& v) { io(v.places); }
 void fields(auto& io, PollCall& v) {
   io(v.after, v.prefix, v.wait_ms);
   io.added(v.values);
@@ -202,9 +210,11 @@ void fields(auto& io, ShardRead& v) {
 void fields(auto& io, Verdict& v) { io(v.aborted); }
 void fields(auto& io, Held& v) { io(v.hold, v.position, v.read); }
 void fields(auto& io, Cut& v) { io(v.pins, v.positions); }
+void fields(auto& io, PageOutline& v) { io(v.withheld, v.snapshot); }
 void fields(auto& io, Page& v) {
   io(v.items, v.more);
-  if (io.trailing(v.index.has_value())) io(v.index);
+  if (io.trailing(v.index || v.outline)) io(v.index);
+  if (io.trailing(v.outline.has_value())) io(v.outline);
 }
 void fields(auto& io, EventGroup& v) { io(v.count, v.events); }
 void fields(auto& io, Events& v) { io(v.groups, v.position); }

@@ -2,6 +2,7 @@
 // alternatives is the wire format (docs/formats.md): add alternatives at the end only.
 #pragma once
 
+#include "strong/index_requests.hpp"
 #include "strong/model/index/index_messages.hpp"
 #include "strong/model/logged_tables.hpp"
 #include "strong/model/rows.hpp"
@@ -73,6 +74,12 @@ struct CutCall {
   bool watched = false;  ///< See HoldCall.
 };
 
+enum class PageStep : std::uint8_t {
+  whole,    ///< Items with their values.
+  outline,  ///< Large values are withheld. The shard adds a margin to `bytes_max`.
+  fetch,    ///< Only the values of `keys`, which an outline from the same pin has withheld.
+};
+
 /// Response: Page.
 struct PageCall {
   KeyRange range{};
@@ -83,6 +90,11 @@ struct PageCall {
   bool reverse = false;           ///< From the last key of the range to its first.
   std::optional<IndexRange> index{};
   TableIds tables{};
+  // The rest needs Feature::page_outlines.
+  PageStep step = PageStep::whole;
+  bool brief = false;  ///< `pin` is a PageOutline::snapshot, and not of a cut.
+  std::vector<std::string> keys{};
+  std::vector<std::string> attributes{};  ///< As in IndexScan.
 };
 
 /// Waits for events. Without `after`, it returns the current position. Response: Events.
@@ -151,10 +163,11 @@ struct TablesCall {
   TableIds only{};  ///< Empty: all.
 };
 
-using ShardRequest = std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall,
-                                  ReleaseCall, CutCall, PageCall, PollCall, GrantCall, LeaseCall,
-                                  AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall,
-                                  UnpinCall, IntakeCall, ClaimCall, IndexStateCall, TablesCall>;
+using ShardRequest =
+    std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall, ReleaseCall, CutCall,
+                 PageCall, PollCall, GrantCall, LeaseCall, AcquireCall, AwaitCall, UnlockCall,
+                 LocksCall, EndedCall, UnpinCall, IntakeCall, ClaimCall, IndexStateCall, TablesCall,
+                 Reserve>;
 
 /// The tables that the shard must serve for a ShardRequest; null for a kind that names none. They
 /// are encoded before the request, and not with its other members.
@@ -206,10 +219,18 @@ struct Cut {
   std::vector<FeedPosition> positions{};
 };
 
+/// The part of a Page that answers PageStep::outline. The positions of such a page lack their keys.
+struct PageOutline {
+  /// For each item, the bytes that a fetch would add. If there are any, its value has only `lease`.
+  std::vector<std::uint32_t> withheld{};
+  std::optional<UniqueId> snapshot{};  ///< If the call had no pin, and another call may follow.
+};
+
 struct Page {
   std::vector<Listed> items{};
   bool more = false;  ///< In a list, implies that there are items.
   std::optional<PagePositions> index{};
+  std::optional<PageOutline> outline{};
 };
 
 struct EventGroup {
@@ -222,9 +243,10 @@ struct Events {
   FeedPosition position{};           ///< How far the shard's events were examined.
 };
 
-using ShardResponse = std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut,
-                                   Page, Events, Lease, LockGrant, HeldLocks, EndedLeases,
-                                   IntakeResult, Additions, Duplicates, IndexReports, TableSurvey>;
+using ShardResponse =
+    std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut, Page, Events,
+                 Lease, LockGrant, HeldLocks, EndedLeases, IntakeResult, Additions, Duplicates,
+                 IndexReports, TableSurvey, Reserved>;
 
 /// Whether the request must be routed again, because a shard has split.
 inline bool has_moved(const ShardResponse& response) {

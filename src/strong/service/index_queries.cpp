@@ -5,8 +5,8 @@
 #include "strong/model/index/index_census.hpp"
 #include "strong/model/index/index_rows.hpp"
 #include "strong/model/index/json_schema.hpp"
-#include "strong/model/index/page_merge.hpp"
 #include "strong/service/listing.hpp"
+#include "strong/service/page_rounds.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -86,11 +86,14 @@ class QueryRun {
       if (!taken) co_return taken.error();
     }
     do {
-      std::vector<ShardResponse> responses;
-      if (!claim_.empty()) responses = co_await ask_owner(enough);
-      if (responses.empty())
-        responses = co_await ask_shards(client_, route_, keys_, page_request());
-      if (auto failure = take(std::move(responses))) co_return *failure;
+      std::optional<MergedPage> owned;
+      if (!claim_.empty()) owned = co_await ask_owner(enough);
+      Outcome<MergedPage> merged = MergedPage();
+      if (owned)
+        merged = *std::move(owned);
+      else
+        merged = co_await gather_page(client_, route_, page_read());
+      if (auto failure = take(std::move(merged))) co_return *failure;
     } while (more_ && keys_.limit > 0 && bytes_ < kv::query_page_bytes_max &&
              client_.clock().now() < enough);
     cursor_.next = index_mark() + frontier();
@@ -113,7 +116,11 @@ class QueryRun {
             .reverse = keys_.reverse,
             .index = range_};
   }
-  ShardPages page_request() const { return {page_call(), cursor_, deadline_}; }
+  PageRead page_read() const {
+    PageOrder order{
+        .call = page_call(), .limit = keys_.limit, .aggregates = body().aggregation.has_value()};
+    return {std::move(order), keys_.prefix, cursor_, deadline_};
+  }
 
   std::optional<Failure> resume() {
     cursor_ = {
@@ -137,8 +144,7 @@ class QueryRun {
 
   /// The page of the one shard that has the unique value. None if all shards must be asked: the
   /// claim is only a hint, but a match in a ready index proves that there is no other.
-  Task<std::vector<ShardResponse>> ask_owner(Instant deadline) {
-    std::vector<ShardResponse> responses;
+  Task<std::optional<MergedPage>> ask_owner(Instant deadline) {
     const IndexStateCall lookup{{range_.index}, false, std::exchange(claim_, {})};
     LeaderCall to_claim{
         route_.address(route_.layout.shard_of_token(token_of_index_row(lookup.claim))),
@@ -147,21 +153,19 @@ class QueryRun {
     const auto* const found = std::get_if<IndexReports>(&hint);
     if (found == nullptr || found->owner.empty() || found->indexes.size() != 1 ||
         found->indexes[0].phase != IndexPhase::ready)
-      co_return responses;
+      co_return std::nullopt;
     LeaderCall to_owner{route_.address(route_.layout.shard_of(found->owner)),
                         route_.encode(page_call()), RetryState::Kind::read, deadline_};
     ShardResponse response = co_await client_.call(std::move(to_owner));
-    const auto* const page = std::get_if<Page>(&response);
-    if (page != nullptr && page->items.size() == 1 && !page->more)
-      responses.push_back(std::move(response));
-    co_return responses;
+    auto* const page = std::get_if<Page>(&response);
+    if (page == nullptr || !page->index || page->items.size() != 1 || page->more)
+      co_return std::nullopt;
+    MergedPage merged{{.items = std::move(page->items)}, page->index->examined};
+    co_return merged;
   }
 
-  std::optional<Failure> take(std::vector<ShardResponse> responses) {
+  std::optional<Failure> take(Outcome<MergedPage> merged) {
     const bool aggregates = body().aggregation.has_value();
-    Outcome<MergedPage> merged = merge_index_pages(
-        std::move(responses), aggregates ? std::numeric_limits<std::size_t>::max() : keys_.limit,
-        keys_.reverse);
     if (!merged) return merged.error();
     page_.examined += merged->examined;
     more_ = merged->listing.more;
@@ -210,15 +214,14 @@ Task<Outcome<IndexListing>> scan_index_rows(ShardClient& client, Target target, 
   const List keys{.prefix = std::move(scan.key_prefix), .limit = scan.limit};
   if (auto failure = check_index_read(*route, target, keys)) co_return *failure;
   const Cursor unpinned;
-  ShardPages request{{.range = range_of(keys),
-                      .values = true,
-                      .reverse = scan.reverse,
-                      .index = IndexRange{scan.index, std::move(scan.start), std::move(scan.end)}},
-                     unpinned,
-                     target.deadline};
-  std::vector<ShardResponse> responses =
-      co_await ask_shards(client, *route, keys, std::move(request));
-  Outcome<MergedPage> merged = merge_index_pages(std::move(responses), scan.limit, scan.reverse);
+  PageCall call{.range = range_of(keys),
+                .values = true,
+                .reverse = scan.reverse,
+                .index = IndexRange{scan.index, std::move(scan.start), std::move(scan.end)},
+                .attributes = std::move(scan.attributes)};
+  PageRead read{
+      {std::move(call), scan.limit, scan.bytes_max}, keys.prefix, unpinned, target.deadline};
+  Outcome<MergedPage> merged = co_await gather_page(client, *route, std::move(read));
   if (!merged) co_return merged.error();
   co_return std::move(merged->listing);
 }

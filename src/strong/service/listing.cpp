@@ -2,6 +2,7 @@
 
 #include "runtime/coroutine.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/service/page_rounds.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -9,28 +10,7 @@
 namespace ouro::strong {
 namespace {
 
-constexpr std::size_t listing_items_max = 10'000;
-/// Divided among the shards. Each may exceed its share by one item.
-constexpr std::size_t listing_bytes_max = std::size_t{4} << 20;
 constexpr Duration unpin_timeout = std::chrono::seconds(1);
-
-std::vector<LeaderCall> page_calls(const BucketRoute& route, const List& list, ShardPages& pages) {
-  const std::vector<std::uint32_t> shards = route.layout.shards_of(list.prefix);
-  auto& [request, cursor, deadline] = pages;
-  request.tables = route.listed_tables;
-  // Twice a shard's expected share, so that pages are rarely short.
-  request.items_max =
-      static_cast<std::uint32_t>(std::min(list.limit, 2 * list.limit / shards.size() + 32));
-  request.bytes_max = static_cast<std::uint32_t>(listing_bytes_max / shards.size());
-  std::vector<LeaderCall> calls;
-  calls.reserve(shards.size());
-  for (std::size_t at = 0; at < shards.size(); ++at) {
-    if (!cursor.pins.empty()) request.pin = cursor.pins[at];
-    calls.push_back(
-        {route.address(shards[at]), route.encode(request), RetryState::Kind::read, deadline});
-  }
-  return calls;
-}
 
 }  // namespace
 
@@ -110,35 +90,14 @@ Task<Outcome<void>> take_cut(ShardClient& client, BucketRoute route, const List&
   co_return Outcome<void>();
 }
 
-Task<std::vector<ShardResponse>> ask_shards(ShardClient& client, BucketRoute route,
-                                            const List& list, ShardPages pages) {
-  const Cursor& cursor = pages.cursor;
-  if (!cursor.pins.empty()) route.layout.splits = cursor.splits;
-  std::vector<ShardResponse> responses;
-  do {
-    std::vector<LeaderCall> calls = page_calls(route, list, pages);
-    responses = co_await client.call_all(std::move(calls));
-  } while (cursor.pins.empty() && std::ranges::any_of(responses, has_moved) &&
-           client.refresh(route));
-  co_return responses;
-}
-
 Task<Outcome<Page>> read_page(ShardClient& client, BucketRoute route, const List& list,
                               Cursor& cursor, Instant deadline) {
-  ShardPages request{
-      {.range = remaining_range(list, cursor), .values = list.values, .reverse = list.reverse},
-      cursor,
-      deadline};
-  std::vector<ShardResponse> responses =
-      co_await ask_shards(client, route, list, std::move(request));
-  std::vector<Page> pages;
-  pages.reserve(responses.size());
-  for (ShardResponse& response : responses) {
-    Outcome<Page> page = expect_response<Page>(std::move(response));
-    if (!page) co_return page.error();
-    pages.push_back(std::move(*page));
-  }
-  Page merged = merge_shard_pages(std::move(pages), list.limit, list.reverse);
+  PageCall call{
+      .range = remaining_range(list, cursor), .values = list.values, .reverse = list.reverse};
+  PageRead read{{std::move(call), list.limit, list.bytes_max}, list.prefix, cursor, deadline};
+  Outcome<MergedPage> page = co_await gather_page(client, route, std::move(read));
+  if (!page) co_return page.error();
+  Page merged{std::move(page->listing.items), page->listing.more};
   if (!merged.items.empty()) {
     cursor.next = merged.items.back().key;
     if (!list.reverse) cursor.next += '\0';

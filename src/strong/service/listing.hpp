@@ -19,16 +19,6 @@ void release_cut(ShardClient& client, const BucketRoute& route, const List& list
 
 std::optional<Failure> check_list(const List& list);
 
-struct ShardPages {
-  PageCall request;  ///< Its limits and its pin are set for each shard.
-  const Cursor& cursor;
-  Instant deadline;
-};
-/// The response of each shard that has keys with the list's prefix, to its share of the list's
-/// limit.
-Task<std::vector<ShardResponse>> ask_shards(ShardClient& client, BucketRoute route,
-                                            const List& list, ShardPages pages);
-
 /// Reads the page at `cursor`, from its cut if it has one, and advances the cursor on success.
 Task<Outcome<Page>> read_page(ShardClient& client, BucketRoute route, const List& list,
                               Cursor& cursor, Instant deadline);

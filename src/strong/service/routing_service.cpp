@@ -184,6 +184,17 @@ class RoutingService final : public LoopService {
     return scan_index_rows(client_, std::move(target), std::move(scan));
   }
 
+  Task<Outcome<Reserved>> reserve(Target target, std::string prefix, Reserve request) override {
+    const Outcome<BucketRoute> route = client_.route(target.bucket);
+    if (!route) return failed<Reserved>(route.error());
+    if (auto failure = route->check_level("a reservation", Feature::reservations))
+      return failed<Reserved>(std::move(*failure));
+    // One leader decides for the keys of all shards, which takes one call and keeps their order.
+    return call<Reserved>({route->address(route->layout.shards_of(prefix).front()),
+                           encode_shard_request(std::move(request)), CallKind::read,
+                           target.deadline});
+  }
+
   Task<Outcome<std::vector<IndexProgress>>> index_progress(
       Target target, std::vector<std::uint64_t> indexes) override {
     return survey_indexes(client_, std::move(target), std::move(indexes));

@@ -1,10 +1,12 @@
 #include "strong/leader/index/index_page.hpp"
 
+#include "dynamodb/stored.hpp"
 #include "kv/model/index/query.hpp"
 #include "kv/model/index/query_plan.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/query_rows.hpp"
 #include "strong/leader/key_remover.hpp"
+#include "strong/leader/page_filler.hpp"
 #include "strong/leader/reverse_scan.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/index_rows.hpp"
@@ -46,6 +48,22 @@ Outcome<IndexStateRow> queryable_state(const Rows& rows, std::uint64_t id,
   return std::move(*state);
 }
 
+Failure inapplicable_query() {
+  return {FailureCode::bad_query, "the shard cannot apply the query to this index"};
+}
+
+KeyRow row_of_match(const KeyRow& row, std::string result) {
+  return {.etag = row.etag, .lease = row.lease, .value = SharedBytes(std::move(result))};
+}
+
+/// The receiver reports a value that is no item.
+KeyRow with_attributes(KeyRow row, const std::vector<std::string>& attributes) {
+  if (attributes.empty()) return row;
+  if (std::optional<std::string> part = dynamodb::project_stored(row.value.view(), attributes))
+    row.value = SharedBytes(*std::move(part));
+  return row;
+}
+
 class IndexWalk {
  public:
   struct Parts {
@@ -64,15 +82,14 @@ class IndexWalk {
     if (with_.request.reverse) std::ranges::reverse(ranges);
     for (kv::PositionRange& range : ranges) {
       range.intersect(bounds_);
-      for_each_row(range, with_.request.reverse, [this](ParsedIndexRow row, bool owned) {
+      for_each_row(range, with_.request.reverse, [this](const ParsedIndexRow& row, bool owned) {
         while (!oversized_.empty() && precedes(oversized_.back(), row)) visit_oversized();
-        visit(std::move(row), owned);
+        visit(row, owned);
         return true;
       });
     }
     while (!oversized_.empty()) visit_oversized();
     if (failure_) return std::move(*failure_);
-    page_.index = std::move(found_);
     return std::move(page_);
   }
 
@@ -111,7 +128,7 @@ class IndexWalk {
     kv::Outcome<kv::QueryBody> parsed = kv::parse_query(with_.wanted.query);
     const JsonSchema* const schema = with_.state.index->json();
     if (!parsed || schema == nullptr) {
-      failure_ = Failure{FailureCode::bad_query, "the shard cannot apply the query to this index"};
+      failure_ = inapplicable_query();
       return {};
     }
     query_ = *std::move(parsed);
@@ -154,9 +171,10 @@ class IndexWalk {
   }
 
   /// Its ETag is 0 if the key is absent, or cannot be read.
-  KeyRow read_key(std::string_view key) {
+  KeyRow read_key(std::string_view key, ByteSlice body = {}) {
     const std::string row_name = row_key(RowKind::key, key);
-    const auto stored = with_.rows.get(row_name, {.snapshot = with_.source.snapshot.get()});
+    const auto stored =
+        with_.rows.get(row_name, {.snapshot = with_.source.snapshot.get(), .body = body});
     if (!stored) failure_ = storage_failure(stored.error());
     const std::optional<SharedBytes> bytes = stored ? *stored : std::nullopt;
     if (!bytes) return {};
@@ -196,43 +214,48 @@ class IndexWalk {
                            *links);
   }
 
+  /// Whether the index row shows that its key is listed there, and the key's head shows its size.
+  bool is_outlined_by_head(const IndexEntry& entry) const {
+    if (!page_.outline || with_.state.recovered_era != 0) return false;
+    if (!plan_) return with_.request.attributes.empty();
+    return !query_.fields && !query_.aggregation && entry.detail.empty() &&
+           plan_->proves_match(
+               std::string_view(entry.position).substr(with_.wanted.partition.size()));
+  }
+
   /// Ends the page before `row` if it is full.
   bool admits(const ParsedIndexRow& row) {
     if (stopped()) return false;
-    const std::size_t bytes_max =
-        std::min<std::size_t>(with_.request.bytes_max, shard_page_bytes_max);
-    page_.more = visited_ > 0 && (page_.items.size() >= with_.request.items_max ||
-                                  bytes_ >= bytes_max || visited_ >= shard_page_visited_max);
+    page_.more = filler_.full() || visited_ >= shard_page_visited_max;
     if (page_.more) found_.next = kv::end_before(row.entry.position, with_.request.reverse);
     visited_ += index_row_cost + row.entry.position.size();
     return !page_.more;
   }
 
-  void visit(ParsedIndexRow row, bool owned) {
-    if (admits(row) && owned && may_list(row.entry)) examine(std::move(row));
+  void visit(const ParsedIndexRow& row, bool owned) {
+    if (admits(row) && owned && may_list(row.entry)) examine(row, is_outlined_by_head(row.entry));
   }
 
   void visit_oversized() {
-    if (admits(oversized_.back())) examine(std::move(oversized_.back()));
+    if (admits(oversized_.back())) examine(oversized_.back(), false);
     oversized_.pop_back();
   }
 
-  void examine(ParsedIndexRow at) {
+  void examine(const ParsedIndexRow& at, bool by_head) {
     const auto known = listed_elsewhere_.find(at.key());
     if (known != listed_elsewhere_.end() && known->second != at.entry.position) return;
-    KeyRow row = read_key(at.key());
+    KeyRow row = read_key(at.key(), by_head ? no_bytes : ByteSlice());
     ++found_.examined;
-    if (row.etag == 0 || !is_listed_at(at, row)) return;
+    const std::size_t size = row.value_size();
+    const bool unread = row.value.size() < size;
+    if (row.etag == 0 || (!unread && !is_listed_at(at, row))) return;
     if (is_overdue(row.expires, with_.source.arrived)) failure_ = overdue_key();
-    const std::size_t size = row.value.size();
-    row.partial_size = 0;
-    if (plan_)
-      row = {.etag = row.etag, .lease = row.lease, .value = SharedBytes(result_of_match())};
-    bytes_ += listed_item_overhead + at.key_size + at.entry.position.size() +
-              row.content_type.size() + row.meta.size() + row.value.size();
-    page_.items.push_back(
-        {std::string(at.key()), value_of(std::move(row), with_.source.time), size});
-    found_.positions.push_back(std::move(at.entry.position));
+    if (!unread) {
+      row.partial_size = 0;
+      row = plan_ ? row_of_match(row, result_of_match())
+                  : with_attributes(std::move(row), with_.request.attributes);
+    }
+    filler_.add(at.key(), std::move(row), size, at.entry.position);
   }
 
   std::string result_of_match() {
@@ -252,9 +275,10 @@ class IndexWalk {
   // not read for each element. shard_page_visited_max bounds it.
   std::map<std::string, std::string, std::less<>> listed_elsewhere_;
   JsonTree document_;
-  std::size_t bytes_ = 0, visited_ = 0;
-  Page page_;
-  PagePositions found_;
+  std::size_t visited_ = 0;
+  PageFiller filler_{with_.request, with_.source.time};
+  Page& page_ = filler_.page();
+  PagePositions& found_ = *page_.index;
   std::optional<Failure> failure_;
 };
 
@@ -265,6 +289,19 @@ Outcome<Page> scan_index_page(const Rows& rows, const PageCall& request, const I
   const Outcome<IndexStateRow> state = queryable_state(rows, wanted.index, source);
   if (!state) return state.error();
   return IndexWalk({rows, request, wanted, source, *state}).run();
+}
+
+Outcome<RowProjection> projection_of(const PageCall& request) {
+  if (!request.index || request.index->query.empty())
+    return RowProjection(
+        [&request](KeyRow row) { return with_attributes(std::move(row), request.attributes); });
+  kv::Outcome<kv::QueryBody> parsed = kv::parse_query(request.index->query);
+  if (!parsed || parsed->aggregation) return inapplicable_query();
+  return RowProjection([query = *std::move(parsed)](const KeyRow& row) -> std::optional<KeyRow> {
+    JsonTree document;
+    if (!document.parse_object(row.value.view())) return std::nullopt;
+    return row_of_match(row, query.shown_part(document));
+  });
 }
 
 }  // namespace ouro::strong

@@ -1,0 +1,34 @@
+// How much of a page each shard is asked for, and what an item counts toward it. Pure.
+#pragma once
+
+#include "strong/model/messages.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <cstddef>
+
+namespace ouro::strong {
+
+/// An outline contains the values up to this size, which are not worth a second round.
+constexpr std::size_t outlined_value_size_max = 256;
+
+/// The items to ask of a shard that is expected to have `mean` of a page's. Hashing gives that
+/// number a Poisson distribution, so this adds three standard deviations, and one item that shows
+/// where the shard's part ends.
+inline std::size_t share_with_margin(double mean) {
+  return static_cast<std::size_t>(std::lround(mean + 3 * std::sqrt(mean))) + 1;
+}
+
+/// What an item counts toward PageCall::bytes_max. `withheld`: see PageOutline.
+inline std::size_t page_weight(const PageCall& call, const Listed& item, std::size_t withheld) {
+  constexpr std::size_t overhead = 64;
+  // A projection is made from the whole value, which must be read.
+  constexpr std::size_t read_bytes_per_weight = 16;
+  const Value& value = item.value;
+  const std::size_t sent = overhead + item.key.size() + value.content_type.size() +
+                           value.meta.size() + value.bytes.size() + withheld;
+  if (call.attributes.empty()) return sent;
+  return std::max<std::size_t>(sent, item.size / read_bytes_per_weight);
+}
+
+}  // namespace ouro::strong

@@ -527,6 +527,7 @@ paths:
       summary: Patch or delete the first keys that match a query
       description: |
         For strong buckets. Each key is changed atomically, and only if it still matches. An error response means that nothing was changed.
+        Keys that a concurrent update is about to change are tried last.
         Takes no Idempotency-Key, because a retry could pick other keys. Needs the verbs of the query, and write or delete on the same keys.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       requestBody:

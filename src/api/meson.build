@@ -136,6 +136,7 @@ api_units = {
     'monitoring/documents/index_builds.cpp',
     'monitoring/documents/index_routes.cpp',
     'strong/shard_query.cpp',
+    'strong/update_candidates.cpp',
     'strong/update_json.cpp',
     'strong/update_route.cpp',
     'monitoring/metrics/usage_metrics.cpp',

@@ -53,7 +53,15 @@ class LiteralService final : public strong::RefusingService {
     if (query.cursor.size() + 1 < candidates.size()) page.cursor = query.cursor + "+";
     co_return page;
   }
+  Task<Outcome<strong::Reserved>> reserve(Target, std::string, strong::Reserve request) override {
+    reservations.push_back(std::move(request));
+    if (reservations.size() > grants.size()) co_return strong::Failure();
+    const strong::Reserved reserved{grants[reservations.size() - 1]};
+    co_return reserved;
+  }
 
+  std::vector<strong::Reserve> reservations;
+  std::vector<std::vector<std::uint32_t>> grants;  ///< Further reservations fail.
   std::vector<strong::List> asked;
   std::vector<Outcome<strong::Listing>> pages;
   Batches batches;
@@ -174,6 +182,28 @@ TEST_CASE("an update skips keys that no longer match, and changes none twice") {
   CHECK(strong.service.tried == "abc");
   CHECK(response.body.view().starts_with(R"({"items":[{"key":"b",)"));
   CHECK(response.body.view().ends_with("\"unknown\":[],\"more\":true}\n"));
+}
+
+TEST_CASE("an update tries reserved keys last, and reports more unless it has tried them") {
+  StrongBench strong;
+  strong.service.candidates = {"abc"};
+  strong.service.grants = {{1, 2}, {2}};
+  const strong::TxnResult lost{false};
+  strong.service.outcomes = {patched(), patched(), patched(), lost, lost};
+  CHECK(strong.update().body.view().ends_with("\"more\":true}\n"));
+  CHECK(strong.service.tried == "bc");
+  CHECK(strong.update().body.view().ends_with("\"more\":false}\n"));
+  CHECK(strong.service.tried == "bccab");
+}
+
+TEST_CASE("an update that fails releases its reservations") {
+  StrongBench strong;
+  strong.service.candidates = {"abc"};
+  strong.service.grants = {{0, 2}};
+  strong.service.outcomes = {strong::Failure{FailureCode::unique_violation, "why"}};
+  CHECK(strong.update().status == 409);
+  const std::vector<std::uint64_t>& proposed = strong.service.reservations.at(0).candidates;
+  CHECK(strong.service.reservations.at(1).released == std::vector{proposed.at(0), proposed.at(2)});
 }
 
 TEST_CASE("an update ends at a failure, which is its response only if it has changed nothing") {

@@ -2,6 +2,7 @@
 //
 // The query only proposes candidates. Each is changed by a transaction of its own, which tests the
 // conditions again, so concurrent updates never both take a key that the first makes mismatch.
+// Reservations make them try different keys first.
 #include "api/data/shard_query.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/json_body.hpp"
@@ -9,6 +10,7 @@
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
 #include "api/strong/strong_call.hpp"
+#include "api/strong/update_candidates.hpp"
 #include "api/strong/update_json.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -21,6 +23,11 @@ namespace {
 
 /// Candidates that a page has beyond the limit, for those that concurrent updates take first.
 constexpr std::size_t spare_candidates = 16;
+/// Further pages grow up to this size. An update also skips no more candidates than this.
+constexpr std::size_t candidate_page_max = 1024;
+/// So few that they are changed before their reservations lapse.
+constexpr std::size_t reserved_together_max = 8;
+constexpr Duration reservation_timeout = std::chrono::milliseconds(500);
 
 /// One request. Borrows its call.
 class UpdateRun {
@@ -30,6 +37,7 @@ class UpdateRun {
         target_(std::move(target)),
         request_(std::move(request)),
         index_(call.services, call.name),
+        query_{call.name.key, request_.candidates, request_.limit + spare_candidates},
         last_start_(target_.deadline - (target_.deadline - call.request.received) / 3) {}
 
   std::optional<Problem> authorize() const {
@@ -40,22 +48,23 @@ class UpdateRun {
   }
 
   Task<UpdateResult> run() {
-    strong::IndexQuery query{call_.name.key, request_.candidates,
-                             request_.limit + spare_candidates};
-    do {
-      const OperationTimer timer(call_.services);
-      Checked<kv::QueryPage> page = co_await index_.read(query, target_.deadline);
-      timer.record(kv::Operation::scan, {target_.bucket, ""}, operation_status(page));
-      if (!page) {
-        result_.stopped = page.error();
-        break;
+    co_await read_candidates();
+    while (may_continue() && (has_pages() || !candidates_.empty())) {
+      if (candidates_.has_ready()) {
+        co_await change(candidates_.next_key());
+        if (!has_failed()) candidates_.pop();
+      } else if (candidates_.open() > 0) {
+        co_await reserve_candidates();
+      } else if (has_pages() && candidates_.skipped() < candidate_page_max) {
+        co_await read_candidates();
+      } else {
+        candidates_.admit_skipped();  // they may still match after the other updates
       }
-      std::size_t tried = 0;
-      for (; tried < page->items.size() && may_continue(); ++tried)
-        co_await change(std::move(page->items[tried].key));
-      query.cursor = std::move(page->cursor);
-      result_.more = has_failed() || tried < page->items.size() || !query.cursor.empty();
-    } while (result_.more && may_continue());
+    }
+    result_.more = has_failed() || has_pages() || !candidates_.empty();
+    strong::Reserve release{.released = candidates_.unused()};
+    // Reservations lapse by themselves if this fails.
+    if (!release.released.empty()) static_cast<void>(co_await reserve(std::move(release)));
     co_return std::move(result_);
   }
 
@@ -66,6 +75,44 @@ class UpdateRun {
   bool may_continue() const {
     return !has_failed() && result_.items.size() < request_.limit &&
            bytes_ < kv::query_page_bytes_max && call_.services.clock.now() < last_start_;
+  }
+
+  bool has_pages() const { return !query_.cursor.empty(); }
+
+  Task<void> read_candidates() {
+    const OperationTimer timer(call_.services);
+    Checked<kv::QueryPage> page = co_await index_.read(query_, target_.deadline);
+    timer.record(kv::Operation::scan, {target_.bucket, ""}, operation_status(page));
+    if (!page) {
+      result_.stopped = page.error();
+      co_return;
+    }
+    candidates_.add(std::move(page->items));
+    query_.cursor = std::move(page->cursor);
+    query_.limit = std::min(4 * query_.limit, candidate_page_max);
+  }
+
+  Task<strong::Outcome<strong::Reserved>> reserve(strong::Reserve request) const {
+    const Instant now = call_.services.clock.now();
+    const Duration time = std::min<Duration>((target_.deadline - now) / 4, reservation_timeout);
+    return call_.services.strong->reserve({target_.bucket, now + time},
+                                          index_.key_prefix(request_.candidates->prefix),
+                                          std::move(request));
+  }
+
+  Task<void> reserve_candidates() {
+    const std::size_t wanted = request_.limit - result_.items.size();
+    // An update that needs all matches has no choice to make.
+    if (has_pages() || candidates_.open() > wanted) {
+      const std::size_t count = std::min(wanted, reserved_together_max);
+      strong::Reserve proposal = candidates_.proposal(count);
+      const strong::Outcome<strong::Reserved> reserved = co_await reserve(std::move(proposal));
+      if (reserved) {
+        candidates_.accept(*reserved, count);
+        co_return;
+      }
+    }
+    candidates_.admit_open();
   }
 
   /// Its get follows the patch, or precedes the delete.
@@ -112,7 +159,9 @@ class UpdateRun {
   const strong::Target target_;
   const UpdateRequest request_;
   const ShardQuery index_;
+  strong::IndexQuery query_;  // of the next page
   const Instant last_start_;  // a write that began just before the deadline would end as unknown
+  UpdateCandidates candidates_;
   UpdateResult result_;
   std::size_t bytes_ = 0;  // of its documents
 };

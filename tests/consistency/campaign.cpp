@@ -24,6 +24,7 @@ std::unique_ptr<Workload> make_workload(const std::string& name, RestClient& cli
   if (name == "indexes") return make_index_workload(client);
   if (name == "unique") return make_unique_workload(client);
   if (name == "jobs") return make_job_workload(client);
+  if (name == "pages") return make_page_workload(client);
   if (name == "residents") return make_resident_workload(client, 400);
   // A split needs several batches for them.
   if (name == "large residents") return make_resident_workload(client, 20'000);

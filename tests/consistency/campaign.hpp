@@ -19,8 +19,8 @@ class Workload;
 struct CampaignOptions {
   std::string bucket = "strong";  ///< Must not have keys.
   unsigned shards = 4;
-  /// Also "leases", "ranges", "ttl", "documents", "indexes", "unique", "jobs", "residents" and
-  /// "large residents"; and "unfenced", the lock workload without fencing, which loses updates.
+  /// Also "leases", "ranges", "ttl", "documents", "indexes", "unique", "jobs", "pages", "residents"
+  /// and "large residents"; and "unfenced", the lock workload without fencing, which loses updates.
   std::vector<std::string> workloads{"register", "append", "bank", "cycle", "locks", "watch"};
   unsigned clients = 3;                                  ///< Of each workload.
   Duration think_time = std::chrono::milliseconds(300);  ///< The longest pause between two steps.

@@ -2,8 +2,11 @@
 // to the job, so a second claim shows even if its response was lost.
 #include "tests/consistency/rotating_index.hpp"
 
+#include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <set>
+#include <vector>
 
 namespace ouro::consistency {
 namespace {
@@ -76,6 +79,7 @@ class JobWorkload final : public Workload {
       body["delete"] = true;
     else
       body["patch"] = {{"state", "claimed"}, {"marks", {{mark, true}}}};
+    const std::set<std::string> earlier = submitted_;
     const RestResponse response =
         co_await client_.send(client_.request("POST", "update", index_.path(), body.dump()));
     if (response.outcome == Outcome::unknown) {
@@ -95,7 +99,21 @@ class JobWorkload final : public Workload {
     for (const Json& key : unknown) named.insert(key.get<std::string>());
     if (deletes) deletes_in_doubt_ += unknown.size();
     drained_ = unknown.empty() && !result.at("more").get<bool>();
+    if (drained_) co_await check_drained(earlier);
     co_return true;
+  }
+
+  /// `earlier` were submitted before an update that has reported no more matches.
+  Task<void> check_drained(const std::set<std::string>& earlier) {
+    const auto is_open = [this](const std::string& key) { return !winners_.contains(key); };
+    std::vector<std::string> open;
+    std::ranges::copy_if(earlier, std::back_inserter(open), is_open);
+    if (open.empty()) co_return;
+    const std::string key = open[client_.random().below(open.size())];
+    const RestResponse job = co_await client_.send(client_.request("GET", "kv", "/" + key));
+    if (job.status == 200)
+      client_.expect(Json::parse(job.body).at("state") != "waiting",
+                     "an update without more matches has skipped none", key);
   }
 
   RestClient& client_;

@@ -108,6 +108,7 @@ std::unique_ptr<Workload> make_document_workload(RestClient& client);
 std::unique_ptr<Workload> make_index_workload(RestClient& client);
 std::unique_ptr<Workload> make_unique_workload(RestClient& client);
 std::unique_ptr<Workload> make_job_workload(RestClient& client);
+std::unique_ptr<Workload> make_page_workload(RestClient& client);
 std::unique_ptr<Workload> make_resident_workload(RestClient& client, std::size_t value_bytes);
 
 }  // namespace ouro::consistency

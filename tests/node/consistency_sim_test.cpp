@@ -122,8 +122,10 @@ Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenario, Out
   while (scenario.changing && work.workloads.size() > 5)
     work.workloads.erase(work.workloads.begin() +
                          static_cast<std::ptrdiff_t>(random.below(work.workloads.size())));
-  const bool has_indexes =
-      scenario.runs("indexes") || scenario.runs("unique") || scenario.runs("jobs");
+  const bool has_indexes = scenario.runs("indexes") || scenario.runs("unique") ||
+                           scenario.runs("jobs") || scenario.runs("pages");
+  // The pages of fewer shards have no outlines.
+  if (scenario.runs("pages") && !scenario.changing) work.shards = std::max(work.shards, 8U);
   scenario.begins_at_level_2 = random.one_in(5) && !has_indexes && !work.has_tables();
   if (!scenario.changing && !scenario.has_outage) {
     scenario.phase = draw_phase(scenario, random);
@@ -460,6 +462,14 @@ TEST_CASE("no two workers claim one job under faults", "[strong-sim][strong-jobs
   run_alone("jobs", {10, {"a job is claimed once", "an update reports all that it changed"}});
 }
 
+TEST_CASE("pages in several rounds are current and complete under faults",
+          "[strong-sim][strong-pages]") {
+  run_alone("pages",
+            {6,
+             {"a list reads one snapshot of a shard", "a query reads one snapshot of a shard",
+              "a page has every acknowledged write"}});
+}
+
 TEST_CASE("DynamoDB tables stay exact under faults, growth and an SDK's retries",
           "[strong-sim][strong-tables]") {
   const CampaignOptions work{.workloads = {"table-counters", "table-indexes", "table-lifecycle"}};
@@ -474,8 +484,8 @@ TEST_CASE("DynamoDB tables stay exact under faults, growth and an SDK's retries"
 TEST_CASE("strong buckets keep every guarantee through topology changes",
           "[strong-sim][strong-mixed]") {
   CampaignOptions work;
-  work.workloads.insert(work.workloads.end(),
-                        {"leases", "ranges", "ttl", "documents", "indexes", "unique", "jobs"});
+  work.workloads.insert(work.workloads.end(), {"leases", "ranges", "ttl", "documents", "indexes",
+                                               "unique", "jobs", "pages"});
   work.clients = 2;
   run_seeds(work, Topology::changing);
 }

@@ -48,7 +48,7 @@ class Demo:
     """A running demo. Clients use the first region, which is the only one without --regions."""
 
     def __init__(self, directory: str, members: list[dict[str, Any]], options: argparse.Namespace) -> None:
-        self.directory, self.options = directory, options
+        self.directory, self.members, self.options = directory, members, options
         self.near = [member["http"].removeprefix("http://") for member in members if member.get("region") != "us"]
         self.far = [member["http"].removeprefix("http://") for member in members if member.get("region") == "us"]
 

@@ -225,6 +225,84 @@ TEST_CASE("generated keys keep equal rows and different files apart, and are rep
   CHECK(first == key("a;b\r\n1;2\r\n", 0));
 }
 
+TEST_CASE("generated keys find the header below titles and notes") {
+  ImportOptions options = into("b");
+  options.generate_keys = true;
+  const std::string table = "Port,Country,Ships\nFaro,PT,120\nOslo,NO,340\n";
+  for (const bool typed : {false, true}) {
+    if (typed) options.column_types = {{"Ships", ColumnType::number}};
+    for (const char delimiter : {'\0', ','}) {
+      options.delimiter = delimiter;
+      for (const char* const above :
+           {"Ports\n", "Ports,,\n,,\n", "Source,Office,\n\nUpdated,2026,\n\n",
+            "a,b\nc,d\ne,f\ng,h\ni,j\nk,l\n", "# Ports, ships; all\n"}) {
+        const Parsed parsed = parse(above + table, options);
+        CAPTURE(typed, delimiter, above, parsed.error);
+        CHECK(parsed.records.size() == 2);
+        CHECK(parsed.pairs == parse(table, options).pairs);
+      }
+    }
+  }
+}
+
+TEST_CASE("a header that shapes do not reveal needs its line number") {
+  ImportOptions options = into("b");
+  options.generate_keys = true;
+  for (const char* const malformed : {"a,b\nx,1,5\ny,2,5\n", "a,b\nx,y,z\nx,y,z\n\np,q\nr,s\n"})
+    check_contains(parse(malformed, options).error, "line 2: column 3");
+  const std::string text = "Source,Office\n\nPort,Country\nFaro,PT\n";
+  check_contains(parse(text, options).warnings, "--header-line");
+  options.header_line = 3;
+  check_contains(parse(text, options).pairs, R"({"Port":"Faro","Country":"PT"})");
+  options.header_line = 9;
+  check_contains(parse(text, options).error, "the file ends before");
+}
+
+TEST_CASE("number columns take the forms of spreadsheets") {
+  for (const auto& [cell, expected] : Cases{{"1260,19", "1260.19"},
+                                            {"1,260.19", "1260.19"},
+                                            {"1.260,10", "1260.10"},
+                                            {"\u22121500", "-1500"},
+                                            {"1\u00a0260,5", "1260.5"},
+                                            {"1'260.5", "1260.5"},
+                                            {"1,260,000", "1260000"},
+                                            {"12,34,567", "1234567"},
+                                            {"0,125", "0.125"},
+                                            {"1.260", "1.260"},
+                                            {"(15)", "-15"},
+                                            {"15-", "-15"},
+                                            {"1,5E+03", "1.5E+03"},
+                                            {"+007", "7"}}) {
+    const Result<std::string> number = NumberReader('\0').read(cell);
+    CHECK((number ? *number : number.error().message) == expected);
+  }
+  for (const char* const cell :
+       {"-", "()", "(-1)", "+-1", "1,2,3", "1.10.200", "12 34", "1,", "e5", "5%", "1,234 567"}) {
+    CAPTURE(cell);
+    CHECK(!NumberReader('\0').read(cell));
+  }
+}
+
+TEST_CASE("an ambiguous number needs a decimal separator") {
+  ImportOptions options = into("b");
+  options.key_field = "id";
+  options.column_types = {{"n", ColumnType::number}};
+  for (const char* const rows : {"a;1,260\n", "a;1.260\nb;2,5\n", "a;2,5\nb;1.260\n"})
+    check_contains(parse("id;n\n"s + rows, options).error, "--decimal-separator");
+  const std::string table = "id;n\na;1,260\nb;1.260\n";
+  options.decimal_separator = '.';
+  CHECK(parse(table, options).pairs == R"(a={"id":"a","n":1260};b={"id":"b","n":1.260};)");
+  options.decimal_separator = ',';
+  CHECK(parse(table, options).pairs == R"(a={"id":"a","n":1.260};b={"id":"b","n":1260};)");
+  check_contains(parse("id;n\na;1.5\n", options).error, "such as -1234,5");
+}
+
+TEST_CASE("an export of DynamoDB tables is recognized by its keys") {
+  check_contains(parse(R"({"key":"orders/482c8948:3:ann/1","value":"{}"})").warnings,
+                 "cannot recreate tables");
+  CHECK(parse(R"({"key":"log/20260101:12:30/a","value":"{}"})").warnings.empty());
+}
+
 TEST_CASE("columns are strings unless they are given a type") {
   ImportOptions options = into("b");
   options.key_field = "id";
@@ -239,8 +317,8 @@ TEST_CASE("columns are strings unless they are given a type") {
         R"(1={"id":"1","Lat":60.10,"zip":"01","open":true,"tags":[1]};)"
         R"(2={"id":"2","Lat":null,"zip":"12","open":false,"tags":null};)");
   check_contains(parse(table + "3,-.5,,,\n", options).pairs, R"("Lat":-0.5)");
-  check_contains(parse(table + "3,\"1,5\",,,\n", options).error,
-                 R"(line 4: column "Lat" is "1,5")");
+  check_contains(parse(table + "3,\"1,500\",,,\n", options).error,
+                 R"(line 4: column "Lat" is "1,500")");
   check_contains(parse("id,a\n", options).error, R"(no column "lat")");
   check_contains(parse(table + "3,1,x\n", options).pairs, R"(3={"id":"3","Lat":1,"zip":"x"};)");
   check_contains(parse(table + "3,1\n", options).error, R"(ends before column "zip")");

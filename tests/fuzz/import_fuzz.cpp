@@ -42,6 +42,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if ((data[0] & 1) == 0) options.bucket = "b";
   if ((data[0] & 2) != 0) options.key_field = "id";
   if ((data[0] & 4) != 0) options.value_field = "name";
+  options.generate_keys = (data[0] & 0x82) == 0x80;
+  if ((data[0] & 0x40) != 0 && options.stores_whole_records())
+    options.column_types = {{"n", ColumnType::number}};
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   const std::string whole = operations_of(bytes, size, options);
   const std::string pieces = operations_of(bytes, 1 + (data[0] >> 3), options);

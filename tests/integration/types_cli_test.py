@@ -218,7 +218,27 @@ class OneNode(Commands):
         self.assertEqual([line["member"] for line in lines if line["expires"]], ["b"])
         self.assertFalse(any("value" in line for line in lines))
 
-    def test_typed_lines_need_a_bucket_of_their_type(self):
+    def test_documents_and_counters_move_to_plain_buckets_and_back(self):
+        self.run_command("bucket", "set", "moved-strong", "conflict=strong", "shards=1")
+        for kind, value, content_type in (("document", '{"n":1.10}', "application/json"),
+                                          ("counter", "-7", "text/plain")):
+            line = lines_of([{"bucket": "gone", "key": "k", "type": kind, "value": value}])
+            for target in ("moved-strong", "moved-default"):
+                errors = self.errors("import", "-", "--bucket", target, stdin=line)
+                self.assertEqual("plain values" in errors, target == "moved-default")
+                exported = self.output("export", target)
+                self.assertEqual(json.loads(exported)["content_type"], content_type)
+                back = self.bucket(f"{target}-{kind}", kind)
+                self.run_command("import", "-", "--bucket", back, stdin=exported.encode())
+                self.assertEqual(self.output("get", back, "k").strip(), value)
+
+    def test_a_bucket_of_tables_takes_no_import(self):
+        self.run_command("bucket", "set", "tables", "conflict=strong", "type=dynamodb", "shards=1")
+        for flags in ([], ["--dry-run"]):
+            errors = self.errors("import", "-", "--bucket", "tables", *flags, stdin=b"key,value\na,1\n", expect=FAILED)
+            self.assertIn("holds DynamoDB tables", errors)
+
+    def test_typed_lines_do_not_create_their_own_bucket_without_its_type(self):
         self.run_command("put", "untyped", "k", "kept")
         lines = lines_of([{"bucket": "untyped", "key": "k", "type": "counter", "value": "1"}] * 3)
         for flags in ([], ["--dry-run"]):

@@ -18,7 +18,7 @@ namespace {
 struct ImportArguments {
   Reach reach;
   ImportOptions options;
-  std::string file, format, delimiter, utc_offset, records;
+  std::string file, format, delimiter, utc_offset, records, decimal_separator;
   std::vector<std::string> column_types;
   bool dry_run = false;
 };
@@ -44,6 +44,11 @@ Result<ImportOptions> import_options(const ImportArguments& arguments) {
     Result<TypedColumn> column = parse_typed_column(text);
     if (!column) return column.error();
     options.column_types.push_back(*std::move(column));
+  }
+  if (!arguments.decimal_separator.empty()) {
+    if (options.column_types.empty())
+      return misuse("--decimal-separator needs --column-type NAME=number");
+    options.decimal_separator = arguments.decimal_separator == "comma" ? ',' : '.';
   }
   if (!arguments.records.empty()) options.records_path = kv::split_path(arguments.records);
   const std::string& delimiter = arguments.delimiter;
@@ -130,6 +135,14 @@ void add_import(CLI::App& app, Chosen& chosen) {
                   "Store a column as number, boolean, json or string; may be repeated")
       ->type_name("NAME=TYPE")
       ->allow_extra_args(false);
+  command
+      .add_option("--decimal-separator", arguments->decimal_separator,
+                  "Decimal separator of number columns; by default it is detected")
+      ->check(CLI::IsMember({"point", "comma"}));
+  command
+      .add_option("--header-line", options.header_line,
+                  "Line number of a table's header; by default it is detected")
+      ->check(CLI::Range(1, 1'000'000));
   command.add_option("--delimiter", arguments->delimiter,
                      "Column delimiter: a character or tab; by default it is detected");
   command.add_option("--encoding", options.encoding,

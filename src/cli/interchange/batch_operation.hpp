@@ -47,6 +47,7 @@ struct BucketLimits {
   bool keeps_siblings = true;
   bool require_context = false;
   std::string type{};  ///< Empty if the properties could not be read.
+  bool configured = false;
 };
 
 bool is_bucket_name(std::string_view name);

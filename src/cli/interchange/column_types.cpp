@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <array>
 #include <initializer_list>
-#include <optional>
 
 namespace ouro::cli {
 namespace {
@@ -19,18 +18,6 @@ bool is_any_word(std::string_view text, std::initializer_list<std::string_view> 
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
   return std::ranges::any_of(
       words, [&](std::string_view word) { return std::ranges::equal(text, word, {}, lower); });
-}
-
-/// Also takes the spellings +5, .5 and 05, which JSON lacks.
-Result<std::string> number_as_json(std::string_view text) {
-  if (looks_numeric(text)) return std::string(text);
-  std::string spelled = text.starts_with('-') ? "-" : "";
-  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
-  if (text.starts_with('.')) spelled += '0';
-  const std::optional<Decimal> number = Decimal::parse(spelled.append(text));
-  if (number && !text.starts_with('-')) return number->text();
-  return Error{ErrorCode::invalid_argument,
-               "a number such as -1234.5, with a decimal point and without separators or units"};
 }
 
 }  // namespace
@@ -55,7 +42,7 @@ bool looks_numeric(std::string_view cell) {
   return Decimal::parse(text) && JsonTree().parse(text);
 }
 
-Result<std::string> cell_as_json(std::string_view cell, ColumnType type) {
+Result<std::string> cell_as_json(std::string_view cell, ColumnType type, NumberReader& numbers) {
   if (type == ColumnType::string) {
     std::string json;
     api::put_json_text(json, cell);
@@ -63,7 +50,7 @@ Result<std::string> cell_as_json(std::string_view cell, ColumnType type) {
   }
   if (is_missing_cell(cell)) return std::string("null");
   const std::string_view text = api::trimmed(cell);
-  if (type == ColumnType::number) return number_as_json(text);
+  if (type == ColumnType::number) return numbers.read(text);
   if (type == ColumnType::boolean) {
     if (is_any_word(text, {"true", "t", "yes", "y", "1"})) return std::string("true");
     if (is_any_word(text, {"false", "f", "no", "n", "0"})) return std::string("false");

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "cli/interchange/number_reader.hpp"
 
 #include <cstdint>
 #include <string>
@@ -27,6 +28,6 @@ bool looks_numeric(std::string_view cell);
 
 /// The JSON text of a cell. Numbers keep their digits. A missing value is null, except in a column
 /// of strings. The error's message says what was expected.
-Result<std::string> cell_as_json(std::string_view cell, ColumnType type);
+Result<std::string> cell_as_json(std::string_view cell, ColumnType type, NumberReader& numbers);
 
 }  // namespace ouro::cli

@@ -8,8 +8,7 @@
 
 namespace ouro::cli {
 
-/// Finds the header row, which is the first that names the key and value columns, and with it the
-/// delimiter. Fails if there is none among the first lines. `options` must outlive the reader.
+/// Fails if the table has no header row. `options` must outlive the reader.
 Result<std::unique_ptr<RecordReader>> csv_records(TextInput input, const ImportOptions& options);
 
 }  // namespace ouro::cli

@@ -48,6 +48,7 @@ const BucketLimits& Importer::limits_of(const std::string& bucket) {
   limits.keeps_siblings = properties->value("conflict", "siblings") == "siblings";
   limits.require_context = properties->value("require_context", false);
   limits.type = properties->value("type", "value");
+  limits.configured = properties->value("configured", false);
   if (limits.type != "value") limits.keeps_siblings = false;
   return limits;
 }
@@ -98,6 +99,10 @@ bool Importer::add(ImportRecord record) {
     return true;
   }
   BucketLimits limits = limits_of(record.bucket);
+  // If the export's own bucket has no properties here, its type was probably forgotten.
+  if (limits.type == "value" && (limits.configured || record.bucket_chosen) &&
+      convert_to_plain_value(record))
+    converted_ = converted_ || !limits.configured;
   if (!check_type(record, limits)) return false;
   if (limits.type.empty()) limits.type = record.type;
   if (!limits.keeps_siblings && record.values.size() > 1) {
@@ -133,7 +138,9 @@ void Importer::note_if_repeated(const ImportRecord& record) {
 }
 
 bool Importer::check_type(const ImportRecord& record, const BucketLimits& limits) {
-  if (record.type.empty() || record.type == limits.type || (dry_run_ && limits.type.empty()))
+  const bool has_tables = limits.type == "dynamodb";
+  if (!has_tables &&
+      (record.type.empty() || record.type == limits.type || (dry_run_ && limits.type.empty())))
     return true;
   if (!flush()) return false;
   if (limits.type.empty()) {
@@ -145,11 +152,16 @@ bool Importer::check_type(const ImportRecord& record, const BucketLimits& limits
                     record.line, record.bucket));
     return false;
   }
-  say_error(
-      fmt::format("line {} has type {}, but bucket \"{}\" has type {}; the import stopped there",
-                  record.line, record.type, record.bucket, limits.type),
-      "choose another bucket with --bucket, or set the type while this one is empty: " +
-          set_type_command(record.bucket, record.type));
+  if (has_tables)
+    say_error(fmt::format("line {}: cannot import into bucket \"{}\", which holds DynamoDB tables",
+                          record.line, record.bucket),
+              "write items through the DynamoDB API, or copy tables with ouro backup");
+  else
+    say_error(
+        fmt::format("line {} has type {}, but bucket \"{}\" has type {}; the import stopped there",
+                    record.line, record.type, record.bucket, limits.type),
+        "choose another bucket with --bucket, or set the type while this one is empty: " +
+            set_type_command(record.bucket, record.type));
   failure_code_ = std::max<int>(failure_code_, failed);
   return false;
 }
@@ -376,6 +388,8 @@ std::string Importer::summary() const {
         "\nwarning: {} repeated a key, first {} on line {}; only the last record of a key is kept",
         with_noun(repeated_, "record"), escaped(quoted_excerpt(first_repeated_.key)),
         first_repeated_.line);
+  if (converted_)
+    text += "\nwarning: the bucket has no type, so documents and counters become plain values";
   if (flattened_ > 0)
     text += fmt::format(
         "\nwarning: the bucket does not keep siblings, so only the newest value of {} key{} is "

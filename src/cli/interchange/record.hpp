@@ -38,6 +38,7 @@ struct ImportRecord {
   bool leased = false;              ///< The key was attached to a lease of a strong bucket.
   /// "document", "counter" or "set"; empty if the record names none. A set's value is one member.
   std::string type{};
+  bool bucket_chosen = false;  ///< The bucket comes from the options, and not from the input.
 };
 
 enum class ImportFormat : std::uint8_t { detect, json, csv, consul, etcd };
@@ -56,10 +57,16 @@ struct ImportOptions {
   bool generate_keys = false;               ///< In place of `key_field`.
   std::vector<std::string> records_path{};  ///< The names that lead to the array of records.
   std::vector<TypedColumn> column_types{};
+  char decimal_separator = '\0';  ///< Of number columns. NUL: detect it.
+  std::uint64_t header_line = 0;  ///< Of CSV, from 1. 0: detect it.
 
   /// Whether records have fields of their own, and not those of an export.
   bool names_fields() const { return generate_keys || !key_field.empty() || !value_field.empty(); }
   bool stores_whole_records() const { return names_fields() && value_field.empty(); }
+  /// Whether only the shape of a table tells its header from the lines above it.
+  bool guesses_header() const {
+    return generate_keys && value_field.empty() && column_types.empty() && header_line == 0;
+  }
 };
 
 /// Reads the records of one input in order, holding one in memory at a time.

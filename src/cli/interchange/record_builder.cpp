@@ -77,6 +77,20 @@ std::string named_bucket_type(const InputObject& object) {
   return names_one ? field->text : "";
 }
 
+/// Whether the key is TABLE/HASH:LENGTH:PARTITION/SORT. Nothing else marks an exported DynamoDB
+/// item.
+bool has_form_of_item_key(std::string_view key) {
+  constexpr std::size_t hash_size = 8;
+  key.remove_prefix(key.find('/') + 1);
+  if (key.find_first_not_of("0123456789abcdef") != hash_size || key[hash_size] != ':') return false;
+  key.remove_prefix(hash_size + 1);
+  const std::size_t colon = key.find(':');
+  const auto length = parse_integer<std::uint32_t>(key.substr(0, colon));
+  if (colon == key.npos || !length) return false;
+  key.remove_prefix(colon + 1);
+  return *length < key.size() && key[*length] == '/';
+}
+
 Status read_member_field(const InputObject& object, StoredValue& value) {
   const InputField* const field = given_field(object, "member");
   if (field == nullptr)
@@ -265,7 +279,8 @@ Result<ImportRecord> RecordBuilder::start_record(const InputObject& object) cons
   ImportRecord record;
   record.line = object.line;
   record.bucket = options_.bucket;
-  if (!record.bucket.empty()) return record;
+  record.bucket_chosen = !record.bucket.empty();
+  if (record.bucket_chosen) return record;
   const InputField* const field = given_field(object, "bucket");
   if (field == nullptr || field->text.empty())
     return Error{ErrorCode::invalid_argument,
@@ -408,6 +423,10 @@ Result<ImportRecord> RecordBuilder::build(InputObject object) {
   if (!key) return key.error();
   if (key->empty()) return field_error(object.line, **field, "is empty");
   record->key = *std::move(key);
+  if (has_form_of_item_key(record->key))
+    warn_once(object.line,
+              "this looks like an export of DynamoDB tables; import cannot recreate tables, so "
+              "copy them with ouro backup");
   record->type = record_type(object, record->bucket);
   Result<StoredValue> value = read_stored_value(object, record->type == "set");
   if (!value) return value.error();

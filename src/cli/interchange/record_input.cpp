@@ -27,15 +27,18 @@ Result<std::unique_ptr<RecordReader>> open_records(ByteSource raw, const ImportO
   Result<ByteSource> source = decoded_source(std::move(raw), options.encoding);
   if (!source) return source.error();
   TextInput input(*std::move(source));
-  const bool is_table = options.format == ImportFormat::detect
-                            ? options.delimiter != '\0' || !looks_like_json(input)
-                            : options.format == ImportFormat::csv;
+  const bool is_table =
+      options.format == ImportFormat::detect
+          ? options.delimiter != '\0' || options.header_line != 0 || !looks_like_json(input)
+          : options.format == ImportFormat::csv;
   if (is_table && !options.records_path.empty())
     return Error{ErrorCode::invalid_argument,
                  "--records applies to JSON, but the file does not begin with { or ["};
   if (!is_table && !options.column_types.empty())
     return Error{ErrorCode::invalid_argument,
                  "--column-type applies to tables, but the file is JSON or empty"};
+  if (!is_table && options.header_line != 0)
+    return Error{ErrorCode::invalid_argument, "--header-line applies to tables, and not to JSON"};
   if (is_table) return csv_records(std::move(input), options);
   return json_records(std::move(input), options);
 }

@@ -84,6 +84,14 @@ std::optional<std::string> type_violation(const ImportRecord& record, std::strin
   return std::nullopt;
 }
 
+bool convert_to_plain_value(ImportRecord& record) {
+  if (record.type != "document" && record.type != "counter") return false;
+  for (StoredValue& value : record.values)
+    value.content_type = record.type == "document" ? "application/json" : "text/plain";
+  record.type.clear();
+  return true;
+}
+
 std::optional<std::int64_t> counter_amount(const StoredValue& value) {
   return parse_integer<std::int64_t>(api::trimmed(value.bytes));
 }

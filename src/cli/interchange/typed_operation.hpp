@@ -45,6 +45,10 @@ Result<std::vector<std::string>> array_members(std::string_view key, std::string
 /// documents are left to the node.
 std::optional<std::string> type_violation(const ImportRecord& record, std::string_view type);
 
+/// Turns an exported document or counter into the plain value that reading it returns. Returns
+/// false for other records, which it leaves unchanged.
+bool convert_to_plain_value(ImportRecord& record);
+
 /// The number of a counter's record; nothing if it has more than 64 bits.
 std::optional<std::int64_t> counter_amount(const StoredValue& value);
 

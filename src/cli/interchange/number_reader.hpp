@@ -1,0 +1,26 @@
+// Reads numbers as spreadsheets of any locale save them.
+#pragma once
+
+#include "base/result.hpp"
+
+#include <string>
+#include <string_view>
+
+namespace ouro::cli {
+
+/// One per file: "1.260" is a fraction, unless the file also has decimal commas.
+class NumberReader {
+ public:
+  /// `decimal_separator` is '.' or ','. With NUL, each number must show which one it uses.
+  explicit NumberReader(char decimal_separator) : separator_(decimal_separator) {}
+
+  /// The JSON text of the number. The error's message says what was expected.
+  Result<std::string> read(std::string_view text);
+
+ private:
+  char separator_;
+  std::string with_comma_;     // the latest number that needs a decimal comma
+  std::string assumed_point_;  // the latest number whose dot could also separate thousands
+};
+
+}  // namespace ouro::cli

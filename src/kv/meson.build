@@ -190,6 +190,7 @@ kv_units = {
     'repair/region_lag.cpp',
     'repair/region_sync.cpp',
     'repair/repair_homes.cpp',
+    'maintenance/history_trimmer.cpp',
     'maintenance/sync_barrier.cpp',
     'maintenance/leftover_reporter.cpp',
     'repair/replica_scrub.cpp',

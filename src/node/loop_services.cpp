@@ -23,6 +23,7 @@
 #include "api/monitoring/documents/used_buckets_json.hpp"
 #include "cluster/full_disks.hpp"
 #include "engine/maintenance.hpp"
+#include "kv/maintenance/history_trimmer.hpp"
 
 namespace ouro::node {
 namespace {
@@ -299,6 +300,7 @@ void LoopServices::build_background(const kv::HintCollaborators& with) {
   const kv::BootCloser::Parts leading{parts_.administration, parts_.metadata,     loop, *dispatcher,
                                       parts_.self.node,      parts_.repair.closer};
   lost_dots = std::make_unique<kv::LostDotCloser>(leading, home, parts_.reader.rebuilding());
+  history_trimmer = std::make_unique<kv::HistoryTrimmer>(with, home, parts_.repair);
   if (index != 0) return;  // a node needs the rest once
   documents.provide("liveness", [this](api::DocumentRequest) { return tell_liveness(); });
   documents.provide("used-buckets", [this](const api::DocumentRequest& request) {
@@ -332,10 +334,10 @@ void LoopServices::build_background(const kv::HintCollaborators& with) {
 }
 
 void LoopServices::list_workers() {
-  workers_ = WorkerSet({sync_barrier.get(), leftovers.get(), archive_comparer.get(), verifier.get(),
-                        hint_sender.get(), lost_dots.get(), closer.get(), name_closer.get(),
-                        sweep.get(), indexes.get(), &scrub, &repair, bucket_sizes.get(),
-                        &heartbeat_, &arc_upkeep_, &queue_monitor_});
+  workers_ = WorkerSet({sync_barrier.get(), history_trimmer.get(), leftovers.get(),
+                        archive_comparer.get(), verifier.get(), hint_sender.get(), lost_dots.get(),
+                        closer.get(), name_closer.get(), sweep.get(), indexes.get(), &scrub,
+                        &repair, bucket_sizes.get(), &heartbeat_, &arc_upkeep_, &queue_monitor_});
 }
 
 Task<void> LoopServices::change(Terms terms) {

@@ -168,6 +168,7 @@ class LoopServices {
   std::unique_ptr<kv::RepairDoor> repair_door;
   std::unique_ptr<kv::Examiner> examiner;
   std::unique_ptr<kv::LostDotCloser> lost_dots;
+  std::unique_ptr<Worker> history_trimmer;
   std::unique_ptr<kv::FormerKeys> former_keys;
   std::unique_ptr<FormerKeyGuard> former_guard;
   // On the first loop only:

@@ -68,8 +68,10 @@ inline constexpr ScrubTimes frequent_scrubs{
     std::chrono::seconds(10), {}, {}, std::chrono::seconds(1)};
 
 /// For half of the seeds, even small arcs take several chunks, so that faults interrupt streams.
+/// For a third, the histories of documents are trimmed however short they are.
 inline void vary_chunks(SimClusterOptions& options, std::uint64_t seed) {
   if (seed % 4 < 2) options.repair.chunk_keys = 1 + seed / 4 % 4;
+  if (seed % 3 == 0) options.repair.history_bytes = 0;
   options.random_value_files = true;
 }
 

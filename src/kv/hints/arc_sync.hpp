@@ -36,6 +36,9 @@ class ArcSync {
   };
   /// The holders are asked twice, because a hint or a former arc may go to one that has responded.
   static constexpr std::array usual_rounds{Round::former_holders, Round::holders, Round::holders};
+  /// Before those, every owner gets the writes of all holders.
+  static constexpr std::array two_way_rounds{Round::holders, Round::push, Round::former_holders,
+                                             Round::holders, Round::holders};
 
   /// Arcs that are moving, or have an unreachable holder, are pending at once. `without` is not
   /// asked.

@@ -12,9 +12,9 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace ouro::kv {
 namespace {
@@ -179,11 +179,10 @@ Instant SyncBarrier::round_deadline(const cluster::View& view) const {
 }
 
 Task<PendingArcs> SyncBarrier::sync_arcs(const cluster::View& view, ArcSync& sync) {
-  std::vector<ArcSync::Round> rounds(ArcSync::usual_rounds.begin(), ArcSync::usual_rounds.end());
+  std::span<const ArcSync::Round> rounds = ArcSync::usual_rounds;
   // An owner that lacks the delete of a counter may still continue its share, which needs the
   // floor. The same goes for the records of a document.
-  if (has_counters_or_documents(view))
-    rounds.insert(rounds.begin(), {ArcSync::Round::holders, ArcSync::Round::push});
+  if (has_counters_or_documents(view)) rounds = ArcSync::two_way_rounds;
   for (const ArcSync::Round round : rounds) {
     if (closing() || sync.passed().empty()) break;
     if (view.supports(Feature::arc_holders)) {

@@ -1,6 +1,7 @@
 // How often do owners compare, and how much is kept for one that is away?
 #pragma once
 
+#include "kv/model/types/stable_writes.hpp"
 #include "kv/replica/log_retention.hpp"
 #include "runtime/clock.hpp"
 
@@ -41,6 +42,7 @@ struct RepairLimits {
   CloserLimits closer = {};       ///< When ended boots are closed.
   std::size_t chunk_keys = 512;   ///< In one chunk of a transfer, and so in one merge.
   std::size_t build_keys = 1024;  ///< Of one piece of an index build.
+  std::size_t history_bytes = history_size_kept;  ///< StableWrites::kept_bytes.
 
   /// `grace` for the writes of another region, which may wait in the queue of the link.
   Duration remote_grace() const { return 2 * grace; }

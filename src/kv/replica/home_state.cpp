@@ -214,6 +214,17 @@ Result<std::vector<Dot>> HomeState::reconcile_retries(ArcState& arc, HeldKey key
   return minted;
 }
 
+std::uint64_t HomeState::resets(ArcId arc) const {
+  const auto found = arcs.find(arc);
+  return found == arcs.end() ? 0 : found->second.lives + found->second.drops;
+}
+
+const StableWrites* HomeState::stable_writes(ArcId arc) const {
+  const auto found = long_histories.stable.find(arc);
+  if (found == long_histories.stable.end() || found->second.resets != resets(arc)) return nullptr;
+  return &found->second.writes;
+}
+
 bool HomeState::supports(Feature feature) const {
   return parts.metadata != nullptr && parts.metadata->view()->supports(feature);
 }

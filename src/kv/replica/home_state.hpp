@@ -13,6 +13,7 @@
 #include "kv/model/sessions.hpp"
 #include "kv/model/stamp.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/model/types/stable_writes.hpp"
 #include "kv/replica/arc_table.hpp"
 #include "kv/replica/fence.hpp"
 #include "kv/replica/repaired_keys.hpp"
@@ -50,6 +51,17 @@ struct HomeParts {
   Statistics* statistics = nullptr;             ///< Null: nobody counts.
   const cluster::Metadata* metadata = nullptr;  ///< Tells the buckets; null: all are default.
   const ExpiryHorizon* expiry = nullptr;        ///< Null: pinned records are never released.
+};
+
+/// What the writers of a loop share with its HistoryTrimmer. At most one entry for each arc.
+struct LongHistories {
+  struct Snapshot {
+    std::uint64_t resets = 0;  ///< It is void once HomeState::resets() differs.
+    StableWrites writes{};
+  };
+  std::size_t kept_bytes = history_size_kept;
+  std::set<ArcId> requested;  ///< A write has left a long history there.
+  std::map<ArcId, Snapshot> stable;
 };
 
 /// Arc clocks, the keys with changes in progress, and stamps. It is ahead of the disk by the
@@ -150,6 +162,10 @@ struct HomeState {
   Retention retention(const auto& place, WallTime now) const {
     return {now, parts.expiry != nullptr ? parts.expiry->synced(place) : 0};
   }
+  /// How often the arc's clock was discarded or the arc was dropped in this run.
+  std::uint64_t resets(ArcId arc) const;
+  /// Null if none are known.
+  const StableWrites* stable_writes(ArcId arc) const;
   /// False without metadata.
   bool supports(Feature feature) const;
   /// After a merge has turned the key's object into `object`: stores late_records(), takes away
@@ -187,6 +203,7 @@ struct HomeState {
   Keys keys;                   ///< Keys with work under way.
   /// Arcs with an inherited_key() row, and its dots.
   std::map<ArcId, DotSet> inherited;
+  LongHistories long_histories;
   RepairedKeys repaired;
   std::shared_ptr<const IndexSet> indexes;  ///< That changes maintain; null: there are none.
   BuildWatch* build_watch = nullptr;        ///< While a piece of an index is being built.

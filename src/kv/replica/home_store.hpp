@@ -30,6 +30,7 @@ class HomeStore {
   Status load();
 
   const HomeState& state() const { return state_; }
+  LongHistories& long_histories() { return state_.long_histories; }
   HomeCommitter& committer() { return committer_; }
   ArcGate& gate() { return gate_; }
   KeyWriter& writer() { return writer_; }

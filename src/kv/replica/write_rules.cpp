@@ -390,8 +390,12 @@ Status WriteRules::change_typed(LocalWrite& write, const KeyState& key,
   const auto view = parts_.metadata != nullptr ? parts_.metadata->view() : nullptr;
   Result<Replacement> change = writer.apply(
       {result.dot, draft.seen, slot_in(view.get(), parts_.self),
-       state_.retention(write.arc, 0).synced, known_dots(write, draft.object, draft.seen)});
+       state_.retention(write.arc, 0).synced, known_dots(write, draft.object, draft.seen),
+       write.elsewhere ? nullptr : state_.stable_writes(write.arc)});
   if (!change) return change.error();
+  if (!change->entries.empty() &&
+      has_long_history(change->entries.front(), state_.long_histories.kept_bytes))
+    state_.long_histories.requested.insert(write.arc);
   draft.minted = std::max<std::size_t>(1, change->entries.size());
   coordinate_remove(draft.object, draft.seen, result.dot, change->replaced);
   // What other replicas have seen and this one has not is dead, or it would have been merged. One

@@ -239,6 +239,37 @@ TEST_CASE("a history has each path once, is bounded, and ends at the sync barrie
   CHECK(removals().empty());
 }
 
+TEST_CASE("a long history drops only the oldest removals that are stable", "[history]") {
+  Sides t;
+  const auto root = [&t] { return *document_root(t.a.object.live, 0); };
+  DotSet first_half;
+  for (int i = 0; i < 400; ++i) {
+    if (i == 200) first_half = t.a.seen;
+    REQUIRE(t.a.patch("{\"" + std::to_string(i) + "\":null}"));
+  }
+  const auto removals_left = [&](const DotSet& stable) {
+    t.a.stable.dots = stable;
+    REQUIRE(t.a.patch("{}"));
+    return history_of(root()).removals.size();
+  };
+  CHECK(removals_left(t.a.seen.difference(first_half)) == 400);
+  CHECK(removals_left(first_half) == 200);
+  CHECK(has_long_history(root(), history_size_kept));
+  CHECK(removals_left(t.a.seen) > 50);
+  CHECK_FALSE(has_long_history(root(), history_size_kept));
+}
+
+TEST_CASE("the removal of an heir stays although the heir's write is stable", "[history]") {
+  Sides t;
+  for (TypedReplica* const side : {&t.a, &t.b}) REQUIRE(side->patch(R"({"f":"x"})", {"x"}));
+  REQUIRE(t.a.patch(R"({"f":"y"})", {"y"}));
+  t.pass(1);
+  synchronize(t.a, t.b);
+  t.a.stable = {t.a.seen, 0};
+  REQUIRE(t.a.patch("{}"));
+  CHECK(history_of(*document_root(t.a.object.live, 0)).removals.size() == 1);
+}
+
 TEST_CASE("a record with a history has version 6, and a malformed one is corruption") {
   Sides t;
   REQUIRE(t.a.patch(R"({"x":1})", {"x"}));

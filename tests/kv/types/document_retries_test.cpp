@@ -63,6 +63,16 @@ struct History {
     if (corrects && replica.correct()) CHECK(replica.text() == text);
   }
 
+  /// As HistoryTrimmer.
+  void stabilize(std::size_t at) {
+    const std::array others{(at + 1) % 3, (at + 2) % 3};
+    const DotSet clock = nodes[at].replica.seen;
+    for (const std::size_t other : others) merge(at, nodes[other]);
+    for (const std::size_t other : others) merge(other, nodes[at]);
+    for (const std::size_t other : others) merge(at, nodes[other]);
+    nodes[at].replica.stable = {clock, 0};
+  }
+
   std::string heal() {
     for (std::size_t i = 0; i < 9; ++i) merge((i + 1) % 3, nodes[i % 3]);
     for (Node& node : nodes) {
@@ -128,9 +138,10 @@ TEST_CASE("replicas that each see a part of a cycle of retries leave a value", "
 }
 
 TEST_CASE("random retries and partial merges neither lose nor revive a field", "[history]") {
+  const bool trims = GENERATE(false, true);
   Seeds seeds(3000, 300);
   for (const std::uint64_t seed : seeds) {
-    CAPTURE(seed);
+    CAPTURE(seed, trims);
     SeededRandom random(seed);
     History t;
     t.nested = random.below(2) == 0;
@@ -141,6 +152,7 @@ TEST_CASE("random retries and partial merges neither lose nor revive a field", "
     std::vector<Node> states(t.nodes.begin(), t.nodes.end());
     for (std::size_t left = random.below(12); left > 0; --left) {
       const std::size_t at = random.below(3), from = random.below(states.size());
+      if (trims && random.below(4) == 0) t.stabilize(at);
       if (random.below(2) == 0)
         t.write(at, random.below(request_count));
       else

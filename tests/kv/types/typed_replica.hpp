@@ -41,8 +41,9 @@ struct TypedReplica {
     if (const auto earlier = writer.find_earlier())
       return earlier->same ? Status() : Error{ErrorCode::denied, "reused"};
     const Dot dot{self, counter + 1};
-    Result<Replacement> change = writer.apply({dot, seen, slot ? &*slot : nullptr, synced,
-                                               keeps_history ? std::optional(seen) : std::nullopt});
+    Result<Replacement> change =
+        writer.apply({dot, seen, slot ? &*slot : nullptr, synced,
+                      keeps_history ? std::optional(seen) : std::nullopt, &stable});
     if (!change) return change.error();
     coordinate_remove(object, seen, dot, change->replaced);
     counter += std::max<std::size_t>(1, change->entries.size());
@@ -129,6 +130,7 @@ struct TypedReplica {
   WallTime clock_error = 0;    ///< How far `now` is ahead of the steady time.
   bool keeps_history = false;  ///< Feature::document_history.
   WallTime synced = 0;
+  StableWrites stable;
   HybridClock stamps;
   Object object;
   DotSet seen;

@@ -10,6 +10,7 @@
 #include "kv/model/retries.hpp"
 #include "kv/model/types/replacement.hpp"
 #include "kv/model/types/share.hpp"
+#include "kv/model/types/stable_writes.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -32,6 +33,7 @@ struct CounterWriter {
   std::uint64_t synced = 0;                    ///< As Retention::synced.
   /// Of a document that keeps a history: HistoryUpdate::seen.
   std::optional<DotSet> known{};
+  const StableWrites* stable = nullptr;  ///< As HistoryUpdate::stable.
 };
 
 /// A counter at one time. Borrows the entries.

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <limits>
 #include <set>
 #include <string>
@@ -90,6 +91,15 @@ std::vector<Removal> removals_of(const std::vector<Sibling>& live, const DotSet&
     removals.insert(removals.end(), history.removals.begin(), history.removals.end());
   }
   return removals;
+}
+
+/// The removal of an heir is younger than the write that it names, so that dot proves nothing.
+bool is_stable_removal(const Removal& removal, const DotSet& stable) {
+  for (Reader reader(removal.changes); !reader.finished();)
+    if (static_cast<PathChange>(reader.fixed<std::uint64_t>() & path_change_mask) ==
+        PathChange::inherited)
+      return false;
+  return stable.contains(removal.write.dot);
 }
 
 /// Also sorts `changes` and removes duplicates.
@@ -180,6 +190,13 @@ bool has_history(const std::vector<Sibling>& live) {
   return std::ranges::any_of(live, [](const Sibling& entry) { return !entry.history.empty(); });
 }
 
+bool has_long_history(const Sibling& root, std::size_t kept_bytes) {
+  const std::size_t limit = kept_bytes + kept_bytes / 2;
+  if (root.history.size() <= limit) return false;
+  const std::vector<Removal> removals = history_of(root).removals;
+  return removals.size() > 1 && root.history.size() - removals.front().changes.size() > limit;
+}
+
 Dot expiry_lender(const Sibling& entry) {
   const Dot original = history_of(entry).expiry_from;
   return original != Dot() ? original : entry.dot;
@@ -242,10 +259,17 @@ SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replace
     removals.push_back({source_of(*heir.entry), time, seen, change});
   }
   std::ranges::stable_sort(removals, std::greater<>(), removal_key);
+  // Removals are dropped oldest first, so one that is not stable keeps all newer ones.
+  auto droppable = removals.end();
+  while (update.stable != nullptr && droppable != removals.begin() &&
+         is_stable_removal(*std::prev(droppable), update.stable->dots))
+    --droppable;
   std::vector<std::uint64_t> kept;
   for (auto part = removals.begin(); part != removals.end(); kept.clear()) {
     Removal removal = *part;
     if (removal.time < update.synced / per_second) break;
+    if (part >= droppable && history.size() + part->changes.size() > update.stable->kept_bytes)
+      break;
     for (; part != removals.end() && removal_key(*part) == removal_key(removal); ++part)
       for (Reader reader(part->changes); !reader.finished();)
         if (const auto change = reader.fixed<std::uint64_t>(); !is_taken_over(change))

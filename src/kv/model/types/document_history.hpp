@@ -7,6 +7,7 @@
 
 #include "base/coding.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/types/stable_writes.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -66,6 +67,8 @@ std::optional<DocumentHistory> decode_history(std::string_view bytes);
 /// Of an entry that decode_record() has accepted.
 DocumentHistory history_of(const Sibling& entry);
 bool has_history(const std::vector<Sibling>& live);
+/// Whether the removals of earlier writes exceed `kept_bytes` by enough to be worth a sync.
+bool has_long_history(const Sibling& root, std::size_t kept_bytes);
 
 /// DocumentHistory::expiry_from for an entry that takes the expiry of `entry`.
 Dot expiry_lender(const Sibling& entry);
@@ -112,6 +115,7 @@ struct HistoryUpdate {
   bool renewed = false;
   Dot expiry_from{};
   std::vector<Heir> heirs{};
+  const StableWrites* stable = nullptr;  ///< Their removals may be dropped. Null: none are known.
 };
 
 /// The history of an entry that replaces the entries of `live` with a dot in `replaced`. Beyond

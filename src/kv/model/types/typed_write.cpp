@@ -123,7 +123,8 @@ Result<Replacement> TypedWriter::write_document(const DocumentPatch& patch,
                       .base = parent != nullptr ? base_of(*parent) : id,
                       .renewed = patch.renews || times.expiry.renewed,
                       .expiry_from = lending_renewal(live_, times.expiry),
-                      .heirs = replaced_fields(live_).heirs});
+                      .heirs = replaced_fields(live_).heirs,
+                      .stable = writer.stable});
   } else {
     for (Sibling& entry : replacement->entries) entry.source = {};
   }

@@ -186,6 +186,10 @@ enum class Feature : std::uint16_t {
   reservations,
   /// A change of a bucket or a user can require that nothing else has changed it.
   property_patches,
+  /// Transactions and cuts ask the shards of a strong bucket in parallel.
+  parallel_rounds,
+  /// The shards of a strong bucket log the pin of a backup, and the rows that change under it.
+  logged_pins,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -54,6 +54,14 @@ strong_units = {
     'model/page_merge.cpp',
     'model/settled_range.cpp',
   ),
+  # Cuts and logged pins.
+  'strong_cuts': files(
+    'leader/cut/cut_coordinator.cpp',
+    'leader/cut/cut_server.cpp',
+    'leader/cut/logged_pins.cpp',
+    'leader/cut/pinned_rows.cpp',
+    'leader/cut/write_pause.cpp',
+  ),
   # The tables of the DynamoDB API.
   'strong_tables': files(
     'model/index/table_schema.cpp',
@@ -91,6 +99,7 @@ strong_units = {
     'model/encoding.cpp',
     'model/evaluate.cpp',
     'model/event_fanout.cpp',
+    'model/gathering.cpp',
     'model/holds.cpp',
     'model/items.cpp',
     'model/json_edit.cpp',

@@ -298,6 +298,7 @@ struct List {
   std::string cursor{};   ///< Of the previous page. Prefix, range and `snapshot` must not change.
   bool reverse = false;   ///< In descending key order. It must not change either.
   std::size_t bytes_max = listing_bytes_max;  ///< Roughly how much the caller can use.
+  bool durable = false;  ///< With `snapshot`, for a backup: the cut outlasts changes of leaders.
 };
 
 struct Listing {

@@ -116,6 +116,7 @@ Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead reques
   strong::List list;
   list.limit = request.limit;
   list.values = list.snapshot = true;
+  list.durable = !leased;  // leased keys are read only for the comparison of a restore
   list.cursor = std::move(request.cursor);
   strong::Target target{std::move(request.bucket), request.deadline, true};
   strong::Outcome<strong::Listing> listing =

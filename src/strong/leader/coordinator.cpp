@@ -16,6 +16,8 @@ namespace {
 constexpr Duration abort_timeout = std::chrono::seconds(2);
 /// One for the claims, and one for the keys that they name.
 constexpr unsigned replans_max = 2;
+/// A call can report its timeout slightly before the deadline.
+constexpr Duration timeout_slack = std::chrono::milliseconds(25);
 
 }  // namespace
 
@@ -37,7 +39,8 @@ void Coordinator::admit(Attempt attempt) {
       return term_.calls.respond(call, *failure);
   // The common case needs no holds: nothing can happen between its read and its write.
   const ReadSet& reads = attempt.plan.shards[0].reads;
-  if (attempt.plan.shards.size() == 1 && term_.holds.is_free(reads)) {
+  const bool meets_cut = plan.traits.writes && (term_.pins.any() || term_.pause.covers(reads));
+  if (!meets_cut && attempt.plan.shards.size() == 1 && term_.holds.is_free(reads)) {
     if (Result<SeenRows> seen = term_.reader.try_read(reads)) {
       if (auto failure = term_.remover.check_overdue(call, reads, seen->read))
         return term_.calls.respond(call, *failure);
@@ -97,16 +100,63 @@ void Coordinator::read_home(const UniqueId& id) {
             term_.remover.check_overdue(attempt.call, attempt.plan.shards[0].reads, seen->read))
       return fail(take(id), *failure);
     attempt.seen = seen->ticket;
-    gathered(id, std::move(seen->read));
+    attempt.gathering = Gathering(attempt.plan.shards.size(),
+                                  supports(term_.host.feature_level(), Feature::parallel_rounds));
+    gather(id, std::move(seen->read));
   });
 }
 
-void Coordinator::gathered(const UniqueId& id, ShardRead read) {
+void Coordinator::gather(const UniqueId& id, ShardRead home) {
+  gathered(id, running_.at(id).gathering.next_round().front().index, std::move(home));
+}
+
+void Coordinator::gathered(const UniqueId& id, std::size_t index, Gathering::Response response) {
   Attempt& attempt = running_.at(id);
-  attempt.reads.push_back(std::move(read));
-  if (!is_conclusive(attempt.plan, attempt.reads) &&
-      attempt.reads.size() < attempt.plan.shards.size())
-    return prepare_next(attempt);
+  switch (attempt.gathering.record(index, std::move(response), attempt.plan, attempt.reads)) {
+    case Gathering::Step::wait:
+      return;
+    case Gathering::Step::ask:
+      return prepare_round(attempt);
+    case Gathering::Step::evaluate:
+      return await_pass(attempt);
+    case Gathering::Step::retry:
+      return retry(id);
+    case Gathering::Step::fail:
+      const Failure failure = attempt.gathering.failure();
+      return fail(take(id), failure);
+  }
+}
+
+void Coordinator::retry(const UniqueId& id) {
+  Attempt attempt = std::move(running_.extract(id).mapped());
+  abort(attempt);
+  ShardRead home = std::move(attempt.reads.front());
+  attempt.reads.clear();
+  attempt.gathering.restart();
+  // Under the same id, a late abort would release a prepare of the new attempt.
+  const UniqueId next = attempt.id = term_.next_id();
+  running_.emplace(next, std::move(attempt));
+  gather(next, std::move(home));
+}
+
+// The pass precedes the lookup of leases, because the attempt takes effect at that lookup.
+void Coordinator::await_pass(Attempt& attempt) {
+  const bool covered = std::ranges::any_of(attempt.plan.shards, [this](const ShardPlan& shard) {
+    return term_.pause.covers(shard.reads);
+  });
+  auto admitted = [this, id = attempt.id](std::optional<WritePause::Pass> pass) {
+    if (!pass) return fail(take(id), holds_timed_out());
+    Attempt& writer = running_.at(id);
+    writer.pass = pass;
+    if (!term_.pins.any()) return check_leases(id);
+    term_.pins.preserve(writable_keys(writer.plan.shards[0].reads, writer.reads[0]),
+                        [this, id] { check_leases(id); });
+  };
+  term_.pause.admit(covered, attempt.call.deadline, std::move(admitted));
+}
+
+void Coordinator::check_leases(const UniqueId& id) {
+  Attempt& attempt = running_.at(id);
   std::vector<Revision> leases = leases_of(attempt);
   if (term_.shard() == 0 || leases.empty()) return decide(take(id));
   ask_for_leases(attempt, std::move(leases));
@@ -127,24 +177,31 @@ void Coordinator::ask_for_leases(Attempt& attempt, std::vector<Revision> leases)
   term_.effects.send(0, EndedCall{std::move(leases)}, attempt.call.deadline, std::move(answered));
 }
 
-void Coordinator::prepare_next(Attempt& attempt) {
-  const ShardPlan& next = attempt.plan.shards[attempt.asked++];
-  auto prepared = [this, id = attempt.id, shard = next.shard,
-                   keys = next.reads.keys.size()](ShardResponse response) {
-    auto* const read = std::get_if<ShardRead>(&response);
-    if (read != nullptr && read->keys.size() == keys) return gathered(id, std::move(*read));
-    fail(take(id), participant_failure(shard, std::move(response)));
-  };
-  const ShardRequest request =
-      PrepareCall{attempt.id, next.reads, attempt.plan.traits.grows, attempt.plan.tables};
-  term_.effects.send(next.shard, encode_shard_request(request, attempt.plan.splits),
-                     attempt.call.deadline, std::move(prepared));
+void Coordinator::prepare_round(Attempt& attempt) {
+  for (const Gathering::Request& asked : attempt.gathering.next_round()) {
+    const ShardPlan& next = attempt.plan.shards[asked.index];
+    auto prepared = [this, id = attempt.id, shard = next.shard,
+                     index = asked.index](ShardResponse response) {
+      if (const auto found = running_.find(id); found != running_.end()) {
+        const Duration left = found->second.call.deadline - term_.host.now();
+        gathered(id, index,
+                 gathered_from(found->second.plan.shards[index], std::move(response), left));
+      } else if (std::holds_alternative<ShardRead>(response)) {
+        send_abort(shard, id);  // the first abort may have overtaken the prepare
+      }
+    };
+    const ShardRequest request = PrepareCall{attempt.id, next.reads, attempt.plan.traits.grows,
+                                             attempt.plan.tables, asked.no_wait_bytes};
+    term_.effects.send(next.shard, encode_shard_request(request, attempt.plan.splits),
+                       attempt.call.deadline, std::move(prepared));
+  }
 }
 
 Coordinator::Attempt Coordinator::take(const UniqueId& id) {
   check(running_.contains(id));  // an attempt is decided once
   Attempt attempt = std::move(running_.extract(id).mapped());
   term_.holds.release(attempt.hold);  // its waiters run only after the caller has returned
+  if (attempt.pass) term_.pause.release(*attempt.pass);
   return attempt;
 }
 
@@ -192,7 +249,8 @@ void Coordinator::decide(Attempt attempt) {
     return prune_and_retry(std::move(attempt), evaluation.full_lease);
 
   if (evaluation.has_effect()) {
-    const Ticket ticket = log_decision(attempt.id, evaluation);
+    const Ticket ticket = log_decision(attempt, evaluation);
+    abort(attempt, attempt.reads.size());
     term_.calls.respond_written(attempt.call, ticket, response);
   } else {
     abort(attempt);
@@ -231,7 +289,7 @@ bool Coordinator::try_read_claims(Attempt& attempt) const {
   return true;
 }
 
-Ticket Coordinator::log_decision(const UniqueId& id, Evaluation& evaluation) {
+Ticket Coordinator::log_decision(const Attempt& attempt, Evaluation& evaluation) {
   RowChanges changes;
   for (const Attachment& added : evaluation.attached)
     term_.leases.attach(added.lease, added.key, changes);
@@ -240,12 +298,13 @@ Ticket Coordinator::log_decision(const UniqueId& id, Evaluation& evaluation) {
   std::vector<Part>& parts = evaluation.parts;
   if (parts.size() == 1) return term_.journal.write(std::move(parts[0]), std::move(changes));
 
+  const UniqueId& id = attempt.id;
   DecisionRow decision{id};
   decision.parts.assign(std::make_move_iterator(parts.begin() + 1),
                         std::make_move_iterator(parts.end()));
   changes.push_back(put_row(row_key(RowKind::decision, to_bytes(id)), decision));
   const Ticket ticket = term_.journal.write(std::move(parts[0]), std::move(changes));
-  delivery_.add(std::move(decision), ticket);
+  delivery_.add(std::move(decision), ticket, attempt.pass.value_or(0));
   return ticket;
 }
 
@@ -264,11 +323,15 @@ void Coordinator::prune_and_retry(Attempt attempt, Revision lease) {
   tidy_leases(std::move(listed), false, attempt.call.deadline, std::move(done));
 }
 
-void Coordinator::abort(const Attempt& attempt) {
+void Coordinator::abort(const Attempt& attempt, std::size_t first) {
+  for (std::size_t at = first; at < attempt.plan.shards.size(); ++at)
+    if (attempt.gathering.was_asked(at)) send_abort(attempt.plan.shards[at].shard, attempt.id);
+}
+
+void Coordinator::send_abort(std::uint32_t shard, const UniqueId& id) {
   // A lost abort only delays the participant until its next inquiry.
-  for (std::size_t at = 1; at < attempt.asked; ++at)
-    term_.effects.send(attempt.plan.shards[at].shard, ResolveCall{attempt.id},
-                       term_.host.now() + abort_timeout, [](const ShardResponse&) {});
+  term_.effects.send(shard, ResolveCall{id}, term_.host.now() + abort_timeout,
+                     [](const ShardResponse&) {});
 }
 
 Failure participant_failure(std::uint32_t shard, ShardResponse response) {
@@ -276,6 +339,22 @@ Failure participant_failure(std::uint32_t shard, ShardResponse response) {
   if (failure != nullptr && !failure->indeterminate) return std::move(*failure);
   return {FailureCode::no_leader,
           "the leader of shard " + std::to_string(shard) + " did not respond; nothing was applied"};
+}
+
+Failure shard_timed_out(std::uint32_t shard) {
+  return {FailureCode::no_leader, "the timeout expired before shard " + std::to_string(shard) +
+                                      " had responded; nothing was applied. Raise the timeout, or "
+                                      "check that the shard has a leader"};
+}
+
+Gathering::Response gathered_from(const ShardPlan& shard, ShardResponse response, Duration left) {
+  auto* const read = std::get_if<ShardRead>(&response);
+  if (read != nullptr && read->keys.size() == shard.reads.keys.size()) return std::move(*read);
+  if (std::holds_alternative<Verdict>(response)) return Gathering::Refusal();
+  Failure failure = participant_failure(shard.shard, std::move(response));
+  if (failure.code == FailureCode::no_leader && left < timeout_slack)
+    failure.detail = shard_timed_out(shard.shard).detail;
+  return failure;
 }
 
 }  // namespace ouro::strong

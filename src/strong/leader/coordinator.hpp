@@ -4,6 +4,7 @@
 #include "strong/leader/delivery.hpp"
 #include "strong/leader/term_context.hpp"
 #include "strong/model/evaluate.hpp"
+#include "strong/model/gathering.hpp"
 
 #include <map>
 #include <optional>
@@ -11,7 +12,7 @@
 
 namespace ouro::strong {
 
-/// An attempt takes the holds of its shards in ascending order, evaluates, and logs the decision
+/// An attempt takes the holds of its shards (see Gathering), evaluates, and logs the decision
 /// together with home's writes. A key of a lease exists only while the lease is live in shard 0;
 /// the attempt learns that while it has all holds, and takes effect at that moment. Attempts end
 /// with the term, so none decides in a later one.
@@ -48,7 +49,8 @@ class Coordinator {
     UniqueId id{};
     HoldId hold = 0;
     std::vector<ShardRead> reads{};
-    std::size_t asked = 1;  // shards of the plan, from home on, that may have holds
+    Gathering gathering{};
+    std::optional<WritePause::Pass> pass{};
     Ticket seen = 0;
     EndedLeases ended{};
   };
@@ -56,8 +58,14 @@ class Coordinator {
   void admit(Attempt attempt);
   void start(Attempt attempt);
   void read_home(const UniqueId& id);
-  void gathered(const UniqueId& id, ShardRead read);
-  void prepare_next(Attempt& attempt);
+  void gather(const UniqueId& id, ShardRead home);
+  void gathered(const UniqueId& id, std::size_t index, Gathering::Response response);
+  void prepare_round(Attempt& attempt);
+  /// After a refusal. Home keeps its holds and its rows.
+  void retry(const UniqueId& id);
+  /// With all holds: waits for a cut's pause, and logs the images of home's keys.
+  void await_pass(Attempt& attempt);
+  void check_leases(const UniqueId& id);
   /// Those of the rows, on which the outcome depends.
   std::vector<Revision> leases_of(const Attempt& attempt) const;
   void ask_for_leases(Attempt& attempt, std::vector<Revision> leases);
@@ -68,9 +76,11 @@ class Coordinator {
   void replan(Attempt attempt, const Additions& needs);
   /// Adds the claims of its plan to what the attempt has read. False if it must read all again.
   bool try_read_claims(Attempt& attempt) const;
-  Ticket log_decision(const UniqueId& id, Evaluation& evaluation);
+  Ticket log_decision(const Attempt& attempt, Evaluation& evaluation);
   void prune_and_retry(Attempt attempt, Revision lease);
-  void abort(const Attempt& attempt);
+  /// In the shards of the plan from `first` on.
+  void abort(const Attempt& attempt, std::size_t first = 1);
+  void send_abort(std::uint32_t shard, const UniqueId& id);
 
   TermContext& term_;
   Delivery& delivery_;
@@ -80,5 +90,9 @@ class Coordinator {
 /// The failure of a transaction whose participant gave `response` in place of its rows. Home has
 /// logged nothing, so it is definite whatever became of the call.
 Failure participant_failure(std::uint32_t shard, ShardResponse response);
+/// The failure of a request whose time has run out while `shard` had not responded.
+Failure shard_timed_out(std::uint32_t shard);
+/// What the response of `shard` means for a Gathering, with `left` until the deadline.
+Gathering::Response gathered_from(const ShardPlan& shard, ShardResponse response, Duration left);
 
 }  // namespace ouro::strong

@@ -12,11 +12,13 @@ constexpr Duration delivery_timeout = std::chrono::seconds(2);
 
 }  // namespace
 
-void Delivery::add(DecisionRow decision, Ticket ticket) {
+void Delivery::add(DecisionRow decision, Ticket ticket, WritePause::Pass pass) {
   const UniqueId attempt = decision.attempt;
   const std::size_t parts = decision.parts.size();
-  const bool first = decisions_.emplace(attempt, Undelivered{std::move(decision), parts}).second;
+  const bool first =
+      decisions_.emplace(attempt, Undelivered{std::move(decision), parts, pass}).second;
   check(first && parts > 0);  // a recorded decision never changes
+  term_.pause.retain(pass);
   term_.journal.after_commit(ticket, [this, attempt, parts] {
     for (std::size_t part = 0; part < parts; ++part) send(decisions_.at(attempt), part);
   });
@@ -47,6 +49,7 @@ void Delivery::delivered(const UniqueId& attempt, std::size_t part, bool acknowl
   if (!acknowledged) return undelivered.failed.push_back(part);
   if (--undelivered.unacknowledged > 0) return;
   term_.journal.write({delete_row(row_key(RowKind::decision, to_bytes(attempt)))});
+  term_.pause.release(undelivered.pass);
   decisions_.erase(attempt);
 }
 

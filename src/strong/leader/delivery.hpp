@@ -13,7 +13,8 @@ class Delivery {
   explicit Delivery(TermContext& term) : term_(term) {}
 
   /// Takes over a decision that is logged with `ticket`, or by an earlier term if that is 0.
-  void add(DecisionRow decision, Ticket ticket);
+  /// Retains its pass until it is delivered.
+  void add(DecisionRow decision, Ticket ticket, WritePause::Pass pass);
   /// Null if the attempt has no decision, or all shards have logged it.
   const DecisionRow* find(const UniqueId& attempt) const;
 
@@ -24,6 +25,7 @@ class Delivery {
   struct Undelivered {
     DecisionRow decision;
     std::size_t unacknowledged = 0;
+    WritePause::Pass pass = 0;
     std::vector<std::size_t> failed{};  // indexes of parts
   };
 

@@ -1,8 +1,12 @@
 #include "strong/leader/effects.hpp"
 
+#include "strong/leader/cut/pinned_rows.hpp"
 #include "strong/model/encoding.hpp"
 
 namespace ouro::strong {
+
+Effects::Effects(Leadership& host, KeyLayout& layout)
+    : host_(host), layout_(layout), rows_(with_logged_pins(host.rows())) {}
 
 void Effects::drain() {
   while (!deferred_.empty()) {

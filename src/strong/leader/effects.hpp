@@ -22,7 +22,7 @@ using Continuation = UniqueFunction<void()>;
 class Effects {
  public:
   /// `layout` learns of the splits that responses reveal.
-  Effects(Leadership& host, KeyLayout& layout) : host_(host), layout_(layout), rows_(host.rows()) {}
+  Effects(Leadership& host, KeyLayout& layout);
 
   const Rows& rows() const { return *rows_; }
 

@@ -20,6 +20,11 @@ void HoldQueue::release(HoldId id) {
   end_barriers(Instant::min());
 }
 
+void HoldQueue::refuse(HoldId id) {
+  const auto waiter = waiters_.find(id);
+  if (waiter != waiters_.end() && waiter->second.deadline != Instant::max()) notify(id);
+}
+
 void HoldQueue::after_writers(const engine::Range& rows, Instant deadline,
                               UniqueFunction<void(bool)> done) {
   barriers_.push_back({table_.writers_in(rows), {deadline, std::move(done)}});

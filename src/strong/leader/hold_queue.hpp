@@ -22,12 +22,13 @@ class HoldQueue {
   /// Calls `done` later, with true once the holds are granted or with false at the deadline. In
   /// both cases the caller must release them.
   HoldId acquire(Claims claims, Instant deadline, UniqueFunction<void(bool)> done);
-  /// Takes holds that an earlier term has logged. They do not conflict with each other.
+  /// Takes holds that conflict with no others, such as those that an earlier term has logged.
   HoldId restore(Claims claims) { return table_.add(std::move(claims)); }
   /// Ends the holds, or the wait for them without calling `done`.
   void release(HoldId id);
-  /// Ends the wait for these holds before its deadline, for a split. Granted holds stay.
-  void refuse(HoldId id) { notify(id); }
+  /// Ends the wait for these holds before its deadline, for a split. Granted holds stay, and so
+  /// does a wait without a deadline, which cannot fail.
+  void refuse(HoldId id);
 
   /// Calls `done` later, with true once the exclusive holds that are granted on `rows` now have
   /// ended, or with false at the deadline. It delays no other request.

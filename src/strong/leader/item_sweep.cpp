@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace ouro::strong {
@@ -72,7 +73,7 @@ class SweepStep : public std::enable_shared_from_this<SweepStep> {
     if (reads_.keys.empty()) return finish();
     if (term_.ownership.gated() || term_.journal.check_writable(false)) return fail();
     auto granted = [self = shared_from_this()](bool held) {
-      if (held) return self->read();
+      if (held) return self->admit();
       self->term_.holds.release(self->hold_);
       self->fail();
     };
@@ -80,9 +81,22 @@ class SweepStep : public std::enable_shared_from_this<SweepStep> {
                                 std::move(granted));
   }
 
-  void read() {
-    term_.reader.read(reads_, [self = shared_from_this()](Result<SeenRows> seen) {
+  void admit() {
+    auto admitted = [self = shared_from_this()](std::optional<WritePause::Pass> pass) {
+      if (pass)
+        return self->term_.pins.preserve(writable_keys(self->reads_),
+                                         [self, given = *pass] { self->read(given); });
+      self->term_.holds.release(self->hold_);
+      self->fail();
+    };
+    term_.pause.admit(term_.pause.covers(reads_), term_.host.now() + sweep_hold_timeout,
+                      std::move(admitted));
+  }
+
+  void read(WritePause::Pass pass) {
+    term_.reader.read(reads_, [self = shared_from_this(), pass](Result<SeenRows> seen) {
       self->term_.holds.release(self->hold_);  // its waiters run only after this has returned
+      self->term_.pause.release(pass);
       if (!seen || !self->sweep_.is_wanted()) return self->fail();
       self->remove(seen->read);
       self->finish();

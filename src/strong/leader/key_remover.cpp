@@ -5,19 +5,39 @@
 
 namespace ouro::strong {
 
+struct KeyRemover::Removal {
+  ReadSet reads;
+  HoldId hold = 0;
+  bool held = false;
+  std::optional<WritePause::Pass> pass;
+};
+
 void KeyRemover::remove_if_due(std::string key) {
   if (!ownership_.owns(key)) return;
-  struct Removal {
-    ReadSet reads;
-    HoldId hold = 0;
-  };
   const auto removal = std::make_shared<Removal>();
   removal->reads.keys.push_back({std::move(key), true, false});
   ++pending_;
   removal->hold = holds_.acquire(claims_of(removal->reads), Instant::max(), [this, removal](bool) {
+    removal->held = true;
+    if (!removal->pass) return;
+    --blocked_;
+    remove(removal);
+  });
+  // It asks for the pass without waiting for the hold, so that no later cut shows the key.
+  pause_.admit(pause_.covers(removal->reads), Instant::max(),
+               [this, removal](std::optional<WritePause::Pass> pass) {
+                 removal->pass = pass;
+                 if (removal->held) return remove(removal);
+                 ++blocked_;
+               });
+}
+
+void KeyRemover::remove(const std::shared_ptr<Removal>& removal) {
+  pins_.preserve(writable_keys(removal->reads), [this, removal] {
     reader_.read(removal->reads, [this, removal](Result<SeenRows> seen) {
       --pending_;
       holds_.release(removal->hold);
+      if (removal->pass) pause_.release(*removal->pass);
       if (seen)
         finish(removal->reads.keys[0].key, seen->read);
       else

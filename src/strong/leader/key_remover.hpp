@@ -2,10 +2,13 @@
 #pragma once
 
 #include "strong/leader/calls.hpp"
+#include "strong/leader/cut/logged_pins.hpp"
+#include "strong/leader/cut/write_pause.hpp"
 #include "strong/leader/hold_queue.hpp"
 #include "strong/leader/key_reader.hpp"
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,14 +20,30 @@ namespace ouro::strong {
 /// it is still running.
 class KeyRemover {
  public:
-  KeyRemover(Journal& journal, HoldQueue& holds, KeyReader& reader, const Ownership& ownership)
-      : journal_(journal), holds_(holds), reader_(reader), ownership_(ownership) {}
+  struct Parts {
+    Journal& journal;
+    HoldQueue& holds;
+    KeyReader& reader;
+    const Ownership& ownership;
+    WritePause& pause;
+    LoggedPins& pins;
+  };
+
+  explicit KeyRemover(const Parts& parts)
+      : journal_(parts.journal),
+        holds_(parts.holds),
+        reader_(parts.reader),
+        ownership_(parts.ownership),
+        pause_(parts.pause),
+        pins_(parts.pins) {}
 
   /// Queues for the key's hold at once, ahead of all later requests. Then deletes the key if it is
   /// still expired, or of a lease that a recovery has ended.
   void remove_if_due(std::string key);
   /// Calls of remove_if_due() that have not finished.
   std::size_t pending() const { return pending_; }
+  /// Whether one of them has its pass, so that a pause waits for it, but not yet its hold.
+  bool blocked() const { return blocked_ > 0; }
   /// Whether a key could not be read since the last call.
   bool take_failure() { return std::exchange(failed_, false); }
 
@@ -34,13 +53,20 @@ class KeyRemover {
                                        const ShardRead& read);
 
  private:
+  struct Removal;
+
+  /// Once it has both its hold and its pass.
+  void remove(const std::shared_ptr<Removal>& removal);
   void finish(const std::string& key, const ShardRead& read);
 
   Journal& journal_;
   HoldQueue& holds_;
   KeyReader& reader_;
   const Ownership& ownership_;
+  WritePause& pause_;
+  LoggedPins& pins_;
   std::size_t pending_ = 0;
+  std::size_t blocked_ = 0;
   bool failed_ = false;
 };
 

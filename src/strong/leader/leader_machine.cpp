@@ -2,6 +2,8 @@
 #include "cluster/state/view.hpp"
 #include "strong/factory.hpp"
 #include "strong/leader/coordinator.hpp"
+#include "strong/leader/cut/cut_coordinator.hpp"
+#include "strong/leader/cut/cut_server.hpp"
 #include "strong/leader/delivery.hpp"
 #include "strong/leader/event_server.hpp"
 #include "strong/leader/index/indexer.hpp"
@@ -50,7 +52,7 @@ bool is_urgent(const ShardRequest& request) {
   if (const auto* const lease = std::get_if<LeaseCall>(&request))
     return lease->action != LeaseCall::Action::show;
   return is_any_of<IntakeCall, ResolveCall, InquireCall, ReleaseCall, EndedCall, UnpinCall,
-                   UnlockCall, PollCall>(request);
+                   UnlockCall, PollCall, PinCall, ResumeCall>(request);
 }
 
 /// Whether the response depends on which tokens the shard owns.
@@ -58,8 +60,8 @@ bool is_routed(const ShardRequest& request) {
   if (const auto* const page = std::get_if<PageCall>(&request)) return !page->pin;
   if (const auto* const poll = std::get_if<PollCall>(&request)) return !poll->after;
   return !is_any_of<IntakeCall, ResolveCall, InquireCall, ReleaseCall, UnpinCall, GrantCall,
-                    LeaseCall, AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall, Reserve>(
-      request);
+                    LeaseCall, AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall, Reserve,
+                    PinCall, ResumeCall>(request);
 }
 
 KeyLayout layout_of(const Leadership& host) {
@@ -118,6 +120,9 @@ class LeaderMachine final : public ShardMachine {
     reads_.tick(now);
     pages_.tick(now);
     reservations_.expire(now);
+    cuts_.tick(now);
+    cut_coordinator_.tick(now);
+    term_.pins.tick(now);
     events_.update(now);
     indexer_.tick();
     tables_.tick();
@@ -173,12 +178,13 @@ class LeaderMachine final : public ShardMachine {
 
   void start_serving(StoredState stored) {
     loaded_ = true;
+    term_.pins.start(std::move(stored.pins));
     mover_.start(stored.split, stored.state.recovered_era < term_.host.facts().recovered_era);
     term_.leases = std::move(stored.leases);
     term_.locks = std::move(stored.locks);
     term_.indexes = std::move(stored.indexes);
     for (HoldRow& hold : stored.holds) participant_.restore(std::move(hold));
-    for (DecisionRow& decision : stored.decisions) delivery_.add(std::move(decision), 0);
+    for (DecisionRow& decision : stored.decisions) delivery_.add(std::move(decision), 0, 0);
     started_ = term_.journal.time();
     indexer_.start();
     tables_.start(std::move(stored.tables));
@@ -203,6 +209,11 @@ class LeaderMachine final : public ShardMachine {
     if (journal.all_committed() && needs_time() &&
         (journal.anchor_moved() || journal.time() - journal.stamp() >= stamp_interval()))
       journal.write(RowChanges());
+  }
+
+  /// A cut is read later, so it cannot look for overdue keys by itself.
+  bool has_overdue_key(CallHandle call) const {
+    return call.arrived != 0 && sweeper_.next_expiry() <= call.arrived;
   }
 
   void refuse(CallHandle call, FailureCode code, const char* detail) {
@@ -260,15 +271,19 @@ class LeaderMachine final : public ShardMachine {
   void handle(CallHandle call, ResolveCall& it) { participant_.resolve(call, std::move(it)); }
   void handle(CallHandle call, InquireCall& it) { coordinator_.inquire(call, it); }
   void handle(CallHandle call, HoldCall& request) {
-    // A cut is read later, so it cannot look for overdue keys by itself.
-    if (request.range && call.arrived != 0 && sweeper_.next_expiry() <= call.arrived)
-      return term_.calls.respond(call, overdue_key());
+    if (request.range && has_overdue_key(call)) return term_.calls.respond(call, overdue_key());
     reads_.hold(call, std::move(request));
   }
   void handle(CallHandle call, ReleaseCall& it) { reads_.release(call, std::move(it)); }
   void handle(CallHandle call, CutCall& it) {
-    read_coordinator_.cut(call, std::move(it), caller_layout_);
+    cut_coordinator_.cut(call, std::move(it), caller_layout_);
   }
+  void handle(CallHandle call, PauseCall& request) {
+    if (has_overdue_key(call)) return term_.calls.respond(call, overdue_key());
+    cuts_.pause(call, std::move(request));
+  }
+  void handle(CallHandle call, PinCall& it) { cuts_.pin(call, std::move(it)); }
+  void handle(CallHandle call, ResumeCall& it) { cuts_.resume(call, it); }
   void handle(CallHandle call, PageCall& it) { reads_.page(call, std::move(it)); }
   void handle(CallHandle call, PollCall& it) { events_.poll(call, std::move(it)); }
   void handle(CallHandle call, GrantCall& it) { leases_.grant(call, std::move(it)); }
@@ -289,6 +304,8 @@ class LeaderMachine final : public ShardMachine {
   PageServer pages_{term_, participant_, tables_};
   ReadServer reads_{term_, pages_};
   ReadCoordinator read_coordinator_{term_};
+  CutServer cuts_{term_, reads_};
+  CutCoordinator cut_coordinator_{term_, read_coordinator_};
   LeaseServer leases_{term_, coordinator_};
   EventServer events_{term_};
   Sweeper sweeper_{term_};

@@ -256,6 +256,10 @@ void Mover::clean_up() {
     save();
     return proceed();
   }
+  if (term_.pins.any_before(row_.depth)) {
+    without_progress_ = {};  // a backup still reads the moved rows, which is no stall
+    return pause(split_retry_pause);
+  }
   // A prepare that a forced recovery has brought back may still write moved rows.
   const OwnerFilter owned = term_.ownership.filter();
   const auto holds_moved_row = [&owned](const Claims& claims) {

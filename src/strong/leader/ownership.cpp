@@ -25,10 +25,15 @@ bool Ownership::has_split() const {
 
 OwnerFilter Ownership::filter_of(std::uint32_t child) const { return {layout_after(child), child}; }
 
+OwnerFilter Ownership::filter_at(unsigned depth) const {
+  const bool split = depth > cluster::initial_depth(shard_, layout_.first_shards);
+  return {layout_after(split ? cluster::child_shard(shard_, depth - 1) : shard_), shard_};
+}
+
 void Ownership::set_depth(unsigned depth) {
   depth_ = depth;
   published_ = false;
-  owned_ = {layout_after(has_split() ? last_child() : shard_), shard_};
+  owned_ = filter_at(depth);
   staying_ = {layout_after(next_child()), shard_};
 }
 

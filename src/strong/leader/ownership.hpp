@@ -41,6 +41,8 @@ class Ownership {
   [[nodiscard]] OwnerFilter filter() const {
     return is_handing_over() || phase_ == SplitPhase::cleanup ? owned_ : OwnerFilter();
   }
+  /// The rows that this shard owned at `depth`.
+  [[nodiscard]] OwnerFilter filter_at(unsigned depth) const;
   /// The rows that `child` gets from this shard.
   [[nodiscard]] OwnerFilter filter_of(std::uint32_t child) const;
   /// Background work should take no further step.

@@ -2,7 +2,9 @@
 
 #include "base/check.hpp"
 #include "strong/model/encoding.hpp"
+#include "strong/model/gathering.hpp"
 
+#include <string>
 #include <utility>
 
 namespace ouro::strong {
@@ -29,15 +31,33 @@ void Participant::prepare(CallHandle call, PrepareCall request) {
     return term_.calls.respond(call, *failure);
   if (auto failure = term_.journal.check_writable(request.grows))
     return term_.calls.respond(call, *failure);
+  if (request.no_wait_bytes != 0 && !term_.holds.is_free(request.reads))
+    return term_.calls.respond(call, Verdict{true});
   const HoldId hold = term_.holds.acquire(
       claims_of(request.reads), call.deadline, [this, attempt, call](bool held) {
         if (!held) return cancel(attempt, holds_not_granted(term_.host.now(), call.deadline));
         granted(attempt);
       });
-  prepares_.emplace(attempt, Prepare{{attempt, 0, std::move(request.reads)}, hold, 0, {call}});
+  prepares_.emplace(attempt, Prepare{{attempt, 0, std::move(request.reads)},
+                                     hold,
+                                     0,
+                                     {call},
+                                     Instant::max(),
+                                     request.no_wait_bytes});
 }
 
 void Participant::resolve(CallHandle call, ResolveCall request) {
+  if (!term_.pins.any()) return apply_verdict(call, std::move(request));
+  // A pin may be younger than the prepare, so the images are not logged with that.
+  std::vector<std::string> keys;
+  keys.reserve(request.part.writes.size());
+  for (const KeyWrite& write : request.part.writes) keys.push_back(write.key);
+  term_.pins.preserve(std::move(keys), [this, call, verdict = std::move(request)]() mutable {
+    apply_verdict(call, std::move(verdict));
+  });
+}
+
+void Participant::apply_verdict(CallHandle call, ResolveCall request) {
   const auto found = prepares_.find(request.attempt);
   if (found != prepares_.end() && found->second.row.revision != 0) {
     // Any prepare but the one that the decision names is a late duplicate.
@@ -75,10 +95,12 @@ void Participant::granted(const UniqueId& attempt) {
 void Participant::answer(CallHandle call, const Prepare& prepare) {
   // The commit of the prepare also commits every pending row that is read here.
   auto read = [this, call, ticket = prepare.ticket, reads = prepare.row.reads,
-               revision = prepare.row.revision](Result<SeenRows> seen) {
+               revision = prepare.row.revision,
+               share = prepare.no_wait_bytes](Result<SeenRows> seen) {
     if (!seen) return term_.calls.respond(call, storage_failure(seen.error()));
     if (auto failure = term_.remover.check_overdue(call, reads, seen->read))
       return term_.calls.respond(call, *failure);
+    if (exceeds_share(seen->read, share)) return term_.calls.respond(call, Verdict{true});
     seen->read.revision = revision;
     term_.journal.after_commit(ticket, [this, call, rows = std::move(seen->read)]() mutable {
       term_.calls.respond(call, std::move(rows));

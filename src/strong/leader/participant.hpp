@@ -34,8 +34,11 @@ class Participant {
     Ticket ticket = 0;
     std::vector<CallHandle> waiting{};  // for the grant
     Instant inquire_at = Instant::max();
+    std::uint32_t no_wait_bytes = 0;
   };
 
+  /// Requires that the images of the keys are logged.
+  void apply_verdict(CallHandle call, ResolveCall request);
   void granted(const UniqueId& attempt);
   void answer(CallHandle call, const Prepare& prepare);
   void inquire(Prepare& prepare);

@@ -4,6 +4,7 @@
 #include "strong/leader/lease_server.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/evaluate.hpp"
+#include "strong/model/gathering.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -28,7 +29,9 @@ struct ReadCoordinator::Reading {
   std::optional<KeyRange> range{};  // of a cut
   bool watched = false;
   std::uint32_t lifetime_ms = reader_lifetime_ms_first;
-  std::vector<Held> held{};  // their rows are moved to `reads`
+  Gathering gathering{};
+  unsigned attempt = 0;      // identifies late responses
+  std::vector<Held> held{};  // by index in the plan, without their rows; serial 0: none
   std::vector<ShardRead> reads{};
   std::optional<EndedLeases> ended{};
   std::size_t releasing = 0;
@@ -36,7 +39,7 @@ struct ReadCoordinator::Reading {
 };
 
 void ReadCoordinator::read(CallHandle call, Txn txn, TxnPlan plan) {
-  hold_next(std::make_shared<Reading>(Reading{call, std::move(plan), std::move(txn)}));
+  start(std::make_shared<Reading>(Reading{call, std::move(plan), std::move(txn)}));
 }
 
 void ReadCoordinator::cut(CallHandle call, CutCall request, const KeyLayout& layout) {
@@ -48,26 +51,82 @@ void ReadCoordinator::cut(CallHandle call, CutCall request, const KeyLayout& lay
       reading->plan.shards.push_back({shard});
   if (reading->plan.shards.empty())
     return term_.calls.respond(call, Failure{FailureCode::invalid_argument, "a cut needs a shard"});
-  hold_next(reading);
+  start(reading);
 }
 
-void ReadCoordinator::hold_next(const Shared& reading) {
-  const ShardPlan& next = reading->plan.shards[reading->held.size()];
-  auto done = [this, reading, &next](ShardResponse response) {
-    auto* const held = std::get_if<Held>(&response);
-    if (held == nullptr || held->read.keys.size() != next.reads.keys.size())
-      return give_up(reading, participant_failure(next.shard, std::move(response)));
-    reading->reads.push_back(std::move(held->read));
-    reading->held.push_back({held->hold, held->position});
-    if (reading->held.size() < reading->plan.shards.size() &&
-        !is_conclusive(reading->plan, reading->reads))
-      return hold_next(reading);
-    ask_for_leases(reading);
-  };
-  const ShardRequest request = HoldCall{next.reads, reading->range, reading->lifetime_ms,
-                                        reading->watched, reading->plan.tables};
-  term_.effects.send(next.shard, encode_shard_request(request, reading->plan.splits),
-                     reading->call.deadline, std::move(done));
+void ReadCoordinator::start(const Shared& reading) {
+  // The range of a cut is rarely free.
+  const bool parallel =
+      !reading->range && supports(term_.host.feature_level(), Feature::parallel_rounds);
+  reading->gathering = Gathering(reading->plan.shards.size(), parallel);
+  hold_round(reading);
+}
+
+void ReadCoordinator::hold_round(const Shared& reading) {
+  reading->held.resize(reading->plan.shards.size());
+  for (const Gathering::Request& asked : reading->gathering.next_round()) {
+    const ShardPlan& next = reading->plan.shards[asked.index];
+    auto done = [this, reading, index = asked.index,
+                 attempt = reading->attempt](ShardResponse response) {
+      if (attempt == reading->attempt) return gathered(reading, index, std::move(response));
+      if (const auto* const held = std::get_if<Held>(&response))
+        release(reading->plan.shards[index].shard, held->hold);
+    };
+    const ShardRequest request =
+        HoldCall{next.reads,       reading->range,       reading->lifetime_ms,
+                 reading->watched, reading->plan.tables, asked.no_wait_bytes};
+    term_.effects.send(next.shard, encode_shard_request(request, reading->plan.splits),
+                       reading->call.deadline, std::move(done));
+  }
+}
+
+void ReadCoordinator::gathered(const Shared& reading, std::size_t index, ShardResponse response) {
+  if (auto* const held = std::get_if<Held>(&response)) {
+    reading->held[index] = {held->hold, held->position};
+    ShardRead rows = std::move(held->read);
+    response = std::move(rows);
+  }
+  Gathering::Response outcome = gathered_from(reading->plan.shards[index], std::move(response),
+                                              reading->call.deadline - term_.host.now());
+  switch (reading->gathering.record(index, std::move(outcome), reading->plan, reading->reads)) {
+    case Gathering::Step::wait:
+      return;
+    case Gathering::Step::ask:
+      return hold_round(reading);
+    case Gathering::Step::evaluate:
+      discard(reading, reading->reads.size());
+      return ask_for_leases(reading);
+    case Gathering::Step::retry:
+      discard(reading, 0);
+      return retry(reading);
+    case Gathering::Step::fail:
+      return give_up(reading, reading->gathering.failure());
+  }
+}
+
+void ReadCoordinator::discard(const Shared& reading, std::size_t first) {
+  ++reading->attempt;
+  for (std::size_t at = first; at < reading->held.size(); ++at)
+    if (reading->held[at].hold.serial != 0)
+      release(reading->plan.shards[at].shard, reading->held[at].hold);
+  reading->held.resize(first);
+}
+
+void ReadCoordinator::release(std::uint32_t shard, const UniqueId& hold) {
+  // A hold whose release is lost ends with its lifetime.
+  term_.effects.send(shard, ReleaseCall{hold}, term_.host.now() + release_timeout,
+                     [](const ShardResponse&) {});
+}
+
+void ReadCoordinator::retry(const Shared& reading) {
+  if (term_.host.now() >= reading->call.deadline)
+    return term_.calls.respond(reading->call, holds_timed_out());
+  reading->lost = false;
+  reading->held.clear();
+  reading->reads.clear();
+  reading->ended.reset();
+  reading->gathering.restart();
+  hold_round(reading);
 }
 
 void ReadCoordinator::ask_for_leases(const Shared& reading) {
@@ -97,8 +156,7 @@ void ReadCoordinator::ask_for_leases(const Shared& reading) {
 
 void ReadCoordinator::give_up(const Shared& reading, const Failure& failure) {
   term_.calls.respond(reading->call, failure);
-  reading->call.id = 0;
-  release_all(reading);
+  discard(reading, 0);
 }
 
 void ReadCoordinator::release_all(const Shared& reading) {
@@ -110,21 +168,15 @@ void ReadCoordinator::release_all(const Shared& reading) {
                        [this, reading](const ShardResponse& response) {
                          const auto* const verdict = std::get_if<Verdict>(&response);
                          if (verdict == nullptr || verdict->aborted) reading->lost = true;
-                         if (--reading->releasing == 0 && reading->call.id != 0) finish(reading);
+                         if (--reading->releasing == 0) finish(reading);
                        });
   }
 }
 
 void ReadCoordinator::finish(const Shared& reading) {
   if (reading->lost) {
-    if (term_.host.now() >= reading->call.deadline)
-      return term_.calls.respond(reading->call, holds_timed_out());
-    reading->lost = false;
-    reading->held.clear();
-    reading->reads.clear();
-    reading->ended.reset();
     reading->lifetime_ms = std::min(2 * reading->lifetime_ms, reader_lifetime_ms_max);
-    return hold_next(reading);
+    return retry(reading);
   }
   Cut cut;
   for (const Held& held : reading->held) {

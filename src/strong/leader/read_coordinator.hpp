@@ -1,13 +1,15 @@
-// Runs read-only transactions of several shards, and cuts.
+// Runs read-only transactions of several shards, and the cuts that need no CutCoordinator.
 #pragma once
 
 #include "strong/leader/term_context.hpp"
 
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 
 namespace ouro::strong {
 
-/// Takes shared holds in ascending shard order, then releases them all. If every hold has lasted
+/// Takes shared holds (see Gathering), then releases them all. If every hold has lasted
 /// until its release, there was a moment at which all were held, and the reads are of that moment.
 /// Otherwise it tries again with holds that last twice as long. Shard 0 is asked which leases have
 /// ended while all holds are held. Nothing is logged.
@@ -23,7 +25,13 @@ class ReadCoordinator {
   struct Reading;
   using Shared = std::shared_ptr<Reading>;
 
-  void hold_next(const Shared& reading);
+  void start(const Shared& reading);
+  void hold_round(const Shared& reading);
+  void gathered(const Shared& reading, std::size_t index, ShardResponse response);
+  /// Releases the holds from `first` on without waiting, and those that are granted later.
+  void discard(const Shared& reading, std::size_t first);
+  void release(std::uint32_t shard, const UniqueId& hold);
+  void retry(const Shared& reading);
   void ask_for_leases(const Shared& reading);
   void give_up(const Shared& reading, const Failure& failure);
   void release_all(const Shared& reading);

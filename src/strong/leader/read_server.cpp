@@ -1,5 +1,8 @@
 #include "strong/leader/read_server.hpp"
 
+#include "strong/leader/cut/pinned_rows.hpp"
+#include "strong/model/gathering.hpp"
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -19,6 +22,8 @@ void ReadServer::hold(CallHandle call, HoldCall request) {
   if (request.range) claims.ranges.push_back({rows_of(*request.range)});
   if (auto failure = term_.ownership.check(call, claims))
     return term_.calls.respond(call, *failure);
+  if (request.no_wait_bytes != 0 && !term_.holds.is_free(request.reads))
+    return term_.calls.respond(call, Verdict{true});
   if (request.watched) term_.journal.watch();
   auto done = [this, call, id, request = std::move(request)](bool held) {
     if (held) return granted(call, id, request);
@@ -39,12 +44,14 @@ void ReadServer::granted(CallHandle call, const UniqueId& id, const HoldCall& re
     });
     return;
   }
-  term_.reader.read(request.reads, [this, call, id, position,
-                                    reads = request.reads](Result<SeenRows> seen) {
+  term_.reader.read(request.reads, [this, call, id, position, reads = request.reads,
+                                    share = request.no_wait_bytes](Result<SeenRows> seen) {
     const std::optional<Failure> failure =
         seen ? term_.remover.check_overdue(call, reads, seen->read) : storage_failure(seen.error());
-    if (!failure) return term_.calls.respond(call, Held{id, position, std::move(seen->read)});
+    if (!failure && !exceeds_share(seen->read, share))
+      return term_.calls.respond(call, Held{id, position, std::move(seen->read)});
     drop(id);
+    if (!failure) return term_.calls.respond(call, Verdict{true});
     term_.calls.respond(call, *failure);
   });
 }
@@ -61,6 +68,7 @@ void ReadServer::release(CallHandle call, ReleaseCall request) {
 
 void ReadServer::page(CallHandle call, PageCall request) {
   if (!request.pin || request.brief) return pages_.read(call, std::move(request));
+  use_logged(*request.pin);
   const auto found = pins_.find(*request.pin);
   if (found == pins_.end())
     return term_.calls.respond(
@@ -76,6 +84,7 @@ void ReadServer::page(CallHandle call, PageCall request) {
 }
 
 void ReadServer::unpin(CallHandle call, const UnpinCall& request) {
+  term_.pins.finish(request.pin);
   if (const auto found = pins_.find(request.pin); found != pins_.end())
     found->second.finished = true;
   term_.calls.respond(call, Acknowledged());
@@ -89,6 +98,20 @@ void ReadServer::tick(Instant now) {
     pins_.erase(id);
   }
   std::erase_if(pins_, [now](const auto& pin) { return now - pin.second.used > pin_idle_max; });
+}
+
+void ReadServer::pin_cut(const UniqueId& id, std::shared_ptr<const EndedLeases> ended) {
+  Pin pin = pin_now();
+  pin.ended = std::move(ended);
+  keep(id, std::move(pin));
+}
+
+void ReadServer::use_logged(const UniqueId& id) {
+  const LoggedPins::Pin* const logged = term_.pins.use(id);
+  if (logged == nullptr || pins_.contains(id)) return;
+  keep(id, {snapshot_at_pin(term_.effects.rows(), logged->number), term_.host.now(),
+            term_.ownership.filter_at(logged->row.depth),
+            std::make_shared<const EndedLeases>(logged->row.ended)});
 }
 
 ReadServer::Pin ReadServer::pin_now() const {

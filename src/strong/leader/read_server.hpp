@@ -18,6 +18,8 @@ class ReadServer {
   void hold(CallHandle call, HoldCall request);
   void release(CallHandle call, ReleaseCall request);
   void page(CallHandle call, PageCall request);
+  /// Pins the applied rows, for a CutServer.
+  void pin_cut(const UniqueId& id, std::shared_ptr<const EndedLeases> ended);
   void unpin(CallHandle call, const UnpinCall& request);
   void tick(Instant now);
 
@@ -35,6 +37,8 @@ class ReadServer {
   };
 
   void granted(CallHandle call, const UniqueId& id, const HoldCall& request);
+  /// If `id` is a logged pin, keeps it alive and gives it a snapshot in this term.
+  void use_logged(const UniqueId& id);
   Pin pin_now() const;
   void keep(const UniqueId& id, Pin pin);
   void drop(const UniqueId& id);

@@ -34,6 +34,7 @@ bool restore_row(StoredState& stored, std::string_view key, const SharedBytes& v
   }
   const std::optional<NumberedKey> id = split_row_key(key);
   if (!id) return false;
+  if (kind == RowKind::pin) return restore_pin_row(stored.pins, *id, value);
   if (kind == RowKind::attachment)
     return stored.leases.restore_key(id->number, std::string(id->rest));
   if (kind == RowKind::lease) {
@@ -67,7 +68,7 @@ Result<StoredState> load_stored_state(const Rows& rows) {
   };
   for (const RowKind kind :
        {RowKind::split, RowKind::hold, RowKind::decision, RowKind::lease, RowKind::attachment,
-        RowKind::index_state, RowKind::place, RowKind::tables}) {
+        RowKind::index_state, RowKind::place, RowKind::tables, RowKind::pin}) {
     const Status scanned = scan_rows(rows, rows_of(kind), nullptr, visit);
     if (!scanned) return scanned.error();
   }

@@ -1,6 +1,7 @@
 // Loads what a new leader keeps in memory.
 #pragma once
 
+#include "strong/leader/cut/logged_pins.hpp"
 #include "strong/model/index/index_catalog.hpp"
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
@@ -22,6 +23,7 @@ struct StoredState {
   LockTable locks{};
   TablesRow tables{};
   IndexCatalog indexes{};
+  std::vector<LoggedPins::Pin> pins{};
 };
 
 /// May wait for the disk. Errors: those of the engine, corruption, and unsupported for a later

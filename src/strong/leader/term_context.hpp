@@ -2,6 +2,8 @@
 #pragma once
 
 #include "strong/leader/calls.hpp"
+#include "strong/leader/cut/logged_pins.hpp"
+#include "strong/leader/cut/write_pause.hpp"
 #include "strong/leader/effects.hpp"
 #include "strong/leader/hold_queue.hpp"
 #include "strong/leader/journal.hpp"
@@ -32,9 +34,11 @@ struct TermContext {
   Journal journal{host, effects};
   Calls calls{journal};
   HoldQueue holds{effects};
+  WritePause pause{effects};
+  LoggedPins pins{host, effects, journal};
   IndexCatalog indexes;
   KeyReader reader{effects, journal, ownership, indexes};
-  KeyRemover remover{journal, holds, reader, ownership};
+  KeyRemover remover{{journal, holds, reader, ownership, pause, pins}};
   LeaseTable leases;  ///< Empty except in shard 0.
   LockTable locks;    ///< Empty except in shard 0.
   std::uint64_t last_serial = 0;

@@ -107,6 +107,8 @@ template std::string to_bytes(const IndexStateRow&);
 template std::optional<IndexStateRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const TablesRow&);
 template std::optional<TablesRow> from_bytes(const SharedBytes&);
+template std::string to_bytes(const PinRow&);
+template std::optional<PinRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const Cursor&);
 template std::optional<Cursor> from_bytes(const SharedBytes&);
 template std::string to_bytes(const Txn&);

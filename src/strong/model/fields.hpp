@@ -159,13 +159,15 @@ void fields(auto& io, TxnCall& v) {
 }
 void fields(auto& io, PrepareCall& v) {
   io(v.attempt, v.reads, v.grows);
-  if (io.trailing(!v.reads.claims.empty())) io(v.reads.claims);
+  if (io.trailing(!v.reads.claims.empty() || v.no_wait_bytes != 0)) io(v.reads.claims);
+  if (io.trailing(v.no_wait_bytes != 0)) io(v.no_wait_bytes);
 }
 void fields(auto& io, ResolveCall& v) { io(v.attempt, v.part); }
 void fields(auto& io, InquireCall& v) { io(v.attempt, v.shard, v.revision); }
 void fields(auto& io, HoldCall& v) {
   io(v.reads, v.range, v.lifetime_ms);
   io.added(v.watched);
+  if (io.trailing(v.no_wait_bytes != 0)) io(v.no_wait_bytes);
 }
 void fields(auto& io, ReleaseCall& v) {
   io(v.hold);
@@ -174,6 +176,7 @@ void fields(auto& io, ReleaseCall& v) {
 void fields(auto& io, CutCall& v) {
   io(v.range, v.shards);
   io.added(v.watched);
+  if (io.trailing(v.logged)) io(v.logged);
 }
 void fields(auto& io, PageCall& v) {
   io(v.range, v.items_max, v.bytes_max, v.values, v.pin);

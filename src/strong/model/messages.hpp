@@ -3,6 +3,7 @@
 #pragma once
 
 #include "strong/index_requests.hpp"
+#include "strong/model/cut_records.hpp"
 #include "strong/model/index/index_messages.hpp"
 #include "strong/model/logged_tables.hpp"
 #include "strong/model/rows.hpp"
@@ -37,6 +38,9 @@ struct PrepareCall {
   ReadSet reads{};
   bool grows = false;  ///< The transaction may store values, so a full disk refuses it.
   TableIds tables{};
+  /// Unless 0, the shard refuses with a Verdict if the holds are not free, or if the rows are
+  /// larger than this.
+  std::uint32_t no_wait_bytes = 0;
 };
 
 /// Ends the holds of an attempt. A part with revision 0 aborts it. Response: Acknowledged.
@@ -59,6 +63,7 @@ struct HoldCall {
   std::uint32_t lifetime_ms = 0;
   bool watched = false;  ///< A watch may follow the cut, so the shard must log its events.
   TableIds tables{};
+  std::uint32_t no_wait_bytes = 0;  ///< See PrepareCall.
 };
 
 /// Ends such a hold. Response: Verdict, which is `aborted` unless the hold has lasted.
@@ -72,6 +77,7 @@ struct CutCall {
   KeyRange range{};
   std::vector<std::uint32_t> shards{};
   bool watched = false;  ///< See HoldCall.
+  bool logged = false;   ///< The shards log their pins, if they can.
 };
 
 enum class PageStep : std::uint8_t {
@@ -167,7 +173,7 @@ using ShardRequest =
     std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall, ReleaseCall, CutCall,
                  PageCall, PollCall, GrantCall, LeaseCall, AcquireCall, AwaitCall, UnlockCall,
                  LocksCall, EndedCall, UnpinCall, IntakeCall, ClaimCall, IndexStateCall, TablesCall,
-                 Reserve>;
+                 Reserve, PauseCall, PinCall, ResumeCall>;
 
 /// The tables that the shard must serve for a ShardRequest; null for a kind that names none. They
 /// are encoded before the request, and not with its other members.

@@ -29,8 +29,10 @@ SplitRule split_rule_of(std::string_view row_key) {
     case RowKind::decision:
     case RowKind::events:
     case RowKind::hold:
+    case RowKind::image:
     case RowKind::lease:
     case RowKind::note:
+    case RowKind::pin:
     case RowKind::place:
     case RowKind::queue:
     case RowKind::split:

@@ -36,6 +36,7 @@ using RowChanges = std::vector<RowChange>;
 enum class RowKind : char {
   index_state = 'I',  ///< Index id: IndexStateRow.
   attachment = 'a',   ///< Lease id, key: the key may name that lease. Empty.
+  image = 'b',        ///< Pin number, the key of a key row: its KeyRow at the pin. Empty: absent.
   decision = 'd',     ///< Attempt: DecisionRow.
   events = 'e',       ///< Position: EventRow.
   split = 'g',        ///< SplitRow.
@@ -45,6 +46,7 @@ enum class RowKind : char {
   lease = 'l',        ///< Lease id: LeaseRow.
   state = 'm',        ///< StateRow.
   note = 'n',         ///< Claim, ETag: that claim may be stale. Empty.
+  pin = 'p',          ///< Pin number: PinRow. With the suffix `s`: the bytes of its images.
   place = 'q',        ///< Token: PlaceRow.
   receipt = 'r',      ///< Receipt id: any receipt_tag(), then ReceiptRow.
   tables = 't',       ///< TablesRow.

@@ -71,13 +71,14 @@ Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List li
 Task<Outcome<void>> take_cut(ShardClient& client, BucketRoute route, const List& list,
                              Cursor& cursor, Instant deadline) {
   const bool watched = route.watched && route.supports(Feature::strong_v2);
+  const bool logged = list.durable && route.supports(Feature::logged_pins);
   std::vector<std::uint32_t> shards;
   ShardResponse response;
   do {
     shards = route.layout.shards_of(list.prefix);
     LeaderCall call{route.address(shards[0]),
-                    route.encode(CutCall{range_of(list), shards, watched}), RetryState::Kind::read,
-                    deadline};
+                    route.encode(CutCall{range_of(list), shards, watched, logged}),
+                    RetryState::Kind::read, deadline};
     response = co_await client.call(std::move(call));
   } while (has_moved(response) && client.refresh(route));
   Outcome<Cut> cut = expect_response<Cut>(std::move(response));

@@ -1,0 +1,81 @@
+// The pins of backups, which are replicated and so outlast their leader (docs/internals/cuts.md).
+#pragma once
+
+#include "strong/leader/journal.hpp"
+#include "strong/model/cut_records.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace ouro::strong {
+
+/// Before a key first changes under a pin, its row is logged as a before-image. A pin never fails a
+/// write: if it cannot be kept, it is released, and only its leader's engine snapshot remains.
+class LoggedPins {
+ public:
+  struct Pin {
+    std::uint64_t number = 0;  ///< In the keys of its rows.
+    PinRow row{};
+    std::uint64_t bytes = 0;  ///< Of its images.
+    Instant expires{};
+    bool finished = false;
+  };
+
+  LoggedPins(Leadership& host, Effects& effects, Journal& journal)
+      : host_(host), effects_(effects), journal_(journal) {}
+
+  /// Takes over the pins of earlier terms.
+  void start(std::vector<Pin> stored);
+  /// Logs a pin, if there is room. All keys must be paused and drained until that is applied.
+  void add(PinRow row);
+  /// Keeps the pin alive. Null if it is not live; valid until the next call.
+  const Pin* use(const UniqueId& id);
+  /// Its list has ended. It stays briefly, for a repeat of the last page.
+  void finish(const UniqueId& id);
+  void tick(Instant now);
+
+  [[nodiscard]] bool any() const { return !live_.empty(); }
+  /// Whether a pin needs rows that the split to `depth` has moved.
+  [[nodiscard]] bool any_before(unsigned depth) const;
+
+  /// Must precede every change of keys. Calls `done` once their images are logged: at once if there
+  /// is no pin or no key.
+  void preserve(std::vector<std::string> keys, Continuation done);
+
+ private:
+  struct Waiter {
+    std::uint64_t keys = 0;  // the value of `preserved_` that it waits for
+    Continuation done;
+  };
+
+  void read_images();
+  void log_images(std::map<std::uint64_t, RowChanges> images);
+  void complete(std::size_t keys);
+  template <class Predicate>
+  void release_if(Predicate ends);
+  void sweep(std::string from);
+  [[nodiscard]] bool is_disk_full() const;
+
+  Leadership& host_;
+  Effects& effects_;
+  Journal& journal_;
+  std::vector<Pin> live_;
+  std::deque<std::uint64_t> released_;  // the first is being swept, or will be at `sweep_at_`
+  Instant sweep_at_ = Instant::min();
+  std::deque<std::string> keys_;  // all are held; a read is running unless it is empty
+  std::deque<Waiter> waiters_;
+  std::uint64_t preserved_ = 0;
+};
+
+/// Adds a row of RowKind::pin to `pins`. Rows must come in order. False if it is malformed.
+bool restore_pin_row(std::vector<LoggedPins::Pin>& pins, const NumberedKey& key,
+                     const SharedBytes& value);
+
+/// The keys that a transaction with these holds and rows may change.
+std::vector<std::string> writable_keys(const ReadSet& reads, const ShardRead& read = {});
+
+}  // namespace ouro::strong

@@ -1,7 +1,11 @@
-// Conditional transfers between ten accounts. Every read of all accounts, by a transaction or by a
-// snapshot list, must show the same total and no overdraft. Transfers are retried with idempotency
-// keys, and a counter per client shows that none is applied twice.
+// Conditional transfers between ten accounts. Every read of all accounts, by a transaction, a
+// snapshot list or a backup, must show the same total and no overdraft. Transfers are retried with
+// idempotency keys, and a counter per client shows that none is applied twice.
+#include "runtime/backup_records.hpp"
+#include "runtime/url.hpp"
 #include "tests/consistency/rest_client.hpp"
+
+#include <utility>
 
 namespace ouro::consistency {
 namespace {
@@ -21,7 +25,8 @@ class BankWorkload final : public Workload {
   }
 
   Task<bool> step(unsigned client) override {
-    const std::uint64_t choice = client_.random().below(5);
+    const std::uint64_t choice = client_.random().below(6);
+    if (choice == 5 && !std::exchange(backup_.reading, true)) return read_backup_page();
     if (choice == 0) return audit_by_transaction();
     return choice == 1 ? audit_by_snapshot() : transfer("transfers/" + std::to_string(client));
   }
@@ -43,6 +48,12 @@ class BankWorkload final : public Workload {
   static constexpr std::int64_t opening_balance = 20;
   struct Count {
     std::int64_t applied = 0, unknown = 0;
+  };
+
+  struct Backup {
+    std::string cursor{};
+    Values balances{};
+    bool reading = false;
   };
 
   static std::string account(std::uint64_t number) { return "account/" + std::to_string(number); }
@@ -78,6 +89,32 @@ class BankWorkload final : public Workload {
     co_return balances.has_value();
   }
 
+  /// One page per step, so that transfers and faults happen between the pages of the accounts.
+  Task<bool> read_backup_page() {
+    std::string target = "/v1/backup/records/" + client_.bucket();
+    target += backup_.balances.size() < accounts ? "?limit=4" : "?limit=1000";
+    if (!backup_.cursor.empty()) target += "&cursor=" + percent_encode(backup_.cursor, false);
+    RestRequest request("GET", target);
+    const RestResponse response = co_await client_.send(std::move(request));
+    backup_.reading = false;
+    if (response.status == 410) backup_ = Backup();
+    if (!client_.has_status(response, {200, 410}) || response.status == 410) co_return false;
+    const Result<RecordPage> page = decode_record_page(response.body);
+    client_.expect(page.has_value(), "a page of a backup can be decoded", target);
+    if (page) add_backup_page(*page);
+    co_return true;
+  }
+
+  void add_backup_page(const RecordPage& page) {
+    for (RecordIterator each(page.records); each.next();)
+      if (const BackupRecord& record = each.record(); record.key.starts_with("account/"))
+        backup_.balances.emplace(record.key, record.values.front().bytes);
+    backup_.cursor = page.cursor;
+    if (page.cursor.empty() || backup_.balances.size() == accounts)
+      audit(backup_.balances, "a backup");
+    if (page.cursor.empty()) backup_ = Backup();
+  }
+
   Task<bool> transfer(std::string counter) {
     Random& random = client_.random();
     const std::string from = account(random.below(accounts));
@@ -98,6 +135,7 @@ class BankWorkload final : public Workload {
 
   RestClient& client_;
   std::map<std::string, Count> transfers_;
+  Backup backup_;
 };
 
 }  // namespace

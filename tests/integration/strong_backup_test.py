@@ -155,7 +155,7 @@ class StrongBackupTest(BackupTest):
             restored = node.ask("GET", "/v1/buckets/a").json()
             self.assertEqual((restored["shards"], restored["value_max"]), (1, 1000))
 
-    def test_a_cut_is_lost_with_its_leader(self):
+    def test_a_cut_survives_writes_and_a_restart(self):
         process = cluster.Process("n1", self.root / "n1")
         self.addCleanup(process.stop)
         process.start()
@@ -164,10 +164,16 @@ class StrongBackupTest(BackupTest):
         page = process.node.ask("GET", "/v1/backup/records/s?limit=1").body
         self.assertLess(page[1], 128)  # the size of the cursor, as a varint
         target = f"/v1/backup/records/s?cursor={page[2:2 + page[1]].decode()}"
-        self.assertEqual(process.node.ask("GET", target).status, 200)
+        rest = process.node.ask("GET", target).body
+        self.assertIn(b"key2", rest)
+        page = process.node.ask("GET", "/v1/backup/records/s?limit=1").body  # a second cut, which stays unfinished
+        target = f"/v1/backup/records/s?cursor={page[2:2 + page[1]].decode()}"
+        fill(process.node, "s", 5, "changed")
+        self.assertEqual(process.node.delete("key2", "s").status, 204)
         process.stop()
         process.start()
-        cluster.wait_until(lambda: process.node.ask("GET", target).status == 410, 60, "the cut is reported lost")
+        cluster.wait_until(lambda: process.node.ask("GET", target).status < 500, 60, "the shards have leaders")
+        self.assertEqual(process.node.ask("GET", target).body, rest)
 
 
 if __name__ == "__main__":

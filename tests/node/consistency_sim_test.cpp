@@ -141,6 +141,10 @@ Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenario, Out
   scenario.doublings = draw_doublings(scenario, random);
   if (scenario.doublings > 0 && random.one_in(3) && !work.has_tables())
     work.workloads.emplace_back("residents");
+  // Rarely, because such a run takes several times as long.
+  if (scenario.doublings == 0 && !scenario.phase && !scenario.begins_at_level_2 &&
+      random.one_in(16))
+    work.shards = 16U << random.below(3);
   scenario.cluster.founded_at_level_1 = scenario.begins_at_level_2;
   if (scenario.phase == StrongPhase::full_disks)
     scenario.cluster.configure = configure_for_full_disks;

@@ -250,7 +250,7 @@ class Simulation {
     work.regions = strong_layout(any_layout());
     if (random_.one_in(2)) work.home = region_counts(work.regions).back().first;
     const auto doublings = static_cast<unsigned>(work.seed % 3);
-    // A transaction takes its shards one after the other, each across the regions.
+    // A contended transaction takes its shards one after the other, each across the regions.
     work.timeout *= std::max(1U, (work.shards << doublings) / 4);
     work.workloads.emplace_back(
         std::array{"residents", "indexes", "unique", "jobs"}.at(work.seed % 4));

@@ -66,7 +66,7 @@ class Backups:
         failing = [outage.subject for outage in checks.outages_during(call, self.cluster.outages)]
         if not error:
             self.completed[created["id"]] = call
-        elif LINK in failing or (failing and "backup_under_faults" in self.cluster.skipped):
+        elif LINK in failing:
             self.cluster.report.say(f"a backup failed during the outage of {', '.join(failing)}: {error}")
         else:
             self.cluster.report.check("backups succeed", [error])

@@ -4,7 +4,6 @@
 DISABLED = {
     "sick_node_out": "a node whose disk hangs or that keeps crashing is taken out: the autopilot sees only liveness",
     "crash_report": "doctor reports a node that has crashed repeatedly: it does not count crashes",
-    "backup_under_faults": "a backup succeeds while one node fails: a strong bucket's snapshot ends with its leader",
     "peak_disk": "the disk bound also holds during overwrites: the collection of value files is unbounded",
 }
 

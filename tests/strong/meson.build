@@ -18,6 +18,7 @@ suites += {'strong': [
     'protocol_faults_test.cpp',
     'protocol_test.cpp',
     'ranges_test.cpp',
+    'rounds_test.cpp',
     'split_faults_test.cpp',
     'split_test.cpp',
     'tables_test.cpp',

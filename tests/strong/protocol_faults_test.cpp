@@ -11,8 +11,11 @@ using namespace fake;
 using namespace std::chrono_literals;
 
 /// False if the commit has fewer steps.
-bool commit_with_change_at(unsigned steps, unsigned shard, std::size_t survivors, bool lingers) {
-  FakeBucket bucket(4);
+bool commit_with_change_at(unsigned steps, unsigned variant) {
+  const unsigned shard = variant % 3;
+  const std::size_t survivors = variant / 3 % 2;
+  const bool lingers = variant / 6 % 2 == 1;
+  FakeBucket bucket(4, false, {.feature_level = variant < 12 ? 3U : 6U});
   Txn txn;
   for (unsigned each = 0; each < 3; ++each) txn.then.push_back(add_op(bucket.key_in(each), 1));
   txn.idempotency_key = "once";
@@ -37,11 +40,11 @@ bool commit_with_change_at(unsigned steps, unsigned shard, std::size_t survivors
 }
 
 TEST_CASE("a commit is atomic and happens once, whichever leader changes at whichever step") {
-  for (unsigned variant = 0; variant < 12; ++variant) {
+  for (unsigned variant = 0; variant < 24; ++variant) {
     unsigned steps = 0;
     for (;; ++steps) {
       CAPTURE(variant, steps);
-      if (!commit_with_change_at(steps, variant % 3, variant / 3 % 2, variant >= 6)) break;
+      if (!commit_with_change_at(steps, variant)) break;
     }
     CHECK(steps > 15);
   }
@@ -50,7 +53,8 @@ TEST_CASE("a commit is atomic and happens once, whichever leader changes at whic
 /// Transfers between accounts, each of which also counts itself, and reads of all accounts.
 class Bank {
  public:
-  explicit Bank(std::uint64_t seed) : random_(seed) {
+  Bank(std::uint64_t seed, std::uint32_t level) : random_(seed) {
+    bucket_.around.feature_level = level;
     for (unsigned account = 0; account < 5; ++account)
       accounts_.push_back(bucket_.key_in(account % 4, account));
     bucket_.faults(static_cast<unsigned>(random_.below(4))).cold = true;
@@ -60,6 +64,8 @@ class Bank {
     for (int step = 0; step < 2500; ++step) {
       if (random_.one_in(50)) transfer();
       if (random_.one_in(120)) audit();
+      if (bucket_.around.feature_level >= 6 && step % 800 == 400)
+        cuts_.push_back(bucket_.post(0, CutCall{{}, bucket_.layout().all(), false, true}));
       if (faults) disturb();
       bucket_.step(&random_);
     }
@@ -82,6 +88,8 @@ class Bank {
       CHECK(bucket_.read(each.marker) == "1");
     }
     CHECK(succeeded > 0);
+    for (const Awaited& cut : cuts_)
+      if (!faults || state_of(cut) == "ok") verify_cut(got<Cut>(cut), faults);
     audit();
     bucket_.settle();
     CHECK(state_of(audits_.back()) == "ok");
@@ -118,6 +126,21 @@ class Bank {
     audits_.push_back(bucket_.post(txn));
   }
 
+  void verify_cut(const Cut& cut, bool faults) {
+    long total = 0;
+    for (unsigned shard = 0; shard < 4; ++shard) {
+      if (!faults) bucket_.change_leader(shard);
+      const Awaited page =
+          bucket_.start(shard, PageCall{{}, 1000, 1 << 20, true, cut.pins.at(shard)});
+      // Faults can make a cut fall back to pins that are not logged.
+      if (faults && state_of(page) == "cursor_too_old") return;
+      for (const Listed& item : got<Page>(page).items)
+        if (std::ranges::count(accounts_, item.key) > 0)
+          total += std::stol(std::string(item.value.bytes.view()));
+    }
+    CHECK(total == 0);
+  }
+
   void disturb() {
     if (random_.one_in(12)) bucket_.tick();
     if (random_.one_in(250)) {
@@ -137,23 +160,28 @@ class Bank {
   std::vector<std::string> accounts_;
   std::vector<Transfer> transfers_;
   std::vector<Awaited> audits_;
+  std::vector<Awaited> cuts_;
 };
 
 TEST_CASE("rival transactions all finish without a timeout", "[ascending][whole_request]") {
   for (const std::uint64_t seed : Seeds(20)) {
-    CAPTURE(seed);
-    Bank bank(seed);
-    bank.run(false);
-    bank.verify(false);
+    for (const std::uint32_t level : {3U, 6U}) {
+      CAPTURE(seed, level);
+      Bank bank(seed, level);
+      bank.run(false);
+      bank.verify(false);
+    }
   }
 }
 
 TEST_CASE("transfers stay atomic and honest under leader changes and lost or repeated messages") {
   for (const std::uint64_t seed : Seeds(20)) {
-    CAPTURE(seed);
-    Bank bank(seed);
-    bank.run(true);
-    bank.verify(true);
+    for (const std::uint32_t level : {3U, 6U}) {
+      CAPTURE(seed, level);
+      Bank bank(seed, level);
+      bank.run(true);
+      bank.verify(true);
+    }
   }
 }
 

@@ -1144,7 +1144,7 @@ paths:
       description: >-
         Merges the hints of all nodes and the data of all replicas that respond, and returns each key with all its siblings. Fails with 503
         if an arc has no read quorum. A strong bucket is read whole, in key order, from one cut and without its leased keys; the read
-        fails with 410 if the cut is lost.
+        fails with 410 if the cut is lost. From feature level 6, the cut survives elections and restarts.
       parameters:
         - { name: Ouro-Backup-Format, in: header, schema: { type: integer, minimum: 0 }, description: "The highest manifest version that the caller writes. If it is absent or below 5, a read of a bucket of type dynamodb without leased=1 begins with an additional, expired record that holds the table definitions." }
         - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }

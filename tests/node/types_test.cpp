@@ -245,6 +245,9 @@ TEST_CASE("a long history is kept while a replica may hold another attempt",
   t.isolate({owners[0]});
   for (const NodeId side : {owners[0], owners[1]})
     REQUIRE(t.patch(side, R"({"job0":1})", {1, "x"}));
+  // Past history_retry_window, only the failing barrier keeps the removals.
+  for (const NodeId node : t.world.nodes()) t.world.machine(node).wall().jump(2h);
+  t.pass(3min);
   t.churn_fields(owners[1]);
   CHECK(t.converged(Type::document) == "{}");
 }

@@ -259,13 +259,43 @@ TEST_CASE("a long history drops only the oldest removals that are stable", "[his
   CHECK_FALSE(has_long_history(root(), history_size_kept));
 }
 
+TEST_CASE("stable removals stay while a fallback node may apply a retry", "[history]") {
+  Sides t;
+  const bool is_opaque = GENERATE(false, true);
+  const std::uint64_t sessions = GENERATE(1U, 100U);  // 100 evict the first request's record
+  const TypedReplica::Options first{.key = "x",
+                                    .tag = is_opaque ? SessionTag() : SessionTag{1, t.a.now}};
+  REQUIRE(t.a.patch(R"({"f":1,"g":null})", first));
+  for (std::uint64_t i = 0; i < 100; ++i) {
+    t.pass(1);
+    t.a.stable = {t.a.seen, 0};
+    const std::string name = i == 0 ? "f" : std::to_string(i);
+    REQUIRE(
+        t.a.patch("{\"" + name + "\":null}", {.key = name, .tag = {2 + i % sessions, t.a.now}}));
+  }
+  CHECK_FALSE(has_long_history(*document_root(t.a.object.live, 0), 0));
+  REQUIRE(t.b.patch(R"({"f":1,"g":null})", first));
+  CHECK(t.heal() == "{}");
+}
+
+TEST_CASE("the next request of a session releases stable removals", "[history]") {
+  Sides t;
+  for (int i = 0; i < 100; ++i) {
+    t.pass(1);
+    t.a.stable = {t.a.seen, 0};
+    const std::string name = std::to_string(i);
+    REQUIRE(t.a.patch("{\"" + name + "\":null}", {.key = name, .tag = {1, t.a.now}}));
+  }
+  CHECK(history_of(*document_root(t.a.object.live, 0)).removals.size() <= 3);
+}
+
 TEST_CASE("the removal of an heir stays although the heir's write is stable", "[history]") {
   Sides t;
   for (TypedReplica* const side : {&t.a, &t.b}) REQUIRE(side->patch(R"({"f":"x"})", {"x"}));
   REQUIRE(t.a.patch(R"({"f":"y"})", {"y"}));
   t.pass(1);
   synchronize(t.a, t.b);
-  t.a.stable = {t.a.seen, 0};
+  t.a.stable = {t.a.seen, 0, 0};
   REQUIRE(t.a.patch("{}"));
   CHECK(history_of(*document_root(t.a.object.live, 0)).removals.size() == 1);
 }

@@ -70,7 +70,7 @@ struct History {
     for (const std::size_t other : others) merge(at, nodes[other]);
     for (const std::size_t other : others) merge(other, nodes[at]);
     for (const std::size_t other : others) merge(at, nodes[other]);
-    nodes[at].replica.stable = {clock, 0};
+    nodes[at].replica.stable = {clock, 0, 0};  // only replicas apply retries here
   }
 
   std::string heal() {

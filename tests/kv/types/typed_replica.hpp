@@ -27,6 +27,7 @@ struct TypedReplica {
     std::string key{};  ///< Idempotency key.
     std::uint64_t ttl_seconds = 0;
     std::string meta{};
+    SessionTag tag{};
   };
 
   /// Errors: that of TypedWriter::apply(); denied for a reused idempotency key.
@@ -34,6 +35,7 @@ struct TypedReplica {
     Sibling request;
     request.value = SharedBytes(body);
     request.idempotency_key = options.key;
+    request.tag = options.tag;
     request.meta = options.meta;
     request.stamp = stamps.tick(now);
     request.expires = options.ttl_seconds == 0 ? 0 : now + options.ttl_seconds * one_second;

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/hash.hpp"
 #include "kv/model/retries.hpp"
+#include "kv/model/sessions.hpp"
 #include "kv/model/strict_reader.hpp"
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <iterator>
 #include <limits>
 #include <set>
+#include <span>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -100,6 +102,53 @@ bool is_stable_removal(const Removal& removal, const DotSet& stable) {
         PathChange::inherited)
       return false;
   return stable.contains(removal.write.dot);
+}
+
+static_assert(history_retry_window > birth_age_max);
+
+/// The requests that a client may still retry. A fallback node can apply such a retry without
+/// reaching any replica, so no barrier makes their removals unnecessary. A request ends when the
+/// next of its session replaces its record, because a session with an unknown outcome is abandoned.
+class RetryableRequests {
+ public:
+  RetryableRequests(std::span<const Sibling> entries, std::uint64_t now, std::uint64_t window)
+      : since_(now - std::min(now, window)) {
+    for (const Sibling& entry : entries) {
+      if (entry.horizon > since_) has_unlisted_ = true;
+      if (!entry.idempotency_key.empty()) note(receipt_of(entry));
+      for (const Receipt& receipt : entry.receipts) note(receipt);
+    }
+  }
+
+  bool may_need(const Removal& removal) const {
+    return has_unlisted_ || std::ranges::any_of(attempts_, [&removal](const Dot& dot) {
+             return removal.write.dot == dot || removal.had_seen(dot);
+           });
+  }
+
+ private:
+  void note(const Receipt& receipt) {
+    if (receipt.time <= since_ / 1'000'000) return;
+    attempts_.push_back(receipt.dot);
+    if (!receipt.tag) has_unlisted_ = true;  // earlier opaque keys may be in the archive
+  }
+
+  std::uint64_t since_;
+  std::vector<Dot> attempts_;
+  bool has_unlisted_ = false;  // the records of some may have been evicted
+};
+
+/// How many of `removals`, which are newest first, must wait for the periodic barrier. Removals are
+/// dropped oldest first, so one that is needed keeps all newer ones.
+std::ptrdiff_t count_needed_removals(const std::vector<Removal>& removals,
+                                     const std::vector<Sibling>& live,
+                                     const HistoryUpdate& update) {
+  if (update.stable == nullptr) return std::ssize(removals);
+  const RetryableRequests retryable(live, update.now, update.stable->retry_window);
+  const auto is_needed = [&](const Removal& removal) {
+    return !is_stable_removal(removal, update.stable->dots) || retryable.may_need(removal);
+  };
+  return removals.rend() - std::find_if(removals.rbegin(), removals.rend(), is_needed);
 }
 
 /// Also sorts `changes` and removes duplicates.
@@ -194,7 +243,10 @@ bool has_long_history(const Sibling& root, std::size_t kept_bytes) {
   const std::size_t limit = kept_bytes + kept_bytes / 2;
   if (root.history.size() <= limit) return false;
   const std::vector<Removal> removals = history_of(root).removals;
-  return removals.size() > 1 && root.history.size() - removals.front().changes.size() > limit;
+  if (removals.size() < 2 || root.history.size() - removals.front().changes.size() <= limit)
+    return false;
+  const RetryableRequests retryable({&root, 1}, root.stamp.microseconds(), history_retry_window);
+  return !retryable.may_need(removals.back());
 }
 
 Dot expiry_lender(const Sibling& entry) {
@@ -259,17 +311,13 @@ SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replace
     removals.push_back({source_of(*heir.entry), time, seen, change});
   }
   std::ranges::stable_sort(removals, std::greater<>(), removal_key);
-  // Removals are dropped oldest first, so one that is not stable keeps all newer ones.
-  auto droppable = removals.end();
-  while (update.stable != nullptr && droppable != removals.begin() &&
-         is_stable_removal(*std::prev(droppable), update.stable->dots))
-    --droppable;
+  const auto droppable = removals.begin() + count_needed_removals(removals, live, update);
+  const std::size_t kept_bytes = update.stable != nullptr ? update.stable->kept_bytes : 0;
   std::vector<std::uint64_t> kept;
   for (auto part = removals.begin(); part != removals.end(); kept.clear()) {
     Removal removal = *part;
     if (removal.time < update.synced / per_second) break;
-    if (part >= droppable && history.size() + part->changes.size() > update.stable->kept_bytes)
-      break;
+    if (part >= droppable && history.size() + part->changes.size() > kept_bytes) break;
     for (; part != removals.end() && removal_key(*part) == removal_key(removal); ++part)
       for (Reader reader(part->changes); !reader.finished();)
         if (const auto change = reader.fixed<std::uint64_t>(); !is_taken_over(change))

@@ -67,7 +67,8 @@ std::optional<DocumentHistory> decode_history(std::string_view bytes);
 /// Of an entry that decode_record() has accepted.
 DocumentHistory history_of(const Sibling& entry);
 bool has_history(const std::vector<Sibling>& live);
-/// Whether the removals of earlier writes exceed `kept_bytes` by enough to be worth a sync.
+/// Whether the removals of earlier writes exceed `kept_bytes` by enough to be worth a sync, and
+/// no retry can need the oldest.
 bool has_long_history(const Sibling& root, std::size_t kept_bytes);
 
 /// DocumentHistory::expiry_from for an entry that takes the expiry of `entry`.

@@ -86,6 +86,7 @@ engine_sources = files(
   'table/partition_map.cpp',
   'db/range_purge.cpp',
   'db/sampling.cpp',
+  'db/value_salvage.cpp',
   'compaction/value_picker.cpp',
   'value/value_cache.cpp',
   'value/value_file.cpp',

@@ -781,9 +781,9 @@ Result<Damage> DbImpl::assess(std::uint64_t number) {
   const auto version = state_.version();
   if (const auto values = version->value_files().find(number);
       values != version->value_files().end()) {
-    const auto keys = find_lost_values(store_, *version, *values->second.file);
+    const auto keys = unreadable_values(*version, number);
     if (!keys) return keys.error();
-    return Damage{number, config_.caller_id(values->second.table), *keys};
+    return Damage{number, config_.caller_id(values->second.table), range_around(*keys)};
   }
   const TableFile file = version->find(number);
   if (!file)
@@ -793,14 +793,36 @@ Result<Damage> DbImpl::assess(std::uint64_t number) {
   return Damage{number, config_.caller_id(file->meta().table), *lost};
 }
 
+Result<UnreadableValues> DbImpl::unreadable_values(const Version& version,
+                                                   std::uint64_t number) const {
+  return find_unreadable_values(store_, version, *version.value_files().at(number).file);
+}
+
 Status DbImpl::quarantine(const Damage& damage, bool expire_snapshots) {
+  const auto is_lost = [&damage](const Entry& entry) {
+    return damage.lost && contains(*damage.lost, entry.key);
+  };
+  return replace_damaged(damage, is_lost, expire_snapshots);
+}
+
+// Without the flush, a crash could lose the replacements and expose still older versions.
+Status DbImpl::quarantine_replaced(std::uint64_t number, const UnreadableValues& values) {
+  if (const auto flushed = flush_present(); !flushed) return flushed.error();
+  const auto is_replaced = [&values](const Entry& entry) {
+    return values.contains(value_pointer(entry.value).offset);
+  };
+  return replace_damaged({number, 0, std::nullopt}, is_replaced, false);
+}
+
+Status DbImpl::replace_damaged(const Damage& damage, const Expendable& expendable,
+                               bool expire_snapshots) {
   CompactionScheduler::Pause pause(compactions_);
   if (Status ended = pause.drain(); !ended) return ended;
   const auto version = state_.version();
   const TableFile file = version->find(damage.file);
   if (!file && !version->value_files().contains(damage.file)) return {};
   const auto edit = file ? edit_for_quarantine(store_, file, damage)
-                         : edit_for_value_quarantine(store_, *version, damage);
+                         : edit_for_value_quarantine(store_, *version, damage.file, expendable);
   if (!edit) return edit.error();
   // Before the new version is visible: readers take the version first and then check this.
   if (expire_snapshots) snapshots_valid_from_.store(state_.visible());

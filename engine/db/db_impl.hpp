@@ -16,6 +16,7 @@
 #include "engine/db/disk_space.hpp"
 #include "engine/db/error_handler.hpp"
 #include "engine/db/flusher.hpp"
+#include "engine/db/quarantine.hpp"
 #include "engine/db/scan_waste.hpp"
 #include "engine/db/scrubber.hpp"
 #include "engine/db/version_set.hpp"
@@ -102,6 +103,13 @@ class DbImpl final : public Db, public Maintenance {
   Result<Damage> assess(std::uint64_t number) override;
   Status quarantine(const Damage& damage, bool expire_snapshots) override;
 
+  /// For a value file of `version`.
+  Result<UnreadableValues> unreadable_values(const Version& version, std::uint64_t number) const;
+  /// The sequence of the oldest snapshot, or else the current one.
+  Sequence oldest_readable() { return state_.retention().oldest(); }
+  /// Quarantines a value file whose unreadable `values` no reader can see any more.
+  Status quarantine_replaced(std::uint64_t number, const UnreadableValues& values);
+
   Status enqueue(Batch batch, Durability durability, CommitDone done, ReserveAccess access);
   Reserve reserve() const { return {space_.reserve_bytes(), space_.full()}; }
   void enable_partitioned_tables(std::size_t bytes) { store_.partition_bytes.store(bytes); }
@@ -125,6 +133,7 @@ class DbImpl final : public Db, public Maintenance {
   Status verify_logs(VerifyReport& report);
   Status verify_log(std::uint64_t number, std::uint64_t end, VerifyReport& report);
   void remove_abandoned_logs();
+  Status replace_damaged(const Damage& damage, const Expendable& expendable, bool expire_snapshots);
   Result<Reclaimed> reclaim_values(std::uint64_t number, const ReclaimOptions& options);
 
   DbConfig config_;

@@ -2,7 +2,6 @@
 
 #include "engine/compaction/flush.hpp"
 #include "engine/db/range_edits.hpp"
-#include "engine/db/range_filter.hpp"
 #include "engine/table/readable_entries.hpp"
 #include "engine/value/value_scanner.hpp"
 
@@ -10,6 +9,7 @@
 #include <limits>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::engine {
 namespace {
@@ -37,18 +37,18 @@ Status check_value(ValueScanner& values, const Entry& entry, const ValueFile& fi
   return value ? Status() : Status(value.error());
 }
 
-// An unreadable value outside `damage.lost` is kept, and so fails the job.
-Status evacuate(const TableStore& store, const TableReader& table, const Damage& damage,
-                VersionEdit& edit) {
-  const auto file = ValueFile::open(store, damage.file);
+// An unreadable value that is not expendable is kept, and so fails the job.
+Result<std::vector<FileMeta>> evacuate(const TableStore& store, const TableReader& table,
+                                       std::uint64_t number, const Expendable& expendable) {
+  const auto file = ValueFile::open(store, number);
   if (!file) return file.error();
   ValueScanner values(store);
   TableJob::Plan plan;
   plan.table = table.meta().table;
   plan.level = table.meta().level;
-  plan.relocate = {damage.file};
+  plan.relocate = {number};
   plan.shadowed = [&](const Entry& entry) {
-    if (!damage.lost || !contains(*damage.lost, entry.key)) return false;
+    if (entry.kind != EntryKind::separated || !expendable(entry)) return false;
     const Status read = check_value(values, entry, **file);
     return !read && indicates_damage(read.error());
   };
@@ -56,14 +56,12 @@ Status evacuate(const TableStore& store, const TableReader& table, const Damage&
   const auto entries = table.iterator(past_cache);
   TableJob job(store, std::move(plan), *entries);
   const auto done = job.step(std::numeric_limits<std::size_t>::max());
-  if (Status reachable = check_file_reachable(**file); !reachable) return reachable;
+  if (Status reachable = check_file_reachable(**file); !reachable) return reachable.error();
   // The device responds, so the damage has grown and must be assessed again.
   if (!done && done.error().code == ErrorCode::io)
     return Error{ErrorCode::corruption, done.error().message};
   if (!done) return done.error();
-  edit.removed.push_back(table.meta().number);
-  for (FileMeta& written : job.take_files()) edit.added.push_back(std::move(written));
-  return {};
+  return job.take_files();
 }
 
 bool lies_within(const std::optional<Range>& found, const std::optional<Range>& expected) {
@@ -116,10 +114,10 @@ Result<VersionEdit> edit_for_quarantine(const TableStore& store, const TableFile
   return VersionEdit{job.take_files(), {file->meta().number}};
 }
 
-Result<std::optional<Range>> find_lost_values(const TableStore& store, const Version& version,
-                                              const ValueFile& file) {
+Result<UnreadableValues> find_unreadable_values(const TableStore& store, const Version& version,
+                                                const ValueFile& file) {
   if (Status reachable = check_file_reachable(file); !reachable) return reachable.error();
-  std::optional<Range> lost;
+  UnreadableValues lost;
   ValueScanner values(store);
   for (const TableFile& table : version.users_of(file.number())) {
     ReadableEntries entries(table);
@@ -127,10 +125,7 @@ Result<std::optional<Range>> find_lost_values(const TableStore& store, const Ver
       const Status read = check_value(values, entries.entry(), file);
       if (read) continue;
       if (!indicates_damage(read.error())) return read.error();
-      const std::string key(entries.entry().key);
-      if (!lost) lost = Range{key, {}};
-      lost->start = std::min(lost->start, key);
-      lost->end = std::max(lost->end, key + '\0');
+      lost.emplace(value_pointer(entries.entry().value).offset, entries.entry().key);
     }
     if (Status read = entries.status(); !read) return read.error();
   }
@@ -138,16 +133,27 @@ Result<std::optional<Range>> find_lost_values(const TableStore& store, const Ver
   return lost;
 }
 
+std::optional<Range> range_around(const UnreadableValues& values) {
+  if (values.empty()) return std::nullopt;
+  const auto [first, last] =
+      std::ranges::minmax_element(values, {}, &UnreadableValues::value_type::second);
+  return Range{first->second, last->second + '\0'};
+}
+
 Result<VersionEdit> edit_for_value_quarantine(const TableStore& store, const Version& version,
-                                              const Damage& damage) {
-  const std::string& path = version.value_files().at(damage.file).file->path();
+                                              std::uint64_t number, const Expendable& expendable) {
+  const std::string& path = version.value_files().at(number).file->path();
   if (Status kept = link_into_quarantine(store.files, path); !kept) return kept.error();
   VersionEdit edit;
-  for (const TableFile& table : version.users_of(damage.file))
-    if (Status moved = evacuate(store, *table, damage, edit); !moved) {
+  for (const TableFile& table : version.users_of(number)) {
+    Result<std::vector<FileMeta>> moved = evacuate(store, *table, number, expendable);
+    if (!moved) {
       remove_tables(store, edit);
       return moved.error();
     }
+    edit.removed.push_back(table->meta().number);
+    for (FileMeta& written : *moved) edit.added.push_back(std::move(written));
+  }
   return edit;
 }
 

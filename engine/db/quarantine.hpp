@@ -4,8 +4,11 @@
 #include "base/result.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/table/table_store.hpp"
+#include "engine/value_salvage.hpp"
 #include "engine/version/version.hpp"
 
+#include <cstdint>
+#include <functional>
 #include <optional>
 
 namespace ouro::engine {
@@ -18,14 +21,20 @@ Result<std::optional<Range>> find_lost_range(const TableFile& file);
 Result<VersionEdit> edit_for_quarantine(const TableStore& store, const TableFile& file,
                                         const Damage& damage);
 
-/// Damage::lost for a value file of `version`: the keys whose values in it cannot be read.
-Result<std::optional<Range>> find_lost_values(const TableStore& store, const Version& version,
-                                              const ValueFile& file);
+/// Reads every value in `file` that `version` points to.
+Result<UnreadableValues> find_unreadable_values(const TableStore& store, const Version& version,
+                                                const ValueFile& file);
 
-/// As edit_for_quarantine(), for the value file `damage.file` of `version`. Rewrites the table
+/// Damage::lost for those values.
+std::optional<Range> range_around(const UnreadableValues& values);
+
+/// Whether an entry may be dropped if its value is unreadable.
+using Expendable = std::function<bool(const Entry&)>;
+
+/// As edit_for_quarantine(), for the value file `number` of `version`. Rewrites the table
 /// files that point into it without the entries whose values cannot be read, and relocates the
-/// others.
+/// others. Error corruption if such an entry is not expendable.
 Result<VersionEdit> edit_for_value_quarantine(const TableStore& store, const Version& version,
-                                              const Damage& damage);
+                                              std::uint64_t number, const Expendable& expendable);
 
 }  // namespace ouro::engine

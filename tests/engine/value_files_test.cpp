@@ -6,6 +6,7 @@
 #include "engine/offline/repair.hpp"
 #include "engine/range_purge.hpp"
 #include "engine/sampling.hpp"
+#include "engine/value_salvage.hpp"
 #include "tests/engine/db_fixture.hpp"
 #include "tests/engine/range_fixture.hpp"
 
@@ -270,6 +271,36 @@ TEST_CASE("the scrub finds a corrupt value, and quarantine loses only its key", 
   CHECK(t.db->verify()->damage.empty());
   CHECK(t.paths().size() == t.db->stats().value_files);
   CHECK(t.files.list("db/quarantine")->size() == 1);
+}
+
+TEST_CASE("a corrupt value file goes once no reader can see its unreadable values",
+          "[values][rot]") {
+  Fixture t;
+  for (std::uint64_t i = 0; i < 5; ++i) t.put(i, t.noise(2000));
+  t.flush();
+  t.corrupt(1);
+  REQUIRE(code_of(t.db->get(0, t.key(1))) == ErrorCode::corruption);
+  ValueSalvage salvage;
+  const auto step = [&, file = t.upkeep().health().damaged.at(0).number] {
+    Result<SalvageStep> done = salvage.step(*t.db, file);
+    REQUIRE(done);
+    return *done;
+  };
+  CHECK(step().keys == std::vector{t.key(1)});
+
+  std::shared_ptr<const Snapshot> earlier = t.db->snapshot();
+  t.put(1, "new");
+  CHECK(step().keys.empty());
+  CHECK(code_of(t.db->get(0, t.key(1), {earlier.get()})) == ErrorCode::corruption);
+  earlier.reset();
+
+  t.corrupt(3);  // which the list of unreadable values does not have yet
+  CHECK_FALSE(step().quarantined);
+  CHECK(step().keys == std::vector{t.key(3)});
+  t.put(3, "new");
+  CHECK(step().quarantined);
+  CHECK(t.upkeep().health().damaged.empty());
+  CHECK(t.matches_model());
 }
 
 TEST_CASE("a corrupt table file is replaced before a corrupt value file that it points into",

@@ -92,6 +92,7 @@ kv_units = {
     'replica/home_store.cpp',
     'replica/homes.cpp',
     'replica/key_writer.cpp',
+    'replica/row_search.cpp',
     'replica/lag.cpp',
     'replica/ledger.cpp',
     'replica/log_retention.cpp',

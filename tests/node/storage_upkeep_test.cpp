@@ -1,6 +1,7 @@
 // A node recovers from a full disk and from corruption by itself, and says what is wrong meanwhile.
 #include "base/coding.hpp"
 #include "engine/offline/repair.hpp"
+#include "kv/model/index/index_schema.hpp"
 #include "kv/rebuild/rebuild_marker.hpp"
 #include "kv/storage/rebuild_gate.hpp"
 #include "kv/storage/tables.hpp"
@@ -258,6 +259,45 @@ TEST_CASE("the only replica keeps a corrupt file, serves the rest and names the 
   CHECK(t.first.says("/v1/overview", "storage_corrupt"));
   CHECK(t.first.metric("quarantined_files") == 0);
   for (int i = 0; i < 500; ++i) REQUIRE(t.put("more" + std::to_string(i)));
+}
+
+TEST_CASE("replacing the only copy of a corrupt value ends the alarm and removes its index rows",
+          "[upkeep][rot]") {
+  for (const bool indexed : {false, true}) {
+    CAPTURE(indexed);
+    Nodes t(1);
+    if (indexed)
+      REQUIRE(t.cluster.carry_out(n1, cluster::CreateIndex{"b", {"i", {"f"}, "", 7}}, 10s));
+    t.pass(2s);
+    const auto put_object = [&t](const std::string& key) {
+      std::string& value = t.model[key] =
+          R"({"f":)" + std::to_string(t.random.next()) + R"(,"p":")";
+      while (value.size() < 2000) value += static_cast<char>('a' + t.random.below(26));
+      value += "\"}";
+      REQUIRE(t.run(t.cluster.put(n1, {"b", key}, value, std::nullopt, 3s)).has_value());
+    };
+    for (int i = 0; i < 30; ++i) put_object(std::to_string(i));
+    t.pass(1s);
+    t.stop_flushed();
+    for (const char* const key : {"7", "8"}) t.corrupt_value(key, ".val");
+    t.start(n1);
+    REQUIRE(t.wrong(n1, 1) == 2);
+    put_object("7");
+    t.pass(5s);
+    CHECK(t.first.says("/readyz", "overwrite or delete the keys of bucket b"));
+    t.remove("8");
+    REQUIRE(t.heals());
+    CHECK(t.wrong(n1, 1) == 0);
+
+    t.cluster.kill(n1);
+    t.cluster.offline_data(n1, [indexed](engine::Db& db, const std::string&) {
+      const auto rows = db.scan(kv::names_table, {});
+      int count = 0;
+      for (rows->seek_to_first(); rows->valid(); rows->next())
+        if (rows->key().starts_with(kv::index_row_tag)) ++count;
+      CHECK(count == (indexed ? 29 : 0));
+    });
+  }
 }
 
 TEST_CASE("corruption that a read found is reported again after a restart", "[upkeep]") {

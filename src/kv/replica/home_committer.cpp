@@ -230,7 +230,7 @@ void HomeCommitter::put_key(engine::Batch& batch, const Changed& change) const {
   if (change.draft.rows)
     change.draft.rows->write_to(batch);
   else if (state_.indexes)
-    state_.indexes->changes(key->first, key->second.object.live, object.live).write_to(batch);
+    state_.row_changes(key->first, key->second, object.live).write_to(batch);
   if (object.empty() || !key->second.object.empty()) return;
   const std::string place = place_row(key->first);
   // The sweep may have removed the row of a dropped bucket, and needs it to find a late key.

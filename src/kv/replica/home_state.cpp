@@ -125,6 +125,15 @@ cluster::Conflicts HomeState::conflicts_of(std::string_view data_key) const {
   return parts.metadata->view()->bucket(key->bucket, key->generation).conflicts;
 }
 
+RowChanges HomeState::row_changes(std::string_view data_key, const KeyState& key,
+                                  const std::vector<Sibling>& after) const {
+  if (!key.found_rows || !has_partial(key.object.live))
+    return indexes->changes(data_key, key.object.live, after);
+  RowChanges changes = indexes->changes(data_key, {}, after);
+  changes.removed = *key.found_rows;  // removals are written first
+  return changes;
+}
+
 DotSet HomeState::fold_passed(const ArcState& arc, const std::string& key, Object& object) {
   if (arc.passed.empty()) return {};
   DotSet passed = arc.passed.dead_for(key);

@@ -115,6 +115,8 @@ struct HomeState {
     std::uint64_t batch = 0;      ///< The last of KeyWriter's batches that had the key.
     std::size_t pending = 0;      ///< Changes queued and not yet durable.
     std::vector<Dot> on_its_way;  ///< What the clock learns by them.
+    /// Its index rows, if its partial values are unreadable: see search_index_rows().
+    std::shared_ptr<const std::vector<std::string>> found_rows{};
   };
   using Keys = std::unordered_map<std::string, KeyState>;
   /// Valid while a Hold of the key lives.
@@ -146,6 +148,9 @@ struct HomeState {
   std::optional<ArcId> parted_from(ArcId arc, std::string_view data_key) const;
   cluster::Conflicts conflicts_of(std::string_view data_key) const;
   bool is_indexed(std::string_view data_key) const { return indexes && indexes->covers(data_key); }
+  /// What happens to the key's index rows if it gets the values `after`. Requires `indexes`.
+  RowChanges row_changes(std::string_view data_key, const KeyState& key,
+                         const std::vector<Sibling>& after) const;
 
   /// Makes a key's rest complete, and returns what to take out of it again before it is stored.
   static DotSet fold_passed(const ArcState& arc, const std::string& key, Object& object);

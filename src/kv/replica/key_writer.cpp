@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "engine/reserve.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/replica/row_search.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -24,11 +25,10 @@ bool repairs(const AddressedFrame& told, const Object& before, const Object& aft
 }
 
 /// Computes the change's index rows, unless it has them, and returns their size.
-std::size_t derive_rows(const IndexSet& indexes, HomeState::Changed& change) {
+std::size_t derive_rows(const HomeState& state, HomeState::Changed& change) {
   std::optional<RowChanges>& rows = change.draft.rows;
   if (!rows)
-    rows = indexes.changes(change.key->first, change.key->second.object.live,
-                           change.draft.object.live);
+    rows = state.row_changes(change.key->first, change.key->second, change.draft.object.live);
   return rows->bytes();
 }
 
@@ -56,8 +56,14 @@ struct KeyWriter::Member {
   std::optional<Hold> hold;  ///< Empty if nothing is stored here, and once the member has ended.
   Status status;
   ByteSlice slice = no_bytes;  ///< Whole once the change is known to need the old values.
+  bool only_rows = false;      ///< It needs them only to compute their index rows.
   bool announced = false;      ///< A write: reported when it was queued.
   bool repairs = false;        ///< A frame: it brings what this replica had missed.
+
+  /// Whether a search for the index rows can take the place of values that failed to load.
+  bool can_search_after(const Error& error) const {
+    return only_rows && (error.code == ErrorCode::corruption || error.code == ErrorCode::io);
+  }
 };
 
 class KeyWriter::Group {
@@ -342,8 +348,9 @@ Result<bool> KeyWriter::decide(Group& group, std::size_t index, Changes& changes
   if (decided || decided.error().code != ErrorCode::would_block) return decided;
   check(member.hold.has_value() && !member.slice.is_whole());
   member.slice = {};
+  member.only_rows = rules_.needs_only_rows();
   if (const Status loaded = gate_.load_now(member.arc, member.hold->key()); !loaded)
-    return not_begun(loaded.error());
+    return member.can_search_after(loaded.error()) ? decided.error() : not_begun(loaded.error());
   return group.decide(index, changes);
 }
 
@@ -369,7 +376,7 @@ bool KeyWriter::commit(const Run& run, std::size_t begin, Cut& cut, std::size_t 
     (*changes_key ? changed : ended).push_back(i);
     if (!*changes_key) continue;
     durability = std::max(durability, member.durability);
-    if (state_.indexes) row_bytes += derive_rows(*state_.indexes, changes.all().back());
+    if (state_.indexes) row_bytes += derive_rows(state_, changes.all().back());
     if (row_bytes > batch_bytes_max && i + 1 < cut.end) cut = {i + 1, true};
   }
   auto done = [this, run, changed, next = cut.full ? cut.end : end, end](const Status& status) {
@@ -405,8 +412,13 @@ Task<void> KeyWriter::load(Run run, std::size_t index) {
   Group& group = *run;
   while (true) {
     Member& member = group.members[index];
-    const Status loaded =
+    Status loaded =
         co_await gate_.load_key(member.arc, member.hold->key(), member.deadline, member.slice);
+    if (!loaded && member.can_search_after(loaded.error())) {
+      member.slice = no_bytes;
+      member.only_rows = false;
+      loaded = co_await search_index_rows(state_, member.hold->key(), member.deadline);
+    }
     if (loaded) {
       advance(run, index, index + 1);
     } else {

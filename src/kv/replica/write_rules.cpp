@@ -171,8 +171,6 @@ const cluster::CounterSlot* slot_in(const cluster::View* view, const Actor& boot
   return slot != slots.end() && slot->second.boot == boot.boot ? &slot->second : nullptr;
 }
 
-Error values_needed() { return {ErrorCode::would_block, "the key's values are not loaded"}; }
-
 bool replaces_partial_values(const Object& object, const LocalWrite& write) {
   if (write.typed) return false;
   if (!write.context || write.terms.conflicts == cluster::Conflicts::lww) return true;
@@ -188,6 +186,17 @@ Error stamps_ahead() {
 
 }  // namespace
 
+Error WriteRules::values_needed(bool only_for_rows) {
+  needs_only_rows_ = only_for_rows;
+  return {ErrorCode::would_block, "the key's values are not loaded"};
+}
+
+/// Whether a change can do without the key's partial values. `replaced`: it keeps none of them.
+Status WriteRules::check_partial(HeldKey key, bool replaced) {
+  if (replaced && (key->second.found_rows || !state_.is_indexed(key->first))) return {};
+  return values_needed(replaced);
+}
+
 /// Checks that this run may mint dots, and fixes the time of the write.
 Status WriteRules::begin(LocalWrite& write) const {
   if (parts_.fence != nullptr && !parts_.fence->may_mint()) return not_registered();
@@ -202,9 +211,10 @@ Status WriteRules::begin(LocalWrite& write) const {
 }
 
 Result<Coordinated> WriteRules::write_key(LocalWrite& write, HeldKey key, Changes& changes) {
-  if (has_partial(key->second.object.live) &&
-      (state_.is_indexed(key->first) || !replaces_partial_values(key->second.object, write)))
-    return values_needed();
+  if (has_partial(key->second.object.live)) {
+    const Status enough = check_partial(key, replaces_partial_values(key->second.object, write));
+    if (!enough) return enough.error();
+  }
   if (const Status begun = begin(write); !begun) return begun.error();
   const TimeSpan& time = *write.time;
   // Stamps from a clock that was ahead would lead for as long as its error was large.
@@ -246,8 +256,8 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   if (const Status changed = change_key(write, data_key, key, draft, result); !changed)
     return changed.error();
   if (indexed) {
-    draft.rows = state_.indexes->changes(data_key, write.elsewhere ? fetched : key.object.live,
-                                         draft.object.live);
+    draft.rows = write.elsewhere ? state_.indexes->changes(data_key, fetched, draft.object.live)
+                                 : state_.row_changes(data_key, key, draft.object.live);
     if (draft.rows->outgrows_index && !write.terms.restored_expiry) return too_large_for_index();
   } else if (state_.indexes) {
     draft.rows.emplace();  // none, so the key is not looked up again
@@ -554,9 +564,10 @@ Result<bool> WriteRules::merge_frame(const AddressedFrame& told, HeldKey key,
   draft.seen = changes.seen(arc_id);
   const DotSet passed = state_.fold_passed(arc, key->first, draft.object);
   Change merged = merge(draft.object, draft.seen, frame);
-  if (has_partial(state.object.live) &&
-      (has_partial(draft.object.live) || state_.is_indexed(key->first)))
-    return values_needed();
+  if (has_partial(state.object.live)) {
+    const Status enough = check_partial(key, !has_partial(draft.object.live));
+    if (!enough) return enough.error();
+  }
   draft.learned = std::move(merged.learned);
   const auto minted =
       state_.reconcile_retries(arc, key, draft.object, draft.seen, merged, told.repeated);

@@ -31,12 +31,16 @@ class WriteRules {
                            Changes& changes);
   /// FrameResult::context for a frame that is about to be merged. It is durable once the frame is.
   DotSet check_frame(const AddressedFrame& told, HeldKey key);
+  /// After would_block: the change replaces the partial values, so KeyState::found_rows would do.
+  bool needs_only_rows() const { return needs_only_rows_; }
 
  private:
   using ArcState = HomeState::ArcState;
   using KeyState = HomeState::KeyState;
   using Draft = HomeState::Draft;
 
+  Error values_needed(bool only_for_rows = false);
+  Status check_partial(HeldKey key, bool replaced);
   Status begin(LocalWrite& write) const;
   Result<Coordinated> decide(LocalWrite& write, const std::string& data_key, const KeyState& key,
                              Draft& draft);
@@ -61,6 +65,7 @@ class WriteRules {
 
   HomeState& state_;
   const HomeParts& parts_;
+  bool needs_only_rows_ = false;
 };
 
 }  // namespace ouro::kv

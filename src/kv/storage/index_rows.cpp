@@ -61,6 +61,14 @@ bool IndexSet::covers(std::string_view data_key) const {
   return key && by_bucket_.contains(key->bucket);
 }
 
+std::vector<const IndexSchema*> IndexSet::schemas_of(const DataKey& key) const {
+  std::vector<const IndexSchema*> schemas;
+  if (const auto indexes = by_bucket_.find(key.bucket); indexes != by_bucket_.end())
+    for (const IndexSchema& index : indexes->second)
+      if (index.generation() == key.generation) schemas.push_back(&index);
+  return schemas;
+}
+
 RowChanges IndexSet::changes(std::string_view data_key, const std::vector<Sibling>& before,
                              const std::vector<Sibling>& after) const {
   RowChanges changes;

@@ -4,6 +4,7 @@
 #include "engine/batch.hpp"
 #include "kv/model/index/index_schema.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/storage/local_indexes.hpp"
 
 #include <cstddef>
@@ -35,6 +36,8 @@ class IndexSet {
 
   /// Whether the key's bucket has an index.
   bool covers(std::string_view data_key) const;
+  /// The indexes of the key's bucket, in its generation. They live as long as this set.
+  std::vector<const IndexSchema*> schemas_of(const DataKey& key) const;
   RowChanges changes(std::string_view data_key, const std::vector<Sibling>& before,
                      const std::vector<Sibling>& after) const;
 

@@ -57,6 +57,7 @@ class LocalReader {
   /// Reads do not consult it, because the rebuild itself must read. Quorum counting does.
   RebuildGate& rebuilding() { return rebuilding_; }
   RequestArchive& archive() { return archive_; }
+  Lane& lane() const { return lane_; }
 
  private:
   struct Rows;

@@ -3,6 +3,7 @@
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/state/identity.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
@@ -19,13 +20,17 @@ namespace {
 constexpr Duration repair_tick = std::chrono::seconds(1);
 
 api::StorageIssue unrepaired(const engine::DamagedFile& file, const Error& why,
-                             const std::string& directory) {
+                             const std::string& directory, const std::string& bucket) {
   const std::string text = fmt::format("{} is corrupt, and reads of the damaged blocks fail: {}",
                                        file.path, why.message);
+  const std::string rewrite =
+      bucket.empty() ? std::string()
+                     : "overwrite or delete the keys of bucket " + bucket + " whose reads fail, ";
   if (why.code == ErrorCode::not_found)
     return {text,
-            fmt::format("restore a backup, or stop the node and run `{}`, "
+            fmt::format("{}restore a backup, or stop the node and run `{}`, "
                         "which discards the damaged blocks",
+                        rewrite,
                         shell_command(with_operands({"ouro", "engine", "repair"}, {directory})))};
   if (why.code == ErrorCode::unreachable)
     return {text, "start the other replicas; the node then repairs the file automatically"};
@@ -77,7 +82,7 @@ Task<Status> CorruptionRepair::repair_files() {
     if (repaired) repaired = co_await repair(file);
     if (repaired) continue;
     all = repaired;
-    obstacle = unrepaired(file, repaired.error(), parts_.node.directory);
+    obstacle = unrepaired(file, repaired.error(), parts_.node.directory, unreadable_bucket_);
   }
   obstacle_ = std::move(obstacle);
   co_return all;
@@ -92,7 +97,25 @@ Task<Status> CorruptionRepair::renew_claim() {
   return on_lane<void>(parts_.lane, work);
 }
 
+// True if the file was removed without a loss, which needs no other replica.
+Task<Result<bool>> CorruptionRepair::salvage(engine::DamagedFile file) {
+  auto work = [this, number = file.number] { return salvage_.step(parts_.node.db, number); };
+  auto salvaging = on_lane<engine::SalvageStep>(parts_.lane, work);
+  const Result<engine::SalvageStep> found = co_await std::move(salvaging);
+  if (!found) co_return found.error();
+  if (found->quarantined)
+    spdlog::warn("msg=\"corrupt value file quarantined\" file={:?}", file.path);
+  unreadable_bucket_.clear();
+  if (!found->keys.empty())
+    if (const Result<kv::DataKey> key = kv::parse_data_key(found->keys.front()))
+      unreadable_bucket_ = key->bucket;
+  co_return found->quarantined;
+}
+
 Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
+  const Result<bool> salvaged = co_await salvage(file);
+  if (!salvaged) co_return salvaged.error();
+  if (*salvaged) co_return Status();
   if (!assessed_.contains(file.number)) {
     auto work = [&db = parts_.node.db, number = file.number] {
       return engine::maintenance(db).assess(number);

@@ -3,6 +3,7 @@
 
 #include "api/monitoring/vitals/storage_report.hpp"
 #include "engine/maintenance.hpp"
+#include "engine/value_salvage.hpp"
 #include "kv/rebuild/range_rebuild.hpp"
 #include "runtime/worker.hpp"
 #include "runtime/world.hpp"
@@ -34,13 +35,16 @@ class CorruptionRepair final : public Worker {
   Task<WorkerStep> step() override;
   Task<Status> repair_files();
   Task<Status> repair(engine::DamagedFile file);
+  Task<Result<bool>> salvage(engine::DamagedFile file);
   Task<Status> renew_claim();
 
   std::uint64_t instance_;
   kv::RangeRebuild::Parts parts_;
   kv::RangeRebuild rebuild_;
   std::map<std::uint64_t, engine::Damage> assessed_;  // of files that wait for replicas
-  api::StorageIssue obstacle_;                        // why a damaged file is still in use
+  engine::ValueSalvage salvage_;
+  std::string unreadable_bucket_;  // of a value that the last salvage() has found
+  api::StorageIssue obstacle_;     // why a damaged file is still in use
 };
 
 }  // namespace ouro::node

@@ -239,6 +239,15 @@ std::optional<std::string_view> IndexSchema::key_at(std::string_view position) c
   return position;
 }
 
+std::vector<std::string> IndexSchema::marker_rows(std::string_view partition,
+                                                  std::string_view key) const {
+  std::vector<std::string> rows{
+      std::string(prefix_).append(partition).append(correlated_marker).append(key)};
+  for (IndexRow& row : RowBuilder(*this, partition, key).oversized_rows())
+    rows.push_back(std::move(row.key));
+  return rows;
+}
+
 std::string IndexSchema::oversized_prefix() const {
   if (delimiter_.empty()) return prefix_ + oversized_marker;
   return (prefix_ + delimiter_).append(oversized_list_marker);

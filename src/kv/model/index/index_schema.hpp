@@ -104,6 +104,9 @@ class IndexSchema {
   /// with a delimiter has no such rows.
   std::string oversized_prefix() const;
 
+  /// Every row without a tuple that `key` may have. `partition` is its partition_of().
+  std::vector<std::string> marker_rows(std::string_view partition, std::string_view key) const;
+
   /// Visits the text of each value that `live` shows at any time, under any conflict mode, until
   /// `visit` returns false. A document has only its indexed top-level fields.
   bool for_each_value(const std::vector<Sibling>& live,

@@ -190,6 +190,8 @@ enum class Feature : std::uint16_t {
   parallel_rounds,
   /// The shards of a strong bucket log the pin of a backup, and the rows that change under it.
   logged_pins,
+  /// A shard replica with corrupt rows keeps its vote and its log, and repairs them from its peers.
+  shard_repair,
 };
 
 /// The lowest level at which `feature` may be used.

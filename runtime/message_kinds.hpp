@@ -238,6 +238,7 @@ enum class ShardMessage : std::uint16_t {
   barrier = 224,  ///< Waits until a node has applied an epoch.
   reply = 225,
   entries = 226,  ///< Log entries that a replica has missed.
+  row = 227,      ///< Asks a replica for its copy of one row.
 };
 
 }  // namespace strong

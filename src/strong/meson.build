@@ -10,6 +10,7 @@ strong_units = {
     'host/replica_set.cpp',
     'host/replica_store.cpp',
     'host/replica_stream.cpp',
+    'host/replica_turn.cpp',
     'host/serving_clock.cpp',
     'host/shard_format.cpp',
     'host/shard_leader.cpp',
@@ -20,6 +21,7 @@ strong_units = {
     'host/shard_wire.cpp',
     'host/snapshot_receiver.cpp',
     'host/snapshot_sender.cpp',
+    'host/value_repair.cpp',
     'routing/shard_admin.cpp',
     'routing/shard_census.cpp',
     'routing/shard_endpoint.cpp',
@@ -28,6 +30,7 @@ strong_units = {
   # Indexes and unique values.
   'strong_index': files(
     'leader/index/claim_collector.cpp',
+    'leader/index/claim_search.cpp',
     'leader/index/claim_sender.cpp',
     'leader/index/index_builder.cpp',
     'leader/index/index_page.cpp',

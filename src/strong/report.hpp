@@ -53,6 +53,8 @@ struct ReplicaReport {
   std::optional<ShardContents> contents{};        ///< On the leader, once it has measured them.
   SplitStage split = SplitStage::none;            ///< On the leader.
   std::map<std::string, ShardContents> tables{};  ///< Likewise, by name.
+  bool incomplete = false;                        ///< Has lost rows, and waits for a snapshot.
+  bool corrupt_values = false;                    ///< Has values that it could not repair.
   bool split_stalled = false;                     ///< On the leader.
 };
 

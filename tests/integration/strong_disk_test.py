@@ -65,7 +65,8 @@ class StrongDiskTest(unittest.TestCase):
         for name, pattern in ("n2", "strong/*.sst"), ("n3", "strong/manifest-*"):
             demo.kill(name)
             wait_until(lambda: "shard_degraded" in findings(node), 60, "the shards miss the node")
-            corrupt(max(directories[name].glob(pattern), key=lambda path: path.stat().st_size))
+            for path in directories[name].glob(pattern):  # the loss of applied entries alone needs no snapshot
+                corrupt(path)
             demo.start_node(name)
             self.assertEqual(demo.node(name).ask("POST", f"/v1/scrub/start?node={name}&kind=disk").status, 200)
             wait_until(lambda: metric(demo.node(name), 'ouro_shard_snapshots_total{direction="received"}') > 0

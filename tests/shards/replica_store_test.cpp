@@ -1,6 +1,7 @@
 // What a replica is when it is opened: a founder, a voter, or one that forgot.
 #include "strong/host/replica_store.hpp"
 #include "base/random.hpp"
+#include "raft/format.hpp"
 #include "sim/machine.hpp"
 #include "strong/host/row_counter.hpp"
 #include "strong/host/shard_rows.hpp"
@@ -138,6 +139,44 @@ TEST_CASE("after a rollback a replica forgets its promises and keeps its log") {
   CHECK(replica.raft.hard.forgot == 99);
   CHECK(replica.raft.hard.vote != raft::no_node);
   CHECK(replica.raft.applied == 2);
+}
+
+TEST_CASE("a replica that loses rows keeps its log, and is incomplete until its slot is replaced",
+          "[rot]") {
+  Disk node;
+  node.put("a", true);
+  node.put("b", false);
+  node.put("c", false);
+  node.order.damaged = true;
+  node.order.lost = LostRange{shard_rows_table, slot_range(shard, 0)};
+  CHECK(node.open().raft.hard.forgot == 0);
+  node.order.damaged = false;
+  const StoredReplica replica = node.open();
+  CHECK(replica.position.applied.incomplete);
+  REQUIRE(replica.raft.entries.size() == 3);
+
+  write_turn(node, replica.position,
+             {.committed = std::span(replica.raft.entries).subspan(1),
+              .replacement = SlotReplacement{3, 1}});
+  CHECK_FALSE(node.open().position.applied.incomplete);
+  CHECK_FALSE(node.has("b"));  // the stream would have brought it
+  CHECK(node.has("c"));
+}
+
+TEST_CASE("a replica that loses entries keeps its vote only if they were applied", "[rot]") {
+  for (const raft::Index last_lost : {3U, 4U}) {
+    Disk node;
+    node.put("a", true);
+    node.put("b", true);
+    node.put("c", false);
+    node.order.damaged = true;
+    node.order.lost = LostRange{
+        shard_log_table,
+        {log_key(shard, raft::entry_key(2)), log_key(shard, raft::entry_key(last_lost)) + '\0'}};
+    const StoredReplica replica = node.open();
+    CHECK((replica.raft.hard.forgot == 0) == (last_lost == 3));
+    CHECK(replica.raft.entries.size() == 4 - last_lost);
+  }
 }
 
 TEST_CASE("a damaged replica loses its log and keeps its rows for a forced recovery") {

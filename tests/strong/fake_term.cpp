@@ -47,6 +47,9 @@ class MapRows final : public Rows {
     const RowMap& rows = rows_for(options);
     const auto found = rows.find(key);
     if (found == rows.end()) return std::optional<SharedBytes>();
+    if (!faults_.corrupt.empty() && options.body.is_whole() &&
+        found->second.view().find(faults_.corrupt) != std::string_view::npos)
+      return Error{ErrorCode::corruption, "the fake value is corrupt"};
     return std::optional<SharedBytes>(found->second);
   }
 

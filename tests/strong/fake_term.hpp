@@ -27,6 +27,7 @@ struct ShardFaults {
   bool unreadable = false;
   bool paced = false;  ///< Background work waits for the next tick after each batch.
   Status writable{};
+  std::string corrupt{};  ///< Of a row that contains this text, a get can read only the head.
 };
 
 /// What all leaders of a bucket share.

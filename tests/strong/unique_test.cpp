@@ -37,6 +37,32 @@ TEST_CASE("a unique value has one key at a time, in whichever shards the keys an
   CHECK(bucket.wrong_rows().empty());
 }
 
+TEST_CASE("replacing an unreadable value removes its index rows and claims", "[rot]") {
+  IndexedBucket bucket(4);
+  bucket.build(unique_u());
+  const std::string bad = bucket.key_in(2), other = bucket.key_in(0);
+  // The index row of a long string does not determine its claim.
+  const std::string values = "[1,2,3,\"" + std::string(300, 'x') + "\"]";
+  REQUIRE(bucket.put(bad, with_u(values + R"(,"rotten":true)")) == "ok");
+  REQUIRE(bucket.put(bucket.key_in(2, 1), with_u("9")) == "ok");
+  bucket.advance(100ms);
+  bucket.faults(2).corrupt = "rotten";
+
+  CHECK(bucket.put(other, with_u("1")) == "storage");
+  Txn keeps = txn_of({put_op(other, with_u("1"))});
+  keeps.otherwise.push_back(remove_op(bad));
+  CHECK(bucket.write(keeps) == "unique_violation");
+
+  SECTION("a delete") { CHECK(bucket.write(txn_of({remove_op(bad)})) == "ok"); }
+  SECTION("a put that keeps one of the values") { CHECK(bucket.put(bad, with_u("[2,4]")) == "ok"); }
+  SECTION("a transaction from another shard that takes one of them") {
+    CHECK(bucket.write(txn_of({remove_op(bad), put_op(other, with_u("1"))})) == "ok");
+  }
+  bucket.advance(5s);
+  CHECK(bucket.wrong_rows().empty());
+  CHECK(bucket.total(RowKind::note) == 0);
+}
+
 TEST_CASE("an object that cannot be parsed does not bypass a unique index") {
   IndexedBucket bucket(1);
   bucket.build(unique_u());

@@ -27,7 +27,7 @@ bool is_in_stage(const strong::ReplicaReport& replica) {
   return replica.split == Stage;
 }
 
-constexpr std::array<ShardFaultKind, 7> shard_fault_kinds{{
+constexpr std::array<ShardFaultKind, 9> shard_fault_kinds{{
     {"shard_stopped", "cannot run its replica of",
      [](const strong::ReplicaReport& replica) { return !replica.problem.empty(); }, false},
     {"shard_unavailable", "knows no leader of",
@@ -35,6 +35,12 @@ constexpr std::array<ShardFaultKind, 7> shard_fault_kinds{{
      false},
     {"shard_forgot", "waits for a leader to admit its new or reset replica of",
      [](const strong::ReplicaReport& replica) { return replica.forgot; }, true},
+    {"shard_incomplete", "has lost rows to corruption, and waits for a snapshot of",
+     [](const strong::ReplicaReport& replica) { return replica.incomplete; }, false},
+    {"shard_value_corrupt",
+     "cannot repair corrupt values (start the other replicas, or overwrite or delete the keys "
+     "whose reads fail) in",
+     [](const strong::ReplicaReport& replica) { return replica.corrupt_values; }, false},
     {"shard_split_stalled", "cannot read the rows that it must move or delete to split",
      is_in_stage<strong::SplitStage::read_error>, false},
     {"shard_doubling_stalled", "has made no progress for a minute in the split of",

@@ -126,6 +126,10 @@ Task<bool> StrongLoops::discard(engine::Damage damage) {
   co_return all;
 }
 
+void StrongLoops::repair(const std::vector<std::string>& keys) {
+  on_each_host([keys](strong::Host& host) { host.replicas().repair(keys); });
+}
+
 Task<void> StrongLoops::retire(Clock& clock, Instant deadline) {
   while (true) {
     bool all = true;

@@ -76,6 +76,8 @@ class StrongLoops {
 
   /// See strong::ReplicaSet::discard().
   Task<bool> discard(engine::Damage damage);
+  /// See strong::ReplicaSet::repair().
+  void repair(const std::vector<std::string>& keys);
   /// Hands the leaderships over, and waits for that until `deadline` on `clock`.
   Task<void> retire(Clock& clock, Instant deadline);
   Task<void> close();

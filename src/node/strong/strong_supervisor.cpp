@@ -229,16 +229,40 @@ Task<Status> StrongSupervisor::attach() {
   co_return Status();
 }
 
-// The replicas in the lost range forget first, so that none of them serves what the quarantine
-// leaves.
+// A value file stays until its unreadable values have been replaced, and delays no other file.
 Task<Status> StrongSupervisor::repair_files() {
-  engine::Maintenance& maintenance = engine::maintenance(*database_.db());
-  const engine::Health health = maintenance.health();
-  if (health.damaged.empty()) {
-    damage_.reset();
-    co_return Status();
+  const engine::Health health = engine::maintenance(*database_.db()).health();
+  const bool repairs = parts_.metadata.view()->supports(Feature::shard_repair);
+  std::optional<engine::DamagedFile> discarded;
+  std::vector<std::string> keys;
+  Status all;
+  for (const engine::DamagedFile& file : health.damaged) {
+    if (worker_.closing()) co_return all;
+    auto work = [this, number = file.number] { return salvage_.step(*database_.db(), number); };
+    auto salvaging = on_lane<engine::SalvageStep>(database_.upkeep_lane(), work);
+    const Result<engine::SalvageStep> found = co_await std::move(salvaging);
+    if (!found)
+      all = found.error();
+    else if (found->quarantined)
+      spdlog::warn("msg=\"corrupt value file quarantined\" file={:?}", file.path);
+    else if (found->is_value_file && (repairs || found->keys.empty()))
+      keys.insert(keys.end(), found->keys.begin(), found->keys.end());
+    else if (!discarded)
+      discarded = file;
   }
-  const engine::DamagedFile& file = health.damaged.front();
+  if (!keys.empty()) loops_.repair(keys);
+  if (!discarded) {
+    damage_.reset();
+    co_return all;
+  }
+  const Status done = co_await discard_damage(*discarded);
+  co_return done ? all : done;
+}
+
+// The replicas in the lost range record that first, so that none of them serves what the quarantine
+// leaves.
+Task<Status> StrongSupervisor::discard_damage(engine::DamagedFile file) {
+  engine::Maintenance& maintenance = engine::maintenance(*database_.db());
   if (!damage_ || damage_->file != file.number) {
     auto assess = [&maintenance, number = file.number] { return maintenance.assess(number); };
     auto assessing = on_lane<engine::Damage>(database_.upkeep_lane(), assess);

@@ -5,6 +5,7 @@
 #include "api/http/node_fault.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/replicated_metadata.hpp"
+#include "engine/value_salvage.hpp"
 #include "node/storage.hpp"
 #include "node/strong/disk_trust.hpp"
 #include "node/strong/shard_grower.hpp"
@@ -67,6 +68,7 @@ class StrongSupervisor {
   Task<Status> attach();
   Task<Status> save(DiskTrust trust);
   Task<Status> repair_files();
+  Task<Status> discard_damage(engine::DamagedFile file);
   Task<Status> quiesce();
 
   Parts parts_;
@@ -75,6 +77,7 @@ class StrongSupervisor {
   StrongLoops loops_;
   DiskTrust trust_;  // as on disk
   std::optional<SpaceReclaimer> reclaimer_;
+  engine::ValueSalvage salvage_;
   std::optional<engine::Damage> damage_;       // that the hosts are discarding
   std::string problem_;                        // why the last step failed
   unsigned rollbacks_ = 0;                     // of the metadata group, as far as they are noted

@@ -12,6 +12,7 @@
 #include "strong/host/log_stream.hpp"
 #include "strong/host/shard_sizes.hpp"
 #include "strong/host/snapshot_receiver.hpp"
+#include "strong/host/value_repair.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -308,8 +309,8 @@ void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas, b
       if (open.shards.empty() || open.shards.back() != replica->id())
         open.shards.push_back(replica->id());
       const RetentionAdvice retention = replica->retention_for(packet);
-      open.bundle.packets.push_back(
-          {replica->id(), std::move(packet), replica->advice_for(to), retention});
+      open.bundle.packets.push_back({replica->id(), std::move(packet), replica->advice_for(to),
+                                     retention, replica->is_incomplete()});
       if (open.bytes >= bundle_bytes_max || open.heads >= bundle_heads_max) flush(to, open);
     }
   for (auto& [to, open] : bundles)
@@ -333,8 +334,9 @@ Task<void> Host::send(NodeId to, Message message, std::vector<ShardId> shards) {
 void Host::deliver(NodeId from, PacketBundle bundle) {
   set_membership(context_.declining_peers, from, bundle.declines);
   set_membership(context_.full_peers, from, bundle.full);
-  for (auto& [id, packet, advice, retention] : bundle.packets)
+  for (auto& [id, packet, advice, retention, incomplete] : bundle.packets)
     if (Replica* const replica = replicas_.find(id)) {
+      set_membership(replica->incomplete_peers(), from, incomplete);
       replica->step(std::move(packet), advice, retention);
       request_turn(id);
     }
@@ -372,6 +374,14 @@ Task<ShardReply> Host::receive(MissedEntries entries) {
   const auto extent = co_await receive_missed_entries(*replica, std::move(entries.append));
   if (!extent) co_return ShardReply{extent.error()};
   co_return ShardReply{SharedBytes(encode_log_extent(*extent))};
+}
+
+Task<ShardReply> Host::read_row(RowRequest request) {
+  const Replica* const replica = replicas_.find(request.id);
+  if (replica == nullptr) co_return no_replica_here();
+  auto reading = read_replica_row(*replica, std::move(request.key), {});
+  Result<SharedBytes> row = co_await std::move(reading);
+  co_return ShardReply{std::move(row)};
 }
 
 Task<std::vector<ReplicaSurvey>> Host::survey(Era bucket) {

@@ -44,6 +44,7 @@ class Host {
   Task<ShardReply> serve(ShardCall call, Instant deadline);
   Task<ShardReply> receive(NodeId from, StreamChunk chunk);
   Task<ShardReply> receive(MissedEntries entries);
+  Task<ShardReply> read_row(RowRequest request);
   Task<std::vector<ReplicaSurvey>> survey(Era bucket);
 
   /// Any thread. The leader that this node's replica follows; 0 if it has none.

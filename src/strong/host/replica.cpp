@@ -10,6 +10,7 @@
 #include "strong/host/row_counter.hpp"
 #include "strong/host/shard_leader.hpp"
 #include "strong/host/snapshot_receiver.hpp"
+#include "strong/host/value_repair.hpp"
 #include "strong/size_groups.hpp"
 #include "strong/throttle.hpp"
 
@@ -61,7 +62,8 @@ Replica::Replica(HostContext& host, ShardId id, Assignment assignment, StoredRep
       leader_seen_(host.now()),
       forgot_(core_.hard().forgot),
       unmarked_instance_(std::move(stored.unmarked_instance)),
-      receiver_(std::make_unique<SnapshotReceiver>(*this, position_.applied.slot)) {
+      receiver_(std::make_unique<SnapshotReceiver>(*this, position_.applied.slot)),
+      value_repair_(std::make_unique<ValueRepair>(*this)) {
   // Everything stays until a leader says what is needed.
   retention_.advise({position_.first, stored.retained_bytes});
   retention_.add(position_.memory_first, stored.retained_bytes);
@@ -202,7 +204,7 @@ Status Replica::accepts_stream(raft::GroupId sender_group, raft::Term sender_ter
 
 // The advice may lapse for a moment, which must not restart a long scan on a full disk.
 void Replica::keep_row_counter() {
-  if (stopped_ || (!leader_ && !host_.is_full())) return discard_row_counter();
+  if (stopped_ || (leader_ ? is_incomplete() : !host_.is_full())) return discard_row_counter();
   if (row_counter_ || (!leader_ && !advice_.leader_bytes)) return;
   const RowCounter::Parts parts{&host_.db(), id_, position_.applied.slot, host_.parts.client_bytes,
                                 assignment_.properties->type == cluster::BucketType::dynamodb};
@@ -229,7 +231,7 @@ void Replica::advance() {
   watch_for_rollback();
   follow_role();
   if (leader_) leader_->advance();
-  if (committed_.empty()) {
+  if (committed_.empty() && !receiver_->pauses_apply()) {
     committed_ = core_.take_committed(apply_bytes_max).entries;
     check(committed_.empty() || committed_.front().index == position_.applied.index + 1);
     for (const raft::Entry& entry : committed_) applied_bytes_ += raft::cost(entry);
@@ -286,10 +288,14 @@ std::optional<Replica::Write> Replica::stage(engine::Batch& batch) {
     writes.ready = nullptr;
   const bool has_ready = writes.ready != nullptr;
   const bool trims = position_.first < std::min(writes.keep_from, position_.memory_first);
-  if (committed_.empty() && !has_ready && !trims) return std::nullopt;
+  if (position_.applied.incomplete) writes.replacement = receiver_->replacement();
+  const bool replaces = writes.replacement &&
+                        writes.replacement->index <= position_.applied.index + committed_.size();
+  if (committed_.empty() && !has_ready && !trims && !replaces) return std::nullopt;
   if (row_counter_ && !row_counter_->note(committed_)) discard_row_counter();
   Result<DiskPosition> position = stage_turn(batch, id_, position_, writes);
-  if (position) return Write{std::move(*position), has_ready, has_ready && writes.ready->must_sync};
+  const bool must_sync = replaces || (has_ready && writes.ready->must_sync);
+  if (position) return Write{std::move(*position), has_ready, must_sync};
   stop(position.error().message);
   return std::nullopt;
 }
@@ -301,6 +307,7 @@ void Replica::queued(const Write& write) {
   check(after.control.era >= before.control.era &&
         (after.control.sealed || !before.control.sealed));
   if (after.slot != before.slot) discard_row_counter();
+  value_repair_->note(committed_);
   position_ = write.position;
   committed_.clear();
   if (write.has_ready) ready_.reset();
@@ -350,7 +357,9 @@ LeaderTerm* Replica::serving_term() const {
   return leads ? leader_->serving_term() : nullptr;
 }
 
-bool Replica::is_quiet() const { return writes_in_progress_ == 0 && !receiver_->is_busy(); }
+bool Replica::is_quiet() const {
+  return writes_in_progress_ == 0 && !receiver_->is_busy() && !value_repair_->is_writing();
+}
 
 Status Replica::writable() const {
   if (!host_.is_full() && leader_ && !leader_->room()) return leader_->room();
@@ -396,6 +405,9 @@ ReplicaSurvey Replica::survey() const {
   const raft::Index last = leader_ ? log.last() : log.stable();
   survey.last_term = survey.intact ? log.term(last).value_or(0) : header_.salvage_term;
   survey.last = survey.intact ? last : header_.salvage_index;
+  // For readiness and for a forced recovery, its rows count and not its vote.
+  survey.forgot = survey.forgot || is_incomplete();
+  survey.intact = survey.intact && !is_incomplete();
   survey.configuration = log.configuration();
   survey.bytes = bytes_;
   if (term != nullptr) survey.prepared = term->machine().prepared();
@@ -418,7 +430,9 @@ ReplicaReport Replica::report() const {
   ReplicaReport report;
   report.bucket = *assignment_.name;
   report.shard = id_.shard;
-  report.leads = leader_ != nullptr;
+  report.leads = leader_ != nullptr && !is_incomplete();
+  report.incomplete = is_incomplete();
+  report.corrupt_values = value_repair_->is_failing();
   report.leaderless = host_.now() - leader_seen_ >= leaderless_after;
   report.forgot = core_.hard().forgot != 0;
   report.problem = problem_;

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ class LeaderTerm;
 class RowCounter;
 class ShardLeader;
 class SnapshotReceiver;
+class ValueRepair;
 
 /// For use on the host's loop. The host advances it in turns: advance(), stage(), then queued()
 /// unless the engine refused the batch, and written() when the batch is done.
@@ -61,6 +63,10 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   /// 0 if none is known.
   NodeId leader() const { return stopped_ ? raft::no_node : core_.leader(); }
   bool is_stopped() const { return stopped_; }
+  /// See AppliedState::incomplete. It still votes and acknowledges entries.
+  bool is_incomplete() const { return visible_.incomplete; }
+  /// The other members whose last packet said so of themselves.
+  std::set<NodeId>& incomplete_peers() { return incomplete_peers_; }
   /// Whether the engine has none of its writes in progress.
   bool is_quiet() const;
   /// See Leadership::writable().
@@ -95,10 +101,13 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   raft::Core& core() { return core_; }
   /// What reads of the engine see, at least.
   const AppliedState& visible() const { return visible_; }
+  /// The same once all queued writes are done.
+  const AppliedState& queued_state() const { return position_.applied; }
   std::uint64_t applied_bytes() const { return applied_bytes_; }
   std::map<NodeId, StreamPin>& pins() { return pins_; }
   const ServingClock& serving_clock() const { return serving_clock_; }
   SnapshotReceiver& receiver() { return *receiver_; }
+  ValueRepair& value_repair() { return *value_repair_; }
 
   /// The size of the rows, as measured when the given entry was applied.
   void set_size(std::uint64_t bytes, ShardContents contents, raft::Index index);
@@ -159,6 +168,8 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   bool stopped_ = false;
   std::string problem_;
   std::unique_ptr<SnapshotReceiver> receiver_;
+  std::unique_ptr<ValueRepair> value_repair_;
+  std::set<NodeId> incomplete_peers_;
   std::unique_ptr<ShardLeader> leader_;  // while it leads
 };
 

@@ -1,7 +1,9 @@
 #include "strong/host/replica_set.hpp"
 
+#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "runtime/on_lane.hpp"
+#include "strong/host/value_repair.hpp"
 
 #include <fmt/format.h>
 
@@ -15,8 +17,8 @@ namespace {
 constexpr Duration reconcile_pause = std::chrono::milliseconds(500);
 constexpr Duration quiet_poll = std::chrono::milliseconds(5);
 
-/// Whether open_replica() has durably reset a damaged replica. Dropping its old entries comes after
-/// that, and can fail on other corrupt blocks until their file is quarantined.
+/// Whether open_replica() has durably marked or reset a damaged replica. Dropping its old entries
+/// comes after that, and can fail on other corrupt blocks until their file is quarantined.
 bool is_reset(const Result<StoredReplica>& opened) {
   return opened || opened.error().code == ErrorCode::corruption;
 }
@@ -92,18 +94,29 @@ bool ReplicaSet::discard(const engine::Damage& damage) {
   const std::uint64_t name = hash64(damage.lost->end, hash64(damage.lost->start, damage.file));
   if (damaged_file_ != name) {
     damaged_file_ = name;
+    lost_ = {damage.table, *damage.lost};
     std::set<ShardId> known = stored_;
     for (const auto& [id, assignment] : assigned_) known.insert(id);
     for (const ShardId id : known) {
-      const engine::Range own = replica_range(id);
-      const engine::Range& lost = *damage.lost;
-      if (own.end <= lost.start || (!lost.end.empty() && lost.end <= own.start)) continue;
+      if (!is_affected(replica_range(id), lost_.keys)) continue;
       damaged_.insert(id);
       retire(id);
     }
     refresh();
   }
   return damaged_.empty();
+}
+
+void ReplicaSet::repair(const std::vector<std::string>& keys) {
+  std::map<ShardId, ValueRepair::Keys> by_replica;
+  for (const std::string& key : keys) {
+    const std::optional<ShardId> id = replica_of_key(key);
+    if (!id || !running_.contains(*id)) continue;
+    // Other slots are about to be dropped, or come again once they are in use.
+    const std::string prefix = slot_prefix(*id, find(*id)->visible().slot);
+    if (key.starts_with(prefix)) by_replica[*id].insert(key.substr(prefix.size()));
+  }
+  for (auto& [id, rows] : by_replica) find(id)->value_repair().start(std::move(rows));
 }
 
 void ReplicaSet::evict(ShardId id) {
@@ -197,11 +210,13 @@ Task<Status> ReplicaSet::open(ShardId id) {
                      host_.parts.log_bytes / assigned_.size() / 2};
   // One attempt: by the time of another, the group may need the replica again.
   order.evicted = evicted_.erase(id) > 0;
+  if (order.damaged && assignment.view->supports(Feature::shard_repair)) order.lost = lost_;
+  const std::optional<std::uint64_t> file = damaged_file_;
   stored_.insert(id);
   auto work = [disk = host_.storage.disk, order] { return open_replica(disk, order); };
   auto opening = on_lane<StoredReplica>(*host_.storage.upkeep_lane, std::move(work));
   Result<StoredReplica> stored = co_await std::move(opening);
-  if (order.damaged && is_reset(stored)) damaged_.erase(id);
+  if (order.damaged && is_reset(stored) && file == damaged_file_) damaged_.erase(id);
   if (!stored) co_return stored.error();
   changed_ = true;
   if (attachment != attachment_ || host_.closing || damaged_.contains(id)) co_return Status();

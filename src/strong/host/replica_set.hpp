@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace ouro::strong {
 
@@ -31,9 +32,11 @@ class ReplicaSet {
   bool has_work() const { return attached_ && (!running_.empty() || !assigned_.empty()); }
   /// Follows the newest view.
   void refresh();
-  /// Stops the replicas that have keys in the lost range, and has them reset. Returns true once
-  /// that is durable; until then it must be called again.
+  /// Stops the replicas that have keys in the lost range, and has them marked as incomplete or
+  /// reset. Returns true once that is durable; until then it must be called again.
   bool discard(const engine::Damage& damage);
+  /// Has the running replicas repair the values of these keys of the table `rows`.
+  void repair(const std::vector<std::string>& keys);
   /// Stops a replica, and has it reset without its rows.
   void evict(ShardId id);
 
@@ -63,6 +66,7 @@ class ReplicaSet {
   std::set<ShardId> damaged_;
   std::set<ShardId> evicted_;
   std::optional<std::uint64_t> damaged_file_;  // for which `damaged_` was filled
+  LostRange lost_;                             // in that file
   std::map<ShardId, std::string> failures_;
   std::uint64_t attachment_ = 0;  // counts attach() and detach()
   bool attached_ = false;

@@ -16,10 +16,6 @@ Error inconsistent_replica(const char* what) {
   return {ErrorCode::corruption, std::string("a shard replica is corrupt: ") + what};
 }
 
-std::string shard_entry_key(ShardId id, raft::Index index) {
-  return log_key(id, raft::entry_key(index));
-}
-
 engine::Range entries_before(ShardId id, raft::Index end) {
   return {shard_entry_key(id, 0), shard_entry_key(id, end)};
 }
@@ -178,6 +174,7 @@ Status found_group(engine::Db& db, engine::Batch& batch, StoredReplica& replica,
   applied.term = replica.raft.hard.term + 1;
   applied.configuration = {order.founders, {}, {}};
   applied.control.placement = 0;
+  applied.incomplete = false;  // a forced recovery accepts the loss
   replica.raft = {{order.group, applied.term, raft::no_node, applied.index},
                   {applied.index, applied.term, applied.configuration, {}},
                   {},
@@ -204,13 +201,45 @@ engine::Batch with_records(engine::Batch batch, ShardId id, const StoredReplica&
   return batch;
 }
 
+/// Durably prepares the replica for the loss of `lost`. Fails like a lost record if it must be
+/// reset instead.
+Status confine_loss(engine::Db& db, const ReplicaOrder& order, const LostRange& lost) {
+  const ShardId id = order.id;
+  if (!is_affected(replica_range(id), lost.keys)) return {};
+  auto applied = log_record(db, id, applied_state_key, decode_applied_state);
+  if (!applied) return applied.error();
+  if (applied->index == 0) return inconsistent_replica("it has no log");
+  engine::Batch batch;
+  if (lost.table == shard_rows_table) {
+    if (!is_affected(slot_range(id, applied->slot), lost.keys)) return {};
+    if (applied->configuration.members() == std::vector{order.self})
+      return inconsistent_replica("it has lost rows, and has no peer");
+    applied->incomplete = true;
+    batch.put(shard_log_table, log_key(id, applied_state_key), encode_applied_state(*applied));
+    return commit_durably(db, std::move(batch));
+  }
+  // The rows have the effect of these entries, so the log can be compacted past them.
+  const engine::Range spare = entries_before(id, applied->index + 1);
+  if (lost.keys.start < spare.start || lost.keys.end.empty() || lost.keys.end > spare.end)
+    return inconsistent_replica("it has lost Raft state");
+  batch.put(shard_log_table, log_key(id, raft::snapshot_key),
+            raft::encode_snapshot({applied->index, applied->term, applied->configuration, {}}));
+  if (Status saved = commit_durably(db, std::move(batch)); !saved) return saved;
+  return db.drop_range(shard_log_table, {spare.start, lost.keys.end});
+}
+
 /// Loads the replica. If it is absent or damaged, the result is one that waits for a snapshot.
 Result<StoredReplica> load_or_reset(const ShardDisk& disk, const ReplicaOrder& order) {
+  bool damaged = order.damaged;
+  if (damaged && order.lost) {
+    const Status confined = confine_loss(*disk.db, order, *order.lost);
+    if (!confined && !is_lost_record(confined.error())) return confined.error();
+    damaged = !confined;
+  }
   StoredReplica replica;
   const Status loaded = load_replica(*disk.db, order, replica);
   if (!loaded && !is_lost_record(loaded.error())) return loaded.error();
-  if (loaded && !order.damaged && !order.evicted &&
-      replica.header.disk.content == disk.identity.content)
+  if (loaded && !damaged && !order.evicted && replica.header.disk.content == disk.identity.content)
     return replica;
   if (!loaded && replica.position.applied.index == 0) {
     const Result<RowSlot> slot = lowest_slot(*disk.db, order.id);
@@ -270,53 +299,6 @@ Status clear_leftovers(engine::Db& db, ShardId id, const AppliedState& applied) 
   if (Status done = clear_range(db, shard_rows_table, {all.start, kept.start}); !done) return done;
   if (Status done = clear_range(db, shard_rows_table, {kept.end, all.end}); !done) return done;
   return applied.index == 0 ? clear_range(db, shard_log_table, shard_entries(id)) : Status();
-}
-
-void remove_entries(engine::Batch& batch, ShardId id, raft::Index first, raft::Index last) {
-  for (raft::Index index = first; index <= last; ++index)
-    batch.remove(shard_log_table, shard_entry_key(id, index));
-}
-
-Status stage_ready(engine::Batch& batch, ShardId id, DiskPosition& position,
-                   const raft::Ready& ready) {
-  const bool installs = ready.snapshot && ready.snapshot->index > position.applied.index;
-  if (installs) {
-    Result<AppliedState> installed = decode_applied_state(ready.snapshot->state);
-    if (!installed) return installed.error();
-    position.applied = std::move(*installed);
-  }
-  if (ready.hard)
-    batch.put(shard_log_table, log_key(id, raft::hard_state_key),
-              raft::encode_hard_state(*ready.hard));
-  if (ready.snapshot)
-    batch.put(shard_log_table, log_key(id, raft::snapshot_key),
-              raft::encode_snapshot(*ready.snapshot));
-  if (installs || ready.first > position.last + 1) {  // the new log does not continue the old one
-    remove_entries(batch, id, position.first, std::min(ready.first - 1, position.last));
-    position.first = ready.first;
-  }
-  remove_entries(batch, id, std::max(position.first, ready.last + 1), position.last);
-  for (const raft::Entry& entry : ready.entries)
-    batch.put(shard_log_table, shard_entry_key(id, entry.index), raft::encode_entry(entry));
-  position.memory_first = ready.first;
-  position.last = ready.last;
-  return {};
-}
-
-void stage_trim(engine::Batch& batch, ShardId id, DiskPosition& position,
-                const TurnWrites& writes) {
-  const raft::Index first = std::clamp(std::min(writes.keep_from, position.memory_first),
-                                       position.first, position.first + trimmed_entries_max);
-  remove_entries(batch, id, position.first, first - 1);
-  position.first = first;
-  RetainedLog retained;
-  if (writes.retained_bytes && first < position.memory_first)
-    retained = {position.memory_first, *writes.retained_bytes};
-  if (std::exchange(position.recorded, retained) == retained) return;
-  if (retained.end == 0)
-    batch.remove(shard_log_table, log_key(id, retained_log_key));
-  else
-    batch.put(shard_log_table, log_key(id, retained_log_key), encode_retained_log(retained));
 }
 
 }  // namespace
@@ -440,26 +422,6 @@ Result<std::vector<raft::Entry>> read_log(engine::Db& db, ShardId id, raft::Inde
 
 Status discard_entries(engine::Db& db, ShardId id, raft::Index end) {
   return clear_range(db, shard_log_table, entries_before(id, end));
-}
-
-Result<DiskPosition> stage_turn(engine::Batch& batch, ShardId id, DiskPosition position,
-                                const TurnWrites& writes) {
-  const raft::Index applied_before = position.applied.index;
-  const std::string prefix = slot_prefix(id, position.applied.slot);
-  for (const raft::Entry& entry : writes.committed) {
-    Status applied = advance_applied(position.applied, entry);
-    if (applied && entry.kind == raft::EntryKind::command)
-      applied = stage_rows(batch, prefix, entry.data);
-    if (!applied) return applied.error();
-  }
-  if (writes.ready != nullptr)
-    if (Status staged = stage_ready(batch, id, position, *writes.ready); !staged)
-      return staged.error();
-  stage_trim(batch, id, position, writes);
-  if (position.applied.index != applied_before)
-    batch.put(shard_log_table, log_key(id, applied_state_key),
-              encode_applied_state(position.applied));
-  return position;
 }
 
 }  // namespace ouro::strong

@@ -42,6 +42,12 @@ struct StoredReplica {
   std::optional<std::string> unmarked_instance{};
 };
 
+/// Keys of one table that a quarantine is about to lose.
+struct LostRange {
+  engine::TableId table = 0;
+  engine::Range keys{};
+};
+
 struct ReplicaOrder {
   ShardId id{};
   Era group = 0;
@@ -52,6 +58,9 @@ struct ReplicaOrder {
   std::uint64_t nonce = 1;     ///< Random and not 0: raft::HardState::forgot, if that is needed.
   std::size_t tail_bytes = 0;  ///< How much of the log before the snapshot to load.
   bool evicted = false;        ///< It is to be reset, and its rows are to be deleted.
+  /// Where it is damaged. With this, it keeps its vote and its log if only rows or applied entries
+  /// are lost. Needs Feature::shard_repair.
+  std::optional<LostRange> lost{};
 };
 
 /// Loads the replica and durably brings it in line with `order`. A founder founds a group once;
@@ -87,6 +96,8 @@ struct TurnWrites {
   raft::Index keep_from = raft::number_max;  ///< Entries from here on stay after leaving memory.
   /// The size of those that have left it. Nothing below feature level 5, which has no row for it.
   std::optional<std::uint64_t> retained_bytes{};
+  /// Takes the place of an incomplete slot once its entry is applied.
+  std::optional<SlotReplacement> replacement{};
 };
 
 /// Adds the rows of the committed entries, then the Ready, to `batch`, and returns the position

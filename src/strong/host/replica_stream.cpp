@@ -54,7 +54,7 @@ Task<void> ReplicaStream::run(std::shared_ptr<Replica> replica, NodeId to, raft:
 
 Task<Status> ReplicaStream::transfer() {
   Result<raft::Index> reached = raft::Index();
-  if (replica_.retains_log()) reached = co_await send_missed_entries(*this);
+  if (replica_.retains_log() && !lacks_only_rows()) reached = co_await send_missed_entries(*this);
   if (reached && *reached == 0) {
     pin() = pin_after_rows(replica_);
     reached = co_await send_snapshot(*this);
@@ -64,7 +64,8 @@ Task<Status> ReplicaStream::transfer() {
   // The pin protects the log until the replica has acknowledged the stream to Raft.
   pin().in_memory = true;
   const Instant enough = host_.now() + stream_install_time;
-  while (leads() && replica_.core().followers().at(to_).match() < *reached && host_.now() < enough)
+  while (leads() && (replica_.core().followers().at(to_).match() < *reached || lacks_only_rows()) &&
+         host_.now() < enough)
     co_await sleep_until(host_.parts.loop.clock(), host_.now() + host_tick);
   co_return Status();
 }
@@ -76,6 +77,10 @@ bool ReplicaStream::leads() const {
 
 bool ReplicaStream::is_replicating() const {
   return leads() && replica_.core().followers().at(to_).state() == raft::Progress::State::replicate;
+}
+
+bool ReplicaStream::lacks_only_rows() const {
+  return is_replicating() && replica_.incomplete_peers().contains(to_);
 }
 
 std::size_t ReplicaStream::chunk_bytes() const {

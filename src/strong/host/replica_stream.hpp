@@ -1,5 +1,5 @@
 // Brings a replica up to date that the log in memory no longer reaches: from the log on disk if
-// possible, otherwise with a snapshot.
+// possible, otherwise with a snapshot. An incomplete replica gets a snapshot too.
 #pragma once
 
 #include "strong/host/replica.hpp"
@@ -35,6 +35,7 @@ class ReplicaStream {
   static Task<void> run(std::shared_ptr<Replica> replica, NodeId to, raft::Term term);
   Task<Status> transfer();
   bool leads() const;
+  bool lacks_only_rows() const;
 
   Replica& replica_;
   HostContext& host_;

@@ -95,7 +95,15 @@ engine::Range slot_range(ShardId id, RowSlot slot) {
   return {slot_prefix(id, slot), slot_prefix(id, slot + 1)};
 }
 
+bool is_affected(const engine::Range& range, const engine::Range& damage) {
+  return damage.start < range.end && (damage.end.empty() || range.start < damage.end);
+}
+
 std::string log_key(ShardId id, std::string_view name) { return replica_prefix(id).append(name); }
+
+std::string shard_entry_key(ShardId id, raft::Index index) {
+  return log_key(id, raft::entry_key(index));
+}
 
 std::string encode_applied_state(const AppliedState& state) {
   std::string out(1, shard_record_version);
@@ -104,6 +112,7 @@ std::string encode_applied_state(const AppliedState& state) {
   put_sized(out, raft::encode_configuration(state.configuration));
   put_control(out, state.control);
   put_varint(out, state.slot);
+  if (state.incomplete) put_varint(out, 1);
   return out;
 }
 
@@ -117,6 +126,7 @@ Result<AppliedState> decode_applied_state(std::string_view bytes) {
   auto configuration = raft::decode_configuration(reader.sized());
   state.control = read_control(reader);
   state.slot = static_cast<RowSlot>(reader.varint_up_to(std::numeric_limits<RowSlot>::max()));
+  if (!reader.rest().empty()) state.incomplete = reader.varint_up_to(1) == 1;
   if (!reader.finished() || !configuration) return damaged_shard_record("the applied state");
   state.configuration = std::move(*configuration);
   return state;

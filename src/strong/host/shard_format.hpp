@@ -39,6 +39,9 @@ std::optional<ShardId> replica_of_key(std::string_view key);
 engine::Range replica_range(ShardId id);
 std::string slot_prefix(ShardId id, RowSlot slot);
 engine::Range slot_range(ShardId id, RowSlot slot);
+/// Whether the two overlap. Only `damage` may lack an end.
+bool is_affected(const engine::Range& range, const engine::Range& damage);
+std::string shard_entry_key(ShardId id, raft::Index index);
 /// `name` is a key of raft/format.hpp, or one of the three below.
 std::string log_key(ShardId id, std::string_view name);
 inline constexpr std::string_view applied_state_key = "a";
@@ -63,6 +66,15 @@ struct AppliedState {
   raft::Term term = 0;
   raft::Configuration configuration{};
   ControlState control{};
+  RowSlot slot = 0;
+  /// Rows of the slot may be missing or outdated, because a table block was lost. Nothing may be
+  /// served from it. Needs Feature::shard_repair.
+  bool incomplete = false;
+};
+
+/// A slot with the complete rows as of an entry that the log already has.
+struct SlotReplacement {
+  raft::Index index = 0;
   RowSlot slot = 0;
 };
 

@@ -5,6 +5,7 @@
 #include "raft/quorum.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/host/leader_term.hpp"
+#include "strong/host/replica_stream.hpp"
 #include "strong/host/shard_rows.hpp"
 
 #include <fmt/format.h>
@@ -59,7 +60,17 @@ void ShardLeader::tick() {
   if (machine_) machine_->machine().tick();
   if (host_.now() < next_look_) return;
   next_look_ = host_.now() + member_look_interval;
+  replace_incomplete_rows();
   look_at_members();
+}
+
+// The core asks for a stream only if a follower's log is behind.
+void ShardLeader::replace_incomplete_rows() {
+  if (replica_.is_incomplete() || draining_) return;
+  for (const auto& [node, progress] : core_.followers())
+    if (replica_.incomplete_peers().contains(node) && !host_.full_peers.contains(node) &&
+        progress.state() == raft::Progress::State::replicate && progress.recently_active)
+      ReplicaStream::start(replica_.shared_from_this(), node, term_);
 }
 
 void ShardLeader::advance() {
@@ -71,7 +82,8 @@ void ShardLeader::advance() {
   if (draining_) return finish_draining();
   if (replica_.visible().term != term_ || !log_control()) return;
   if (replica_.visible().control.sealed) return report(true);
-  if (!machine_) start_machine();
+  // An incomplete replica may be the only one whose log can win. It passes that on, and hands over.
+  if (!machine_ && !replica_.is_incomplete()) start_machine();
 }
 
 ControlState ShardLeader::wanted_control() const {
@@ -145,14 +157,16 @@ GroupSigns ShardLeader::group_signs() {
   const raft::Log& log = core_.log();
   GroupSigns group{host_.parts.self, log.configuration(), replica_.assignment().placement->wanted};
   group.may_yield = host_.now() - began_ >= yield_after;
-  group.members[group.self] = {false, true, host_.declines};
+  group.incomplete = replica_.is_incomplete();
+  group.members[group.self] = {false, !group.incomplete, host_.declines};
   for (const auto& [node, progress] : core_.followers()) {
     const bool nearby = replica_.assignment().view->same_region(node, group.self);
     const raft::Index needed = std::max(nearby ? earlier_commits_.front() : earlier_commits_.back(),
                                         log.configuration_index());
     const bool caught_up = progress.state() == raft::Progress::State::replicate &&
                            progress.match() >= needed && progress.recently_active &&
-                           host_.parts.loop.peers().reachable(node);
+                           host_.parts.loop.peers().reachable(node) &&
+                           !replica_.incomplete_peers().contains(node);
     group.members[node] = {progress.forgot, caught_up, host_.declining_peers.contains(node)};
     if (caught_up) caught_up_at_[node] = host_.now();
   }

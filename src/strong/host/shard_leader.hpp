@@ -42,6 +42,7 @@ class ShardLeader {
   GroupSigns group_signs();
   void look_at_members();
   void look_at_disks();
+  void replace_incomplete_rows();
   Duration time_behind(NodeId node) const;
   void drain(NodeId successor);
   void finish_draining();

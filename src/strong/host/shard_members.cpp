@@ -48,10 +48,19 @@ NodeId next_leader(const GroupSigns& group) {
   return raft::no_node;
 }
 
+NodeId any_successor(const GroupSigns& group) {
+  for (const NodeId node : group.configuration.voters)
+    if (node != group.self && signs_of(group, node).caught_up) return node;
+  return raft::no_node;
+}
+
 }  // namespace
 
 MemberStep next_member_step(const GroupSigns& group) {
   const raft::Configuration& now = group.configuration;
+  if (const NodeId successor = group.incomplete ? any_successor(group) : raft::no_node;
+      successor != raft::no_node)
+    return {.kind = MemberStep::Kind::transfer, .successor = successor};
   MemberStep step;
   step.members = next_members(group);
   if (step.members.voters != now.voters || step.members.learners != now.learners) {

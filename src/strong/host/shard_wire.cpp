@@ -15,6 +15,7 @@ constexpr std::uint8_t shard_wire_version = 1;
 constexpr std::uint16_t advice_bit = 0x8000;
 /// The same for a RetentionAdvice.
 constexpr std::uint16_t retention_bit = 0x4000;
+constexpr std::uint16_t incomplete_bit = 0x2000;
 constexpr unsigned sender_declines = 1, sender_is_full = 2;
 
 Message shard_message(ShardMessage kind, const SharedBytes& attachment, const auto&... meta) {
@@ -68,7 +69,7 @@ void fields(auto& io, StreamChunk& v) {
      fixed_width(v.stream), v.sequence, end);
   if (!io.decoding || end.empty()) return;
   Result<AppliedState> state = decode_applied_state(end);
-  io.require(state && state->index != 0 && state->term != 0 &&
+  io.require(state && state->index != 0 && state->term != 0 && !state->incomplete &&
              !state->configuration.voters.empty());
   if (state) v.end = std::move(*state);
 }
@@ -98,11 +99,12 @@ Message to_message(const PacketBundle& bundle) {
   const unsigned sender = bundle.full ? sender_is_full : bundle.declines ? sender_declines : 0;
   Message message = shard_message(ShardMessage::packets, {}, sender);
   FieldEncoder io(message.meta);
-  for (const auto& [id, packet, advice, retention] : bundle.packets) {
+  for (const auto& [id, packet, advice, retention, incomplete] : bundle.packets) {
     Message inner = raft::encode_packet(packet);
     const bool advises = advice != SpaceAdvice();
     if (advises) inner.kind |= advice_bit;
     if (retention.from != 0) inner.kind |= retention_bit;
+    if (incomplete) inner.kind |= incomplete_bit;
     io(id, fixed_width(inner.kind));
     if (advises) io(advice);
     if (retention.from != 0) io(retention);
@@ -136,6 +138,8 @@ std::optional<PacketBundle> read_bundle(NodeId from, NodeId to, const Message& m
       inner.kind ^= retention_bit;
       io(retention);
     }
+    const bool incomplete = (inner.kind & incomplete_bit) != 0;
+    if (incomplete) inner.kind ^= incomplete_bit;
     io(inner.meta, at_most(size, data.size() - offset));
     if (!io.ok()) return std::nullopt;
     if (size > 0) inner.attachment.push_back(data.part(offset, size));
@@ -143,7 +147,7 @@ std::optional<PacketBundle> read_bundle(NodeId from, NodeId to, const Message& m
     std::optional<raft::Packet> packet = raft::decode_packet(from, to, inner);
     // A snapshot is valid only at the end of its stream.
     if (!packet || packet->kind == raft::PacketKind::install_snapshot) return std::nullopt;
-    bundle.packets.push_back({id, std::move(*packet), advice, retention});
+    bundle.packets.push_back({id, std::move(*packet), advice, retention, incomplete});
   }
   return bundle;
 }
@@ -193,6 +197,16 @@ std::optional<LogExtent> decode_log_extent(std::string_view bytes) {
   LogExtent extent;
   if (!decode_fields(bytes, extent)) return std::nullopt;
   return extent;
+}
+
+Message to_message(const RowRequest& request) {
+  return shard_message(ShardMessage::row, {}, request.id, request.key);
+}
+
+std::optional<RowRequest> read_row_request(const Message& message) {
+  RowRequest request;
+  if (!read_meta(message, request.id, request.key)) return std::nullopt;
+  return request;
 }
 
 Message to_message(const EpochBarrier& barrier) {

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace ouro::strong {
@@ -36,6 +37,7 @@ struct ShardPacket {
   raft::Packet packet{};
   SpaceAdvice advice{};         ///< Needs feature level 3 unless it is empty.
   RetentionAdvice retention{};  ///< Needs feature level 5 unless it is empty.
+  bool incomplete = false;      ///< AppliedState::incomplete of the sender.
 };
 
 struct PacketBundle {
@@ -63,6 +65,12 @@ struct StreamChunk {
 struct MissedEntries {
   ShardId id{};
   raft::Packet append{};
+};
+
+/// Needs Feature::shard_repair. The reply is the row as that replica has it, which may be outdated.
+struct RowRequest {
+  ShardId id{};
+  std::string key{};
 };
 
 /// How far a follower's log reaches. It need not be durable yet.
@@ -106,6 +114,7 @@ Message to_message(const PacketBundle& bundle);
 Message to_message(const ShardCall& call);
 Message to_message(const StreamChunk& chunk);
 Message to_message(const MissedEntries& entries);
+Message to_message(const RowRequest& request);
 Message to_message(const EpochBarrier& barrier);
 Message to_message(const ShardReply& reply);
 Message survey_message(Era bucket);
@@ -118,6 +127,7 @@ std::optional<ShardCall> read_call(const Message& message);
 std::optional<StreamChunk> read_chunk(const Message& message);
 std::optional<MissedEntries> read_missed_entries(NodeId from, NodeId to, const Message& message);
 std::optional<LogExtent> decode_log_extent(std::string_view bytes);
+std::optional<RowRequest> read_row_request(const Message& message);
 std::optional<EpochBarrier> read_barrier(const Message& message);
 std::optional<Era> read_survey_request(const Message& message);
 std::optional<std::vector<ReplicaSurvey>> decode_surveys(std::string_view bytes);

@@ -12,6 +12,7 @@ namespace ouro::strong {
 namespace {
 
 constexpr Duration stream_silence_max = std::chrono::seconds(30);
+constexpr Duration apply_pause_max = std::chrono::seconds(10);
 constexpr Duration engine_busy_pause = std::chrono::milliseconds(20);
 constexpr unsigned engine_busy_attempts = 250;
 
@@ -21,6 +22,7 @@ Task<Status> SnapshotReceiver::receive(NodeId from, StreamChunk chunk) {
   HostContext& host = replica_.host();
   if (Status open = replica_.accepts_stream(chunk.group, chunk.term); !open) co_return open;
   if (writing_) co_return Error{ErrorCode::busy, "the replica is writing another chunk"};
+  if (replacement_) co_return Error{ErrorCode::busy, "the replica is installing a snapshot"};
   if (chunk.sequence == 0) {
     abandon();
     stream_ = Stream{chunk.stream, 0, ++last_slot_, from, host.now(), host.now()};
@@ -47,7 +49,12 @@ Task<Status> SnapshotReceiver::receive(NodeId from, StreamChunk chunk) {
   stream_->commit = replica_.core().commit();
   stream_->bytes += chunk.rows.size();
   host.counters.snapshot_bytes_received += chunk.rows.size();
-  if (chunk.end) install(from, chunk);
+  if (!chunk.end) co_return Status();
+  if (replica_.is_incomplete() && chunk.end->index < replica_.core().applied()) {
+    stream_->pause_until = host.now() + apply_pause_max;
+    co_return Error{ErrorCode::would_block, "the replica has applied later entries"};
+  }
+  install(from, chunk);
   co_return Status();
 }
 
@@ -86,9 +93,22 @@ void SnapshotReceiver::install(NodeId from, StreamChunk& chunk) {
   replica_.step(std::move(packet));
   replica_.host().request_turn(replica_.id());
   // The core declines a snapshot that its log already covers.
-  if (replica_.core().log().snapshot().state.view() != descriptor.view()) return abandon();
+  if (const raft::Core& core = replica_.core();
+      core.log().snapshot().state.view() != descriptor.view()) {
+    const bool installs_another = core.log().snapshot().index > core.applied();
+    if (!replica_.is_incomplete() || installs_another || state.index > core.commit())
+      return abandon();
+    replacement_ = SlotReplacement{state.index, state.slot};
+  }
   stream_.reset();
   ++replica_.host().counters.snapshots_received;
+}
+
+// Entries that are not applied stay in memory, which bounds the pause too.
+bool SnapshotReceiver::pauses_apply() const {
+  const HostContext& host = replica_.host();
+  return stream_ && host.now() < stream_->pause_until && replica_.core().term() == stream_->term &&
+         replica_.core().log().bytes() < host.log_share + write_size_max;
 }
 
 std::optional<StreamProgress> SnapshotReceiver::progress() const {
@@ -97,18 +117,19 @@ std::optional<StreamProgress> SnapshotReceiver::progress() const {
 }
 
 // A chunk may take any time to arrive. As long as the sender is connected, its term lasts and the
-// log brings this replica nothing, it either continues the stream or replaces it with a new one.
+// replica still needs the rows, it either continues the stream or replaces it with a new one.
 void SnapshotReceiver::tick() {
   if (!stream_ || writing_) return;
   const HostContext& host = replica_.host();
   const raft::Core& core = replica_.core();
   if (host.parts.loop.peers().reachable(stream_->from) && core.term() <= stream_->term &&
-      core.commit() == stream_->commit && !host.is_full())
+      (core.commit() == stream_->commit || replica_.is_incomplete()) && !host.is_full())
     stream_->heard = host.now();
   if (host.now() - stream_->heard >= stream_silence_max) abandon();
 }
 
 void SnapshotReceiver::switched(RowSlot slot) {
+  replacement_.reset();
   drop({replica_prefix(replica_.id()), slot_prefix(replica_.id(), slot)});
 }
 

@@ -18,6 +18,7 @@ class SnapshotReceiver {
   SnapshotReceiver(Replica& replica, RowSlot current) : replica_(replica), last_slot_(current) {}
 
   /// The first chunk of a stream abandons any other. After an error the sender starts again.
+  /// The exception is would_block: the stream of an incomplete replica must go on to a later entry.
   Task<Status> receive(NodeId from, StreamChunk chunk);
   /// Abandons a stream that has stalled.
   void tick();
@@ -25,6 +26,10 @@ class SnapshotReceiver {
   void switched(RowSlot slot);
   /// Nothing unless a stream is open.
   std::optional<StreamProgress> progress() const;
+  /// Whether the replica must apply nothing for a moment, so that the stream can overtake it.
+  bool pauses_apply() const;
+  /// The result of a stream whose entry the log already had, until the switch to it is durable.
+  const std::optional<SlotReplacement>& replacement() const { return replacement_; }
   /// Whether a chunk is being written, or waits for its turn.
   bool is_busy() const { return writing_; }
 
@@ -39,6 +44,7 @@ class SnapshotReceiver {
     raft::Term term = 0;     // of the sender
     raft::Index commit = 0;  // of this replica, at the latest chunk
     bool paced = true;       // until the snapshot's rows end
+    Instant pause_until = Instant::min();
   };
 
   Task<Status> write(engine::Batch batch);
@@ -49,6 +55,7 @@ class SnapshotReceiver {
   Replica& replica_;
   RowSlot last_slot_;
   std::optional<Stream> stream_;
+  std::optional<SlotReplacement> replacement_;
   bool writing_ = false;
 };
 

@@ -23,18 +23,30 @@ class SnapshotSender {
 
   Task<Result<raft::Index>> run() {
     Status done = co_await send_rows();
-    // Entries are sent until the log in memory can take over.
-    while (done && !replica_.core().log().matches(state_.index, state_.term))
-      done = co_await send_entries();
-    if (!done) co_return done.error();
-    stream_.pin().in_memory = true;
-    chunk_.end = state_;
-    done = co_await send(empty_rows_command());
+    if (done) done = co_await send_end(0);
+    // An incomplete receiver has applied more than that, and now waits for the stream.
+    while (!done && done.error().code == ErrorCode::would_block) {
+      stream_.pin().in_memory = false;
+      chunk_.end.reset();
+      co_await sleep_until(host_.parts.loop.clock(), host_.now() + host_tick);
+      done = co_await send_end(replica_.visible().index);
+    }
     if (!done) co_return done.error();
     co_return state_.index;
   }
 
  private:
+  /// Before that, sends entries up to `at_least`, and until the log in memory can take over.
+  Task<Status> send_end(raft::Index at_least) {
+    while (state_.index < at_least || !replica_.core().log().matches(state_.index, state_.term)) {
+      const Status sent = co_await send_entries();
+      if (!sent) co_return sent;
+    }
+    stream_.pin().in_memory = true;
+    chunk_.end = state_;
+    co_return co_await send(empty_rows_command());
+  }
+
   Task<Status> send_rows() {
     engine::Db& db = host_.db();
     const std::shared_ptr<const engine::Snapshot> snapshot = db.snapshot();
@@ -46,6 +58,7 @@ class SnapshotSender {
     auto reading_state = on_lane<AppliedState>(host_.parts.read_lane, std::move(read_state));
     Result<AppliedState> state = co_await std::move(reading_state);
     if (!state) co_return state.error();
+    if (state->incomplete) co_return Error{ErrorCode::corruption, "this replica has lost rows"};
     state_ = std::move(*state);
     const std::shared_ptr<const Rows> rows = make_shard_rows(db, chunk_.id, state_.slot);
     std::string next;

@@ -43,6 +43,7 @@ class Journal {
   bool extended() const {
     return clock_.anchored() || supports(host_.feature_level(), Feature::strong_v2);
   }
+  std::uint32_t feature_level() const { return host_.feature_level(); }
 
   /// Serving time.
   ShardTime time() const { return clock_.serving_time(host_.served()); }

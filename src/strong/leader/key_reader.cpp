@@ -1,5 +1,6 @@
 #include "strong/leader/key_reader.hpp"
 
+#include "base/feature.hpp"
 #include "strong/leader/head_rows.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/index_reader.hpp"
@@ -7,6 +8,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -90,7 +92,8 @@ struct ReadTerms {
       : time(journal.key_time() + journal.lead()),
         size_max(journal.limits().read_size),
         owned(ownership.filter()),
-        indexes(std::move(maintained)) {
+        indexes(std::move(maintained)),
+        replaces_unreadable(supports(journal.feature_level(), Feature::shard_repair)) {
     if (!indexes.empty()) layout = ownership.layout();
   }
 
@@ -99,6 +102,8 @@ struct ReadTerms {
   OwnerFilter owned;
   SharedIndexes indexes;
   KeyLayout layout;  // only if there are indexes
+  bool replaces_unreadable;
+  bool all_applied = false;
 };
 
 /// `pending(key)` returns the overlay's row, or null.
@@ -139,7 +144,8 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
   }
   if (terms.indexes.empty() && reads.claims.empty()) return seen;
   const IndexSource source{terms.layout, mode,
-                           [&get](const std::string& key) { return get(key, {}); }};
+                           [&get](const std::string& key) { return get(key, {}); },
+                           terms.replaces_unreadable, terms.all_applied ? &rows : nullptr};
   if (const Status read = read_indexed(std::move(terms.indexes), reads, source, seen.read); !read)
     return read.error();
   return seen;
@@ -155,7 +161,7 @@ Result<SeenRows> KeyReader::try_read(const ReadSet& reads) const {
 }
 
 void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done) {
-  if (!reads.ranges.empty()) return read_ranges(reads, std::move(done));
+  if (!reads.ranges.empty()) return read_applied(reads, std::move(done));
   Result<SeenRows> seen = try_read(reads);
   if (seen || seen.error().code != ErrorCode::would_block) {
     effects_.defer(
@@ -170,21 +176,26 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
   for (const NamedKey& named : reads.keys) copy(row_key(RowKind::key, named.key));
   for (const std::string& claim : reads.claims) copy(claim);
   copy(row_key(RowKind::receipt, reads.receipt));
+  const auto shared = std::make_shared<const ReadSet>(reads);
   effects_.offload(
-      [reads, copies = std::move(copies),
+      [shared, copies = std::move(copies),
        terms = ReadTerms(journal_, ownership_, indexes_.maintained_for(reads))](const Rows& rows) {
         const auto pending = [&copies](const std::string& key) {
           const auto found = copies.find(key);
           return found == copies.end() ? nullptr : &found->second;
         };
-        return read_through(pending, rows, ReadMode::blocking, reads, terms);
+        return read_through(pending, rows, ReadMode::blocking, *shared, terms);
       },
-      std::move(done));
+      [this, shared, done = std::move(done)](Result<SeenRows> found) mutable {
+        if (found || found.error().code != ErrorCode::would_block) return done(std::move(found));
+        read_applied(*shared, std::move(done));
+      });
 }
 
 // The rows are held, so once the earlier writes are applied no pending write concerns them.
-void KeyReader::read_ranges(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done) {
+void KeyReader::read_applied(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done) {
   ReadTerms taken(journal_, ownership_, indexes_.maintained_for(reads));
+  taken.all_applied = true;
   auto job = [reads = std::move(reads),
               terms = std::move(taken)](const Rows& rows) -> Result<SeenRows> {
     const auto none = [](const std::string&) -> const Journal::PendingRow* { return nullptr; };

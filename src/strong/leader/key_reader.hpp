@@ -27,7 +27,7 @@ class KeyReader {
   void read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done);
 
  private:
-  void read_ranges(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done);
+  void read_applied(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done);
 
   Effects& effects_;
   Journal& journal_;

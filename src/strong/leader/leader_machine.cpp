@@ -6,6 +6,7 @@
 #include "strong/leader/cut/cut_server.hpp"
 #include "strong/leader/delivery.hpp"
 #include "strong/leader/event_server.hpp"
+#include "strong/leader/index/claim_search.hpp"
 #include "strong/leader/index/indexer.hpp"
 #include "strong/leader/intake.hpp"
 #include "strong/leader/lease_server.hpp"
@@ -263,6 +264,7 @@ class LeaderMachine final : public ShardMachine {
   void handle(CallHandle call, Reserve& request) {
     term_.calls.respond(call, reservations_.reserve(request, term_.host.now()));
   }
+  void handle(CallHandle call, FindClaimsCall& it) { find_claims(term_, call, std::move(it)); }
   void handle(CallHandle call, TablesCall& request) {
     indexer_.tick();  // the indexes of a deleted table stop serving before its items go
     tables_.survey(call, request);

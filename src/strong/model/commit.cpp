@@ -18,6 +18,8 @@ constexpr Duration retry_pause_step = std::chrono::milliseconds(25);
 constexpr unsigned retry_pause_steps_max = 10;
 /// About four seconds of attempts. A waiting write holds memory and delays the node's shutdown.
 constexpr unsigned overloaded_attempts_max = 21;
+/// About two seconds of attempts, in which a leader repairs a corrupt value or gives way.
+constexpr unsigned unreadable_attempts_max = 14;
 
 /// Whether the entry has room for a second copy of the values. Without it, a watch that asks for
 /// values finds them gone, as after a full disk.
@@ -98,6 +100,8 @@ bool RetryState::may_retry(const Failure& failure) {
   if (failure.code == FailureCode::overloaded)
     return kind_ != Kind::read && failure.detail != throttled_detail &&
            ++overloaded_ < overloaded_attempts_max;
+  if (failure.code == FailureCode::storage && !failure.indeterminate)
+    return ++unreadable_ < unreadable_attempts_max;
   if (!failure.indeterminate) return failure.code == FailureCode::no_leader;
   in_doubt_ = true;
   return kind_ != Kind::write;
@@ -106,7 +110,8 @@ bool RetryState::may_retry(const Failure& failure) {
 std::optional<Duration> RetryState::pause(Duration left) {
   // A shard that has just had a backlog commits slowly.
   if (overloaded_ > 0) reserve_ = std::max(reserve_, left / 5);
-  const Duration wanted = retry_pause_step * std::clamp(overloaded_, 1U, retry_pause_steps_max);
+  const Duration wanted =
+      retry_pause_step * std::clamp(overloaded_ + unreadable_, 1U, retry_pause_steps_max);
   if (left < wanted + reserve_) return std::nullopt;
   return wanted;
 }

@@ -61,6 +61,7 @@ class RetryState {
   bool in_doubt_ = false;
   unsigned overdue_ = 0;  // attempts that failed with expiry_unconfirmed
   unsigned overloaded_ = 0;
+  unsigned unreadable_ = 0;                            // attempts that failed with storage
   Duration reserve_ = std::chrono::milliseconds(275);  // the least time that an attempt gets
 };
 

@@ -44,6 +44,10 @@ bool is_row_head(std::string_view key, std::string_view bytes) {
   return is_key_row(key) && bytes.starts_with(key_head_mark);
 }
 
+bool matches_head(std::string_view row, std::string_view head) {
+  return row.starts_with(head.substr(key_head_mark.size()));
+}
+
 std::size_t whole_row_size(std::string_view key, std::string_view bytes) {
   if (!is_row_head(key, bytes)) return bytes.size();
   const std::optional<KeyRow> row = decode_key_row(SharedBytes(nullptr, bytes));

@@ -173,7 +173,7 @@ using ShardRequest =
     std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall, ReleaseCall, CutCall,
                  PageCall, PollCall, GrantCall, LeaseCall, AcquireCall, AwaitCall, UnlockCall,
                  LocksCall, EndedCall, UnpinCall, IntakeCall, ClaimCall, IndexStateCall, TablesCall,
-                 Reserve, PauseCall, PinCall, ResumeCall>;
+                 Reserve, PauseCall, PinCall, ResumeCall, FindClaimsCall>;
 
 /// The tables that the shard must serve for a ShardRequest; null for a kind that names none. They
 /// are encoded before the request, and not with its other members.
@@ -252,7 +252,7 @@ struct Events {
 using ShardResponse =
     std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut, Page, Events,
                  Lease, LockGrant, HeldLocks, EndedLeases, IntakeResult, Additions, Duplicates,
-                 IndexReports, TableSurvey, Reserved>;
+                 IndexReports, TableSurvey, Reserved, FoundClaims>;
 
 /// Whether the request must be routed again, because a shard has split.
 inline bool has_moved(const ShardResponse& response) {

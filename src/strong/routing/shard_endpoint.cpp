@@ -50,6 +50,12 @@ Task<ShardReply> ShardEndpoint::handle(NodeId from, Message request, Instant dea
       auto receiving = on_executor(host.loop().executor(), host.receive(std::move(*entries)));
       co_return co_await std::move(receiving);
     }
+  } else if (is_of_kind(request, ShardMessage::row)) {
+    if (auto row = read_row_request(request)) {
+      Host& host = host_of(row->id);
+      auto reading = on_executor(host.loop().executor(), host.read_row(std::move(*row)));
+      co_return co_await std::move(reading);
+    }
   } else if (is_of_kind(request, ShardMessage::survey)) {
     if (const auto bucket = read_survey_request(request)) co_return co_await survey(*bucket);
   } else if (is_of_kind(request, ShardMessage::barrier)) {

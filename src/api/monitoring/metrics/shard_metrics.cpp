@@ -21,7 +21,7 @@ ShardTotals total_shards(const strong::Report& report) {
   for (const strong::ReplicaReport& replica : report.replicas) {
     if (!replica.problem.empty())
       ++totals.stopped;
-    else if (replica.forgot)
+    else if (replica.forgot || replica.incomplete)
       ++totals.forgot;
     else if (replica.leaderless)
       ++totals.leaderless;

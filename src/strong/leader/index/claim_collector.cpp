@@ -1,5 +1,6 @@
 #include "strong/leader/index/claim_collector.hpp"
 
+#include "strong/leader/index/claim_search.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/index_rows.hpp"
 
@@ -35,9 +36,21 @@ void ClaimCollector::read_from(std::string start) {
 }
 
 void ClaimCollector::collect(RowKeys notes) {
+  std::vector<std::string> noted;
+  noted.reserve(notes.keys.size());
+  for (const std::string& note : notes.keys) noted.push_back(claim_of_note(note));
+  auto expanded =
+      [this, read = std::move(notes)](const Outcome<std::vector<std::string>>& claims) mutable {
+        if (!claims) return end_pass(false);
+        delete_stale(std::move(read), *claims);
+      };
+  expand_wildcards(term_, std::move(noted), std::move(expanded));
+}
+
+void ClaimCollector::delete_stale(RowKeys notes, const std::vector<std::string>& claims) {
   std::vector<ClaimTask> tasks;
-  tasks.reserve(notes.keys.size());
-  for (const std::string& note : notes.keys) tasks.push_back({claim_of_note(note)});
+  tasks.reserve(claims.size());
+  for (const std::string& claim : claims) tasks.push_back({claim});
   claims_.run(
       std::move(tasks), [this, done = std::move(notes)](const Outcome<Duplicates>& outcome) {
         if (!outcome) return end_pass(false);

@@ -6,6 +6,7 @@
 #include "strong/leader/term_context.hpp"
 
 #include <string>
+#include <vector>
 
 namespace ouro::strong {
 
@@ -19,6 +20,7 @@ class ClaimCollector {
  private:
   void read_from(std::string start);
   void collect(RowKeys notes);
+  void delete_stale(RowKeys notes, const std::vector<std::string>& claims);
   void end_pass(bool complete);
 
   TermContext& term_;

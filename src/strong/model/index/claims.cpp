@@ -75,7 +75,10 @@ ClaimJudge::ClaimJudge(const HeldRows& rows, std::vector<Part>& parts) : parts_(
 
 bool ClaimJudge::has(std::string_view key, const std::string& claim) const {
   const auto found = values_.find(key);
-  return found != values_.end() && std::ranges::binary_search(found->second, claim);
+  if (found == values_.end() || found->second.empty()) return false;
+  // A key has either wildcards or claims. With wildcards, it may have any value.
+  return is_wildcard_claim(found->second.front()) ||
+         std::ranges::binary_search(found->second, claim);
 }
 
 ClaimJudge::HeldClaim* ClaimJudge::find(const std::string& claim) {

@@ -41,6 +41,14 @@ void fields(auto& io, ClaimCall& v) {
   io.require(!v.tasks.empty());
 }
 void fields(auto& io, Duplicates& v) { io(v.keys); }
+void fields(auto& io, FindClaimsCall& v) {
+  io(v.wildcard, v.from);
+  io.require(is_claim_row(v.wildcard));
+}
+void fields(auto& io, FoundClaims& v) {
+  io(at_most(v.claims, txn_claims_max), v.next);
+  io.require(std::ranges::all_of(v.claims, is_claim_row));
+}
 void fields(auto& io, IndexRange& v) { io(v.index, v.start, v.end, v.query, v.partition); }
 void fields(auto& io, PagePositions& v) { io(v.positions, v.next, v.examined); }
 void fields(auto& io, IndexStateCall& v) {

@@ -75,6 +75,18 @@ struct Duplicates {
   std::vector<std::string> keys{};  ///< Two keys with one value. Empty: the tasks are done.
 };
 
+/// Lists the claims in one shard for which a wildcard_claim() stands. Needs Feature::shard_repair.
+/// Response: FoundClaims.
+struct FindClaimsCall {
+  std::string wildcard{};
+  std::string from{};  ///< FoundClaims::next of the previous call.
+};
+
+struct FoundClaims {
+  std::vector<std::string> claims{};
+  std::string next{};  ///< Empty after the shard's last claim.
+};
+
 /// Makes a PageCall list the keys of its range in the order of an index.
 struct IndexRange {
   std::uint64_t index = 0;

@@ -1,5 +1,6 @@
 #include "strong/model/index/index_reader.hpp"
 
+#include "strong/model/index/index_rows.hpp"
 #include "strong/model/key_head.hpp"
 
 #include <algorithm>
@@ -44,6 +45,42 @@ Result<SharedBytes> whole_value(std::string_view key, const KeyState& state,
   return row->value;
 }
 
+/// Rule U6: reads each of the key's indexes in this shard completely.
+Result<KeyEntries> search_entries(const SharedIndexes& indexes, std::string_view key,
+                                  const IndexSource& source) {
+  if (source.applied == nullptr) return Error{ErrorCode::would_block, "the indexes need a scan"};
+  const std::uint64_t token = source.layout.token_of(key);
+  KeyEntries entries;
+  for (const SharedIndex& index : indexes) {
+    if (!index->covers(key)) continue;
+    if (index->is_unique()) entries.claims.push_back(wildcard_claim(index->spec.id, key));
+    const auto row =
+        source.applied->scan(index_rows_between(index->spec.id, {}, {}), {.fill_cache = false});
+    for (row->seek_to_first(); row->valid(); row->next()) {
+      if (token_of_index_row(row->key()) != token) continue;
+      const std::optional<ParsedIndexRow> parsed = parse_index_row(row->key(), row->value());
+      if (!parsed) return corrupt_row(row->key());
+      if (parsed->key() == key)
+        entries.rows.push_back({std::string(row->key()), SharedBytes(std::string(row->value()))});
+    }
+    if (const Status scanned = row->status(); !scanned) return scanned.error();
+  }
+  std::ranges::sort(entries.rows, {}, &RowChange::key);
+  std::ranges::sort(entries.claims);
+  return entries;
+}
+
+Result<KeyEntries> stored_entries(const SharedIndexes& indexes, std::string_view key,
+                                  const WantedKey& wanted, const IndexSource& source) {
+  const Result<SharedBytes> value = whole_value(key, *wanted.state, source);
+  if (value) return entries_in(indexes, source.layout, key, value->view());
+  const ErrorCode code = value.error().code;
+  if (wanted.exclusive && source.replaces_unreadable &&
+      (code == ErrorCode::corruption || code == ErrorCode::io))
+    return search_entries(indexes, key, source);
+  return value.error();
+}
+
 }  // namespace
 
 Status read_indexed(SharedIndexes indexes, const ReadSet& reads, const IndexSource& source,
@@ -62,9 +99,9 @@ Status read_indexed(SharedIndexes indexes, const ReadSet& reads, const IndexSour
     parsed += wanted.state->size;
     if (source.mode == ReadMode::cached && parsed > parsed_on_loop_max)
       return Error{ErrorCode::would_block, "large values are parsed on a lane"};
-    const Result<SharedBytes> value = whole_value(key, *wanted.state, source);
-    if (!value) return value.error();
-    KeyEntries entries = entries_in(indexed.indexes, source.layout, key, value->view());
+    Result<KeyEntries> stored = stored_entries(indexed.indexes, key, wanted, source);
+    if (!stored) return stored.error();
+    KeyEntries& entries = *stored;
     entries.merge_markers();
     if (!wanted.exclusive) entries.rows.clear();
     size += entries.bytes();

@@ -15,10 +15,15 @@ struct IndexSource {
   ReadMode mode = ReadMode::blocking;
   /// Returns a whole row, as pending writes leave it.
   std::function<Result<std::optional<SharedBytes>>(const std::string&)> get;
+  /// Whether a key that is written may have an unreadable value (rule U6).
+  bool replaces_unreadable = false;
+  /// To search for the index rows of such a key. Null unless all earlier writes are applied.
+  const Rows* applied = nullptr;
 };
 
 /// Sets `read.indexed`. `read` has the keys of `reads`, and `indexes` are those that are maintained
 /// for them. With ReadMode::cached, error would_block also if the work is too long for a loop.
+/// In either mode, would_block if IndexSource::applied is needed.
 Status read_indexed(SharedIndexes indexes, const ReadSet& reads, const IndexSource& source,
                     ShardRead& read);
 

@@ -1,5 +1,6 @@
 #include "strong/model/index/index_rows.hpp"
 
+#include "base/hash.hpp"
 #include "kv/model/storage_key.hpp"
 
 #include <utility>
@@ -55,6 +56,22 @@ std::optional<ParsedIndexRow> parse_index_row(std::string_view row, std::string_
   if (!reader.ok() || parsed.key_size == 0) return std::nullopt;
   parsed.entry.detail = reader.rest();
   return parsed;
+}
+
+std::string wildcard_claim(std::uint64_t index, std::string_view key) {
+  std::string claim = row_key(RowKind::claim, index);
+  claim.resize(claim_row_size - 8);
+  put_big64(claim, hash64(key));
+  return claim;
+}
+
+bool is_wildcard_claim(std::string_view claim) {
+  return is_claim_row(claim) &&
+         claim.find_first_not_of('\0', index_row_prefix_size) >= claim_row_size - 8;
+}
+
+bool is_wildcard_of(std::string_view wildcard, std::string_view owner) {
+  return token_of_index_row(wildcard) == hash64(owner);
 }
 
 std::string note_row(std::string_view claim, Revision etag) {

@@ -40,6 +40,13 @@ inline bool is_claim_row(std::string_view row) {
   return row.size() == claim_row_size && row.front() == static_cast<char>(RowKind::claim);
 }
 
+/// Stands for the unknown claims that a key with an unreadable value has in an index (rule U6). It
+/// has the form of a claim row and is never stored, but its note is. Needs Feature::shard_repair.
+std::string wildcard_claim(std::uint64_t index, std::string_view key);
+bool is_wildcard_claim(std::string_view claim);
+/// Whether it stands for the claims that name `owner`, or a key with the same hash.
+bool is_wildcard_of(std::string_view wildcard, std::string_view owner);
+
 /// The note that the version `etag` of a key was the last with the value of `claim`.
 std::string note_row(std::string_view claim, Revision etag);
 std::string claim_of_note(std::string_view note);

@@ -86,15 +86,6 @@ bool holds(const Predicate& predicate, const std::vector<Value>& values, const I
   return false;
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): the depth is limited to value_nesting_max.
-std::size_t steps_to_visit(const Value& value) {
-  std::size_t steps = 1 + value.bytes.size() / 16;
-  for (const Value& element : value.elements) steps += steps_to_visit(element);
-  for (const Attribute& each : value.attributes)
-    steps += each.name.size() / 16 + steps_to_visit(each.value);
-  return steps;
-}
-
 }  // namespace
 
 std::string_view name(Predicate::Op op) {
@@ -148,21 +139,6 @@ bool matches(const Condition& condition, const Item& item) {
   }
   check(results.size() == 1);
   return results.back();
-}
-
-bool spend_steps(const Condition& condition, const Item& item, std::int64_t& steps_left) {
-  using enum Predicate::Op;
-  for (const Predicate& predicate : condition.predicates) {
-    if (predicate.op == exists || predicate.op == not_exists || predicate.op == has_type) continue;
-    for (const Operand& operand : predicate.operands) {
-      const Value* const value =
-          operand.path.empty() ? &condition.values[operand.value] : resolve(item, operand.path);
-      if (value == nullptr || (operand.size && value->type != Type::string)) continue;
-      steps_left -= static_cast<std::int64_t>(steps_to_visit(*value));
-      if (steps_left < 0) return false;
-    }
-  }
-  return true;
 }
 
 std::vector<std::string_view> attributes_of(const Condition& condition) {

@@ -59,9 +59,6 @@ struct Condition {
 
 /// An absent item is an empty one.
 bool matches(const Condition& condition, const Item& item);
-/// Subtracts the work of matches() from `steps_left`, in steps of about one comparison. False as
-/// soon as that is negative.
-bool spend_steps(const Condition& condition, const Item& item, std::int64_t& steps_left);
 
 /// The top-level attributes that the condition reads, with repetitions. They refer to it.
 std::vector<std::string_view> attributes_of(const Condition& condition);

@@ -177,19 +177,5 @@ TEST_CASE("several conditions on a long array are judged independently") {
   CHECK(!matches(R"({"any":[{"a":100},{"a":{"gt":4,"lt":5}},{"a":{"ne":7}},{"b":2}]})", json));
 }
 
-TEST_CASE("a filter stops when its steps are used up") {
-  std::string json = R"({"a":[{"x":0})", many = R"({"any":[{"b":1})";
-  for (int i = 0; i < 1000; ++i) json += R"(,{"x":0})";
-  json += R"(,{"x":1}]})";
-  for (int i = 0; i < 14; ++i) many += R"(,{"a":{"element":{"x":2}}})";
-  JsonTree document;
-  REQUIRE(document.parse_object(json));
-  std::int64_t steps = 30'000;
-  CHECK(where(R"({"a":{"element":{"x":1}}})").matches_within(document, steps));
-  CHECK(steps > 0);
-  where(many + "]}").matches_within(document, steps);
-  CHECK((steps < 0 && steps > -5000));
-}
-
 }  // namespace
 }  // namespace ouro::kv::filter_test

@@ -102,20 +102,5 @@ TEST_CASE("a bucket of tables has larger transactions, which still fit a log ent
   CHECK(state_of(bucket.start(txn_of({a, b, put_op("c", value)}))) == "txn_too_large");
 }
 
-TEST_CASE("conditions that would hold the leader for long are refused") {
-  ItemBucket bucket;
-  bucket.apply(put_op("k", R"({"id":"a","s":")" + std::string(400'000, 'x') + "\"}"));
-  std::string text = "s <> :0";
-  for (int i = 1; i < 100; ++i) text += " AND s <> :0";
-  Txn txn = txn_of({remove_op("k")});
-  txn.compare.assign(8, {.key = "k",
-                         .target = Compare::Target::condition,
-                         .value = SharedBytes(dynamodb::encode_condition(
-                             *expression("Condition", text.c_str(), "1")->condition))});
-  CHECK(state_of(bucket.start(txn)) == "txn_too_large");
-  txn.compare.resize(1);
-  CHECK(got<TxnResult>(bucket.start(txn)).results.at(0).existed);
-}
-
 }  // namespace
 }  // namespace ouro::strong::items_test

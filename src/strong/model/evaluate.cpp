@@ -265,24 +265,16 @@ class TxnRun {
     return txn_exceeds("parses JSON of", environment_.limits.json_size);
   }
 
-  /// Conditions multiply that time by their number, so they have a limit of their own.
-  Outcome<bool> within_steps(Outcome<bool> passed) const {
-    if (steps_left_ >= 0) return passed;
-    return Failure{FailureCode::txn_too_large, "the conditions of the transaction take more than " +
-                                                   std::to_string(txn_condition_steps_max) +
-                                                   " steps; use fewer conditions on long arrays"};
-  }
-
   Outcome<bool> compare_key(const Compare& compare) {
     const KeyRow& row = slots_.at(compare.key).row;
     if (compare.target == Compare::Target::condition) {
       if (auto failure = charge_json(row.value.size())) return *failure;
-      return within_steps(condition_passes(compare, row.value.view(), steps_left_));
+      return condition_passes(compare, row.value.view());
     }
     const bool filters = compare.target == Compare::Target::where;
     if (filters || !compare.field.empty() || is_decimal(compare))
       if (auto failure = charge_json(row.value.size() + compare.value.size())) return *failure;
-    if (filters) return within_steps(where_passes(compare, row.value.view(), steps_left_));
+    if (filters) return where_passes(compare, row.value.view());
     if (compare.field.empty()) return passes(compare, row);
     return field_passes(compare, document_in(row));
   }
@@ -511,7 +503,6 @@ class TxnRun {
   std::uint64_t read_size_ = 0;
   std::uint64_t returned_size_ = 0;
   std::uint64_t json_size_ = 0;
-  std::int64_t steps_left_ = txn_condition_steps_max;
 };
 
 std::uint64_t fingerprint_of(Txn txn) {

@@ -62,14 +62,12 @@ std::optional<Failure> check_returns(const Operation& operation) {
   return Failure{FailureCode::invalid_argument, "the operation cannot return those attributes"};
 }
 
-Outcome<bool> condition_passes(const Compare& compare, std::string_view stored,
-                               std::int64_t& steps_left) {
+Outcome<bool> condition_passes(const Compare& compare, std::string_view stored) {
   const std::optional<dynamodb::Condition> condition =
       dynamodb::decode_condition(compare.value.view());
   if (!condition) return malformed_expression();
   const Outcome<dynamodb::Item> item = item_in(stored);
   if (!item) return item.error();
-  if (!dynamodb::spend_steps(*condition, *item, steps_left)) return false;
   return dynamodb::matches(*condition, *item) == (compare.op == Compare::Op::equal);
 }
 

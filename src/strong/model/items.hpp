@@ -3,7 +3,6 @@
 
 #include "strong/request.hpp"
 
-#include <cstdint>
 #include <optional>
 #include <string_view>
 
@@ -19,9 +18,7 @@ inline bool reads_item(const Operation& operation) {
 std::optional<Failure> check_returns(const Operation& operation);
 
 /// For Compare::Target::condition. Here and below, `stored` is empty if the item is absent.
-/// `steps_left` is as in dynamodb::spend_steps(); if it ends negative, the result means nothing.
-Outcome<bool> condition_passes(const Compare& compare, std::string_view stored,
-                               std::int64_t& steps_left);
+Outcome<bool> condition_passes(const Compare& compare, std::string_view stored);
 
 /// For an operation that reads_item(). Returns the new stored item, which is empty if there is
 /// none, and adds what Operation::returns asks for to `result`.

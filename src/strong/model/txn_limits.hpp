@@ -21,9 +21,6 @@ struct TxnLimits {
 /// Of the bytes written and returned together, which its receipt puts into one log entry.
 constexpr std::size_t txn_logged_size_max = write_size_max - (std::size_t{1} << 20);
 
-/// Of all conditions of a transaction. One test of each number in txn_json_size_max still fits.
-constexpr std::size_t txn_condition_steps_max = 16'000'000;
-
 /// The result is a constant.
 const TxnLimits& limits_of(const cluster::BucketProperties& bucket);
 

@@ -171,12 +171,10 @@ std::vector<std::string> distinct_terms(const JsonScalars& scalars, bool ignore_
 /// which cost far more than the comparisons.
 class ObjectMatcher {
  public:
-  ObjectMatcher(const JsonTree& document, JsonTree::Node object, Subscripts subscripts,
-                std::int64_t* steps_left = nullptr)
-      : document_(document), object_(object), subscripts_(subscripts), steps_left_(steps_left) {}
+  ObjectMatcher(const JsonTree& document, JsonTree::Node object, Subscripts subscripts)
+      : document_(document), object_(object), subscripts_(subscripts) {}
 
   bool matches(const Filter& filter) {
-    if (!spend(1)) return false;
     for (const PathCondition& condition : filter.conditions)
       if (!holds(condition)) return false;
     return std::ranges::all_of(filter.alternatives, [this](const std::vector<Filter>& options) {
@@ -193,25 +191,15 @@ class ObjectMatcher {
     std::vector<std::string> terms{};  // made for the second condition
   };
 
-  /// False if the steps are used up.
-  bool spend(std::size_t steps) const {
-    return steps_left_ == nullptr || (*steps_left_ -= static_cast<std::int64_t>(steps)) >= 0;
-  }
-  static std::size_t term_steps(std::string_view scalar) { return 4 + scalar.size() / 16; }
-
   bool holds(const PathCondition& condition) {
-    if (!spend(1)) return false;
     for (LongArray& array : arrays_) {
       if (array.first->path != condition.path || array.first->ignore_case != condition.ignore_case)
         continue;
-      if (array.terms.empty()) {
-        for (const std::string_view scalar : array.values.scalars)
-          if (!spend(2 * term_steps(scalar))) return false;
+      if (array.terms.empty())
         array.terms = distinct_terms(array.values.scalars, condition.ignore_case);
-      }
       return holds(condition, array.values, array.terms);
     }
-    PathValues values = values_at(document_, object_, condition.path, subscripts_, steps_left_);
+    PathValues values = values_at(document_, object_, condition.path, subscripts_);
     if (values.scalars.empty() && values.objects.empty()) values.scalars.emplace_back("null");
     const bool held = holds(condition, values, {});
     if (values.scalars.size() >= long_array_size)
@@ -223,9 +211,9 @@ class ObjectMatcher {
   bool holds(const PathCondition& condition, const PathValues& values,
              std::span<const std::string> terms) const {
     const auto any_term = [&](const auto& test) {
-      if (!terms.empty()) return spend(terms.size()) && std::ranges::any_of(terms, test);
+      if (!terms.empty()) return std::ranges::any_of(terms, test);
       return std::ranges::any_of(values.scalars, [&](std::string_view scalar) {
-        return spend(term_steps(scalar)) && test(exact_term(scalar, condition.ignore_case));
+        return test(exact_term(scalar, condition.ignore_case));
       });
     };
     const auto is_accepted = [&](std::string_view term) {
@@ -239,15 +227,13 @@ class ObjectMatcher {
     if (condition.excluded && any_term(is_excluded)) return false;
     if (condition.element.empty()) return true;
     return std::ranges::any_of(values.objects, [&](JsonTree::Node each) {
-      return ObjectMatcher(document_, each, subscripts_, steps_left_)
-          .matches(condition.element.front());
+      return condition.element.front().matches(document_, each, subscripts_);
     });
   }
 
   const JsonTree& document_;
   JsonTree::Node object_;
   Subscripts subscripts_;
-  std::int64_t* steps_left_;       // null: no limit
   std::vector<LongArray> arrays_;  // at most query_conditions_max
 };
 
@@ -298,10 +284,6 @@ Result<Filter> Filter::parse(const JsonTree& query, JsonTree::Node where) {
 
 bool Filter::matches(const JsonTree& document, JsonTree::Node object, Subscripts subscripts) const {
   return ObjectMatcher(document, object, subscripts).matches(*this);
-}
-
-bool Filter::matches_within(const JsonTree& document, std::int64_t& steps_left) const {
-  return ObjectMatcher(document, JsonTree::root, Subscripts::followed, &steps_left).matches(*this);
 }
 
 void Filter::ignore_case_of(std::span<const std::string> path) {

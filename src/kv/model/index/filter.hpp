@@ -62,9 +62,6 @@ struct Filter {
 
   bool matches(const JsonTree& document, JsonTree::Node object = JsonTree::root,
                Subscripts subscripts = Subscripts::followed) const;
-  /// The same, and subtracts its work from `steps_left`. A step is about one comparison. Once that
-  /// is negative, it stops, and the result means nothing.
-  bool matches_within(const JsonTree& document, std::int64_t& steps_left) const;
 
   /// Makes all conditions on `path` ignore letter case.
   void ignore_case_of(std::span<const std::string> path);

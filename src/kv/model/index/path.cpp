@@ -14,21 +14,9 @@ struct ValueCollector {
   const JsonTree& tree;
   Subscripts subscripts;
   PathValues& found;
-  std::int64_t* steps_left;
-
-  void count_steps(JsonTree::Node node, bool searched) const {
-    std::size_t steps = 1;
-    if (searched && tree.is_object(node))
-      tree.for_each_child(node, [&](JsonTree::Node member) {
-        const std::string_view name = tree.quoted_name(member);
-        steps += 1 + name.size() / (name.find('\\') == std::string_view::npos ? 64 : 2);
-      });
-    *steps_left -= static_cast<std::int64_t>(steps);
-  }
 
   /// `expanded`: the node is one of all elements of an array, so no subscript applies to it.
   void visit(JsonTree::Node node, std::span<const std::string> path, bool expanded) {
-    if (steps_left != nullptr) count_steps(node, !path.empty());
     found.exists = found.exists || path.empty();
     if (tree.is_array(node)) {
       std::optional<std::uint32_t> subscript;
@@ -118,10 +106,9 @@ std::optional<std::uint32_t> subscript_of(std::string_view name) {
 }
 
 PathValues values_at(const JsonTree& document, JsonTree::Node from,
-                     std::span<const std::string> path, Subscripts subscripts,
-                     std::int64_t* steps_left) {
+                     std::span<const std::string> path, Subscripts subscripts) {
   PathValues found;
-  ValueCollector{document, subscripts, found, steps_left}.visit(from, path, false);
+  ValueCollector{document, subscripts, found}.visit(from, path, false);
   return found;
 }
 

@@ -41,11 +41,9 @@ struct PathValues {
   std::vector<JsonTree::Node> objects;
   bool exists = false;  ///< Also for an empty array.
 };
-/// Subtracts the values and names that it visits from `steps_left`, unless that is null.
 PathValues values_at(const JsonTree& document, JsonTree::Node from,
                      std::span<const std::string> path,
-                     Subscripts subscripts = Subscripts::followed,
-                     std::int64_t* steps_left = nullptr);
+                     Subscripts subscripts = Subscripts::followed);
 
 /// The scalars of values_at(), or "null" if there are none: what a document is sorted and grouped
 /// by.

@@ -36,12 +36,11 @@ std::optional<Failure> check_where(const Compare& compare) {
   return std::nullopt;
 }
 
-Outcome<bool> where_passes(const Compare& compare, std::string_view value,
-                           std::int64_t& steps_left) {
+Outcome<bool> where_passes(const Compare& compare, std::string_view value) {
   const Outcome<kv::Filter> filter = filter_of(compare);
   if (!filter) return filter.error();
   JsonTree document;
-  const bool matches = document.parse_object(value) && filter->matches_within(document, steps_left);
+  const bool matches = document.parse_object(value) && filter->matches(document);
   return matches == (compare.op == Compare::Op::equal);
 }
 

@@ -3,7 +3,6 @@
 
 #include "strong/request.hpp"
 
-#include <cstdint>
 #include <optional>
 #include <string_view>
 
@@ -12,10 +11,8 @@ namespace ouro::strong {
 /// Fails with invalid_argument if `compare` is a malformed `where`.
 std::optional<Failure> check_where(const Compare& compare);
 
-/// A value that is no JSON object matches nothing. `steps_left` is as in
-/// kv::Filter::matches_within().
-Outcome<bool> where_passes(const Compare& compare, std::string_view value,
-                           std::int64_t& steps_left);
+/// A value that is no JSON object matches nothing.
+Outcome<bool> where_passes(const Compare& compare, std::string_view value);
 
 /// What the transaction uses that needs Feature::strong_indexes, for a message; empty if nothing.
 std::string_view where_use_of(const Txn& txn);

@@ -46,10 +46,30 @@ TEST_CASE("requests reserve their maximum until their sizes are known", "[reserv
   CHECK(loop.reserve("other").granted());
   loop.all.clear();
   loop.complete(100);
-  CHECK(loop.fill() == 64);
+  CHECK(loop.fill() == 10);  // two by credit
   loop.all.clear();
   loop.complete(2 * mib);
   CHECK(loop.fill() == 6);
+}
+
+TEST_CASE("a burst reserves its maximum after any number of small reads", "[reservations]") {
+  Budgeted loop;
+  for (int i = 0; i < 100; ++i) loop.complete(100);
+  CHECK(loop.fill() == 10);
+  loop.all.clear();
+  loop.complete(100);
+  loop.scheduler.run_for(1s);
+  CHECK(loop.fill() == 8);
+}
+
+TEST_CASE("concurrency grows while the reads stay small", "[reservations]") {
+  Budgeted loop;
+  for (int round = 0; round < 30; ++round) {
+    const std::size_t granted = loop.fill();
+    for (std::size_t i = 0; i < granted; ++i) loop.all[i].hold(100);
+    loop.all.clear();
+  }
+  CHECK(loop.fill() >= 60);
 }
 
 TEST_CASE("a request waits for memory that is in use, but not for stalled reads",
@@ -90,10 +110,10 @@ TEST_CASE("a request may outgrow its estimate until others need the memory", "[r
   loop.complete(100);
   loop.fill();
   loop.all[0].hold(4 * mib);
+  CHECK(loop.all[0].overdrawn());
+  CHECK_FALSE(loop.all[1].overdrawn());
+  while (loop.all.size() > 2) loop.all.pop_back();
   CHECK_FALSE(loop.all[0].overdrawn());
-  loop.all[1].hold(4 * mib);
-  CHECK(loop.all[1].overdrawn());
-  CHECK_FALSE(loop.all[2].overdrawn());
 }
 
 }  // namespace

@@ -56,6 +56,7 @@ READS = [
     route("post /v1/query/{bucket}", 32, "/v1/query/strong", {}),
     route("post /v1/query/{bucket}/{name}", 64, "/v1/query/strong/state", {"where": {"state": 1}}),
     route("post /v1/txn/{bucket}", 128, "/v1/txn/strong", {"then": operations("get", 2)}),
+    route("get /v1/backup/records/{bucket}", 32, "/v1/backup/records/strong"),
     operation("GetItem", 128, {**TABLE, "Key": KEYS[0]}),
     operation("BatchGetItem", 24, {"RequestItems": {"items": {"Keys": KEYS}}}),
     operation("TransactGetItems", 64, {"TransactItems": [{"Get": {**TABLE, "Key": key}} for key in KEYS[:10]]}),
@@ -95,6 +96,10 @@ class Bursts(process_test.ProcessTest):
         succeed("PUT", "/v1/indexes/strong/state", {"fields": ["state"]})
         succeed("POST", "/v1/query/strong/state", {})
         succeed("PUT", "/v1/kv/plain/large", VALUE)
+        # The bursts must not rely on the sizes of these small responses.
+        for burst in READS:
+            if burst.path != "/" and "watch" not in burst.path:
+                node.ask(burst.method, burst.path, encoded(burst.body))
         for number in range(16):
             succeed("PUT", f"/v1/kv/strong/k{number}", DOCUMENT)
         succeed(*operation("CreateTable", 1, {
@@ -128,6 +133,7 @@ class Bursts(process_test.ProcessTest):
         routes = re.findall(r'Route\{(\w+),\s+"(/v1/([\w-]+)[^"]*)"', (API / "route_table.cpp").read_text())
         names = set(re.findall(r'\{"(\w+)", \w+\}', (API / "dynamodb" / "dispatch.cpp").read_text())) - WITHOUT_DATA
         names.update(f"{method} {path}" for method, path, first in routes if first not in OTHER_PATHS)
+        names.add("get /v1/backup/records/{bucket}")
         self.assertEqual(names, {burst.name for burst in READS + WRITES})
 
     def test_bursts_stay_within_the_memory_bound(self):

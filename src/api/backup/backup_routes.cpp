@@ -6,6 +6,7 @@
 #include "api/backup/schema_record.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/request_recorder.hpp"
+#include "api/http/reservation.hpp"
 #include "api/http/restore_id.hpp"
 #include "api/http/routes.hpp"
 #include "api/http/value_meta.hpp"
@@ -161,10 +162,15 @@ Task<Checked<RecordPage>> read_bucket_page(const Services& with, const BackupQue
   return read_strong(with, range, query.leased);
 }
 
-HttpResponse record_page_response(const Call& call, const RecordPage& page) {
+ReadDemand record_page_demand(const Call& call) {
+  return {ReadDemand::Kind::backup, call.name.bucket, 1, kv::value_size_max, kv::value_size_max};
+}
+
+HttpResponse record_page_response(const Call& call, const RecordPage& page, Reservation& memory) {
   HttpResponse response = new_response(200, call.asked);
   response.set("Content-Type", "application/octet-stream");
   set_body(response, call.asked, SharedBytes(encode_record_page(page)));
+  memory.hold(response.body.size());
   call.unsent.count(response, call.asked);
   return response;
 }
@@ -339,13 +345,16 @@ Task<HttpResponse> get_backup_records(Call call) {
   if (outdated) co_return problem_response(*outdated, call.asked);
   if (query->range.pending && is_strong_bucket(with, call.name.bucket))
     co_return problem_response(bad_parameter("a strong bucket has no pending writes"), call.asked);
+  Reservation memory(with.read_budget, record_page_demand(call));
+  if (!memory.granted()) co_await memory.wait(with.clock.now() + backup_record_time);
+  if (!memory.granted()) co_return problem_response(problem_of(too_much_unsent()), call.asked);
   const Checked<RecordPage> page = co_await read_bucket_page(with, *query);
   count_transfer(with, kv::Operation::scan, operation_status(page));
   outdated = problem_with_restores(with, *query);
   if (!outdated) outdated = problem_with_transfer(with, query->range);
   if (outdated) co_return problem_response(*outdated, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
-  co_return record_page_response(call, *page);
+  co_return record_page_response(call, *page, memory);
 }
 
 Task<HttpResponse> post_backup_scan(Call call) {
@@ -361,6 +370,9 @@ Task<HttpResponse> post_backup_scan(Call call) {
   query->range.buckets = *std::move(buckets);
   if (const auto problem = problem_with_time(with))
     co_return problem_response(*problem, call.asked);
+  Reservation memory(with.read_budget, record_page_demand(call));
+  if (!memory.granted()) co_await memory.wait(with.clock.now() + backup_record_time);
+  if (!memory.granted()) co_return problem_response(problem_of(too_much_unsent()), call.asked);
   const Checked<RecordPage> page = co_await read_ordinary(with, std::move(query->range));
   count_transfer(with, kv::Operation::scan, operation_status(page));
   if (const auto problem = problem_with_restores(with, *query))
@@ -368,7 +380,7 @@ Task<HttpResponse> post_backup_scan(Call call) {
   if (const auto problem = problem_with_time(with))
     co_return problem_response(*problem, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
-  co_return record_page_response(call, *page);
+  co_return record_page_response(call, *page, memory);
 }
 
 Task<HttpResponse> post_backup_records(Call call) {

@@ -4,13 +4,17 @@
 #include "api/data/watch_request.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/event_source.hpp"
+#include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/request.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 
 namespace ouro::api {
@@ -24,11 +28,31 @@ constexpr Duration cursor_interval = 1s;
 constexpr Duration unsent_wait_max = 5s;
 constexpr Duration unsent_check_interval = 20ms;
 
-bool has_large_values(const ChangeBatch& changes) {
+ReadDemand catch_up_demand(std::string_view bucket) {
+  return {ReadDemand::Kind::watch,   bucket, 1, strong::listing_bytes_max,
+          strong::listing_bytes_max, false};
+}
+
+/// A watch of a strong bucket reads its first values while it opens. The reservation ends then,
+/// because the watch may be idle for long.
+Task<OpenedChanges> reserved_shard_changes(const Services& services, kv::Watch watch) {
+  const bool reads = watch.values && !watch.since.empty() && watch.since != "now";
+  Reservation memory(services.read_budget, reads ? catch_up_demand(watch.bucket) : ReadDemand());
+  if (!memory.granted()) co_await memory.wait(watch.deadline);
+  if (!memory.granted()) co_return problem_of(too_much_unsent());
+  OpenedChanges source = co_await shard_changes(services, std::move(watch));
+  memory.hold(sizeof source);
+  co_return source;
+}
+
+/// Returns whether the values are large. Later watches then reserve for that size.
+bool report_large_values(const ChangeBatch& changes, ReadBudget& budget, std::string_view bucket) {
   std::size_t bytes = 0;
   for (const WatchEvent& event : changes.events)
     for (const kv::FoundValue& each : event.state.values) bytes += each.value.size();
-  return bytes > Unsent::small;
+  if (bytes <= Unsent::small) return false;
+  report_read_size(budget, catch_up_demand(bucket), bytes);
+  return true;
 }
 
 /// Watches share a value, but each makes its own JSON of it, and one write wakes them all. They
@@ -48,11 +72,15 @@ class EventStream final : public HttpBodySource {
       : source_(std::move(source)),
         clock_(call.services.clock),
         unsent_(call.unsent),
+        budget_(call.services.read_budget),
+        bucket_(call.name.bucket),
         asked_(call.asked),
         resync_(resync) {}
 
   Task<Result<SharedBytes>> next() override {
     if (said_all_) co_return SharedBytes();
+    // Waiting before the read holds no values. The next ones may be small, so it never fails.
+    if (was_large_ && !ended_) static_cast<void>(co_await await_unsent_room(unsent_, clock_));
     // At first without waiting, so that the client has a cursor from the beginning.
     const Duration wait = cursor_told_ && !ended_ ? heartbeat : Duration{};
     ChangeBatch changes = co_await source_->next(wait);
@@ -67,7 +95,8 @@ class EventStream final : public HttpBodySource {
       cursor_told_ = clock_.now();
       moved_ = !cursor;  // the client's last cursor stays valid until the next attempt
     }
-    const bool large = has_large_values(changes);
+    const bool large = report_large_values(changes, *budget_, bucket_);
+    was_large_ = large;
     if (large) said_all_ = !co_await await_unsent_room(unsent_, clock_);
     // Without the cursor, which is past these events.
     if (said_all_) co_return SharedBytes(error_event(problem_of(too_much_unsent()), asked_));
@@ -97,12 +126,15 @@ class EventStream final : public HttpBodySource {
   std::unique_ptr<ChangeSource> source_;
   Clock& clock_;
   const Unsent unsent_;
+  const std::shared_ptr<ReadBudget> budget_;
+  const std::string bucket_;
   const Asked asked_;
   bool resync_;
   std::optional<Instant> cursor_told_;
   bool moved_ = false;  // since the cursor was told
   bool ended_ = false;  // only last words are left
   bool said_all_ = false;
+  bool was_large_ = false;  // the last batch
 };
 
 Task<HttpResponse> long_poll(const Call& call, ChangeSource& source, Duration timeout) {
@@ -116,7 +148,7 @@ Task<HttpResponse> long_poll(const Call& call, ChangeSource& source, Duration ti
     co_return problem_response(*changes.problem, call.asked);
   const Checked<std::string> cursor = co_await source.cursor();
   if (!cursor) co_return problem_response(cursor.error(), call.asked);
-  const bool large = has_large_values(changes);
+  const bool large = report_large_values(changes, *call.services.read_budget, call.name.bucket);
   if (large) {
     const bool has_room = co_await await_unsent_room(call.unsent, call.services.clock);
     if (!has_room) co_return problem_response(problem_of(too_much_unsent()), call.asked);
@@ -139,7 +171,7 @@ Task<HttpResponse> watch_bucket(Call call) {
   if (terms->watch.values || kind.type == cluster::BucketType::set)
     if (auto denied = check_range(call, Verb::read, terms->watch.bucket, terms->watch.prefix))
       co_return problem_response(*denied, call.asked);
-  const auto open = kind.is_strong ? shard_changes : replica_changes;
+  const auto open = kind.is_strong ? reserved_shard_changes : replica_changes;
   OpenedChanges source = co_await open(call.services, terms->watch);
   // An EventSource can neither see a 410 nor drop its cursor.
   const bool resync = !source && source.error().code == "cursor_too_old" && !terms->long_poll &&

@@ -1,8 +1,9 @@
 // Reserves memory for what a request reads and renders, before it reads.
 //
 // Sizes are unknown until the values arrive, and always reserving the maximum would allow only a
-// few concurrent requests. So only the first request of a kind for a bucket or table reserves that.
-// Later ones reserve by recent sizes. See docs/internals/flow-control.md.
+// few concurrent requests. So every burst begins with the maximum, and each request that completes
+// lets two more reserve by recent sizes, as in TCP's slow start. See
+// docs/internals/flow-control.md.
 #pragma once
 
 #include "api/http/unsent.hpp"
@@ -20,7 +21,8 @@ namespace ouro::api {
 
 /// The most that a request can read.
 struct ReadDemand {
-  enum class Kind : std::uint8_t { item, batch, transaction, page, update };
+  /// A `value` is sent as it was read, and Guard repeats its read if Unsent refuses it.
+  enum class Kind : std::uint8_t { item, batch, transaction, page, update, value, watch, backup };
 
   Kind kind = Kind::item;
   std::string_view source;  ///< A bucket or a table.
@@ -34,13 +36,15 @@ struct ReadDemand {
 struct ReadBudget;
 /// Large reservations share `capacity` with `unsent`. The clock must outlive all waits.
 std::shared_ptr<ReadBudget> make_read_budget(std::size_t capacity, Unsent unsent, Clock& clock);
+/// Reports a size that became known only after its reservation had ended.
+void report_read_size(ReadBudget& budget, const ReadDemand& demand, std::size_t bytes);
 
 /// The memory of one request or page, until its response counts as unsent. For its loop only.
 class Reservation {
  public:
   /// After this time only what has arrived stays reserved, so that requests for an unavailable
   /// shard do not hold up others.
-  static constexpr Duration lifetime = std::chrono::seconds(1);
+  static constexpr Duration lifetime = std::chrono::milliseconds(500);
 
   /// Granted at once if there is room, or if the demand is at most Unsent::small.
   Reservation(const std::shared_ptr<ReadBudget>& budget, const ReadDemand& demand);
@@ -68,10 +72,12 @@ class Reservation {
   std::shared_ptr<ReadBudget> budget_;  // null if nothing needs to be reserved
   std::shared_ptr<Source> source_;
   std::size_t most_ = 0, least_ = 0;  // the limits of the estimate
+  std::size_t opening_ = 0;           // the least without a credit
   std::size_t estimate_ = 0, held_ = 0, reserved_ = 0;
   Instant expires_{};
   std::list<Reservation*>::iterator position_{};  // once granted, until it has expired
   bool refusable_ = true, granted_ = true, expired_ = false;
+  bool is_value_ = false, is_large_ = false;
 };
 
 }  // namespace ouro::api

@@ -276,7 +276,7 @@ Task<HttpResponse> run_batch(Call call) {
 
   std::vector<BatchItem*> admitted;
   admitted.reserve(batch.items.size());
-  ReadDemand demand{ReadDemand::Kind::batch, {}, 0, kv::value_size_max, batch_answers_max, false};
+  ReadDemand demand{ReadDemand::Kind::batch, {}, 0, kv::value_size_max, batch_answers_max};
   for (BatchItem& item : batch.items) {
     if (has_idempotency_key(item)) item.request.fields.retry = fields->retry;
     if (item.result.problem) continue;
@@ -285,8 +285,8 @@ Task<HttpResponse> run_batch(Call call) {
       demand.source = item.request.name.bucket;
   }
   Reservation memory(call.services.read_budget, demand);
-  if (!memory.granted())
-    co_await memory.wait(call.request.received + admitted.front()->request.terms.timeout);
+  if (!memory.granted())  // its writes need time too
+    co_await memory.wait(call.request.received + admitted.front()->request.terms.timeout / 2);
   if (!memory.granted()) co_return refuse(call, batch, problem_of(too_much_unsent()));
   Batch running{call, memory};
   std::vector<Task<void>> tasks = batch_tasks(running, admitted);

@@ -1,5 +1,6 @@
 // An operation on a key of a strong bucket, as a transaction with one operation.
 #include "api/http/authorize.hpp"
+#include "api/http/reservation.hpp"
 #include "api/keys/execute.hpp"
 #include "api/keys/preconditions.hpp"
 #include "api/keys/txn_json.hpp"
@@ -51,6 +52,16 @@ void set_majority(Answer& answer, unsigned& count, const Call& call, const KeyRe
 Task<void> read_from_shard(const Call& call, const KeyRequest& request, KeyResult& result) {
   const OperationTimer timer(call.services, call.request.received);
   const bool is_head = call.asked.method == HttpMethod::head;
+  const std::size_t values = call.asked.method == HttpMethod::post ? 0 : 1;  // a batch has reserved
+  Reservation memory(call.services.read_budget,
+                     {ReadDemand::Kind::value, request.name.bucket, values,
+                      strong::strong_value_size_max, strong::strong_value_size_max});
+  if (!memory.granted()) co_await memory.wait(request.deadline);
+  if (!memory.granted()) {
+    result.problem = problem_of(too_much_unsent());
+    timer.record(kv::Operation::get, request.name, operation_status(*result.problem));
+    co_return;
+  }
   const WallTime began = call.services.clock.wall();
   ByteSlice slice = likely_slice(request.fields, is_head);
   if (slice.is_whole() || !call.services.metadata.view()->supports(Feature::value_files))
@@ -73,6 +84,7 @@ Task<void> read_from_shard(const Call& call, const KeyRequest& request, KeyResul
     co_return;
   }
   strong::OperationResult& read = outcome->results.front();
+  memory.hold(sizeof read + read.value.bytes.size());
   if (read.value.lease != 0) result.lease = strong::format_revision(read.value.lease);
   kv::Found& found = *result.found;
   set_majority(found, found.answered, call, request);

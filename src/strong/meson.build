@@ -76,6 +76,7 @@ strong_units = {
   'strong_machine': files(
     'request.cpp',
     'leader/calls.cpp',
+    'leader/condition_queue.cpp',
     'leader/coordinator.cpp',
     'leader/delivery.cpp',
     'leader/effects.cpp',

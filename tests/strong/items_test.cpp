@@ -102,5 +102,45 @@ TEST_CASE("a bucket of tables has larger transactions, which still fit a log ent
   CHECK(state_of(bucket.start(txn_of({a, b, put_op("c", value)}))) == "txn_too_large");
 }
 
+/// Stores a large item under `key`, and returns many conditions that it passes.
+Compare costly_compare(ItemBucket& bucket, const std::string& key) {
+  bucket.apply(put_op(key, R"({"id":"a","s":")" + std::string(100'000, 'x') + "\"}"));
+  std::string text = "s <> :0";
+  for (int i = 1; i < 50; ++i) text += " AND s <> :0";
+  return {.key = key,
+          .target = Compare::Target::condition,
+          .value = SharedBytes(
+              dynamodb::encode_condition(*expression("Condition", text.c_str(), "1")->condition))};
+}
+
+TEST_CASE("costly conditions are served in transactions that read and that write") {
+  ItemBucket bucket;
+  Txn txn{.compare = {costly_compare(bucket, bucket.key_in(0)),
+                      costly_compare(bucket, bucket.key_in(1))}};
+  txn.compare[1].op = Compare::Op::not_equal;
+  for (const bool writes : {false, true}) {
+    if (writes) txn.otherwise = {remove_op(bucket.key_in(1))};
+    const TxnResult result = got<TxnResult>(bucket.start(txn));
+    CHECK((result.compared.at(0) && !result.compared.at(1)));
+  }
+  CHECK(bucket.read(bucket.key_in(1)) == "absent");
+}
+
+TEST_CASE("costly conditions leave the loop, and apply nothing after the timeout") {
+  bool timed_out = false;
+  for (int steps = 1; steps < 10 && !timed_out; ++steps) {
+    ItemBucket bucket;
+    Txn txn = txn_of({remove_op("k")});
+    txn.compare = {costly_compare(bucket, "k")};
+    const Awaited awaited = bucket.post(txn);
+    for (int i = 0; i < steps; ++i) bucket.step();
+    bucket.skip(10s);
+    bucket.settle();
+    timed_out = state_of(awaited) == "overloaded";
+    if (timed_out) CHECK(bucket.apply(remove_op("k")).existed);
+  }
+  CHECK(timed_out);
+}
+
 }  // namespace
 }  // namespace ouro::strong::items_test

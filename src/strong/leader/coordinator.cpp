@@ -46,7 +46,8 @@ void Coordinator::admit(Attempt attempt) {
         return term_.calls.respond(call, *failure);
       attempt.seen = seen->ticket;
       attempt.reads.push_back(std::move(seen->read));
-      if (term_.shard() == 0 || leases_of(attempt).empty()) return decide(std::move(attempt));
+      if ((term_.shard() == 0 || leases_of(attempt).empty()) && costly_tests_of(attempt).empty())
+        return decide(std::move(attempt));
       attempt.reads.clear();
     }
   }
@@ -118,7 +119,7 @@ void Coordinator::gathered(const UniqueId& id, std::size_t index, Gathering::Res
     case Gathering::Step::ask:
       return prepare_round(attempt);
     case Gathering::Step::evaluate:
-      return await_pass(attempt);
+      return test_conditions(attempt);
     case Gathering::Step::retry:
       return retry(id);
     case Gathering::Step::fail:
@@ -137,6 +138,22 @@ void Coordinator::retry(const UniqueId& id) {
   const UniqueId next = attempt.id = term_.next_id();
   running_.emplace(next, std::move(attempt));
   gather(next, std::move(home));
+}
+
+std::vector<ConditionTest> Coordinator::costly_tests_of(const Attempt& attempt) const {
+  return costly_conditions(attempt.request.txn, attempt.plan, attempt.reads,
+                           term_.journal.limits());
+}
+
+void Coordinator::test_conditions(Attempt& attempt) {
+  std::vector<ConditionTest> tests = costly_tests_of(attempt);
+  if (tests.empty()) return await_pass(attempt);
+  auto done = [this, id = attempt.id](std::optional<TestedConditions> tested) {
+    if (!tested) return fail(take(id), conditions_timed_out());
+    running_.at(id).tested = *std::move(tested);
+    await_pass(running_.at(id));
+  };
+  conditions_.test(std::move(tests), attempt.call.deadline, std::move(done));
 }
 
 // The pass precedes the lookup of leases, because the attempt takes effect at that lookup.
@@ -228,7 +245,8 @@ void Coordinator::decide(Attempt attempt) {
                                 term_.host.is_over_quota(),
                                 limits_of(bucket),
                                 &term_.layout,
-                                unchecked_policy(attempt.request.txn, term_.host.feature_level())};
+                                unchecked_policy(attempt.request.txn, term_.host.feature_level()),
+                                &attempt.tested};
   Evaluation evaluation;
   ShardResponse response;
   if (attempt.claims.tasks.empty()) {

@@ -1,6 +1,7 @@
 // Runs transactions at their home: those of one shard, and the first phase of two-phase commit.
 #pragma once
 
+#include "strong/leader/condition_queue.hpp"
 #include "strong/leader/delivery.hpp"
 #include "strong/leader/term_context.hpp"
 #include "strong/model/evaluate.hpp"
@@ -53,6 +54,7 @@ class Coordinator {
     std::optional<WritePause::Pass> pass{};
     Ticket seen = 0;
     EndedLeases ended{};
+    TestedConditions tested{};
   };
 
   void admit(Attempt attempt);
@@ -63,6 +65,9 @@ class Coordinator {
   void prepare_round(Attempt& attempt);
   /// After a refusal. Home keeps its holds and its rows.
   void retry(const UniqueId& id);
+  std::vector<ConditionTest> costly_tests_of(const Attempt& attempt) const;
+  /// The holds keep the values unchanged meanwhile.
+  void test_conditions(Attempt& attempt);
   /// With all holds: waits for a cut's pause, and logs the images of home's keys.
   void await_pass(Attempt& attempt);
   void check_leases(const UniqueId& id);
@@ -85,6 +90,7 @@ class Coordinator {
   TermContext& term_;
   Delivery& delivery_;
   std::map<UniqueId, Attempt> running_;
+  ConditionQueue conditions_{term_.host, term_.effects};
 };
 
 /// The failure of a transaction whose participant gave `response` in place of its rows. Home has

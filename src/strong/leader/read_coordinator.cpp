@@ -184,10 +184,22 @@ void ReadCoordinator::finish(const Shared& reading) {
     cut.positions.push_back(held.position);
   }
   if (reading->range) return term_.calls.respond(reading->call, std::move(cut));
+  std::vector<ConditionTest> tests =
+      costly_conditions(reading->txn, reading->plan, reading->reads, term_.journal.limits());
+  if (tests.empty()) return respond(reading, {});
+  auto done = [this, reading](const std::optional<TestedConditions>& tested) {
+    if (!tested) return term_.calls.respond(reading->call, conditions_timed_out());
+    respond(reading, *tested);
+  };
+  conditions_.test(std::move(tests), reading->call.deadline, std::move(done));
+}
+
+void ReadCoordinator::respond(const Shared& reading, const TestedConditions& tested) {
   const Environment environment{.leases = term_.leases,
                                 .locks = term_.locks,
                                 .ended = reading->ended.value_or(EndedLeases()),
-                                .limits = term_.journal.limits()};
+                                .limits = term_.journal.limits(),
+                                .tested = &tested};
   Evaluation evaluation = evaluate(reading->txn, reading->plan, reading->reads, environment);
   term_.calls.respond(reading->call, response_of(std::move(evaluation.outcome)));
 }

@@ -1,6 +1,7 @@
 // Runs read-only transactions of several shards, and the cuts that need no CutCoordinator.
 #pragma once
 
+#include "strong/leader/condition_queue.hpp"
 #include "strong/leader/term_context.hpp"
 
 #include <cstddef>
@@ -36,8 +37,10 @@ class ReadCoordinator {
   void give_up(const Shared& reading, const Failure& failure);
   void release_all(const Shared& reading);
   void finish(const Shared& reading);
+  void respond(const Shared& reading, const TestedConditions& tested);
 
   TermContext& term_;
+  ConditionQueue conditions_{term_.host, term_.effects};
 };
 
 }  // namespace ouro::strong

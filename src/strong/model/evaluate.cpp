@@ -190,8 +190,8 @@ class TxnRun {
     if (auto failure = check_preconditions(txn)) return std::move(*failure);
     TxnResult result;
     for (const Compare& compare : txn.compare) {
-      const Outcome<bool> passed =
-          compare.range ? compare_range(compare, *compare.range) : compare_key(compare);
+      const Outcome<bool> passed = compare.range ? compare_range(compare, *compare.range)
+                                                 : compare_key(compare, result.compared.size());
       if (!passed) return located(passed.error(), "compare", result.compared.size());
       result.compared.push_back(*passed);
       result.succeeded = result.succeeded && *passed;
@@ -265,16 +265,19 @@ class TxnRun {
     return txn_exceeds("parses JSON of", environment_.limits.json_size);
   }
 
-  Outcome<bool> compare_key(const Compare& compare) {
+  Outcome<bool> compare_key(const Compare& compare, std::size_t index) {
     const KeyRow& row = slots_.at(compare.key).row;
+    const TestedConditions* const tested = environment_.tested;
+    // A row whose lease has ended is absent, although its value was read.
+    const bool is_tested = tested != nullptr && tested->contains(index) && !row.value.empty();
     if (compare.target == Compare::Target::condition) {
       if (auto failure = charge_json(row.value.size())) return *failure;
-      return condition_passes(compare, row.value.view());
+      return is_tested ? tested->at(index) : condition_passes(compare, row.value.view());
     }
     const bool filters = compare.target == Compare::Target::where;
     if (filters || !compare.field.empty() || is_decimal(compare))
       if (auto failure = charge_json(row.value.size() + compare.value.size())) return *failure;
-    if (filters) return where_passes(compare, row.value.view());
+    if (filters) return is_tested ? tested->at(index) : where_passes(compare, row.value.view());
     if (compare.field.empty()) return passes(compare, row);
     return field_passes(compare, document_in(row));
   }

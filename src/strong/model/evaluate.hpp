@@ -7,13 +7,18 @@
 #include "strong/model/messages.hpp"
 #include "strong/model/plan.hpp"
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <variant>
 #include <vector>
 
 namespace ouro::strong {
+
+/// The results of compares for the values that were read, by their index in Txn::compare.
+using TestedConditions = std::map<std::size_t, Outcome<bool>>;
 
 /// The state of home at the moment of the decision.
 struct Environment {
@@ -28,6 +33,7 @@ struct Environment {
   TxnLimits limits{};
   const KeyLayout* layout = nullptr;  ///< Required if a ShardRead has indexes.
   Unchecked unchecked = Unchecked::accept;
+  const TestedConditions* tested = nullptr;  ///< These are not tested again.
 };
 
 struct Attachment {

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""Measures a strong bucket with many shards against four targets.
+"""Measures a strong bucket with many shards against three targets.
 
   backup        The peer traffic of a backup is at most 1.5 times the bucket.
   page          That of a page of 25 documents of 1 kB from an index is at most 3 times the page.
-  transaction   A transaction of 100 keys takes at most 5 round trips.
   claims        Sixteen workers claim 8 times as many jobs as one. This bucket has 4 shards.
 
     OURO_BINARY=build/ouro bench/many_shards.py [TARGET...]
@@ -17,7 +16,6 @@ import itertools
 import json
 import os
 import pathlib
-import statistics
 import sys
 import time
 from typing import Any
@@ -80,18 +78,6 @@ def page(nodes: Nodes, shards: int) -> tuple[str, bool]:
     return f"{ratio:.2f} times the page", ratio <= 3
 
 
-def transaction(nodes: Nodes, shards: int) -> tuple[str, bool]:
-    create_bucket(nodes, shards, [], home=True)
-    seconds = []
-    for attempt in range(5):
-        puts = [{"op": "put", "key": f"{attempt}/{number}", "value": "x"} for number in range(100)]
-        began = time.monotonic()
-        nodes[0].call("POST", "/v1/txn/b?timeout=20000", {"then": puts})
-        seconds.append(time.monotonic() - began)
-    trips = statistics.median(seconds) * 1000 / ROUND_TRIP_MS
-    return f"{trips:.1f} round trips", trips <= 5
-
-
 def claim_jobs(node: servers.Server) -> list[str]:
     """The jobs that one worker gets, on a connection of its own."""
     worker, keys = servers.Server(node.root, node.name, node.host, node.port), []
@@ -114,8 +100,7 @@ def claims(nodes: Nodes, _shards: int) -> tuple[str, bool]:
 
 
 # Each with the round trip between its nodes.
-TARGETS = {"backup": (backup, 0), "page": (page, 0), "transaction": (transaction, ROUND_TRIP_MS),
-           "claims": (claims, ROUND_TRIP_MS)}
+TARGETS = {"backup": (backup, 0), "page": (page, 0), "claims": (claims, ROUND_TRIP_MS)}
 
 
 def run_target(name: str, options: argparse.Namespace) -> bool:

@@ -53,7 +53,6 @@ void PageServer::resume(const SharedReading& reading) {
   const auto found = views_.find(*reading->request.pin);
   if (found == views_.end()) return term_.calls.respond(reading->call, brief_snapshot_lost());
   reading->view = found->second;
-  if (reading->request.step == PageStep::fetch) views_.erase(found);
   scan(reading);
 }
 
@@ -146,7 +145,11 @@ void PageServer::scanned(const SharedReading& reading, Outcome<Page> page) {
   if (!page && request.brief && page.error().code == FailureCode::expiry_unconfirmed)
     return term_.calls.respond(reading->call, brief_snapshot_lost());
   if (!page) return term_.calls.respond(reading->call, page.error());
-  if (request.step == PageStep::fetch) return respond(*reading, std::move(*page));
+  if (request.step == PageStep::fetch) {
+    // Only now, because a fetch that fails may be repeated.
+    if (request.brief) views_.erase(*request.pin);
+    return respond(*reading, std::move(*page));
+  }
   if (reading->view.settled && !page->more) {
     if (request.brief) return term_.calls.respond(reading->call, brief_snapshot_lost());
     return ++reading->conflicts < unheld_conflicts_max ? await_writers(reading)

@@ -19,7 +19,7 @@ namespace ouro::api::ddb {
 namespace {
 
 /// What one list of the bucket returns.
-constexpr std::size_t listed_items_max = 1000, listed_bytes_max = std::size_t{4} << 20;
+constexpr std::size_t listed_items_max = 1000;
 
 strong::Outcome<void> add_listed(const std::vector<strong::Listed>& items, PageBuilder& page) {
   for (const strong::Listed& item : items)
@@ -129,9 +129,10 @@ Task<Expected<std::string>> serve_page(const Context& context, Expected<PageRequ
       if (!current) co_return current.error();
       plan = *std::move(current);
     }
-    Reservation memory(context.services().read_budget, {ReadDemand::Kind::page, request->table_name,
-                                                        std::min(request->limit, listed_items_max),
-                                                        dynamodb::item_size_max, listed_bytes_max});
+    Reservation memory(
+        context.services().read_budget,
+        {ReadDemand::Kind::page, request->table_name, std::min(request->limit, listed_items_max),
+         dynamodb::item_size_max, strong::listing_bytes_max});
     if (!memory.granted()) co_await memory.wait(context.deadline());
     if (!memory.granted()) co_return ApiError(problem_of(too_much_unsent()));
     ReservedPage page(context.call, *request, *plan, memory);

@@ -1,12 +1,18 @@
 // Pages in two rounds, lists beside transactions, and the reservations of updates.
+#include "strong/leader/page_scan.hpp"
 #include "strong/model/settled_range.hpp"
+#include "strong/row_heads.hpp"
 #include "tests/strong/growing_bucket.hpp"
 #include "tests/strong/indexed_bucket.hpp"
 #include "tests/strong/merged_page.hpp"
 #include "tests/support/catch.hpp"
 
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ouro::strong::pages_test {
@@ -99,6 +105,71 @@ TEST_CASE("all rounds of a page read one snapshot, or fail", "[pages][page_snaps
   CHECK(merge_page(bucket, order, true, [&] { bucket.advance(6s); }).state == "cursor_too_old");
 }
 
+TEST_CASE("a brief snapshot lasts until a fetch succeeds", "[pages]") {
+  IndexedBucket bucket(1);
+  fill(bucket, 1);
+  const Page first =
+      got<Page>(bucket.start(0, PageCall{.values = true, .step = PageStep::outline}));
+  const PageCall fetch{.pin = first.outline.value().snapshot,
+                       .step = PageStep::fetch,
+                       .brief = true,
+                       .keys = {key_of(0)}};
+  bucket.faults(0).unreadable = true;
+  CHECK(got<Failure>(bucket.start(0, fetch)).code == FailureCode::storage);
+  bucket.faults(0).unreadable = false;
+  CHECK(got<Page>(bucket.start(0, fetch)).items.at(0).value.bytes.view() == document(0));
+  CHECK(state_of(bucket.start(0, fetch)) == "cursor_too_old");
+}
+
+/// Responds to a get as if every value were in a value file.
+struct SeparatedRows final : Rows {
+  explicit SeparatedRows(const Leadership& leader) : stored(leader.rows()) {}
+
+  Result<std::optional<SharedBytes>> get(std::string_view key,
+                                         engine::ReadOptions options) const override {
+    Result<std::optional<SharedBytes>> row = stored->get(key, options);
+    if (!row || !*row) return row;
+    const std::string_view bytes = (*row)->view();
+    const std::optional<engine::ValueSplit> split = split_key_row(key, bytes);
+    if (!split) return row;
+    if (options.body.is_whole()) {
+      ++values_read;
+      return row;
+    }
+    const auto& [mark, head_size] = *split;
+    return std::optional(SharedBytes(mark + std::string(bytes.substr(0, head_size))));
+  }
+  std::unique_ptr<engine::Iterator> scan(engine::Range range,
+                                         engine::ReadOptions options) const override {
+    return stored->scan(std::move(range), options);
+  }
+  std::shared_ptr<const engine::Snapshot> snapshot() const override { return stored->snapshot(); }
+
+  std::shared_ptr<const Rows> stored;
+  mutable unsigned values_read = 0;
+};
+
+TEST_CASE("an outline reads values only if the index does not decide the query", "[pages]") {
+  IndexedBucket bucket(1);
+  bucket.build({.fields = {"n"}});
+  fill(bucket, 3);
+  const auto values_read_for = [&](const char* query) {
+    const SeparatedRows rows(bucket.leader(0));
+    const PageCall call{.items_max = 9,
+                        .bytes_max = 1 << 20,
+                        .index = bucket.range_of_query(query),
+                        .step = PageStep::outline};
+    const Outcome<Page> page = scan_page(rows, call, {});
+    REQUIRE(page);
+    REQUIRE(page->items.size() == 2);
+    CHECK(page->items[0].key == key_of(1));
+    CHECK(page->outline.value().withheld.at(0) >= document(1).size());
+    return rows.values_read;
+  };
+  CHECK(values_read_for(R"({"where":{"n":{"gt":0}}})") == 0);
+  CHECK(values_read_for(R"({"where":{"n":{"gt":0},"pad":{"prefix":"x"}}})") == 2);
+}
+
 TEST_CASE("a page fetches the values that a split has moved since its outline", "[pages]") {
   growth::Growing bucket;
   bucket.put(bucket.key(1), document(1));
@@ -107,6 +178,28 @@ TEST_CASE("a page fetches the values that a split has moved since its outline", 
     bucket.finish();
   });
   CHECK(run.listing.items.at(0).value.bytes.view() == document(1));
+}
+
+TEST_CASE("the rounds of a page read a logged pin through changes of the leaders", "[pages]") {
+  for (const bool reverse : {false, true}) {
+    IndexedBucket bucket(2);
+    fill(bucket, 6);
+    PageOrder order{{.values = true, .reverse = reverse}, 9};
+    order.pins = got<Cut>(bucket.start(0, CutCall{.shards = {0, 1}, .logged = true})).pins;
+    const auto change_leaders = [&] {
+      for (const unsigned shard : {0U, 1U}) bucket.change_leader(shard);
+      bucket.settle();
+    };
+    REQUIRE(bucket.write(txn_of({remove_op(key_of(4)), put_op(key_of(6), "new")})) == "ok");
+    change_leaders();
+    const MergeRun run = merge_page(bucket, order, true, [&] {
+      fill(bucket, 3, 1);
+      change_leaders();
+    });
+    REQUIRE(run.listing.items.size() == 6);
+    for (std::size_t at = 0; at < 6; ++at)
+      CHECK(run.listing.items[at].value.bytes.view() == document(reverse ? 5 - at : at));
+  }
 }
 
 TEST_CASE("brief snapshots displace each other, but no cut", "[pages]") {

@@ -256,6 +256,42 @@ TEST_CASE("a logged pin omits a transaction that was prepared before it",
   CHECK(bucket.contents(cut).empty());
 }
 
+TEST_CASE("a repeated resolve logs no image from before the pin", "[rounds][image_after_apply]") {
+  Wide bucket(2);
+  bucket.faults(1).applies = false;
+  REQUIRE(state_of(bucket.start(bucket.on_all())) == "ok");
+  const Awaited cut = bucket.cut(true);
+  bucket.start(1, last_sent<ResolveCall>(bucket));
+  bucket.faults(1).applies = true;
+  bucket.settle();
+  bucket.change_leader(1);
+  CHECK(bucket.contents(got<Cut>(cut)).size() == 2);
+}
+
+TEST_CASE("a cut that ends after its timeout leaves no logged pin", "[rounds]") {
+  Wide bucket(2);
+  bucket.delays = requests_to<PinCall>(1);
+  const Awaited cut = bucket.post(0, CutCall{{}, bucket.layout().all(), false, true}, 300ms);
+  bucket.advance(400ms);
+  REQUIRE(bucket.count(0, RowKind::pin) == 1);
+  bucket.proceed();
+  bucket.advance(100ms);
+  CHECK(state_of(cut) == "no_leader");
+  CHECK(bucket.count(0, RowKind::pin) + bucket.count(1, RowKind::pin) == 0);
+}
+
+TEST_CASE("a fifth backup gets a pin that is not logged", "[rounds]") {
+  Wide bucket(1);
+  bucket.put("a", "old");
+  for (int backup = 0; backup < 4; ++backup) bucket.cut(true);
+  const Cut fifth = got<Cut>(bucket.cut(true));
+  bucket.put("a", "new");
+  CHECK(bucket.count(0, RowKind::image) == 4);
+  CHECK(bucket.contents(fifth).at("a") == "old");
+  bucket.change_leader(0);
+  CHECK(state_of(bucket.page_at(fifth, 0)) == "cursor_too_old");
+}
+
 TEST_CASE("a logged pin keeps the rows that a split has moved", "[rounds][cleanup_awaits_pin]") {
   Wide bucket(1);
   bucket.put(bucket.key(1), "old");
@@ -278,6 +314,12 @@ TEST_CASE("a logged pin ends and leaves no rows", "[rounds]") {
   const Cut cut = got<Cut>(bucket.cut(true));
   bucket.put("a", "new");
   REQUIRE(bucket.count(0, RowKind::image) == 1);
+  SECTION("with its last page, which its leader can repeat") {
+    bucket.start(0, UnpinCall{cut.pins.at(0)});
+    bucket.advance(100ms);
+    CHECK(bucket.contents(cut).at("a") == "old");
+    bucket.change_leader(0);
+  }
   SECTION("when it is idle") { bucket.skip(61s); }
   SECTION("with a forced recovery") { bucket.recover(std::nullopt); }
   SECTION("on a full disk, where its leader still serves it") {

@@ -84,9 +84,10 @@ void ReadServer::page(CallHandle call, PageCall request) {
 }
 
 void ReadServer::unpin(CallHandle call, const UnpinCall& request) {
-  term_.pins.finish(request.pin);
   if (const auto found = pins_.find(request.pin); found != pins_.end())
     found->second.finished = true;
+  if (term_.pins.release(request.pin))
+    return term_.calls.respond_written(call, term_.journal.last(), Acknowledged());
   term_.calls.respond(call, Acknowledged());
 }
 

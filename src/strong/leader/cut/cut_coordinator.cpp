@@ -94,7 +94,8 @@ void CutCoordinator::pin_all() {
 
 void CutCoordinator::resume_all(Round round) {
   begin_round(round);
-  const Instant deadline = term_.host.now() + std::max(lifetime_, cut_call_timeout);
+  const Duration timeout_max = round == Round::probe ? cut_call_timeout : pause_lifetime_max;
+  const Instant deadline = term_.host.now() + std::clamp(lifetime_, cut_call_timeout, timeout_max);
   for (std::size_t at = 0; at < shards_.size(); ++at)
     send(at, ResumeCall{id_, shards_[at].pause}, deadline);
 }
@@ -139,6 +140,11 @@ void CutCoordinator::end_round() {
   if (round_ == Round::pause) return pin_all();
   if (round_ == Round::pin) return resume_all(Round::resume);
   for (std::size_t at = 0; at < batch_.size(); ++at) {
+    if (batch_[at].call.deadline <= term_.host.now()) {
+      term_.calls.respond(batch_[at].call, timed_out());
+      for (const Shard& shard : shards_) unpin(shard.number, {.pins = {shard.pinned.pins[at]}});
+      continue;
+    }
     Cut taken;
     for (const Shard& shard : shards_) {
       taken.pins.push_back(shard.pinned.pins[at]);

@@ -18,7 +18,6 @@ constexpr std::size_t logged_pins_max = 4;
 constexpr std::size_t released_pins_max = 16;
 constexpr std::uint64_t pin_image_bytes_max = std::uint64_t{1} << 30;
 constexpr Duration logged_pin_idle_max = std::chrono::seconds(60);
-constexpr Duration finished_pin_idle_max = std::chrono::seconds(10);
 constexpr Duration image_sweep_error_pause = std::chrono::seconds(5);
 /// Of one read or deletion of images. The key that exceeds the bytes is the last.
 constexpr std::size_t image_batch_keys = 256;
@@ -98,30 +97,28 @@ void LoggedPins::start(std::vector<Pin> stored) {
 }
 
 void LoggedPins::add(PinRow row) {
-  if (live_.size() >= logged_pins_max) release_if([](const Pin& pin) { return pin.finished; });
   if (live_.size() >= logged_pins_max || released_.size() >= released_pins_max || is_disk_full())
     return;
   const std::uint64_t number = journal_.next_revision();
   journal_.write({put_row(row_key(RowKind::pin, number), row)});
   live_.push_back({number, std::move(row), 0, host_.now() + logged_pin_idle_max});
+  ++unapplied_;
+  journal_.after_apply([this] { --unapplied_; });
 }
 
 const LoggedPins::Pin* LoggedPins::use(const UniqueId& id) {
   for (Pin& pin : live_) {
     if (pin.row.id != id) continue;
     pin.expires = host_.now() + logged_pin_idle_max;
-    pin.finished = false;
     return &pin;
   }
   return nullptr;
 }
 
-void LoggedPins::finish(const UniqueId& id) {
-  for (Pin& pin : live_) {
-    if (pin.row.id != id) continue;
-    pin.expires = host_.now() + finished_pin_idle_max;
-    pin.finished = true;
-  }
+bool LoggedPins::release(const UniqueId& id) {
+  const std::size_t before = live_.size();
+  release_if([&id](const Pin& pin) { return pin.row.id == id; });
+  return live_.size() < before;
 }
 
 void LoggedPins::tick(Instant now) {
@@ -145,6 +142,8 @@ void LoggedPins::preserve(std::vector<std::string> keys, Continuation done) {
 
 void LoggedPins::read_images() {
   if (live_.empty()) return complete(keys_.size());
+  // A repeated resolve can arrive during a pause, while the rows lack writes from before the pin.
+  if (unapplied_ > 0) return journal_.after_apply([this] { read_images(); });
   std::vector<std::uint64_t> pins;
   pins.reserve(live_.size());
   for (const Pin& pin : live_) pins.push_back(pin.number);

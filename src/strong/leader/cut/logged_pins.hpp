@@ -22,7 +22,6 @@ class LoggedPins {
     PinRow row{};
     std::uint64_t bytes = 0;  ///< Of its images.
     Instant expires{};
-    bool finished = false;
   };
 
   LoggedPins(Leadership& host, Effects& effects, Journal& journal)
@@ -34,8 +33,8 @@ class LoggedPins {
   void add(PinRow row);
   /// Keeps the pin alive. Null if it is not live; valid until the next call.
   const Pin* use(const UniqueId& id);
-  /// Its list has ended. It stays briefly, for a repeat of the last page.
-  void finish(const UniqueId& id);
+  /// Logs the end of the pin. False if it is not live.
+  bool release(const UniqueId& id);
   void tick(Instant now);
 
   [[nodiscard]] bool any() const { return !live_.empty(); }
@@ -64,9 +63,10 @@ class LoggedPins {
   Effects& effects_;
   Journal& journal_;
   std::vector<Pin> live_;
+  std::size_t unapplied_ = 0;           // pins whose row is not applied yet
   std::deque<std::uint64_t> released_;  // the first is being swept, or will be at `sweep_at_`
   Instant sweep_at_ = Instant::min();
-  std::deque<std::string> keys_;  // all are held; a read is running unless it is empty
+  std::deque<std::string> keys_;  // of open requests; a read is running unless it is empty
   std::deque<Waiter> waiters_;
   std::uint64_t preserved_ = 0;
 };

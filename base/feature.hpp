@@ -192,6 +192,8 @@ enum class Feature : std::uint16_t {
   logged_pins,
   /// A shard replica with corrupt rows keeps its vote and its log, and repairs them from its peers.
   shard_repair,
+  /// The autopilot records sick and absent members, and moves buckets with `w=1` without them.
+  absent_replicas,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -12,4 +12,14 @@ Connectivity connectivity(const View& view, NodeId self, const Peers& peers) {
   return counts;
 }
 
+bool is_cut_off(const View& view, NodeId self, const std::set<NodeId>& relayed) {
+  std::size_t peers = 0, cut = 0;
+  for (const Node& node : view.nodes()) {
+    if (node.id == self || !view.is_in_ring(node) || !view.same_region(node.id, self)) continue;
+    ++peers;
+    cut += relayed.count(node.id);
+  }
+  return cut > 1 && 2 * cut > peers;
+}
+
 }  // namespace ouro::cluster

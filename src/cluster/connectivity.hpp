@@ -6,6 +6,7 @@
 #include "runtime/peers.hpp"
 
 #include <cstddef>
+#include <set>
 
 namespace ouro::cluster {
 
@@ -20,5 +21,9 @@ struct Connectivity {
 };
 
 Connectivity connectivity(const View& view, NodeId self, const Peers& peers);
+
+/// Whether `relayed` has several, and more than half, of the other members of the node's region
+/// that hold data.
+bool is_cut_off(const View& view, NodeId self, const std::set<NodeId>& relayed);
 
 }  // namespace ouro::cluster

@@ -111,9 +111,9 @@ bool Departures::are_settled(const State& state, const ArcLists& lists) {
     if (state.members.at(node).lost || settled_[node] >= since) continue;
     // It stays a member, and hands over what it has when it returns.
     if (state.autopilot.out.contains(node) && state.change->target.seats.contains(node) &&
-        is_dead(node, Duration()))
+        is_down(node, Duration()))
       continue;
-    const bool tells = !stuck_.contains(node) && !is_dead(node, grace);
+    const bool tells = !stuck_.contains(node) && !is_down(node, grace);
     waits = waits || tells;
     if (!tells) silent.push_back(node);
     if (asked_.insert(node).second) nursery_.spawn(ask(node, state.epoch));
@@ -125,11 +125,8 @@ bool Departures::are_settled(const State& state, const ArcLists& lists) {
 
 Task<void> Departures::close() { return nursery_.close(); }
 
-bool Departures::is_dead(NodeId node, Duration grace) const {
-  const auto past = parts_.sightings.members().find(node);
-  if (past == parts_.sightings.members().end()) return false;
-  const Sighting& seen = past->second.back();
-  return seen.state == swim::State::dead && parts_.loop.clock().now() - seen.at >= grace;
+bool Departures::is_down(NodeId node, Duration grace) const {
+  return parts_.sightings.health(node, parts_.loop.clock().now()).is_down(grace);
 }
 
 Task<void> Departures::ask(NodeId node, Epoch epoch) {

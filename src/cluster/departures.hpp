@@ -44,13 +44,13 @@ class Departures {
   explicit Departures(Parts parts);
 
   /// Whether all of them have handed on what they kept. Nobody waits for the lost, nor for those
-  /// that are dead or cannot write if they are too few to have had a write for themselves. Asks
-  /// whoever has not said so.
+  /// that are dead, sick or cannot write if they are too few to have had a write for themselves.
+  /// Asks whoever has not said so.
   bool are_settled(const State& state, const ArcLists& lists);
   Task<void> close();
 
  private:
-  bool is_dead(NodeId node, Duration grace) const;
+  bool is_down(NodeId node, Duration grace) const;
   Task<void> ask(NodeId node, Epoch epoch);
 
   Parts parts_;

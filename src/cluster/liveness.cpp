@@ -209,6 +209,7 @@ void Liveness::publish() {
   auto next = std::make_shared<LivenessView>();
   next->local_health = swim_.local_health();
   next->superseded = swim_.superseded();
+  next->own_health = swim_.report().health;
   next->members.reserve(swim_.members().size());
   for (const swim::Member& member : swim_.members().all()) {
     MemberLiveness& added = next->members.emplace_back(seen(member));

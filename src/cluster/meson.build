@@ -86,6 +86,8 @@ cluster_units = {
     'planning/transfer_meter.cpp',
     'planning/autopilot.cpp',
     'planning/autopilot_checks.cpp',
+    'planning/blocked_moves.cpp',
+    'planning/refusal_text.cpp',
     'state/autopilot_state.cpp',
   ),
 }

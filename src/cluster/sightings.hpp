@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/liveness.hpp"
+#include "cluster/swim/health.hpp"
 
 #include <cstddef>
 #include <deque>
@@ -26,14 +27,20 @@ class Sightings {
   static constexpr std::size_t changes_max = 64;
   using Past = std::deque<Sighting>;  ///< The oldest first, neighbours differ.
 
+  explicit Sightings(NodeId self = NodeId{}) : self_(self) {}
+
   /// To be shown every view. Members that are none any more are forgotten; one that nothing was
   /// heard of is not said to be alive.
   void look(const LivenessView& view, Instant now);
 
   const std::map<NodeId, Past>& members() const { return members_; }
+  /// Also of this node itself.
+  HealthAge health(NodeId node, Instant now) const;
 
  private:
+  NodeId self_;
   std::map<NodeId, Past> members_;
+  std::map<NodeId, HealthTimer> timers_;
 };
 
 }  // namespace ouro::cluster

@@ -1,5 +1,6 @@
 #include "cluster/steward.hpp"
 
+#include "cluster/planning/blocked_moves.hpp"
 #include "cluster/planning/steward_plan.hpp"
 #include "cluster/planning/voters.hpp"
 #include "cluster/state/arc_lists.hpp"
@@ -78,6 +79,7 @@ Task<void> Steward::close() {
 
 Task<WorkerStep> Steward::step() {
   outcome_ = Status();
+  co_await resign_if_sick();
   if (parts_.metadata.group().status().role == raft::Role::leader && parts_.metadata.state()) {
     co_await keep_members();
     co_await carry_on_change();
@@ -86,6 +88,22 @@ Task<WorkerStep> Steward::step() {
   }
   if (outcome_) observed_.reset();
   co_return WorkerStep::of(outcome_, next_look);
+}
+
+// Raft replaces a leader with a bad disk only once it has an entry to write.
+Task<void> Steward::resign_if_sick() {
+  const Instant now = parts_.loop.clock().now();
+  if (!parts_.sightings.health(parts_.self, now).is_down() ||
+      !parts_.metadata.state()->autopilot.enabled)
+    co_return;
+  const raft::GroupStatus status = parts_.metadata.group().status();
+  if (status.role != raft::Role::leader) co_return;
+  for (const NodeId voter : status.configuration.voters) {
+    if (parts_.sightings.health(voter, now).health != NodeHealth::healthy) continue;
+    const Instant deadline = parts_.loop.clock().now() + word_time;
+    outcome_ = co_await parts_.metadata.group().transfer_leadership(voter, deadline);
+    if (outcome_ || closing()) break;
+  }
 }
 
 WorkerStep Steward::change_status() {
@@ -160,6 +178,10 @@ Task<void> Steward::keep_members() {
 }
 
 VoterHealth Steward::health_of(NodeId node, Instant now) const {
+  // The restarts of a node that keeps crashing do not renew its grace.
+  if (const HealthAge known = parts_.sightings.health(node, now);
+      known.health == NodeHealth::sick && known.is_down(voter_grace))
+    return VoterHealth::degraded;
   const auto past = parts_.sightings.members().find(node);
   if (past == parts_.sightings.members().end()) return VoterHealth::healthy;
   const Sighting& seen = past->second.back();
@@ -197,13 +219,26 @@ Task<void> Steward::carry_on_change() {
     co_await propose(std::move(body));
     co_return;
   }
-  std::vector<ring::Arc> start = arcs_to_start(
-      *state, lists, has_regions(*state) ? arcs_per_node_with_regions : arcs_per_node);
+  std::vector<ring::Arc> start = next_arcs(*state, lists);
   if (!start.empty()) {
     CommandBody body = StartArcs{state->change->id, std::move(start)};
     co_await propose(std::move(body));
   }
   ask_for_words(words_needed(*state, lists));
+}
+
+// P10: an arc that cannot finish would take the turn of one that can. In an operator's change it
+// starts all the same, and its receivers report what they wait for.
+std::vector<ring::Arc> Steward::next_arcs(const State& state, const ArcLists& lists) const {
+  const Instant now = parts_.loop.clock().now();
+  std::set<NodeId> down;
+  for (const auto& [node, known] : state.members)
+    if (has_automatic_change(state) && parts_.sightings.health(node, now).is_down())
+      down.insert(node);
+  BlockedMoves blocked(state, lists, std::move(down));
+  return arcs_to_start(state, lists,
+                       has_regions(state) ? arcs_per_node_with_regions : arcs_per_node,
+                       [&blocked](ring::Arc arc) { return blocked.waits(arc); });
 }
 
 Task<void> Steward::release_buckets() {

@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <vector>
 
 namespace ouro::cluster {
 
@@ -36,6 +37,8 @@ class Steward final : public Worker {
   Task<WorkerStep> step() override;
   WorkerStep change_status();
   Task<void> keep_members();
+  Task<void> resign_if_sick();
+  std::vector<ring::Arc> next_arcs(const State& state, const ArcLists& lists) const;
   VoterHealth health_of(NodeId node, Instant now) const;
   Task<void> carry_on_change();
   Task<void> release_buckets();

@@ -133,7 +133,7 @@ class Control final : private PeerHandler {
   cluster::ReplicatedMetadata metadata_;
   cluster::Liveness liveness_;
   cluster::MetadataFetcher fetcher_{{metadata_, liveness_, parts_.world.control(), self()}};
-  cluster::Sightings sightings_;
+  cluster::Sightings sightings_{self()};
   cluster::Steward steward_;
   cluster::Takeover takeover_{metadata_, parts_.world.control(), parts_.identity.node};
   kv::ArcSizes sizes_;

@@ -5,6 +5,7 @@
 #include "api/monitoring/documents/workers_json.hpp"
 #include "api/monitoring/usage/size_report.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
+#include "cluster/connectivity.hpp"
 #include "cluster/relay/relay_world.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/arc_figures.hpp"
@@ -38,6 +39,7 @@
 #include "node/worker_reports.hpp"
 #include "runtime/reply.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <chrono>
 #include <optional>
@@ -95,6 +97,7 @@ class Node::Impl {
     storage_.data.reset();
     storage_.meta.reset();
     storage_.commit_lane.reset();
+    storage_.meta_lane.reset();
   }
 
   void start() { nursery_.spawn(live()); }
@@ -194,7 +197,7 @@ class Node::Impl {
                               config_.region_bytes_per_second);
     const Status part = co_await take_part();
     if (!part) co_return part.error();
-    supervisor_.monitor(*control_, identity_->node, failed);
+    supervisor_.monitor(*control_, identity_->node, failed, [this] { return is_cut_off(); });
     const Result<unsigned> stored = co_await cut_arcs();
     if (!stored) co_return stored.error();
     reader_.stored_from(*stored);
@@ -227,6 +230,15 @@ class Node::Impl {
     supervisor_.start_upkeep();
     if (const Status started = strong_->start(); !started) co_return started;
     co_return co_await access_->start();
+  }
+
+  // Only the autopilot acts on relays: through them, the node does its part in a topology change.
+  bool is_cut_off() const {
+    const cluster::ReplicatedMetadata& known = control_->metadata();
+    return std::ranges::count(readiness_.faults(), "peer_port_blocked", &api::NodeFault::code) >
+               0 ||
+           (known.state()->autopilot.enabled &&
+            cluster::is_cut_off(*known.view(), identity_->node, world_.relayed_callers()));
   }
 
   void build_autopilot() {
@@ -434,6 +446,8 @@ class Node::Impl {
       signs.conditions.push_back({std::move(fault)});
     for (api::NodeFault& fault :
          api::quota_faults(*usage_.sizes().with_quota, *control_->metadata().view()))
+      signs.conditions.push_back({std::move(fault)});
+    for (api::NodeFault& fault : supervisor_.faults())
       signs.conditions.push_back({std::move(fault)});
     signs.refilling = supervisor_.is_refilling();
     if (group.stopped) signs.metadata_stopped = group.problem;

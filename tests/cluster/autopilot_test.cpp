@@ -2,7 +2,7 @@
 
 #include "cluster/planning/topology_plan.hpp"
 #include "ring/planner.hpp"
-#include "tests/cluster/state_fixture.hpp"
+#include "tests/cluster/autopilot_fixture.hpp"
 #include "tests/support/catch.hpp"
 
 #include <chrono>
@@ -14,81 +14,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using namespace testing;
-using Reasons = std::set<std::string>;
-
-constexpr NodeId n1{1}, n2{2}, n4{4}, n7{7}, n10{10};
-
-Join request(std::uint64_t instance, const std::string& name) {
-  Join wish = join(instance, name, {"1"});
-  wish.registration.features.max = 5;
-  return wish;
-}
-
-/// Node i is in zone i % zones. All nodes are up and have empty disks.
-struct Fixture {
-  explicit Fixture(std::uint32_t nodes, std::uint32_t arcs = 64, std::uint32_t zones = 3) {
-    Founding given = founding(nodes, arcs);
-    given.feature_level = 5;
-    given.autopilot = true;
-    for (Founder& founder : given.founders) {
-      founder.member.features.max = 5;
-      founder.seat.zone = std::to_string(to_integer(founder.id) % zones);
-    }
-    state = *found(given);
-    for (std::uint32_t node = 1; node <= nodes + 2; ++node) {
-      up(NodeId(node));
-      space.disks[NodeId(node)] = {1'000'000, 1'000'000};
-    }
-  }
-
-  void up(NodeId node, Duration age = 1h) { facts.liveness[node] = {true, age}; }
-  void down(NodeId node, Duration age = 1h) { facts.liveness[node] = {false, age}; }
-
-  AutopilotDecision decision() {
-    facts.space = space;
-    return decide(state, facts);
-  }
-
-  /// Of a decision to do nothing.
-  Reasons refusals() {
-    const AutopilotDecision decided = decision();
-    CHECK_FALSE(decided.command.has_value());
-    Reasons reasons;
-    for (const AutoRefusal& refusal : decided.report.refusals) {
-      CHECK(refusal.command.starts_with("ouro "));
-      reasons.emplace(name(refusal.reason));
-    }
-    return reasons;
-  }
-
-  /// Carries out the decision, and returns its actions, such as "out n1".
-  std::string step() {
-    const CommandBody body = decision().command.value_or(AutoStep());
-    REQUIRE(apply(state, {body, {std::string(autopilot_origin)}}).has_value());
-    CHECK(refused(state, body).code == ErrorCode::stale_epoch);
-    const Result<State> decoded = decode_state(encode_state(state));
-    REQUIRE((decoded && decoded->autopilot == state.autopilot));
-    std::string text;
-    for (const AutoRecord& record : state.autopilot.history)
-      if (record.epoch == state.epoch)
-        text.append(text.empty() ? "" : ", ")
-            .append(name(record.action))
-            .append(record.node.empty() ? "" : " ")
-            .append(record.node);
-    return text;
-  }
-
-  void take_out(NodeId node) {
-    down(node);
-    step();
-    carry_through(state);
-    REQUIRE(is_out(state, node));
-  }
-
-  State state;
-  AutopilotFacts facts;
-  SpaceFacts space;
-};
 
 TEST_CASE("the autopilot takes a node out after down_after, and restores it", "[autopilot]") {
   Fixture f(6);
@@ -175,8 +100,10 @@ TEST_CASE("the autopilot says why it moves no arcs", "[autopilot]") {
   f.down(n1);
   BucketProperties bucket;
   Reasons expected{"sole_copy"};
-  SECTION("w=1") { bucket.w = 1; }
-  SECTION("n=1") { bucket.n = 1; }
+  SECTION("w=1 at feature level 5") {
+    f.state.feature_level = 5;
+    bucket.w = 1;
+  }
   SECTION("r=1 and w=3") {
     bucket.r = 1;
     bucket.w = 3;
@@ -184,7 +111,7 @@ TEST_CASE("the autopilot says why it moves no arcs", "[autopilot]") {
   SECTION("two replicas") {
     f.down(n2, 1s);
     f.down(NodeId(3), 1s);
-    expected.insert("too_many_down");
+    expected = {"too_many_down"};
   }
   SECTION("n=6") {
     bucket.n = 6;
@@ -242,7 +169,7 @@ TEST_CASE("a new node relieves nodes whose disks are above the limit", "[autopil
   for (const auto& [node, known] : f.state.members)
     f.space.disks[node] = {1'000'000, 40'000, 850'000};
   Join wish = join(8, "n8", {"0"});
-  wish.registration.features.max = 5;
+  wish.registration.features.max = 6;
   f.space.disks[done(f.state, wish).node] = {2'000'000, 2'000'000};
   CHECK(f.refusals() == Reasons{"no_space"});  // this plan also moves arcs to an old node
   for (std::uint32_t node = 1; node <= 7; ++node) f.space.disks[NodeId(node)].free = 150'000;
@@ -318,6 +245,7 @@ TEST_CASE("a retired node is removed once it has settled and stopped", "[autopil
   done(f.state, MarkSingleCopy{n1});
   CHECK(f.step() == "retire n4");
   carry_through(f.state);
+  CHECK(f.state.autopilot.intended_owners == 0);
   done(f.state, Settled{n4, f.state.epoch});
   CHECK(f.refusals().empty());
   SECTION("it stops") {

@@ -40,6 +40,7 @@ suites += {'cluster': [
     'apply_backup_test.cpp',
     'zone_round_trips_test.cpp',
     'apply_types_test.cpp',
+    'autopilot_health_test.cpp',
     'autopilot_test.cpp',
     'counter_slots_test.cpp',
     'swim_regions_test.cpp',

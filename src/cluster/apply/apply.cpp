@@ -57,6 +57,7 @@ void remove_member(State& state, NodeId node) {
   const auto at = state.members.find(node);
   if (const auto out = state.autopilot.out.extract(node)) at->second.name = out.mapped().name;
   state.removed.emplace(node, RemovedMember{at->second.name, at->second.instance, state.epoch});
+  state.autopilot.absent.erase(node);
   state.members.erase(at);
   forget_empty_regions(state);
 }

@@ -2,8 +2,10 @@
 #include "base/feature.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/auto_actions.hpp"
+#include "cluster/state/holder_sets.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/rules.hpp"
+#include "cluster/state/state_view.hpp"
 
 #include <algorithm>
 #include <string>
@@ -29,7 +31,8 @@ std::string auto_action_text(const State& state, AutoAction action, NodeId node)
     case AutoAction::join:
       return who + " is stable and joins";
     case AutoAction::out:
-      return who + " is down and is taken out";
+      return who + (state.autopilot.out.at(node).sick ? " is sick" : " is down") +
+             " and is taken out";
     case AutoAction::restore:
       return who + " is back and regains its weight";
     case AutoAction::rename:
@@ -116,11 +119,11 @@ Result<Applied> take_back(State& state, NodeId node, const Origin& origin) {
 }
 
 /// A node that is only staged has no arcs to move.
-Result<Applied> take_staged_out(State& state, NodeId node, const Origin& origin) {
+Result<Applied> take_staged_out(State& state, NodeId node, bool sick, const Origin& origin) {
   if (state.change || !state.staged.contains(node) || state.table.seats.contains(node))
     return invalid(title(state, node) + " cannot be taken out without a plan");
   state.staged_at = begin(state);
-  list_as_out(state, node);
+  list_as_out(state, node).sick = sick;
   (state.table.seats[node] = state.staged.at(node).seat).weight = 0;
   state.staged.erase(node);
   fence_all(state);
@@ -148,9 +151,11 @@ Result<Applied> remove_without_arcs(State& state, NodeId node, const Origin& ori
 }
 
 /// The actions that need no plan.
-Result<Applied> act_at_once(State& state, NodeId node, AutoAction action, const Origin& origin) {
+Result<Applied> act_at_once(State& state, const AutoStep& step, const Origin& origin) {
+  const auto [node, action] = *step.actions.begin();
   if (action == AutoAction::take_back) return take_back(state, node, origin);
-  if (action == AutoAction::out) return take_staged_out(state, node, origin);
+  if (action == AutoAction::out)
+    return take_staged_out(state, node, step.down.contains(node) && step.down.at(node), origin);
   if (action == AutoAction::remove) return remove_without_arcs(state, node, origin);
   Result<Applied> applied = invalid("the action " + std::string(name(action)) + " does not apply");
   if (action == AutoAction::double_arcs) {
@@ -183,6 +188,22 @@ void mark_unproven_removal(State& state, NodeId node) {
   record_action(state, origin, AutoAction::mark, NodeId{});
 }
 
+void track_intended_owners(State& state) {
+  AutopilotState& autopilot = state.autopilot;
+  if (!autopilot.enabled || !supports(state.feature_level, Feature::absent_replicas)) return;
+  for (const auto& [node, action] : state.change->actions) {
+    const bool drains = action.kind == ActionKind::leave || action.seat.weight == 0;
+    if (!drains || seat(state, node)->weight == 0) continue;
+    const auto out = autopilot.out.find(node);
+    if (!state.members.at(node).lost &&
+        (out == autopilot.out.end() || out->second.reason == OutReason::retired)) {
+      autopilot.intended_owners = 0;
+      return;
+    }
+    autopilot.intended_owners = std::max(autopilot.intended_owners, owner_count(state));
+  }
+}
+
 void end_automatic_actions(State& state, Change& change) {
   const bool automatic = change.began == state.autopilot.change;
   bool fences = false;
@@ -197,6 +218,10 @@ void end_automatic_actions(State& state, Change& change) {
     else
       fences = true;
   }
+  // After a rollback, a member may have nothing to hand over.
+  std::erase_if(state.autopilot.absent, [&state](const auto& entry) {
+    return state.members.at(entry.first).leftover.empty();
+  });
   // P6: a coordinator that still counts on a member that is out gets no second vote.
   if (fences) fence_all(state);
   // The autopilot decides again, so only joins are staged after a rollback.
@@ -207,8 +232,7 @@ void end_automatic_actions(State& state, Change& change) {
 
 Result<Applied> carry_out(State& state, const AutoStep& step, const Origin& origin) {
   if (const Status current = check_decided_at(state, step.epoch); !current) return current.error();
-  if (step.target.empty() && step.actions.size() == 1)
-    return act_at_once(state, step.actions.begin()->first, step.actions.begin()->second, origin);
+  if (step.target.empty() && step.actions.size() == 1) return act_at_once(state, step, origin);
   if (state.change || step.actions.empty())
     return invalid("a topology change is running, or the step has no action");
   Result<Actions> actions = change_actions(state, step.actions, origin);
@@ -221,6 +245,10 @@ Result<Applied> carry_out(State& state, const AutoStep& step, const Origin& orig
   state.autopilot.change = state.staged_at = begin(state);
   for (const auto& [node, action] : step.actions) {
     if (actions->at(node).kind == ActionKind::adjust) list_as_out(state, node);
+    if (step.down.contains(node) && actions->at(node).kind == ActionKind::adjust) {
+      state.autopilot.out.at(node).sick = step.down.at(node);
+      state.autopilot.absent[node].insert(replicated_arcs(placement_view(state), node));
+    }
     record_action(state, origin, action, node);
     state.staged.erase(node);
   }
@@ -267,6 +295,7 @@ Result<Applied> carry_out(State& state, const SetAutopilot& set, const Origin& o
   begin(state);
   // Nothing has tracked the writes while it was off.
   if (enabled && !autopilot.enabled) set_mark(state, SingleCopyMark::set);
+  if (!enabled) autopilot.intended_owners = 0;
   autopilot.enabled = enabled;
   autopilot.down_after_seconds = down_after;
   autopilot.stable_for_seconds = stable_for;

@@ -181,6 +181,7 @@ Applied begin_change(State& state, Change change, const std::string& what) {
   change.arcs.resize(state.arc_count());
   const Origin origin = change.origin;
   state.change = std::move(change);
+  track_intended_owners(state);
   note_holders_changed(state);
   if (!state.change->bucket) place_shards(state, Rebalance::yes);
   skip_unchanged(state);

@@ -43,11 +43,14 @@ void begin_tracking_holders(State& state) {
 
 void split_leftovers(State& state) {
   note_holders_changed(state);
-  for (auto& [node, member] : state.members)
-    for (const ring::Arc arc : std::exchange(member.leftover, {}).arcs()) {
-      member.leftover.insert(2 * arc);
-      member.leftover.insert(2 * arc + 1);
+  const auto split = [](ArcBitmap& arcs) {
+    for (const ring::Arc arc : std::exchange(arcs, {}).arcs()) {
+      arcs.insert(2 * arc);
+      arcs.insert(2 * arc + 1);
     }
+  };
+  for (auto& [node, member] : state.members) split(member.leftover);
+  for (auto& [node, arcs] : state.autopilot.absent) split(arcs);
 }
 
 void track_strictness(State& state, const std::string& name, const BucketProperties& wanted,
@@ -75,7 +78,12 @@ Result<Applied> carry_out(State& state, const Settled& settled, const Origin& /*
   if (settled.epoch < state.holders.changed_at || settled.epoch > state.epoch)
     return refuse(ErrorCode::stale_epoch, "the holders of arcs are not those of epoch " +
                                               std::to_string(settled.epoch) + ": check again");
+  // P11: a node keeps an arc that is on its way back to it, although reads do not ask it yet.
+  if (state.change && state.autopilot.absent.contains(settled.node) &&
+      (running_action(state, settled.node) != nullptr || seat(state, settled.node)->weight > 0))
+    return refuse(ErrorCode::busy, "a topology change is running: check again after it finishes");
   begin(state);
+  state.autopilot.absent.erase(settled.node);
   leftover = {};
   return untold(state, what);
 }

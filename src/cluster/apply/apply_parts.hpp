@@ -163,6 +163,8 @@ void forget_indexes(State& state, const std::string& name);
 
 /// Error unless a topology change may lead to `target`.
 Status check_new_table(const State& state, const Table& target);
+/// Updates AutopilotState::intended_owners for the change that has just begun.
+void track_intended_owners(State& state);
 /// Updates the autopilot's state for a change whose target has just taken effect. Leaves in
 /// `change.actions` what a rollback stages again.
 void end_automatic_actions(State& state, Change& change);

@@ -1,8 +1,9 @@
 #include "cluster/planning/autopilot.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/autopilot_checks.hpp"
-#include "cluster/planning/steward_plan.hpp"
+#include "cluster/planning/blocked_moves.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/auto_actions.hpp"
 #include "cluster/state/layouts.hpp"
@@ -67,11 +68,29 @@ class Decider {
   void offer(CommandBody body) {
     if (!decision_.command) decision_.command = std::move(body);
   }
-  void offer(NodeId node, AutoAction action) { offer(AutoStep{state_.epoch, {{node, action}}}); }
+  void offer(NodeId node, AutoAction action) { offer(step_for({{node, action}})); }
+
+  /// Without a plan.
+  [[nodiscard]] AutoStep step_for(const AutoActions& actions) const {
+    AutoStep step{state_.epoch, actions};
+    if (!supports(state_.feature_level, Feature::absent_replicas)) return step;
+    for (const auto& [node, action] : actions)
+      if (drains_node(action) && !facts_.is_healthy(node))
+        step.down[node] = action == AutoAction::out && facts_.of(node).was_sick;
+    return step;
+  }
+
+  [[nodiscard]] Objection awaiting(const std::set<NodeId>& down, RefusalReason reason,
+                                   std::string cause) const {
+    return with_remedy({reason, std::move(cause)}, state_, facts_, down);
+  }
 
   void refuse(NodeId node, AutoAction action, const Objection& why) {
     std::vector<AutoRefusal>& refusals = decision_.report.refusals;
-    if (refusals.size() < AutopilotReport::entries_max)
+    const auto is_same = [&](const AutoRefusal& other) {
+      return other.action == action && other.reason == why.reason && other.node == name_of(node);
+    };
+    if (refusals.size() < AutopilotReport::entries_max && std::ranges::none_of(refusals, is_same))
       refusals.push_back({name_of(node), action, why.reason, why.detail, why.command});
   }
 
@@ -82,9 +101,12 @@ class Decider {
       waiting.push_back({name_of(node), action, static_cast<std::uint32_t>(seconds)});
   }
 
-  /// Whether the node's liveness, which is known, has lasted for `time`. Reports the countdown.
+  /// Whether the node's health has been as it is for `time`. Reports the countdown. For `out` and
+  /// `abort`, all of a sickness counts.
   bool is_due(NodeId node, AutoAction action, Duration time) {
-    const Duration age = facts_.liveness.at(node).age;
+    const HealthAge seen = facts_.of(node);
+    const bool ends_ownership = action == AutoAction::out || action == AutoAction::abort;
+    const Duration age = ends_ownership ? seen.sick_for.value_or(seen.age) : seen.age;
     if (age < time && time != Duration::max()) wait(node, action, time - age);
     return age >= time;
   }
@@ -93,6 +115,8 @@ class Decider {
   bool is_free(NodeId node, AutoAction action) {
     if (staging_)
       refuse(node, action, *staging_);
+    else if (stuck_ && drains_node(action))
+      refuse(node, action, *stuck_);
     else if (state_.change)
       wait(node, action);
     return !staging_ && !state_.change;
@@ -106,14 +130,19 @@ class Decider {
         proof->second.epoch >= std::max(state_.holders.changed_at, state_.autopilot.marked_at);
     if (current && proof->second.status) return true;
     if (!state_.change) decision_.proofs_needed.insert(node);
-    if (!current)
+    if (!current) {
       wait(node, action);
+      return false;
+    }
+    const std::string why = " (" + proof->second.status.error().message + "). Fix that";
+    if (node == NodeId{})
+      refuse(node, action,
+             {RefusalReason::unproven, "the members are not in sync" + why, "ouro cluster status"});
     else
       refuse(node, action,
-             {RefusalReason::unproven,
-              "the other nodes are not in sync: " + proof->second.status.error().message +
-                  ". Fix that first",
-              node == NodeId{} ? "ouro cluster status" : lost_command(state_, {node})});
+             awaiting({node}, RefusalReason::unproven,
+                      "the other holders of " + arc_list_text(state_.members.at(node).leftover) +
+                          " are not in sync" + why + ", or else"));
     return false;
   }
 
@@ -123,7 +152,7 @@ class Decider {
     const std::map<NodeId, Seat> staying = seats_after(state_);
     bool any_lost = false, any_down = false;
     for (const auto& [node, known] : state_.members) {
-      if (is_drained(state_, node) || (!known.lost && facts_.is_alive(node))) continue;
+      if (is_drained(state_, node) || (!known.lost && facts_.is_healthy(node))) continue;
       const bool leaves = state_.table.seats.contains(node) && !staying.contains(node) &&
                           !(state_.change && state_.change->aborting);
       (known.lost || leaves ? any_lost : any_down) = true;
@@ -142,21 +171,21 @@ class Decider {
     if (!old || !after(command)) return;
     if (is_lost(*old) || (facts_.is_dead(*old) && is_due(*old, AutoAction::rename, stable_for_)))
       offer(command);
-    else if (facts_.is_alive(*old))
+    else if (facts_.is_healthy(*old) || facts_.is_sick(*old))
       refuse(*old, AutoAction::rename,
              {RefusalReason::name_in_use,
               "an empty node at " + claim.registration.host + ":" +
                   std::to_string(claim.registration.peer_port) +
                   " wants the name of this running member: give it another",
-              "ouro serve --name NAME --join HOST:PORT"});
+              join_command(state_, facts_, *old) + " --name NAME"});
   }
 
   void consider_return(NodeId node) {
-    if (is_lost(node) || !facts_.is_alive(node)) return;
+    if (is_lost(node) || !facts_.is_healthy(node)) return;
     const std::optional<NodeId> successor = successor_of(state_, node);
     if (!successor || is_lost(*successor) || facts_.is_dead(*successor, stable_for_)) {
       if (is_due(node, AutoAction::take_back, stable_for_)) offer(node, AutoAction::take_back);
-    } else if (facts_.is_alive(*successor) && is_drained(state_, node)) {
+    } else if (facts_.is_healthy(*successor) && is_drained(state_, node)) {
       refuse(node, AutoAction::take_back,
              {RefusalReason::name_in_use,
               "it has handed over its data, and its successor " + name_of(*successor) +
@@ -171,68 +200,58 @@ class Decider {
       return false;
     const Result<State> turned = after(Abort{change.id});
     return turned && std::ranges::all_of(awaited_receivers(*turned),
-                                         [this](NodeId other) { return facts_.is_alive(other); });
+                                         [this](NodeId other) { return facts_.is_healthy(other); });
   }
 
-  /// A damaged node may be unable to send or receive until it is rebuilt from the other replicas of
-  /// its arcs. Returns those replicas, for the damaged nodes that have an arc left to move.
-  [[nodiscard]] std::set<NodeId> rebuild_sources(const Change& change) const {
-    if (facts_.damaged.empty()) return {};
-    std::set<NodeId> involved = awaited_receivers(state_), sources;
-    std::map<NodeId, std::set<NodeId>> replicas;
-    const ArcLists lists(state_);
-    for (const unsigned family : lists.families())
-      for (ring::Arc arc = 0; arc < state_.arc_count(); ++arc) {
-        const std::vector<NodeId> owners = lists.lists(arc, family).reads();
-        if (change.arcs[arc].phase <= ArcPhase::write_both && !lists.receivers(arc, family).empty())
-          involved.insert(owners.begin(), owners.end());
-        for (const NodeId owner : owners)
-          if (facts_.damaged.contains(owner)) replicas[owner].insert(owners.begin(), owners.end());
-      }
-    for (const NodeId node : involved) sources.merge(replicas[node]);
-    return sources;
-  }
-
-  /// The former owners that have yet to confirm a move, if the living ones do not suffice.
-  [[nodiscard]] std::map<NodeId, Epoch> blocking_confirmations() const {
-    const ArcLists lists(state_);
-    std::map<NodeId, Epoch> all = words_needed(state_, lists), living = all;
-    std::erase_if(living, [this](const auto& entry) { return facts_.is_dead(entry.first); });
-    if (arcs_to_finish(state_, lists, living) == arcs_to_finish(state_, lists, all)) all.clear();
-    return all;
-  }
-
+  // P10.
   void consider_change(const Change& change) {
-    const auto is_dead = [this](const auto& entry) { return facts_.is_dead(entry.first); };
-    if (std::ranges::none_of(state_.members, is_dead)) return;
+    std::set<NodeId> down;
+    for (const auto& [node, known] : state_.members)
+      if (!known.lost && facts_.is_down(node)) down.insert(node);
+    if (down.empty()) return;
+    const ArcLists lists(state_);
+    const Blockage blocked = BlockedMoves(state_, lists, down).all();
     const std::set<NodeId> receivers = awaited_receivers(state_);
-    const bool lacks_sources = sole_copy_objection(state_, facts_).has_value();
-    const std::set<NodeId> needed_to_rebuild = rebuild_sources(change);
-    const std::map<NodeId, Epoch> confirmations = blocking_confirmations();
-    for (const auto& [node, known] : state_.members) {
-      const bool is_source =
-          confirmations.contains(node) || (lacks_sources && state_.table.seats.contains(node) &&
-                                           state_.table.seats.at(node).weight > 0);
-      if (known.lost || !facts_.is_dead(node)) continue;
-      if (!is_source && !receivers.contains(node)) {
-        if (needed_to_rebuild.contains(node) && facts_.is_dead(node, stable_for_))
-          refuse(node, AutoAction::out,
-                 {RefusalReason::change_stuck,
-                  "a node in the running topology change needs it to rebuild corrupt data: start "
-                  "it, or declare it lost",
-                  lost_command(state_, {node})});
-        continue;
-      }
+    const std::set<NodeId> needed_to_rebuild = rebuild_sources(state_, facts_);
+    std::set<NodeId> needed;
+    for (const NodeId node : down) {
+      const bool is_source = blocked.nodes.contains(node), receives = receivers.contains(node);
       const Duration patience = is_listed(node, OutReason::replaced) ? stable_for_ : down_after_;
-      if (!is_source && patience != Duration::max() && can_abort_for(change, node)) {
+      if (receives && !is_source && patience != Duration::max() && can_abort_for(change, node)) {
         if (is_due(node, AutoAction::abort, patience)) offer(node, AutoAction::abort);
-      } else if (facts_.is_dead(node, stable_for_)) {
-        refuse(node, AutoAction::out,
-               {RefusalReason::change_stuck,
-                "the running topology change needs it: start it, or declare it lost",
-                lost_command(state_, {node})});
+      } else if ((is_source || receives || needed_to_rebuild.contains(node)) &&
+                 facts_.is_down(node, stable_for_)) {
+        needed.insert(node);
       }
     }
+    if (!needed.empty()) refuse_for_change(needed, blocked);
+  }
+
+  /// sole_copy for the nodes that the running change is taking out, and change_stuck for others.
+  void refuse_for_change(const std::set<NodeId>& needed, const Blockage& blocked) {
+    std::set<NodeId> others = needed;
+    std::erase_if(others, [&blocked](NodeId node) { return blocked.nodes.contains(node); });
+    std::string cause = "the running topology change waits";
+    if (!others.empty())
+      cause += " for " + members_text(state_, others) + " to receive or to repair some of " +
+               arc_list_text(state_, others);
+    if (!blocked.nodes.empty()) cause += "; " + blockage_text(state_, blocked);
+    stuck_ = awaiting(needed, RefusalReason::change_stuck, std::move(cause));
+    for (const NodeId node : needed) {
+      Objection objection = *stuck_;
+      if (!others.contains(node) && state_.autopilot.out.contains(node))
+        objection.reason = RefusalReason::sole_copy;
+      refuse(node, AutoAction::out, objection);
+    }
+  }
+
+  /// How long a member that is out must be healthy to return, or dead to be removed. A node that
+  /// keeps crashing is both for a while (P9).
+  [[nodiscard]] Duration probation_of(NodeId node) const {
+    const bool was_sick = state_.autopilot.out.at(node).sick || facts_.of(node).was_sick;
+    return was_sick && is_listed(node, OutReason::down) && down_after_ != Duration::max()
+               ? std::max(down_after_, stable_for_)
+               : stable_for_;
   }
 
   void consider_member(NodeId node) {
@@ -247,18 +266,18 @@ class Decider {
     } else if (owns) {
       consider_owner(node);
     } else if (is_out(state_, node) && facts_.is_dead(node)) {
-      if (is_due(node, AutoAction::remove, stable_for_)) consider_removal(node);
-    } else if (is_listed(node, OutReason::down) && facts_.is_alive(node)) {
-      if (is_due(node, AutoAction::restore, stable_for_)) moves_[node] = AutoAction::restore;
+      if (is_due(node, AutoAction::remove, probation_of(node))) consider_removal(node);
+    } else if (is_listed(node, OutReason::down) && facts_.is_healthy(node)) {
+      if (is_due(node, AutoAction::restore, probation_of(node))) moves_[node] = AutoAction::restore;
     }
   }
 
   // P2.
   void consider_staged(NodeId node) {
     if (state_.autopilot.out.contains(node) ||
-        (facts_.is_dead(node) && is_due(node, AutoAction::out, down_after_))) {
+        (facts_.is_down(node) && is_due(node, AutoAction::out, down_after_))) {
       if (is_free(node, AutoAction::out)) offer(node, AutoAction::out);
-    } else if (facts_.is_alive(node) && is_due(node, AutoAction::join, stable_for_)) {
+    } else if (facts_.is_healthy(node) && is_due(node, AutoAction::join, stable_for_)) {
       moves_[node] = AutoAction::join;
     }
   }
@@ -268,10 +287,13 @@ class Decider {
     const std::optional<NodeId> successor = successor_of(state_, node);
     if (is_listed(node, OutReason::retired)) {
       moves_[node] = AutoAction::retire;
-    } else if (successor && !is_lost(*successor) && facts_.is_alive(*successor)) {
-      if (facts_.is_alive(*successor, stable_for_)) moves_[node] = AutoAction::replace;
-    } else if (facts_.is_dead(node) && is_due(node, AutoAction::out, down_after_)) {
-      Objections objections = outage_objections(state_, facts_, node);
+    } else if (successor && !is_lost(*successor) && facts_.is_healthy(*successor)) {
+      if (facts_.is_healthy(*successor, stable_for_)) moves_[node] = AutoAction::replace;
+    } else if (facts_.is_down(node) && is_due(node, AutoAction::out, down_after_)) {
+      const Seat& place = state_.table.seats.at(node);
+      const auto [outage, is_new] = outages_.try_emplace({place.region, place.zone});
+      if (is_new) outage->second = outage_objections(state_, facts_, node);
+      Objections objections = outage->second;
       if (objections.empty())
         moves_[node] = AutoAction::out;
       else
@@ -285,9 +307,9 @@ class Decider {
     const bool needs_proof = !is_lost(node) && !state_.members.at(node).leftover.empty();
     if (needs_proof && state_.autopilot.mark != SingleCopyMark::clear)
       return refuse(node, AutoAction::remove,
-                    {RefusalReason::marked,
-                     "it may have the only copy of a write: start it, or declare it lost",
-                     lost_command(state_, {node})});
+                    awaiting({node}, RefusalReason::marked,
+                             "it may have the only copy of a write to " +
+                                 arc_list_text(state_.members.at(node).leftover)));
     if (!is_free(node, AutoAction::remove)) return;
     if (facts_.voters.contains(node) || (!is_lost(node) && has_shards(state_, node)))
       return wait(node, AutoAction::remove);
@@ -297,7 +319,7 @@ class Decider {
   /// Nodes that start a little apart join in one change. The first waits at most twice as long.
   void gather_joins() {
     const auto can_wait = [this](const auto& move) {
-      return move.second == AutoAction::join && !facts_.is_alive(move.first, 2 * stable_for_);
+      return move.second == AutoAction::join && !facts_.is_healthy(move.first, 2 * stable_for_);
     };
     if (std::ranges::count(decision_.report.waiting, AutoAction::join, &AutoCountdown::action) ==
             0 ||
@@ -307,20 +329,34 @@ class Decider {
   }
 
   /// Those that need no plan.
-  Objections objections_to(const AutoActions& moves) {
-    if (!std::exchange(checked_copies_, true)) sole_copy_ = sole_copy_objection(state_, facts_);
-    Objections found;
-    if (sole_copy_) found.push_back(*sole_copy_);
+  [[nodiscard]] Objections objections_to(const AutoActions& moves) const {
     const Result<Actions> actions = change_actions(state_, moves, {});
-    if (!actions) return found;  // an operator has staged something for one of the nodes
-    if (const Status fit = check_enough_nodes(state_, seats_with(state_.table.seats, *actions));
-        !fit)
-      found.push_back(too_few_nodes(fit.error()));
-    return found;
+    if (!actions) return {};  // an operator has staged something for one of the nodes
+    const Status fit = check_enough_nodes(state_, seats_with(state_.table.seats, *actions));
+    return fit ? Objections() : too_few_nodes(moves, fit.error());
   }
 
-  static Objection too_few_nodes(const Error& error) {
-    return {RefusalReason::too_few_nodes, error.message, "ouro serve --join HOST:PORT"};
+  [[nodiscard]] Objections too_few_nodes(const AutoActions& moves, const Error& error) const {
+    return {{RefusalReason::too_few_nodes, error.message,
+             join_command(state_, facts_, moves.begin()->first)}};
+  }
+
+  /// P10. A change that cannot end keeps all others from beginning. So it must rebuild something,
+  /// and must not leave behind a node that is about to be taken out too.
+  [[nodiscard]] std::optional<Objection> sole_copy_objection(const State& begun) const {
+    if (!begun.change) return std::nullopt;
+    std::set<NodeId> unhealthy;
+    for (const auto& [node, known] : begun.members)
+      if (!facts_.is_healthy(node)) unhealthy.insert(node);
+    const ArcLists lists(begun);
+    const Blockage blocked = BlockedMoves(begun, lists, std::move(unhealthy)).all();
+    const auto is_decided = [this](NodeId node) {
+      return moves_.contains(node) || facts_.is_down(node, down_after_);
+    };
+    if (blocked.nodes.empty() ||
+        (blocked.rebuilds_others && std::ranges::all_of(blocked.nodes, is_decided)))
+      return std::nullopt;
+    return awaiting(blocked.nodes, RefusalReason::sole_copy, blockage_text(state_, blocked));
   }
 
   /// The state with only `moves` staged. A successor is staged as a replacement, so that the
@@ -361,14 +397,18 @@ class Decider {
       return {};
     }
     const Result<NextOwners> owners = staged ? facts_.plan(*staged) : staged.error();
-    if (!owners) return {too_few_nodes(owners.error())};
-    const AutoStep step{state_.epoch, moves, owners->owners, owners->others};
+    if (!owners) return too_few_nodes(moves, owners.error());
+    AutoStep step = step_for(moves);
+    step.target = owners->owners;
+    step.other_targets = owners->others;
     const Result<State> begun = after(step);
-    if (!begun) return {too_few_nodes(begun.error())};
+    if (!begun) return too_few_nodes(moves, begun.error());
     Objections found = receiver_objections(*begun, facts_);
+    if (std::optional<Objection> unsafe = sole_copy_objection(*begun))
+      found.push_back(*std::move(unsafe));
     if (found.empty() && facts_.space) offer(step);
     if (!found.empty() && facts_.space && moves == moves_)
-      lacking_space_ = space_objections(*begun, *facts_.space);
+      lacking_space_ = space_objections(*begun, facts_);
     decision_.space_needed = found.empty() && !facts_.space;
     return found;
   }
@@ -400,20 +440,33 @@ class Decider {
     return some;
   }
 
+  [[nodiscard]] AutoActions moves_in(RegionId region, AutoActions moves) const {
+    std::erase_if(moves, [&](const auto& move) {
+      return move.second != AutoAction::remove && region_of(state_, move.first) != region;
+    });
+    return moves;
+  }
+
   // One change for everything moves the least data. If that is refused, a part may be possible.
   void consider_moves() {
     std::erase_if(moves_, [this](const auto& move) { return !is_free(move.first, move.second); });
     if (moves_.empty() || decision_.command) return;
-    const Objections objections = try_moves(moves_);
-    if (objections.empty()) return;
+    std::map<AutoActions, Objections> tried;
+    const auto succeeds = [&](const AutoActions& part) {
+      return !part.empty() && !tried.contains(part) && (tried[part] = try_moves(part)).empty();
+    };
+    if (succeeds(moves_)) return;
     using enum AutoAction;
-    std::set<AutoActions> tried{moves_, {}};
     for (const AutoActions& part :
-         {moves_with_space(), moves_of({out, replace}), moves_of({replace}),
-          moves_of({join, restore}), moves_of({retire})})
-      if (tried.insert(part).second && try_moves(part).empty()) return;
+         {moves_, moves_with_space(), moves_of({out, replace}), moves_of({replace}),
+          moves_of({join, restore}), moves_of({retire})}) {
+      if (succeeds(part)) return;
+      for (const auto& [region, region_title] : state_.regions)
+        if (succeeds(moves_in(region, part))) return;
+    }
     for (const auto& [node, action] : moves_)
-      for (const Objection& objection : objections) refuse(node, action, objection);
+      for (const Objection& objection : tried[moves_in(region_of(state_, node), moves_)])
+        refuse(node, action, objection);
   }
 
   const State& state_;
@@ -421,8 +474,8 @@ class Decider {
   const Duration stable_for_;
   const Duration down_after_;
   const std::optional<Objection> staging_ = staging_objection(state_);
-  bool checked_copies_ = false;
-  std::optional<Objection> sole_copy_;         // valid once checked_copies_
+  std::optional<Objection> stuck_;  // why the running change cannot end
+  std::map<std::pair<RegionId, std::string>, Objections> outages_;  // by zone
   AutoActions moves_;                          // the due actions that need a topology change
   std::map<NodeId, Objection> lacking_space_;  // if all of moves_ were made
   AutopilotDecision decision_;

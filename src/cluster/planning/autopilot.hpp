@@ -1,10 +1,11 @@
-// Decides the autopilot's next step. Pure. The rules P1 to P8 are in docs/internals/autopilot.md.
+// Decides the autopilot's next step. Pure. The rules P1 to P11 are in docs/internals/autopilot.md.
 #pragma once
 
 #include "cluster/planning/autopilot_report.hpp"
 #include "cluster/state/commands.hpp"
 #include "cluster/state/next_owners.hpp"
 #include "cluster/state/state.hpp"
+#include "cluster/swim/health.hpp"
 #include "runtime/clock.hpp"
 
 #include <cstdint>
@@ -16,12 +17,6 @@
 #include <vector>
 
 namespace ouro::cluster {
-
-/// For how long a member has been alive or dead without interruption.
-struct LivenessAge {
-  bool alive = false;
-  Duration age{};
-};
 
 /// In bytes.
 struct DiskUsage {
@@ -44,25 +39,32 @@ struct Proof {
 
 /// What the metadata leader knows besides the state.
 struct AutopilotFacts {
-  std::map<NodeId, LivenessAge> liveness{};  ///< Lacks the members that are suspect or unknown.
-  std::set<NodeId> voters{};                 ///< Of the metadata group.
-  std::vector<Join> claims{};                ///< Recent requests to join under a member's name.
-  std::map<NodeId, Proof> proofs{};          ///< By the member to remove; node 0 for `unmark`.
+  std::map<NodeId, HealthAge> health{};  ///< A member without an entry is unknown.
+  std::set<NodeId> voters{};             ///< Of the metadata group.
+  std::vector<Join> claims{};            ///< Recent requests to join under a member's name.
+  std::map<NodeId, Proof> proofs{};      ///< By the member to remove; node 0 for `unmark`.
   std::optional<SpaceFacts> space{};
-  /// See DiskUsage::damaged. Gathered only while a change runs and a member is dead.
+  /// See DiskUsage::damaged. Gathered only while a change runs and a member is down.
   std::set<NodeId> damaged{};
   /// Plans the staged actions of a state. It may be slow, so the caller can add a cache.
   std::function<Result<NextOwners>(const State&)> plan = [](const State& state) {
     return next_owners(state, {});
   };
 
-  [[nodiscard]] bool is_alive(NodeId node, Duration least = {}) const {
-    const auto at = liveness.find(node);
-    return at != liveness.end() && at->second.alive && at->second.age >= least;
+  [[nodiscard]] HealthAge of(NodeId node) const {
+    const auto at = health.find(node);
+    return at != health.end() ? at->second : HealthAge();
+  }
+  [[nodiscard]] bool is_healthy(NodeId node, Duration least = {}) const {
+    return of(node).health == NodeHealth::healthy && of(node).age >= least;
   }
   [[nodiscard]] bool is_dead(NodeId node, Duration least = {}) const {
-    const auto at = liveness.find(node);
-    return at != liveness.end() && !at->second.alive && at->second.age >= least;
+    return of(node).health == NodeHealth::dead && of(node).age >= least;
+  }
+  [[nodiscard]] bool is_sick(NodeId node) const { return of(node).health == NodeHealth::sick; }
+  /// Dead or sick.
+  [[nodiscard]] bool is_down(NodeId node, Duration least = {}) const {
+    return of(node).is_down(least);
   }
 };
 

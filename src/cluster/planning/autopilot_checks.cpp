@@ -1,8 +1,6 @@
 #include "cluster/planning/autopilot_checks.hpp"
 
-#include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
-#include "cluster/apply/apply.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/shard_placement.hpp"
@@ -19,21 +17,6 @@ constexpr int disk_percent_max = 80;
 /// For a node that gives away at least as much as it receives. A join also moves a few arcs between
 /// the old nodes, and must be possible when those are short of space.
 constexpr int relieved_disk_percent_max = 95;
-constexpr std::size_t objection_names_max = 8;
-
-std::vector<std::string> first_names(const State& state, const std::set<NodeId>& nodes) {
-  std::vector<std::string> names;
-  for (const NodeId node : nodes)
-    if (names.size() < objection_names_max) names.push_back(state.members.at(node).name);
-  return names;
-}
-
-std::string members_text(const State& state, const std::set<NodeId>& nodes) {
-  std::string text;
-  for (const std::string& name : first_names(state, nodes))
-    text.append(text.empty() ? "" : ", ").append(name);
-  return nodes.size() > objection_names_max ? text + " and others" : text;
-}
 
 /// The most replicas that a bucket has in the region.
 std::size_t most_replicas_in(const State& state, RegionId region) {
@@ -44,6 +27,13 @@ std::size_t most_replicas_in(const State& state, RegionId region) {
       if (part.region == region && !is_internal_family(family))
         most = std::max<std::size_t>(most, part.n);
   return most;
+}
+
+/// Such members count as down, so that a fault that spreads does not take out one node after
+/// another.
+bool is_out_sick(const State& state, const AutopilotFacts& facts, NodeId node) {
+  return is_out(state, node) && !facts.is_healthy(node) &&
+         (facts.of(node).was_sick || state.autopilot.out.at(node).sick);
 }
 
 struct MovingBytes {
@@ -84,7 +74,8 @@ std::map<NodeId, MovingBytes> moving_bytes(const State& state, const SpaceFacts&
 
 }  // namespace
 
-std::map<NodeId, Objection> space_objections(const State& state, const SpaceFacts& space) {
+std::map<NodeId, Objection> space_objections(const State& state, const AutopilotFacts& facts) {
+  const SpaceFacts& space = facts.space.value();
   std::map<NodeId, Objection> found;
   for (const auto& [node, bytes] : moving_bytes(state, space)) {
     if (bytes.incoming == 0) continue;
@@ -104,13 +95,9 @@ std::map<NodeId, Objection> space_objections(const State& state, const SpaceFact
           RefusalReason::no_space,
           "the disk of " + name + " would be " + std::to_string(std::llround(std::ceil(percent))) +
               "% full, and the limit is " + std::to_string(limit) + "%: add disk space or a node",
-          "ouro serve --join HOST:PORT"};
+          join_command(state, facts, node)};
   }
   return found;
-}
-
-std::string lost_command(const State& state, const std::set<NodeId>& nodes) {
-  return shell_command(with_operands({"ouro", "cluster", "lost"}, first_names(state, nodes)));
 }
 
 std::optional<Objection> staging_objection(const State& state) {
@@ -131,55 +118,33 @@ Objections outage_objections(const State& state, const AutopilotFacts& facts, No
   std::set<NodeId> down;
   std::size_t owners = 0, in_zone = 0, up_in_zone = 0;
   for (const auto& [other, place] : state.table.seats) {
-    if (place.region != own.region || place.weight == 0 || state.members.at(other).lost) continue;
+    if (place.region != own.region || state.members.at(other).lost) continue;
+    if (place.weight == 0 && !is_out_sick(state, facts, other)) continue;
     ++owners;
-    if (!facts.is_alive(other)) down.insert(other);
+    if (!facts.is_healthy(other)) down.insert(other);
     if (place.zone != own.zone) continue;
     ++in_zone;
-    up_in_zone += facts.is_alive(other) ? 1 : 0;
+    up_in_zone += facts.is_healthy(other) ? 1 : 0;
   }
   Objections found;
-  const std::string remedy = " is down: bring it back, or declare its nodes lost";
+  const auto object = [&](RefusalReason reason, const std::string& cause) {
+    found.push_back(with_remedy({reason, cause + ", which affects " + arc_list_text(state, down)},
+                                state, facts, down));
+  };
   const std::string region(region_name(state, own.region));
   const bool is_spare = in_zone == 1 && owners - down.size() >= most_replicas_in(state, own.region);
-  if (down.size() == owners && has_regions(state))
-    found.push_back({RefusalReason::zone_down, "all of region " + region + remedy,
-                     shell_command({"ouro", "cluster", "lost", "--region", region})});
-  else if (up_in_zone == 0 && !is_spare)
-    found.push_back({RefusalReason::zone_down, "all of zone \"" + own.zone + "\"" + remedy,
-                     lost_command(state, down)});
+  if (down.size() == owners && has_regions(state)) {
+    object(RefusalReason::zone_down, "all of region " + region + " is down");
+    if (std::ranges::none_of(down, [&facts](NodeId other) { return facts.is_sick(other); }))
+      found.back().command = shell_command({"ouro", "cluster", "lost", "--region", region});
+  } else if (up_in_zone == 0 && !is_spare) {
+    object(RefusalReason::zone_down, "all of zone \"" + own.zone + "\" is down");
+  }
   if (down.size() > 1 && 4 * down.size() > owners)
-    found.push_back({RefusalReason::too_many_down,
-                     std::to_string(down.size()) + " of " + std::to_string(owners) +
-                         " nodes are down, which is more than a quarter: start them, or declare "
-                         "them lost",
-                     lost_command(state, down)});
+    object(RefusalReason::too_many_down, "more than a quarter of the nodes are down or sick (" +
+                                             std::to_string(down.size()) + " of " +
+                                             std::to_string(owners) + ")");
   return found;
-}
-
-std::optional<Objection> sole_copy_objection(const State& state, const AutopilotFacts& facts) {
-  std::set<NodeId> down;
-  for (const auto& [node, place] : state.table.seats)
-    if (place.weight > 0 && !state.members.at(node).lost && !facts.is_alive(node))
-      down.insert(node);
-  if (down.empty()) return std::nullopt;
-  const auto objection = [&](const std::string& cause) {
-    return Objection{RefusalReason::sole_copy,
-                     "arcs cannot move without " + members_text(state, down) + ", because " +
-                         cause + ": start the nodes, or declare them lost",
-                     lost_command(state, down)};
-  };
-  const auto is_up = [&facts](NodeId node) { return facts.is_alive(node); };
-  for (const auto& [bucket_name, strong] : state.strong)
-    for (const ShardPlacement& shard : strong.shards)
-      if (2 * std::ranges::count_if(shard.voters, is_up) <= std::ssize(shard.voters))
-        return objection("a shard of bucket " + bucket_name + " lacks its majority");
-  State trial = state;
-  if (!apply(trial, {ForgetLost{{down.begin(), down.end()}, false}, {}}))
-    return objection("a bucket has n=1 or w=1, or several replicas of an arc are down");
-  if (relies_on_every_replica(state))
-    return objection("a bucket has r=1 and writes to all replicas");
-  return std::nullopt;
 }
 
 std::set<NodeId> awaited_receivers(const State& state) {
@@ -202,20 +167,41 @@ std::set<NodeId> awaited_receivers(const State& state) {
   return nodes;
 }
 
+std::set<NodeId> rebuild_sources(const State& state, const AutopilotFacts& facts) {
+  if (!state.change || facts.damaged.empty()) return {};
+  std::set<NodeId> involved = awaited_receivers(state), sources;
+  std::map<NodeId, std::set<NodeId>> replicas;
+  const ArcLists lists(state);
+  for (const unsigned family : lists.families())
+    for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
+      const std::vector<NodeId> owners = lists.lists(arc, family).reads();
+      if (state.change->arcs[arc].phase <= ArcPhase::write_both &&
+          !lists.receivers(arc, family).empty())
+        involved.insert(owners.begin(), owners.end());
+      for (const NodeId owner : owners)
+        if (facts.damaged.contains(owner)) replicas[owner].insert(owners.begin(), owners.end());
+    }
+  for (const NodeId node : involved) sources.merge(replicas[node]);
+  return sources;
+}
+
 Objections receiver_objections(const State& state, const AutopilotFacts& facts) {
   std::set<NodeId> unstable = awaited_receivers(state);
   const std::chrono::seconds stable_for(state.autopilot.stable_for_seconds);
-  std::erase_if(unstable, [&](NodeId node) { return facts.is_alive(node, stable_for); });
+  std::erase_if(unstable, [&](NodeId node) { return facts.is_healthy(node, stable_for); });
   Objections found;
   if (!unstable.empty())
     found.push_back({RefusalReason::receiver_down,
-                     members_text(state, unstable) + " would receive arcs, and must be up for " +
+                     members_text(state, unstable) + " would hold " +
+                         arc_list_text(state, unstable) + ", and must be healthy for " +
                          std::to_string(stable_for.count()) + " s first",
                      "ouro cluster status"});
   if (!facts.space) return found;
-  std::map<NodeId, Objection> full = space_objections(state, *facts.space);
+  std::map<NodeId, Objection> full = space_objections(state, facts);
   for (const NodeId node : unstable) full.erase(node);
-  if (!full.empty()) found.push_back(full.begin()->second);
+  if (full.empty()) return found;
+  found.push_back(full.begin()->second);
+  found.back().detail.insert(0, "for " + arc_list_text(state, {full.begin()->first}) + ", ");
   return found;
 }
 

@@ -28,6 +28,15 @@ bool is_changed_region(const CountedList& list, const std::vector<NodeId>& outgo
          std::ranges::find_first_of(list.nodes, outgoing) != list.nodes.end();
 }
 
+bool family_relies_on_every_replica(const State& state, unsigned family) {
+  for (const auto& [name, bucket] : bucket_classes(state))
+    if (!bucket.dropped && bucket.properties.family() == family &&
+        relies_on_every_replica(state, bucket.properties))
+      return true;
+  return (family == state.defaults.family() || is_internal_family(family)) &&
+         relies_on_every_replica(state, state.defaults);
+}
+
 template <class Visit>
 void for_each_arc(const State& state, ArcPhase phase, Visit visit) {
   if (!state.change) return;
@@ -38,7 +47,8 @@ void for_each_arc(const State& state, ArcPhase phase, Visit visit) {
 }  // namespace
 
 std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
-                                     std::size_t per_node) {
+                                     std::size_t per_node,
+                                     const std::function<bool(ring::Arc)>& waits) {
   if (lists.stands_still()) return {};
   std::map<NodeId, std::size_t> coming;
   for_each_arc(state, ArcPhase::write_both, [&](ring::Arc arc) {
@@ -50,7 +60,7 @@ std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
     if (state.change->arcs[arc].phase != ArcPhase::before) continue;
     const std::set<NodeId> receivers = lists.receivers(arc);
     const auto is_full = [&](NodeId node) { return coming[node] >= per_node; };
-    if (std::ranges::any_of(receivers, is_full)) continue;
+    if (std::ranges::any_of(receivers, is_full) || (waits && waits(arc))) continue;
     for (const NodeId node : receivers) ++coming[node];
     start.push_back(arc);
   }
@@ -70,6 +80,37 @@ std::map<NodeId, Epoch> words_needed(const State& state, const ArcLists& lists) 
   return needed;
 }
 
+ConfirmationRule::ConfirmationRule(const State& state, const ArcLists& lists)
+    : state_(state), lists_(lists), keyless_(keyless_families(state)) {}
+
+std::size_t ConfirmationRule::enough_to_read(unsigned family, const CountedList& list) {
+  const auto [at, is_new] = fewest_.try_emplace({family, list.nodes.size(), list.span});
+  if (!is_new) return at->second;
+  // A read of one replica may be stale anyway, so it is no reason to wait for a dead node.
+  const std::size_t reads_min =
+      has_automatic_change(state_) && !family_relies_on_every_replica(state_, family) ? 2 : 1;
+  at->second = std::max(least_reads(state_, family, list.nodes.size(), list.span),
+                        std::min(reads_min, list.nodes.size()));
+  return at->second;
+}
+
+bool ConfirmationRule::is_met(ring::Arc arc, unsigned family,
+                              const std::function<bool(NodeId)>& confirmed) {
+  if (keyless_.contains(family) || !needs_confirmations(state_, lists_, arc, family)) return true;
+  const auto knows = [&](NodeId node) { return is_lost(state_, node) || confirmed(node); };
+  const std::vector<NodeId> old_list = lists_.lists(arc, family).old_list;
+  // If only nodes that stay can be unaware, any of their read quorums meets a new write quorum.
+  const std::vector<NodeId> outgoing = lists_.outgoing(arc, family);
+  const bool regional = supports(state_.feature_level, Feature::region_autonomy) &&
+                        lists_.is_regional_move(arc, family) &&
+                        std::ranges::all_of(outgoing, knows);
+  return std::ranges::all_of(counted_lists(state_, old_list), [&](const CountedList& list) {
+    if (regional && !is_changed_region(list, outgoing)) return true;
+    const auto know = static_cast<std::size_t>(std::ranges::count_if(list.nodes, knows));
+    return list.nodes.size() - know < enough_to_read(family, list);
+  });
+}
+
 std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
                                       const std::map<NodeId, Epoch>& applied) {
   // The old region stays complete until the new one is, so that either can be lost meanwhile.
@@ -77,37 +118,14 @@ std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
   if (state.change && lists.moves_between_regions() &&
       std::ranges::any_of(state.change->arcs, is_pending))
     return {};
-  // A read of one replica may be stale anyway, so it is no reason to wait for a dead node.
-  const std::size_t reads_min =
-      has_automatic_change(state) && !relies_on_every_replica(state) ? 2 : 1;
-  // For all arcs: buckets are many.
-  std::map<std::tuple<unsigned, std::size_t, Span>, std::size_t> fewest;
-  const auto enough_to_read = [&](unsigned family, const CountedList& list) {
-    const auto [at, is_new] = fewest.try_emplace({family, list.nodes.size(), list.span});
-    if (is_new) at->second = least_reads(state, family, list.nodes.size(), list.span);
-    return std::max(at->second, std::min(reads_min, list.nodes.size()));
-  };
-  const std::set<unsigned> keyless = keyless_families(state);
+  ConfirmationRule rule(state, lists);
   std::vector<ring::Arc> finish;
   for_each_arc(state, ArcPhase::read_new, [&](ring::Arc arc) {
-    const auto knows = [&](NodeId node) {
+    const auto confirmed = [&](NodeId node) {
       const auto at = applied.find(node);
-      return is_lost(state, node) || (at != applied.end() && at->second >= state.changed_at[arc]);
+      return at != applied.end() && at->second >= state.changed_at[arc];
     };
-    const auto enough_know = [&](unsigned family) {
-      if (keyless.contains(family) || !needs_confirmations(state, lists, arc, family)) return true;
-      const std::vector<NodeId> old_list = lists.lists(arc, family).old_list;
-      // If only nodes that stay can be unaware, any of their read quorums meets a new write quorum.
-      const std::vector<NodeId> outgoing = lists.outgoing(arc, family);
-      const bool regional = supports(state.feature_level, Feature::region_autonomy) &&
-                            lists.is_regional_move(arc, family) &&
-                            std::ranges::all_of(outgoing, knows);
-      return std::ranges::all_of(counted_lists(state, old_list), [&](const CountedList& list) {
-        if (regional && !is_changed_region(list, outgoing)) return true;
-        const auto know = static_cast<std::size_t>(std::ranges::count_if(list.nodes, knows));
-        return list.nodes.size() - know < enough_to_read(family, list);
-      });
-    };
+    const auto enough_know = [&](unsigned family) { return rule.is_met(arc, family, confirmed); };
     if (std::ranges::all_of(lists.families(), enough_know)) finish.push_back(arc);
   });
   return finish;

@@ -5,22 +5,43 @@
 #include "cluster/state/state.hpp"
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <set>
+#include <tuple>
 #include <vector>
 
 namespace ouro::cluster {
 
 /// The arcs that may begin to move now, ascending: as many as leave every node with at most
 /// `per_node` arcs coming in. Others wait, so that each arc is done soon after it began. None if
-/// the change stands still: what has not moved need not go back.
+/// the change stands still: what has not moved need not go back. Arcs for which `waits` holds are
+/// skipped.
 std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
-                                     std::size_t per_node);
+                                     std::size_t per_node,
+                                     const std::function<bool(ring::Arc)>& waits = {});
 
 /// Whose word the arcs in read_new wait for: nodes that do not know yet that the arc is read
 /// elsewhere could answer a read among themselves, with what they have. By node, the epoch that it
 /// must have applied. Lost nodes answer nobody.
 std::map<NodeId, Epoch> words_needed(const State& state, const ArcLists& lists);
+
+/// Decides whether enough old owners know that an arc is read elsewhere. Borrows its arguments.
+class ConfirmationRule {
+ public:
+  ConfirmationRule(const State& state, const ArcLists& lists);
+
+  /// Whether those that are neither `confirmed` nor lost are too few for a read of any scope.
+  bool is_met(ring::Arc arc, unsigned family, const std::function<bool(NodeId)>& confirmed);
+
+ private:
+  std::size_t enough_to_read(unsigned family, const CountedList& list);
+
+  const State& state_;
+  const ArcLists& lists_;
+  const std::set<unsigned> keyless_;
+  std::map<std::tuple<unsigned, std::size_t, Span>, std::size_t> fewest_;  // buckets are many
+};
 
 /// The arcs in read_new of which so many old owners know that the others are too few for a read
 /// of any scope, ascending. `applied`: what each node is known to have applied.

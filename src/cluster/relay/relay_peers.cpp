@@ -171,6 +171,7 @@ Task<Message> RelayPeers::answer_wrapped(NodeId from, Message message, Instant d
   if (is_forward && trailer->parks) return forward(from, *trailer, std::move(request), deadline);
   if (is_forward) return forward_within_budget(from, *trailer, std::move(request), deadline);
   routes_.suggest({trailer->node, from}, clock_.now());
+  relayed_at_[trailer->node] = clock_.now();
   if (request.kind == kind_of(RelayKind::echo)) return reply_at_once(echo_message());
   return handler_->answer(trailer->node, std::move(request), deadline);
 }
@@ -214,8 +215,18 @@ Task<Message> RelayPeers::forward_within_budget(NodeId origin, RelayTrailer trai
   co_return reply;
 }
 
+std::set<NodeId> RelayPeers::relayed_callers() const {
+  std::set<NodeId> callers;
+  for (const auto& [node, at] : relayed_at_) callers.insert(node);
+  return callers;
+}
+
 Task<void> RelayPeers::maintain_routes() {
   while (!closing_) {
+    // A route that is in use is probed every second.
+    std::erase_if(relayed_at_, [this](const auto& call) {
+      return clock_.now() - call.second > route_probe_timeout;
+    });
     if (enabled_.load()) {
       RouteTable::Links links;
       links.remote = remote_;

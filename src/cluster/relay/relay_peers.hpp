@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -49,6 +50,8 @@ class RelayPeers final : public Peers, private PeerHandler {
   std::vector<Route> lasting_routes() const { return *lasting_.read(); }
   /// From members, directly or relayed.
   std::uint64_t requests_received() const { return requests_received_; }
+  /// The members that have lately called through a relay, because they cannot connect to this node.
+  std::set<NodeId> relayed_callers() const;
 
   void send(NodeId peer, PeerLane lane, Message request, Instant deadline, Done done) override;
   Task<Result<Message>> introduce(std::string host, std::uint16_t port, Message request,
@@ -96,6 +99,7 @@ class RelayPeers final : public Peers, private PeerHandler {
   RemotePeers remote_;
   BulkGate bulk_gate_;
   RouteTable routes_{0};
+  std::map<NodeId, Instant> relayed_at_;                   // the last relayed call of each member
   std::map<std::pair<NodeId, PeerLane>, Load> forwarded_;  // by origin; no empty loads
   Published<std::vector<Route>> lasting_;
   std::unique_ptr<Timer> timer_;

@@ -71,6 +71,10 @@ std::uint64_t RelayWorld::control_requests() const {
   return loops_.back()->peers().requests_received();
 }
 
+std::set<NodeId> RelayWorld::relayed_callers() const {
+  return loops_.back()->peers().relayed_callers();
+}
+
 Loop& RelayWorld::loop(std::size_t index) {
   check(index + 1 < loops_.size());
   return *loops_[index];

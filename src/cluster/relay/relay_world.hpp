@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,8 @@ class RelayWorld final : public World {
   std::vector<Route> lasting_routes() const;
   /// How many requests of members the control loop has received. On that loop.
   std::uint64_t control_requests() const;
+  /// See RelayPeers::relayed_callers(). Of the control loop, and on it.
+  std::set<NodeId> relayed_callers() const;
   /// For code that checks addresses. It must not call serve() or set_addresses() there.
   World& direct() { return direct_; }
 

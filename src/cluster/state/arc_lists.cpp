@@ -1,5 +1,6 @@
 #include "cluster/state/arc_lists.hpp"
 
+#include "base/feature.hpp"
 #include "cluster/state/families.hpp"
 
 #include <algorithm>
@@ -282,6 +283,19 @@ std::vector<NodeId> uncovered(const State& state, const ArcLists& lists, ring::A
     }
   }
   return {missing.begin(), missing.end()};
+}
+
+std::set<NodeId> excused_owners(const State& state, const ListPair& pair, ring::Arc arc) {
+  std::set<NodeId> excused;
+  if (!has_automatic_change(state) || !supports(state.feature_level, Feature::absent_replicas))
+    return excused;
+  for (const NodeId node : pair.old_list) {
+    const auto absent = state.autopilot.absent.find(node);
+    if (std::ranges::count(pair.new_list, node) > 0 ||
+        (absent != state.autopilot.absent.end() && absent->second.contains(arc)))
+      excused.insert(node);
+  }
+  return excused;
 }
 
 Progress progress(const State& state, const ArcLists& lists) {

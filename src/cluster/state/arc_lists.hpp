@@ -110,6 +110,10 @@ class ArcLists {
 /// The receivers and witnesses that the arc still waits for in write_both: not covered, not lost.
 std::vector<NodeId> uncovered(const State& state, const ArcLists& lists, ring::Arc arc);
 
+/// The old owners that may keep a write with `w=1` to themselves in an automatic change (P11):
+/// reads of all replicas still ask those that stay, and fail for those that are absent.
+std::set<NodeId> excused_owners(const State& state, const ListPair& pair, ring::Arc arc);
+
 /// How far the running change is, for people: arcs whose lists change, by phase.
 struct Progress {
   std::size_t before = 0;

@@ -5,6 +5,11 @@
 
 namespace ouro::cluster {
 
+/// Whether the action gives its node weight 0.
+constexpr bool drains_node(AutoAction action) {
+  return action == AutoAction::out || action == AutoAction::replace || action == AutoAction::retire;
+}
+
 /// Error invalid_argument if an action moves no arcs, or does not fit its node.
 inline Result<Actions> change_actions(const State& state, const AutoActions& wanted,
                                       const Origin& origin) {
@@ -13,8 +18,7 @@ inline Result<Actions> change_actions(const State& state, const AutoActions& wan
     const auto seated = state.table.seats.find(node);
     const auto staged = state.staged.find(node);
     const bool is_free = seated != state.table.seats.end() && staged_action(state, node) == nullptr;
-    const bool drains =
-        action == AutoAction::out || action == AutoAction::replace || action == AutoAction::retire;
+    const bool drains = drains_node(action);
     if (action == AutoAction::join && staged != state.staged.end() &&
         staged->second.kind == ActionKind::join) {
       actions[node] = staged->second;

@@ -79,16 +79,16 @@ std::vector<NodeId> former_key_owners(const State& state, NodeId owner) {
   return nodes;
 }
 
-bool relies_on_every_replica(const State& state) {
-  const auto relies = [&state](const BucketProperties& bucket) {
-    return bucket.r == 1 &&
-           std::ranges::any_of(actual_layout(bucket, state.table), [&](const RegionReplicas& part) {
-             return votes(bucket.w, part.n) >= part.n;
-           });
-  };
-  for (const auto& [bucket_name, bucket] : bucket_classes(state))
-    if (!bucket.dropped && relies(bucket.properties)) return true;
-  return relies(state.defaults);
+bool relies_on_every_replica(const State& state, const BucketProperties& bucket) {
+  return bucket.r == 1 &&
+         std::ranges::any_of(actual_layout(bucket, state.table), [&](const RegionReplicas& part) {
+           return votes(bucket.w, part.n) >= part.n;
+         });
+}
+
+std::uint32_t owner_count(const State& state) {
+  const auto owns = [](const auto& entry) { return entry.second.weight > 0; };
+  return static_cast<std::uint32_t>(std::ranges::count_if(state.table.seats, owns));
 }
 
 }  // namespace ouro::cluster

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "cluster/state/arc_bitmap.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +15,7 @@
 
 namespace ouro::cluster {
 
+struct BucketProperties;
 struct State;
 
 /// Origin::who of the autopilot's commands.
@@ -22,7 +24,7 @@ inline constexpr std::string_view autopilot_origin = "the autopilot";
 /// The values are stored.
 enum class AutoAction : std::uint8_t {
   join,         ///< A staged node gets arcs.
-  out,          ///< A dead node gets weight 0.
+  out,          ///< A dead or sick node gets weight 0.
   restore,      ///< A node that was out regains its weight.
   rename,       ///< A dead member gives its name to an empty directory, its successor.
   replace,      ///< It then gives its arcs to the successor.
@@ -46,6 +48,7 @@ struct OutMember {
   OutReason reason = OutReason::down;
   std::uint32_t weight = 1;  ///< That it regains.
   std::string name{};        ///< The one with which it joined.
+  bool sick = false;         ///< It was taken out for a sickness. From Feature::absent_replicas on.
 
   bool operator==(const OutMember&) const = default;
 };
@@ -84,6 +87,12 @@ struct AutopilotState {
   std::map<NodeId, Rejoin> rejoins{};   ///< Of removed members. Absent: never.
   std::deque<AutoRecord> history{};     ///< The newest last.
   std::vector<std::uint64_t> counts{};  ///< Of all actions so far, by AutoAction. May be short.
+  // From Feature::absent_replicas on:
+  /// The arcs that may move, or have moved, without a replica that was down, until that member has
+  /// handed them over (P11).
+  std::map<NodeId, ArcBitmap> absent{};
+  /// How many members owned arcs before failures reduced them; 0 after a deliberate reduction.
+  std::uint32_t intended_owners = 0;
 
   bool operator==(const AutopilotState&) const = default;
 };
@@ -105,8 +114,10 @@ bool may_inherit_key(const State& state, NodeId owner, std::string_view name);
 /// The replaced members whose TLS key has passed to `owner`. They may return with it.
 std::vector<NodeId> former_key_owners(const State& state, NodeId owner);
 
-/// Whether a bucket reads from one replica and writes to all. Such reads are up to date only if no
-/// replica is left out of a topology change.
-bool relies_on_every_replica(const State& state);
+/// Whether the bucket reads from one replica and writes to all. Such reads are up to date only if
+/// no replica is left out of a topology change.
+bool relies_on_every_replica(const State& state, const BucketProperties& bucket);
+/// The number of members with a weight above 0, before the running change.
+std::uint32_t owner_count(const State& state);
 
 }  // namespace ouro::cluster

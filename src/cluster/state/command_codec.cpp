@@ -108,6 +108,7 @@ void fields(auto& io, AutoStep& v) {
      map_of(v.actions, StateLimits::members, plain_field,
             [](auto& action) { return at_most(action, AutoAction::unmark); }),
      at_most(v.target, ring::arc_count_max), other_owners_field(v.other_targets));
+  if (io.trailing(!v.down.empty())) io(map_of(v.down, StateLimits::members));
 }
 void fields(auto& io, ClaimName& v) { io(v.epoch, v.join); }
 void fields(auto& io, MarkSingleCopy& v) { io(v.node, v.rebuilt); }

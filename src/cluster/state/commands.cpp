@@ -164,6 +164,8 @@ Status check_level(const Command& command, std::uint32_t level) {
       needed = Feature::shard_growth;
     if (properties->type == BucketType::dynamodb) needed = Feature::dynamodb;
   }
+  const auto* const step = std::get_if<AutoStep>(&command.body);
+  if (step != nullptr && !step->down.empty()) needed = Feature::absent_replicas;
   if (basis_in(command.body) != 0) needed = Feature::property_patches;
   return require(level, needed,
                  "the cluster is at feature level " + std::to_string(level) + ", and this");

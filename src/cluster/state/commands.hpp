@@ -341,6 +341,9 @@ struct AutoStep {
   AutoActions actions{};
   std::vector<NodeId> target{};  ///< As in CommitPlan.
   std::map<RegionId, std::vector<NodeId>> other_targets{};
+  /// The nodes that lose their arcs and are not healthy, and whether each is taken out for a
+  /// sickness. Needs Feature::absent_replicas.
+  std::map<NodeId, bool> down{};
 };
 
 /// Admits a node under the name of a member that was dead at `epoch`, and renames that member.

@@ -146,6 +146,26 @@ std::optional<RegionId> fallback_region(const View& view, const ArcPlacement& ar
   return std::nullopt;
 }
 
+std::optional<NodeId> absent_replica(const View& view, std::string_view bucket, ring::Arc arc,
+                                     const QuorumRequest& read) {
+  if (view.parts().absent.empty()) return std::nullopt;
+  const ArcPlacement placed = placement_of(view, bucket, arc);
+  if (placed.bucket->w != 1 || placed.bucket->pw > 1) return std::nullopt;
+  const Quorums quorums = resolve_quorums(view, placed, read);
+  for (const auto& [node, arcs] : view.parts().absent) {
+    if (!arcs.contains(arc) || std::ranges::count(placed.replicas.reads, node) > 0) continue;
+    const auto is_near = [&view, absent = node](NodeId other) {
+      return view.same_region(absent, other);
+    };
+    // An only replica is never left out.
+    for (const QuorumList& list : quorums.lists)
+      if (list.votes > 1 && list.votes == list.replicas.size() &&
+          std::ranges::any_of(list.replicas, is_near))
+        return node;
+  }
+  return std::nullopt;
+}
+
 std::vector<std::string_view> quorum_classes(const View& view) {
   const auto class_of = [&view](std::string_view name) {
     const Terms terms = view.terms(name, 0);

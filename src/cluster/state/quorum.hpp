@@ -100,6 +100,11 @@ std::optional<RegionId> fallback_region(const View& view, const ArcPlacement& ar
                                         QuorumRequest request,
                                         const std::function<bool(NodeId)>& reachable);
 
+/// A former replica that may have the only copy of a write which this read promises to find: the
+/// bucket has `w=1`, the read asks all replicas, and the arc has moved without that node (P11).
+std::optional<NodeId> absent_replica(const View& view, std::string_view bucket, ring::Arc arc,
+                                     const QuorumRequest& read);
+
 /// One name for each set of eventual buckets whose quorums are equal in every arc. The first is
 /// empty, for the defaults. Borrows the view.
 std::vector<std::string_view> quorum_classes(const View& view);

@@ -103,7 +103,8 @@ bool has_lost_regional_majority(const ListParts& parts,
 }
 
 std::vector<SourceQuorum> source_quorums(const State& state, unsigned family,
-                                         std::span<const NodeId> old_list) {
+                                         std::span<const NodeId> old_list,
+                                         const std::set<NodeId>& excused) {
   std::vector<SourceQuorum> quorums;
   if (keyless_families(state).contains(family)) return quorums;
   const auto is_lost = [&state](NodeId node) {
@@ -115,7 +116,12 @@ std::vector<SourceQuorum> source_quorums(const State& state, unsigned family,
     const std::size_t needed = needs_all && list.span == Span::regions
                                    ? list.nodes.size()
                                    : owners_to_meet(state, family, list.nodes.size(), list.span);
-    quorums.push_back({std::move(list.nodes), needed});
+    std::vector<NodeId> required = list.nodes;
+    std::erase_if(required, [&excused](NodeId node) { return excused.contains(node); });
+    const bool spares_one =
+        !needs_all && needed > 1 && needed == list.nodes.size() && required.size() < needed;
+    if (spares_one && !required.empty()) quorums.push_back({required, required.size()});
+    quorums.push_back({std::move(list.nodes), spares_one ? needed - 1 : needed});
   }
   return quorums;
 }

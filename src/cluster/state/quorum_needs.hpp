@@ -87,9 +87,10 @@ struct SourceQuorum {
 };
 /// The quorums of an arc's old owners that a receiver must all meet: one for each old region, and
 /// one over the whole list if it has several. The last one finds the `global` writes that outlived
-/// a lost region.
+/// a lost region. A quorum that needs all of its nodes does without one of the `excused`.
 std::vector<SourceQuorum> source_quorums(const State& state, unsigned family,
-                                         std::span<const NodeId> old_list);
+                                         std::span<const NodeId> old_list,
+                                         const std::set<NodeId>& excused = {});
 
 /// Whether most owners in some region are lost. A write that had its majority there can then be on
 /// any one survivor, so a replica is complete only after all of them have delivered.

@@ -83,6 +83,10 @@ class Checker {
     for (const auto& [node, out] : state_.autopilot.out)
       expect(state_.members.contains(node) && check_node_name(out.name),
              who(node) + " is out, and no member");
+    for (const auto& [node, arcs] : state_.autopilot.absent)
+      expect(state_.members.contains(node) &&
+                 arcs.without(ArcBitmap::full(state_.arc_count())).empty(),
+             who(node) + " is absent, and it or one of its arcs does not exist");
     for (const auto& [node, rejoin] : state_.autopilot.rejoins)
       expect(state_.removed.contains(node), who(node) + " may rejoin, and was not removed");
   }

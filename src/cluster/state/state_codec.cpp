@@ -11,6 +11,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ouro::cluster {
 
@@ -176,12 +177,27 @@ void table_set_fields(FieldDecoder<>& io, std::shared_ptr<const TableSet>& table
   tables = std::make_shared<const TableSet>(std::move(decoded));
 }
 
+void absences_fields(auto& io, AutopilotState& autopilot) {
+  std::vector<NodeId> sick;
+  for (const auto& [node, out] : autopilot.out)
+    if (out.sick) sick.push_back(node);
+  io(autopilot.intended_owners, at_most(sick, StateLimits::members),
+     map_of(autopilot.absent, StateLimits::members, plain_field,
+            [](auto& arcs) { return at_most(arcs.bytes, ArcBitmap::bytes_max); }));
+  for (const NodeId node : sick)
+    if (io.decoding && autopilot.out.contains(node)) autopilot.out[node].sick = true;
+}
+
 void autopilot_and_tables_fields(auto& io, State& state) {
-  const bool has_tables = !state.tables.empty();
+  const bool has_absences =
+      state.autopilot.intended_owners != 0 || !state.autopilot.absent.empty() ||
+      std::ranges::any_of(state.autopilot.out, [](const auto& out) { return out.second.sick; });
+  const bool has_tables = has_absences || !state.tables.empty();
   if (io.trailing(has_tables || state.autopilot != AutopilotState())) io(state.autopilot);
   if (io.trailing(has_tables))
     io(map_of(state.tables, StateLimits::bucket_names, bucket_name_field,
               [&io](auto& tables) { table_set_fields(io, tables); }));
+  if (io.trailing(has_absences)) absences_fields(io, state.autopilot);
 }
 
 Error damaged(const std::string& why) {

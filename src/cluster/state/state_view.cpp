@@ -116,6 +116,8 @@ ViewParts parts_without_buckets(const State& state, const View* previous) {
   parts.indexes = state.indexes;
   parts.tables = state.tables;
   for (const auto& [id, out] : state.autopilot.out) parts.out.insert(id);
+  for (const auto& [id, arcs] : state.autopilot.absent)
+    if (!state.members.at(id).lost) parts.absent[id] = arcs;
   parts.forbids_single_copy =
       state.autopilot.enabled && state.autopilot.mark != SingleCopyMark::set;
   parts.counter_slots = current_counter_slots(state);

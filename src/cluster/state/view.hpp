@@ -292,6 +292,7 @@ struct ViewParts {
   /// The autopilot is on and its mark is not set, so a write needs two synced votes (P5).
   bool forbids_single_copy = false;
   ChunkedMap<std::shared_ptr<const TableSet>> tables = {};  ///< By bucket.
+  std::map<NodeId, ArcBitmap> absent = {};  ///< AutopilotState::absent, without lost members.
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.

@@ -35,6 +35,7 @@ struct LivenessView {
   std::vector<MemberLiveness> members;  ///< Sorted by id, without this node.
   unsigned local_health = 0;            ///< 0 when nothing speaks against this node itself.
   bool superseded = false;              ///< A later run of this node is about; it should stop.
+  swim::Health own_health = swim::health_good;  ///< What this node reports of itself.
 
   /// Null if it is no member.
   const MemberLiveness* find(NodeId node) const;

@@ -24,14 +24,19 @@ using Incarnation = std::uint64_t;
 constexpr Incarnation first_incarnation(Boot boot) { return Incarnation{boot} << 32; }
 constexpr Boot boot_of(Incarnation incarnation) { return static_cast<Boot>(incarnation >> 32); }
 
-/// What a node finds wrong with itself: a set of the bits below. Bits that this build does not know
-/// are passed on and count as trouble.
+/// What a node finds wrong with itself: a set of the bits below. Earlier releases pass on the
+/// bits that they do not know, and count them as degraded.
 using Health = std::uint8_t;
 constexpr Health health_good = 0;
 constexpr Health health_loop_lag = 1;     ///< Its control loop ran late: it is paused or starved.
 constexpr Health health_disk_stall = 2;   ///< Its disk takes very long.
 constexpr Health health_not_serving = 4;  ///< It has not loaded or rebuilt its arcs yet.
 constexpr Health health_disk_full = 8;    ///< It rejects writes only because its disk is full.
+// With one of the following bits, the node is sick (health.hpp).
+constexpr Health health_disk_hangs = 16;
+constexpr Health health_disk_failed = 32;
+constexpr Health health_crashing = 64;  ///< Its last runs were short, and ended without a shutdown.
+constexpr Health health_cut_off = 128;  ///< Most peers cannot connect to it.
 
 /// What a node says of itself. A greater version replaces a lesser one of the same boot.
 struct SelfReport {

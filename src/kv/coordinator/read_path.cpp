@@ -39,6 +39,8 @@ std::optional<Failure> set_quorums(ReadQuestion& question, const Get& request,
   question.in_fallback_region = fallback.has_value();
   question.quorums = quorums_of(placed, wanted);
   if (!question.quorums.error.empty()) return invalid_request(question.quorums.error);
+  if (auto absent = check_handed_over(*placed.view, request.name.bucket, placed.arc.arc, wanted))
+    return absent;
   const auto& lists = question.quorums.lists;
   if (lists.size() == 1) placed.replicas.reads = lists.front().replicas;
   question.global = lists.front().spans_regions;

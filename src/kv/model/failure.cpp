@@ -44,6 +44,22 @@ Failure being_restored(const std::string& bucket, const cluster::RestoreLock& lo
   return {FailureCode::restoring, cluster::restoring_text(bucket, lock), true};
 }
 
+std::optional<Failure> check_handed_over(const cluster::View& view, const std::string& bucket,
+                                         std::optional<ring::Arc> arc,
+                                         const cluster::QuorumRequest& read) {
+  if (view.parts().absent.empty()) return std::nullopt;
+  const ring::Arc end = arc ? *arc + 1 : view.ring().arc_count();
+  for (ring::Arc each = arc.value_or(0); each < end; ++each)
+    if (const std::optional<NodeId> node = cluster::absent_replica(view, bucket, each, read))
+      return Failure{FailureCode::quorum_not_met,
+                     "the bucket has w=1, and arc " + std::to_string(each) + " has moved without " +
+                         view.node(*node)->name +
+                         ", which may have the only copy of a write: start that node, read with a "
+                         "lower r, or declare the node lost",
+                     true};
+  return std::nullopt;
+}
+
 Failure foreign_cursor() {
   return {FailureCode::cursor_too_old,
           std::string(cluster::foreign_cursor_text) + ": start without a cursor"};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "cluster/state/quorum.hpp"
 #include "kv/request.hpp"
 
 #include <cstddef>
@@ -25,6 +26,12 @@ inline std::optional<Failure> check_restore(const cluster::View& view, const Key
   if (lock == nullptr) return std::nullopt;
   return being_restored(name.bucket, *lock);
 }
+
+/// Failure quorum_not_met if the read must wait for a cluster::absent_replica() of the arc, or of
+/// any arc if none is given.
+std::optional<Failure> check_handed_over(const cluster::View& view, const std::string& bucket,
+                                         std::optional<ring::Arc> arc,
+                                         const cluster::QuorumRequest& read);
 
 /// The cursor is of another founding (cluster::FoundingMark).
 Failure foreign_cursor();

@@ -169,6 +169,8 @@ Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaS
     token = token_of_key(view->hash_seed(), list.bucket, bucket, body.prefix);
     order.only_arc = view->arc_of(*token);
   }
+  if (auto absent = check_absences(list, *view, token, parts_.with.self))
+    co_return std::move(*absent);
   if (list.r != 1U || list.pr > 1) survey = co_await survey_replicas(list, *view, token);
   const ArcReader::Terms terms{list.quorum()};
   Run run{list, view, bucket, survey, ArcReader(parts_, terms, survey), std::move(keys)};

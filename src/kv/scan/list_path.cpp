@@ -91,6 +91,16 @@ std::optional<Failure> check_restores(const List& request, const cluster::View& 
   return being_restored(request.bucket, *lock);
 }
 
+std::optional<Failure> check_absences(const List& request, const cluster::View& view,
+                                      std::optional<ring::Token> partition, NodeId self) {
+  if (request.kept) return std::nullopt;
+  cluster::QuorumRequest read = request.quorum();
+  read.origin = view.region_of(self);
+  std::optional<ring::Arc> arc;
+  if (partition) arc = view.arc_of(*partition);
+  return check_handed_over(view, request.bucket, arc, read);
+}
+
 /// A way through all arcs, a few at a time.
 struct ListPath::Walk {
   std::string position;
@@ -179,6 +189,8 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request, ReplicaSurvey& s
     co_return has_no_sets(request.bucket);
   if (auto locked = check_restores(request, *view, filter)) co_return std::move(*locked);
   const std::optional<ring::Token> partition = partition_of(request, *view, filter);
+  if (auto absent = check_absences(request, *view, partition, parts_.with.self))
+    co_return std::move(*absent);
   // With `kept` all hints are read anyway, and one replica promises nothing.
   if (!request.kept && (request.r != 1U || request.pr > 1))
     survey = co_await survey_replicas(request, *view, partition);

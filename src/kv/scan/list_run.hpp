@@ -28,6 +28,10 @@ inline std::uint32_t larger_read(std::uint32_t keys) {
 std::optional<Failure> check_restores(const List& request, const cluster::View& view,
                                       const KeyFilter& filter);
 
+/// check_handed_over() for a scan of one partition, or of all keys, that `self` coordinates.
+std::optional<Failure> check_absences(const List& request, const cluster::View& view,
+                                      std::optional<ring::Token> partition, NodeId self);
+
 /// One page in the making. In a set bucket, the filter and the items have stored keys until the
 /// page is finished.
 struct ListPath::Run {

@@ -563,7 +563,9 @@ Task<Result<Message>> ArcPull::exchange(Message request) {
     if (shared_.ending) return Error{ErrorCode::closed, "this node is shutting down"};
     if (parts_.metadata.view()->changed_at(order_.arc.arc) > order_.epoch)
       return Error{ErrorCode::stale_epoch, "the arc has changed since the transfer began"};
-    return {};
+    Status usable = order_.check_source ? order_.check_source() : Status();
+    source_failed_ = source_failed_ || !usable;
+    return usable;
   };
   if (const Status still = wanted(); !still) co_return still.error();
   const Duration time = std::min<Duration>(order_.deadline - parts_.clock.now(), response_timeout);

@@ -4,6 +4,7 @@
 #include "base/feature.hpp"
 #include "cluster/planning/move_order.hpp"
 #include "cluster/state/arc_lists.hpp"
+#include "cluster/swim/health.hpp"
 #include "engine/range_purge.hpp"
 #include "engine/reserve.hpp"
 #include "kv/storage/tables.hpp"
@@ -48,6 +49,14 @@ Epoch epoch_of(const cluster::Liveness& liveness, NodeId node) {
   const std::shared_ptr<const cluster::LivenessView> view = liveness.view();
   const cluster::MemberLiveness* const seen = view->find(node);
   return seen != nullptr ? seen->epoch : 0;
+}
+
+/// Other sick nodes are asked once, because they respond or fail promptly.
+Status check_disk_responds(const cluster::Liveness& liveness, NodeId node) {
+  const std::shared_ptr<const cluster::LivenessView> view = liveness.view();
+  const cluster::MemberLiveness* const seen = view->find(node);
+  if (seen == nullptr || (seen->health & cluster::swim::health_disk_hangs) == 0) return {};
+  return Error{ErrorCode::io, "its disk hangs"};
 }
 
 }  // namespace
@@ -139,7 +148,8 @@ bool Mover::is_my_turn(const std::vector<NodeId>& waited_for, const cluster::Arc
     const cluster::MemberLiveness* const seen = liveness->find(node);
     return node < parts_.self && !receivers.contains(node) &&
            view->same_region(node, parts_.self) &&
-           (seen == nullptr || seen->state == cluster::swim::State::alive);
+           (seen == nullptr ||
+            cluster::node_health(seen->state, seen->health) == cluster::NodeHealth::healthy);
   };
   if (std::ranges::none_of(waited_for, goes_first)) return true;
   const Instant now = parts_.control.clock().now();
@@ -224,7 +234,8 @@ Task<Status> Mover::fetch_all(ring::Arc arc, Epoch session, Told& told) {
       const Status copied = co_await pull(id, nearby->node, session, source_failed);
       if (!copied && !source_failed) co_return copied;
     }
-    OldOwners::Arc from{family, std::move(owners), parts_.self};
+    OldOwners::Arc from{family, std::move(owners), parts_.self,
+                        excused_owners(*state, lists.lists(arc, family), arc)};
     const Status fetched = co_await fetch_one(id, session, std::move(from), told[family]);
     if (!fetched) co_return fetched.error();
     progress.at(family)->fraction = 1;
@@ -270,6 +281,13 @@ Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
 Task<Status> Mover::pull(ArcId arc, NodeId source, Epoch session, bool& source_failed) {
   PullOrder order{arc, source, session};
   order.with_archive = true;
+  order.check_source = [&liveness = parts_.liveness, source] {
+    return check_disk_responds(liveness, source);
+  };
+  if (is_sick(*parts_.liveness.view(), source) && !parts_.control.peers().reachable(source)) {
+    source_failed = true;
+    co_return Error{ErrorCode::unreachable, "it cannot be reached"};
+  }
   order.progress = under_way_[arc.arc].families.at(arc.n);
   const auto lags = [&] { return epoch_of(parts_.liveness, source) < session; };
   while (true) {
@@ -285,6 +303,7 @@ Task<Status> Mover::pull(ArcId arc, NodeId source, Epoch session, bool& source_f
 // Its disk may be damaged, which time does not mend. Or the road to it is bad, or it is very busy.
 bool Mover::may_tell_later(NodeId source, const Error& why) {
   if (why.code != ErrorCode::timeout) return false;
+  if (is_sick(*parts_.liveness.view(), source)) return false;
   const Instant now = parts_.control.clock().now();
   return now - silent_.try_emplace(source, now).first->second < silence_max;
 }

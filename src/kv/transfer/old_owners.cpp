@@ -12,7 +12,7 @@ OldOwners::OldOwners(const cluster::State& state, const cluster::LivenessView& l
                      const Arc& arc, const std::set<NodeId>& told)
     : state_(state),
       own_(region_of(state, arc.self)),
-      quorums_(cluster::source_quorums(state, arc.family, arc.owners)) {
+      quorums_(cluster::source_quorums(state, arc.family, arc.owners, arc.excused)) {
   for (const cluster::MemberLiveness& member : liveness.members)
     if (member.state == cluster::swim::State::dead) dead_.insert(member.id);
   unreachable_ = unreachable_regions(state, [this](NodeId node) { return dead_.contains(node); });

@@ -24,7 +24,8 @@ class OldOwners {
   struct Arc {
     unsigned family = 0;
     std::vector<NodeId> owners;
-    NodeId self{};  ///< Who fetches. If it is an owner it has what it had.
+    NodeId self{};               ///< Who fetches. If it is an owner it has what it had.
+    std::set<NodeId> excused{};  ///< See cluster::excused_owners().
   };
   /// `told`: who told all in an earlier attempt.
   OldOwners(const cluster::State& state, const cluster::LivenessView& liveness, const Arc& arc,

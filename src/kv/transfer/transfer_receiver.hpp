@@ -15,6 +15,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -47,6 +48,8 @@ struct PullOrder {
   Duration retry_time = std::chrono::minutes(1);
   std::shared_ptr<PullProgress> progress = {};  ///< May be null.
   bool with_archive = false;  ///< Also the source's archived idempotency records (R25).
+  /// Polled on the home loop; an error ends the pull as a failure of the source. May be empty.
+  std::function<Status()> check_source = {};
 };
 
 /// What a pull reached. All of it is durable.

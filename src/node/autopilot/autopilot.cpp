@@ -27,15 +27,7 @@ constexpr Duration space_max_age = std::chrono::seconds(5);
 /// The timeout of a proof doubles whenever it was used up.
 constexpr Duration proof_timeout_min = std::chrono::seconds(10);
 constexpr Duration proof_timeout_max = std::chrono::seconds(160);
-constexpr std::size_t cached_plans_max = 8;
-
-/// Becoming slow or fast does not restart the age.
-Instant state_since(const cluster::Sightings::Past& past) {
-  Instant since = past.back().at;
-  for (auto at = past.rbegin(); at != past.rend() && at->state == past.back().state; ++at)
-    since = at->at;
-  return since;
-}
+constexpr std::size_t cached_plans_max = 32;
 
 std::set<NodeId> holders_of_arcs(const cluster::State& state, const cluster::ArcBitmap& arcs) {
   const cluster::View view = cluster::placement_view(state);
@@ -57,9 +49,8 @@ Autopilot::Autopilot(Parts parts)
     : Worker("autopilot", parts.world.control()),
       parts_(std::move(parts)),
       loop_(parts_.world.control()),
-      started_(loop_.clock().now()),
-      marks_({loop_, parts_.control.metadata(), *parts_.storage.meta, parts_.control.self(),
-              [this](const std::string& what) { log_action(what); }}),
+      marks_({loop_, parts_.control.metadata(), parts_.control.liveness(), *parts_.storage.meta,
+              parts_.control.self(), [this](const std::string& what) { log_action(what); }}),
       peer_({loop_, parts_.control.metadata(), parts_.storage, parts_.config, parts_.rebuilding,
              marks_, parts_.control.self(),
              [this] { return leading_since_ ? std::optional(own_report()) : std::nullopt; }}),
@@ -122,13 +113,12 @@ void Autopilot::stand_by() {
 cluster::AutopilotFacts Autopilot::gather_facts(const cluster::State& state) {
   const Instant now = loop_.clock().now();
   cluster::AutopilotFacts facts;
-  for (const auto& [node, past] : parts_.control.sightings().members()) {
-    const bool alive = past.back().state == cluster::swim::State::alive;
-    if (past.back().state != cluster::swim::State::suspect &&
-        alive == loop_.peers().reachable(node))
-      facts.liveness[node] = {alive, now - state_since(past)};
+  for (const auto& [node, known] : state.members) {
+    const cluster::HealthAge seen = parts_.control.sightings().health(node, now);
+    const bool reachable = node == parts_.control.self() || loop_.peers().reachable(node);
+    if (seen.health != (reachable ? cluster::NodeHealth::dead : cluster::NodeHealth::healthy))
+      facts.health[node] = seen;
   }
-  facts.liveness[parts_.control.self()] = {true, now - started_};
   const raft::Configuration group = parts_.control.metadata().group().status().configuration;
   facts.voters.insert(group.voters.begin(), group.voters.end());
   facts.voters.insert(group.outgoing.begin(), group.outgoing.end());
@@ -159,7 +149,7 @@ Task<void> Autopilot::measure_space() {
 Task<std::set<NodeId>> Autopilot::find_damaged() {
   const StatePtr state = parts_.control.metadata().state();
   const auto is_down = [this](const auto& entry) {
-    return entry.first != parts_.control.self() && !loop_.peers().reachable(entry.first);
+    return parts_.control.sightings().health(entry.first, loop_.clock().now()).is_down();
   };
   cluster::SpaceFacts space;
   if (leading_since_ && state->change && std::ranges::any_of(state->members, is_down))

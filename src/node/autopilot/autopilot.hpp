@@ -64,7 +64,6 @@ class Autopilot final : public Worker {
 
   Parts parts_;
   Loop& loop_;
-  const Instant started_;
   MarkKeeper marks_;
   AutopilotPeer peer_;
   Published<cluster::AutopilotReport> report_;

@@ -1,5 +1,6 @@
 #include "node/autopilot/mark_keeper.hpp"
 
+#include "cluster/swim/health.hpp"
 #include "kv/flow/committed.hpp"
 #include "node/storage.hpp"
 #include "runtime/coroutine.hpp"
@@ -17,7 +18,7 @@ constexpr std::string_view rebuilt_key = "rebuilt";
 constexpr Duration mark_poll_interval = std::chrono::milliseconds(100);
 constexpr Duration mark_idle_interval = std::chrono::seconds(1);
 constexpr Duration mark_timeout = std::chrono::seconds(3);
-/// A member that failed during the rebuild is unreachable by then.
+/// A member that failed during the rebuild is unreachable or sick by then.
 constexpr Duration loss_watch_time = std::chrono::seconds(30);
 
 }  // namespace
@@ -48,7 +49,7 @@ Task<Status> MarkKeeper::report_loss() {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const auto is_down = [&](const cluster::Node& node) {
     return node.id != parts_.self && view->may_hold(node) &&
-           !parts_.loop.peers().reachable(node.id);
+           (!parts_.loop.peers().reachable(node.id) || is_sick(*parts_.liveness.view(), node.id));
   };
   needs_mark_ = needs_mark_ || std::ranges::any_of(view->nodes(), is_down);
   const std::optional<Instant> handled = lost_at_;

@@ -1,6 +1,7 @@
 // Sets the autopilot's single-copy mark when this node's writes or its loss of data need it (P5).
 #pragma once
 
+#include "cluster/liveness.hpp"
 #include "cluster/replicated_metadata.hpp"
 #include "engine/db.hpp"
 #include "runtime/worker.hpp"
@@ -18,6 +19,7 @@ class MarkKeeper final : public Worker {
   struct Parts {
     Loop& loop;
     cluster::ReplicatedMetadata& metadata;
+    const cluster::Liveness& liveness;
     engine::Db& meta;  ///< Remembers a loss until it is reported.
     NodeId self;
     std::function<void(const std::string&)> marked;  ///< Receives the reason.

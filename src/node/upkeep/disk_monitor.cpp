@@ -7,6 +7,7 @@
 #include "runtime/on_lane.hpp"
 
 #include <chrono>
+#include <string>
 #include <utility>
 
 namespace ouro::node {
@@ -16,6 +17,11 @@ constexpr Duration disk_monitor_tick = std::chrono::seconds(1);
 /// Memtables that are full for a moment are load, not trouble.
 constexpr unsigned impaired_looks_min = 5;
 constexpr unsigned pressure_of_stall = 1000;
+/// Relays are also in use for a few seconds after a restart or a partition.
+constexpr unsigned cut_off_looks_min = 10;
+constexpr Duration sync_probe_interval = std::chrono::seconds(5);
+constexpr std::chrono::milliseconds slow_sync_time{200};
+constexpr unsigned slow_syncs_min = 3;
 
 // At shutdown a suspension also becomes a failure, but with the code of its cause.
 bool has_disk_error(const engine::Health& health) {
@@ -42,7 +48,12 @@ DiskMonitor::DiskMonitor(Parts parts)
       marker_(run_marker_path(parts_.directory)),
       recorded_(parts_.storage.disk->exists(marker_)),
       policy_(parts_.loop.clock().now(), recorded_),
-      recorder_("run_marker", parts_.loop, [this] { return record_run(); }) {}
+      recorder_("run_marker", parts_.loop, [this] { return record_run(); }) {
+  if (!recorded_) return;
+  // Only the count is lost if the marker cannot be read.
+  const Result<std::string> marker = parts_.storage.disk->read_file(marker_);
+  crashes_ = CrashCount::after_crash(marker ? *marker : std::string());
+}
 
 void DiskMonitor::start() {
   Worker::start();
@@ -69,16 +80,43 @@ Task<WorkerStep> DiskMonitor::step() {
   co_return WorkerStep::idle(disk_monitor_tick);
 }
 
+// Rewriting the marker also probes the disk of an idle node. The metadata's lane carries no load
+// of clients, and check_stalls() notices if it hangs.
 Task<WorkerStep> DiskMonitor::record_run() {
-  if (recorded_) co_return WorkerStep::finished();
-  auto work = [&disk = *parts_.storage.disk, path = marker_]() -> Status {
-    if (const auto file = disk.create(path); !file) return file.error();
-    return disk.sync_directory(directory_of(path));
+  auto work = [&disk = *parts_.storage.disk, path = marker_, is_new = !recorded_,
+               bytes = crashes_.marker()]() -> Status {
+    const auto file = disk.create(path);
+    if (!file) return file.error();
+    // An empty marker counts no crashes, and needs no space.
+    if (is_new) return disk.sync_directory(directory_of(path));
+    if (Status written = (*file)->append(bytes); !written) return written;
+    return (*file)->sync();
   };
-  auto creating = on_lane<void>(*parts_.storage.scrub_lane, std::move(work));
-  const Status created = co_await std::move(creating);
-  recorded_ = created.has_value();
-  co_return WorkerStep::of(created, disk_monitor_tick);
+  const Instant began = parts_.loop.clock().now();
+  auto writing = on_lane<void>(*parts_.storage.meta_lane, std::move(work));
+  const Status written = co_await std::move(writing);
+  recorded_ = recorded_ || written.has_value();
+  slow_syncs_ = parts_.loop.clock().now() - began >= slow_sync_time ? slow_syncs_ + 1 : 0;
+  co_return WorkerStep::of(written, written ? sync_probe_interval : disk_monitor_tick);
+}
+
+std::vector<api::NodeFault> DiskMonitor::faults() const {
+  std::vector<api::NodeFault> found;
+  if (crashes_.recent >= CrashCount::repeated)
+    found.push_back({.code = "node_crashes",
+                     .text = "has crashed or was killed " + std::to_string(crashes_.recent) +
+                             " times in a row: look for the cause in its supervisor's log, and "
+                             "check its memory limit",
+                     .fix = "journalctl -u ouro",
+                     .advisory = true});
+  if (slow_syncs_ >= slow_syncs_min)
+    found.push_back(
+        {.code = "slow_syncs",
+         .text = "needs more than " + std::to_string(slow_sync_time.count()) +
+                 " ms to sync a write: check its disk, and the I/O limits of its volume",
+         .fix = "ouro top",
+         .advisory = true});
+  return found;
 }
 
 std::string DiskMonitor::check_failure() {
@@ -110,6 +148,21 @@ void DiskMonitor::check_stalls() {
   if (std::exchange(stalled_, stalled) != stalled) parts_.stall_changed();
 }
 
+// Only the autopilot acts on crashes: between them, the node does its part in a topology change.
+cluster::swim::Health DiskMonitor::check_sickness() {
+  const std::shared_ptr<const cluster::State> state = parts_.control.metadata().state();
+  crashes_.note_uptime(parts_.loop.clock().now() - started_,
+                       std::chrono::seconds(state->autopilot.down_after_seconds));
+  cut_off_looks_ = parts_.is_cut_off() ? cut_off_looks_ + 1 : 0;
+  cluster::swim::Health health = cluster::swim::health_good;
+  if (stalled_) health |= cluster::swim::health_disk_hangs;
+  if (!remedy_.empty()) health |= cluster::swim::health_disk_failed;
+  if (state->autopilot.enabled && crashes_.quick >= CrashCount::repeated)
+    health |= cluster::swim::health_crashing;
+  if (cut_off_looks_ >= cut_off_looks_min) health |= cluster::swim::health_cut_off;
+  return health;
+}
+
 // The others ask this node last then, and do not count on it when they decide to exit.
 void DiskMonitor::report_health() {
   const bool impaired = parts_.is_incomplete() ||
@@ -117,7 +170,7 @@ void DiskMonitor::report_health() {
                         parts_.storage.meta->pressure().permille >= pressure_of_stall;
   impaired_looks_ = impaired ? impaired_looks_ + 1 : 0;
   const bool reported = stalled_ || !remedy_.empty() || impaired_looks_ >= impaired_looks_min;
-  cluster::swim::Health health = cluster::swim::health_good;
+  cluster::swim::Health health = check_sickness();
   if (reported) health |= cluster::swim::health_disk_stall;
   if (reported && !parts_.is_serving()) health |= cluster::swim::health_not_serving;
   // Older releases take any bit for a degraded node, so this one needs no feature level.

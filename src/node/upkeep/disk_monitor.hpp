@@ -1,11 +1,14 @@
-// Tells the other members when this node's storage is impaired, and ends the node after a disk
+// Tells the other members when this node is impaired or sick, and ends the node after a disk
 // error if RestartPolicy says so.
 #pragma once
 
+#include "api/http/node_fault.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "cluster/swim/types.hpp"
 #include "engine/maintenance.hpp"
 #include "node/storage.hpp"
+#include "node/upkeep/crash_count.hpp"
 #include "node/upkeep/restart_policy.hpp"
 #include "node/upkeep/stall_detector.hpp"
 #include "runtime/worker.hpp"
@@ -14,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace ouro::node {
 
@@ -35,6 +39,7 @@ class DiskMonitor final : public Worker {
     std::function<bool()> is_serving;     ///< False until it has all its arcs after the start.
     std::function<void(Error)> exit;      ///< Called at most once, with code io.
     std::function<void()> stall_changed;  ///< Called when stalled() changes.
+    std::function<bool()> is_cut_off;     ///< Whether most peers cannot connect to this node.
   };
   explicit DiskMonitor(Parts parts);
 
@@ -47,12 +52,15 @@ class DiskMonitor final : public Worker {
   std::string check_failure();
   /// Whether the writes of a database hang.
   bool stalled() const { return stalled_; }
+  /// Advice on repeated crashes and on slow syncs.
+  std::vector<api::NodeFault> faults() const;
 
  private:
   Task<WorkerStep> step() override;
   Task<WorkerStep> record_run();
   void check_stalls();
   void report_health();
+  cluster::swim::Health check_sickness();
   Survivors survivors() const;
 
   Parts parts_;
@@ -60,6 +68,10 @@ class DiskMonitor final : public Worker {
   bool recorded_;  // the marker exists
   RestartPolicy policy_;
   unsigned impaired_looks_ = 0;  // in a row
+  unsigned cut_off_looks_ = 0;   // in a row
+  unsigned slow_syncs_ = 0;      // in a row
+  const Instant started_ = parts_.loop.clock().now();
+  CrashCount crashes_;
   std::string remedy_;
   std::map<std::string, StallDetector> stalls_;  // by database
   bool stalled_ = false, retired_ = false;

@@ -1,7 +1,7 @@
-// The empty file that tells a run whether the previous one shut down with intact storage.
+// The file that tells a run whether the previous one shut down with intact storage.
 //
 // It is created at the start and removed by such a shutdown, so a disk that has failed need not
-// record anything.
+// record anything. It holds a CrashCount.
 #pragma once
 
 #include <string>

@@ -73,11 +73,13 @@ StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const N
   report_.publish(std::make_shared<const api::StorageReport>(std::move(first)));
 }
 
-void StorageSupervisor::monitor(Control& control, NodeId self, std::function<void(Error)> exit) {
+void StorageSupervisor::monitor(Control& control, NodeId self, std::function<void(Error)> exit,
+                                std::function<bool()> is_cut_off) {
   const auto is_incomplete = [this] { return !serving_ || (repair_ && repair_->rebuilding() > 0); };
   monitor_.emplace(DiskMonitor::Parts{loop_, storage_, control, self, directory_, is_incomplete,
                                       [this] { return serving_ && !is_refilling(); },
-                                      std::move(exit), [this] { publish(); }});
+                                      std::move(exit), [this] { publish(); },
+                                      std::move(is_cut_off)});
   monitor_->start();
 }
 

@@ -18,6 +18,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ouro::node {
 
@@ -28,7 +29,10 @@ class StorageSupervisor final : public Worker {
   StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config);
 
   /// Starts a DiskMonitor. Call once `control` has begun.
-  void monitor(Control& control, NodeId self, std::function<void(Error)> exit);
+  void monitor(Control& control, NodeId self, std::function<void(Error)> exit,
+               std::function<bool()> is_cut_off);
+  /// See DiskMonitor::faults(). Call after monitor().
+  std::vector<api::NodeFault> faults() const { return monitor_->faults(); }
   /// See kv::RangeRebuild::load().
   Task<Status> load(kv::RepairedNode node, kv::RebuildGate& gate, kv::IndexBuilder& indexes,
                     std::uint64_t instance);

@@ -209,6 +209,7 @@ api_units = {
     'monitoring/overview/node_advice.cpp',
     'monitoring/overview/redundancy_advice.cpp',
     'monitoring/overview/outage_advice.cpp',
+    'monitoring/overview/autopilot_advice.cpp',
     'monitoring/overview/overview_json.cpp',
     'monitoring/overview/region_overview.cpp',
     'monitoring/overview/shard_overview.cpp',

@@ -76,6 +76,7 @@ class Rules {
     versions();
     topology();
     arbiter();
+    found_.insert(found_.end(), now_.autopilot.begin(), now_.autopilot.end());
     for (const cluster::Exposure& exposure : now_.exposures)
       found_.push_back(redundancy_advice(exposure));
     std::ranges::stable_sort(found_, std::ranges::greater{}, &Advice::severity);
@@ -316,7 +317,7 @@ class Rules {
         continue;
       } else if (node.silent_for && *node.silent_for >= silent_long) {
         say(Severity::warning, "node_silent",
-            fmt::format("{} has been down for {}: restart it, or replace it with another node. If "
+            fmt::format("{} has been down for {}: start it, or replace it if its data is gone. If "
                         "it runs, {}/readyz says why it does not serve",
                         node.name, words(*node.silent_for), node.url),
             shell_command(with_operands({"ouro", "cluster", "replace"}, {node.name},
@@ -329,7 +330,8 @@ class Rules {
     }
     if (down.empty()) return;
     say(Severity::warning, "node_down",
-        fmt::format("{} has been unreachable for {}: other nodes store its writes as hints. If it "
+        fmt::format("{} has been unreachable for {}: start it. Other nodes store its writes as "
+                    "hints. If it "
                     "runs, its /readyz says why it does not serve",
                     each_of(down), words(shortest)),
         shell_command({"ouro", "api", "GET", "/readyz", "--node", first_url}));

@@ -131,6 +131,7 @@ struct Situation {
   bool joins_only = false;  ///< The autopilot commits all that is staged.
   std::size_t arcs_with_holder_down = 0;
   bool too_many_fallback_nodes = false;  ///< See cluster::would_gain_from_fewer_fallbacks().
+  std::vector<Advice> autopilot{};       ///< See autopilot_advice().
 };
 
 /// The most urgent first.

@@ -4,6 +4,7 @@
 #include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/overview/advice.hpp"
+#include "api/monitoring/overview/autopilot_advice.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
 #include "api/monitoring/overview/region_overview.hpp"
 #include "api/monitoring/overview/restore_list.hpp"
@@ -118,6 +119,7 @@ class Overview {
     now_.refusals = parts_.refusals;
     now_.joins_only = state.autopilot.enabled && !cluster::staging_objection(state);
     now_.exposures = cluster::exposures(state);
+    now_.autopilot = autopilot_advice(state);
     look_at_holders();
 
     const std::vector<Advice> advice = advise(now_);

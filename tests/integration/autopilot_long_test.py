@@ -9,8 +9,8 @@ class TwelveNodes(autopilot_fixture.AutopilotTest):
     def test_every_action_and_refusal(self):
         self.found(3, arcs=64)
         for step in (self.grow, self.claim_a_running_name, self.lose_a_zone, self.lose_two_replicas, self.lose_a_node,
-                     self.lose_a_volume, self.lose_two_holders, self.unmount_a_volume, self.lose_a_joiner,
-                     self.remove_and_admit, self.shrink, self.lose_a_needed_node):
+                     self.hang_a_disk, self.lose_a_volume, self.lose_two_holders, self.unmount_a_volume,
+                     self.lose_a_joiner, self.remove_and_admit, self.shrink, self.lose_a_needed_node):
             print(step.__name__, flush=True)
             step()
             self.timers()
@@ -58,8 +58,22 @@ class TwelveNodes(autopilot_fixture.AutopilotTest):
         located = (self.first.ask("GET", f"/v1/ring/locate/plain/{key}").json() for key in range(100))
         names = next(place["preference_list"] for place in located if "n1" not in place["preference_list"])
         numbers = [int(name[1:]) for name in names[:2]]
-        self.outage(numbers, "sole_copy")
+        self.kill(*numbers)
+        self.timers(down_after=3)
+        self.acts("out")
+        self.refuses("sole_copy")
+        self.timers()
         self.start(*numbers)
+        self.acts("restore")
+
+    def hang_a_disk(self):
+        self.timers(down_after=3)
+        (self.root / "hanging-10").touch()
+        self.acts("out")
+        self.until(lambda: self.first.ask("GET", "/v1/cluster").json()["change"] is None)
+        self.assertIn("[cluster_shrunk]", self.doctor())
+        (self.root / "hanging-10").unlink()
+        self.acts("restore")
 
     def lose_a_node(self):
         self.timers(down_after=3, stable_for=3600)

@@ -10,7 +10,10 @@
 #include "tests/support/seeds.hpp"
 
 #include <algorithm>
+#include <array>
+#include <map>
 #include <optional>
+#include <set>
 #include <stdexcept>
 
 namespace ouro::node::autopilot_sim_test {
@@ -24,14 +27,28 @@ constexpr Duration round_time = 14s;
 
 enum class DataLoss : std::uint8_t { none, corruption, wipe, late_mount };
 
+enum class NodeFault : std::uint8_t {
+  death,
+  hung_disk,
+  crash_loop,
+  relayed,
+  blocked_port,
+  slow_disk
+};
+constexpr std::array node_fault_names{"death",   "hung_disk",    "crash_loop",
+                                      "relayed", "blocked_port", "slow_disk"};
+/// Enough to detect a disk that hangs, and to act on it.
+constexpr int pair_seconds = 50;
+
 DataLoss data_loss_of(std::uint64_t seed) {
   if (seed % 7 == 3) return DataLoss::corruption;
   return seed % 7 == 6 ? DataLoss::wipe : DataLoss::none;
 }
 
-SimClusterOptions shape_of(std::uint64_t seed, Random& random) {
+SimClusterOptions shape_of(std::uint64_t seed, Random& random, unsigned nodes_min) {
   SimClusterOptions options;
-  options.nodes = static_cast<unsigned>(random.one_in(20) ? 9 : 3 + random.below(3));
+  options.nodes =
+      std::max(nodes_min, static_cast<unsigned>(random.one_in(20) ? 9 : 3 + random.below(3)));
   if (seed % 10 == 0) {
     options.regions = {"eu", "eu", "eu", "eu", "us", "us", "us"};
     options.nodes = 7;
@@ -46,11 +63,12 @@ SimClusterOptions shape_of(std::uint64_t seed, Random& random) {
 
 class Run {
  public:
-  Run(std::uint64_t seed, DataLoss loss)
+  Run(std::uint64_t seed, DataLoss loss, unsigned nodes_min = 3)
       : loss_(loss),
         random_(seed),
         fault_random_(~seed),
-        stage_(seed, shape_of(seed, random_), static_cast<std::uint32_t>(1 + seed / 5 % 3)) {}
+        stage_(seed, shape_of(seed, random_, nodes_min),
+               static_cast<std::uint32_t>(1 + seed / 5 % 3)) {}
 
   void play() {
     for (int round = 0; round < rounds; ++round) {
@@ -71,6 +89,34 @@ class Run {
     if (random_.one_in(4)) clear_mark();
   }
 
+  /// Two nodes get a lasting fault each, together or in turn, often beside a bucket with w=1.
+  void play_pair() {
+    const bool has_cache = random_.one_in(2);
+    if (has_cache) stage_.put("/v1/buckets/values", R"({"w":1,"sloppy":false})");
+    stage_.start_clients(1s * pair_seconds);
+    stage_.pass(2s);
+    std::vector<NodeId> sound = cluster_.nodes();
+    std::map<NodeId, NodeFault> faulty;
+    for (int i = 0; i < 2; ++i) {
+      const NodeId at = sound[random_.below(sound.size())];
+      std::erase(sound, at);
+      faulty[at] = static_cast<NodeFault>(random_.below(node_fault_names.size()));
+      begin_fault(at, faulty[at], sound.front());
+      if (i == 0 && random_.one_in(2)) stage_.pass(1s * static_cast<int>(random_.below(6)));
+    }
+    hold_faults(faulty);
+    if (has_cache) stage_.read_from_all(sound.front());
+    cluster_.network().heal();
+    for (const auto& [at, fault] : faulty) cluster_.machine(at).lane_timing() = {};
+    bring_back();
+    if (has_cache) stage_.read_from_all(sound.front());
+    await_healing();
+    stage_.verify();
+    if (has_cache)
+      stage_.await("all replicas can be read",
+                   [&] { return stage_.read_from_all(sound.front()) == 0; });
+  }
+
   AutopilotStage& stage() { return stage_; }
   std::vector<std::string>& story() { return story_; }
   [[nodiscard]] const CheckCounts& faults() const { return faults_.counts(); }
@@ -82,6 +128,44 @@ class Run {
     story_.push_back(simulated_time(cluster_.clock().now()) + " " + what + " for machine " +
                      std::to_string(to_integer(at)));
     faults_.count(what);
+  }
+
+  void begin_fault(NodeId at, NodeFault fault, NodeId relay) {
+    note(node_fault_names.at(static_cast<std::size_t>(fault)), at);
+    if (fault == NodeFault::hung_disk) stage_.hang_disk(at, 1s * pair_seconds);
+    if (fault == NodeFault::relayed) stage_.block_peer_port(at, 1s * pair_seconds, relay);
+    if (fault == NodeFault::blocked_port) stage_.block_peer_port(at, 1s * pair_seconds);
+    if (fault == NodeFault::slow_disk) cluster_.machine(at).lane_timing() = {20ms, 60ms};
+    if (fault != NodeFault::death) return;
+    gone_[at] = cluster_.id_of(at);
+    stage_.isolate({at});
+    stage_.write(at, 8);
+    cluster_.power_loss(at, sim::random_crash_policy(random_));
+  }
+
+  /// If there is a leader, it must take out a dead or hung node, or say why not. Founders have the
+  /// ids of their machines.
+  void hold_faults(const std::map<NodeId, NodeFault>& faulty) {
+    std::set<NodeId> handled;
+    int leaderless = 0;
+    for (int second = 0; second < pair_seconds; ++second) {
+      stage_.pass(1s);
+      const std::optional<cluster::AutopilotReport> report = stage_.report();
+      leaderless += report ? 0 : 1;
+      for (const auto& [at, fault] : faulty) {
+        if (stage_.state().autopilot.out.contains(at) || stage_.state().removed.contains(at) ||
+            (report && std::ranges::count(report->refusals, stage_.name_of(at),
+                                          &cluster::AutoRefusal::node) > 0))
+          handled.insert(at);
+        if (fault != NodeFault::crash_loop || second % 4 != 0) continue;
+        cluster_.kill(at);
+        stage_.start(at);
+      }
+    }
+    for (const auto& [at, fault] : faulty)
+      if ((fault == NodeFault::death || fault == NodeFault::hung_disk) && leaderless < 5 &&
+          !handled.contains(at))
+        throw std::runtime_error("the autopilot has ignored " + stage_.name_of(at));
   }
 
   /// In a healed cluster, the proof for all arcs must succeed.
@@ -157,8 +241,7 @@ class Run {
   }
 
   void stall_disk(NodeId at) {
-    cluster_.machine(at).lane_timing().stalled_until =
-        cluster_.scheduler().now() + 1ms * (1000 + fault_random_.below(7000));
+    stage_.hang_disk(at, 1ms * (1000 + fault_random_.below(7000)));
     note("stall", at);
   }
 
@@ -294,10 +377,10 @@ class Run {
   std::vector<std::string> story_;
 };
 
-void play_and_report(Run& run, Seeds& seeds, std::uint64_t seed) {
+void play_and_report(Run& run, Seeds& seeds, std::uint64_t seed, void (Run::*play)() = &Run::play) {
   std::vector<std::string> wrong;
   try {
-    run.play();
+    (run.*play)();
   } catch (const std::runtime_error& error) {
     wrong.emplace_back(error.what());
   }
@@ -315,6 +398,23 @@ TEST_CASE("a volume that is away for a while loses no write", "[autopilot-sim]")
     acknowledged += run.stage().acknowledged();
   }
   CHECK(acknowledged > 0);
+}
+
+TEST_CASE("pairs of sick and dead nodes lose no write, and none is ignored", "[autopilot-sim]") {
+  Seeds seeds(10, 2);
+  std::size_t acknowledged = 0;
+  CheckCounts faults;
+  for (const std::uint64_t seed : seeds) {
+    CAPTURE(seed);
+    // Two nodes of eight are not too many to take out.
+    Run run(seed, DataLoss::none, seed % 2 == 1 ? 8 : 5);
+    play_and_report(run, seeds, seed, &Run::play_pair);
+    faults += run.faults();
+    acknowledged += run.stage().acknowledged();
+  }
+  CHECK(acknowledged > 0);
+  if (!seeds.suffice_for("autopilot: every fault of a node occurs", 40)) return;
+  for (const char* const fault : node_fault_names) CHECK(faults.missing({fault}).empty());
 }
 
 TEST_CASE("the autopilot loses no acknowledged write, and the cluster heals", "[autopilot-sim]") {

@@ -33,12 +33,6 @@ AutopilotStage::AutopilotStage(std::uint64_t seed, SimClusterOptions options,
                                std::uint32_t down_after_seconds)
     : random_(seed), cluster_(seed, complete(std::move(options))) {
   await("the founders serve", [this] { return cluster_.serving() == cluster_.nodes(); });
-  const auto put = [this](const std::string& path, const std::string& body) {
-    const consistency::RestResponse response = insist({"PUT", path, body});
-    if (response.status / 100 != 2) throw std::runtime_error(path + ": " + response.body);
-    pass(300ms);
-    await_members(cluster_.nodes().size());
-  };
   if (cluster_.has_regions()) put("/v1/buckets", R"({"defaults":{"regions":"eu:3,us:3"}})");
   put("/v1/buckets/counters", R"({"type":"counter"})");
   put("/v1/buckets/strong",
@@ -46,6 +40,13 @@ AutopilotStage::AutopilotStage(std::uint64_t seed, SimClusterOptions options,
           std::string(cluster_.has_regions() ? R"(,"regions":"eu:2,us:1"})" : "}"));
   put("/v1/cluster/autopilot", R"({"stable_for_seconds":1,"down_after_seconds":)" +
                                    std::to_string(down_after_seconds) + "}");
+}
+
+void AutopilotStage::put(const std::string& path, const std::string& body) {
+  const consistency::RestResponse response = insist({"PUT", path, body});
+  if (response.status / 100 != 2) throw std::runtime_error(path + ": " + response.body);
+  pass(300ms);
+  await_members(cluster_.nodes().size());
 }
 
 SimClusterOptions AutopilotStage::complete(SimClusterOptions options) {
@@ -89,6 +90,15 @@ void AutopilotStage::isolate(const std::set<NodeId>& machines) {
   for (const NodeId machine : cluster_.nodes())
     if (!machines.contains(machine)) others.insert(machine);
   cluster_.network().partition(machines, others);
+}
+
+void AutopilotStage::hang_disk(NodeId machine, Duration time) {
+  cluster_.machine(machine).lane_timing().stalled_until = cluster_.scheduler().now() + time;
+}
+
+void AutopilotStage::block_peer_port(NodeId machine, Duration time, NodeId relay) {
+  for (const NodeId other : cluster_.nodes())
+    if (other != machine && other != relay) cluster_.network().filter(other, machine, time);
 }
 
 const cluster::State& AutopilotStage::state() {
@@ -306,6 +316,21 @@ std::size_t AutopilotStage::write(NodeId machine, std::size_t count, const std::
                write_key(to_integer(machine) - 1, "values", terms, false));
   pass(1200ms);
   return keys_.size() - before;
+}
+
+std::size_t AutopilotStage::read_from_all(NodeId machine) {
+  std::size_t failed = 0;
+  for (const auto& [path, exists] : std::map(keys_)) {
+    if (!exists || !path.starts_with("/v1/kv/values/")) continue;
+    const consistency::RestRequest get("GET", path + "?r=3&pr=3&scope=each&timeout=300");
+    const auto response = sim::run(cluster_.scheduler(), sim::outside,
+                                   transport_.send(to_integer(machine) - 1, get), 1min);
+    if (!response || response->status == 0 || response->status >= 500)
+      ++failed;
+    else if (response->body != path)
+      throw std::runtime_error("a read of all replicas missed " + path + ": " + response->body);
+  }
+  return failed;
 }
 
 void AutopilotStage::verify() {

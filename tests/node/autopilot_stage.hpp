@@ -30,6 +30,8 @@ class AutopilotStage final : public sim::Victims {
   bool refuses(cluster::RefusalReason reason);
   std::uint64_t count(cluster::AutoAction action);
   Result<cluster::Applied> command(cluster::CommandBody body);
+  /// Changes a setting while all nodes run, and waits until it is in force.
+  void put(const std::string& path, const std::string& body);
 
   sim::Machine& machine(NodeId at) override { return cluster_.machine(at); }
   void kill(NodeId at) override { cluster_.kill(at); }
@@ -61,6 +63,10 @@ class AutopilotStage final : public sim::Victims {
   void toggle_volume(NodeId machine);
   /// Cuts the machines off from all others, until the network heals.
   void isolate(const std::set<NodeId>& machines);
+  /// No job of the machine's lanes begins for `time`.
+  void hang_disk(NodeId machine, Duration time);
+  /// For `time`, no other machine can connect to it, except `relay`.
+  void block_peer_port(NodeId machine, Duration time, NodeId relay = {});
 
   /// Writes and deletes values, counters and strong keys through all nodes, in the background.
   /// Half of the eventual writes have the query parameters `terms`.
@@ -69,6 +75,9 @@ class AutopilotStage final : public sim::Victims {
   std::size_t write(NodeId machine, std::size_t count, const std::string& terms = {});
   /// Waits until the replicas agree, and then checks everything that was acknowledged.
   void verify();
+  /// Reads the acknowledged values once from all their replicas, which must find them unless the
+  /// bucket is sloppy. Returns how many reads failed.
+  std::size_t read_from_all(NodeId machine);
   [[nodiscard]] std::size_t acknowledged() const { return keys_.size(); }
   /// The audit list and the present refusals.
   std::vector<std::string> history();

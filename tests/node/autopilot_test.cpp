@@ -1,5 +1,6 @@
 // The autopilot in simulated clusters, one situation at a time.
 #include "node/autopilot/rejoin.hpp"
+#include "node/upkeep/crash_count.hpp"
 #include "tests/node/autopilot_stage.hpp"
 #include "tests/support/catch.hpp"
 
@@ -221,6 +222,106 @@ TEST_CASE("buckets with r=1 and n=1 are served under the autopilot", "[autopilot
   REQUIRE(stage.command(set).has_value());
   CHECK(stage.write(m1, 10) == 10);
   CHECK(stage.state().autopilot.mark == SingleCopyMark::set);
+}
+
+bool advises(AutopilotStage& stage, const std::string& text) {
+  return DiskProbe{stage.cluster(), m1}.says("/v1/overview", text);
+}
+
+TEST_CASE("a sick node is taken out, and returns as the same member", "[autopilot][health]") {
+  AutopilotStage stage(11, {.nodes = 4}, 3);
+  NodeId sick = m4;
+  SECTION("its disk hangs") { stage.hang_disk(sick, 70s); }
+  SECTION("the leader's disk hangs") {
+    sick = stage.cluster().group(m1).leader;
+    stage.hang_disk(sick, 70s);
+  }
+  SECTION("most peers need a relay") { stage.block_peer_port(sick, 70s, m1); }
+  SECTION("no peer can connect") { stage.block_peer_port(sick, 70s); }
+  stage.start_clients(10s);
+  REQUIRE(stage.wait(65s, [&] { return is_out(stage.state(), sick); }));
+  stage.await_members(4);
+  CHECK(stage.count(AutoAction::remove) == 0);
+  stage.verify();
+}
+
+TEST_CASE("a node that keeps crashing is taken out and reported", "[autopilot][health]") {
+  AutopilotStage stage(12, {.nodes = 4}, 20);
+  const auto crash = [&stage] {
+    stage.cluster().kill(m4);
+    stage.start(m4);
+    stage.pass(4s);
+  };
+  for (int i = 0; i < 3; ++i) crash();
+  stage.pass(40s);
+  CHECK(advises(stage, "n4 has crashed or was killed 3 times"));
+  CHECK(stage.count(AutoAction::out) == 0);
+  stage.start_clients(30s);
+  for (int i = 0; i < 30 && !is_out(stage.state(), m4); ++i) crash();
+  REQUIRE(is_out(stage.state(), m4));
+  stage.await_members(4);
+  CHECK(stage.count(AutoAction::remove) == 0);
+  stage.verify();
+}
+
+TEST_CASE("crashes are counted until a run lasts", "[autopilot][health]") {
+  CrashCount count = CrashCount::after_crash(CrashCount::after_crash("").marker());
+  count.note_uptime(9min, 30min);
+  CHECK(count.quick == 2);
+  count.note_uptime(10min, 30min);
+  CHECK((count.quick == 0 && count.recent == 2));
+  CHECK(CrashCount::after_crash(count.marker().substr(0, 6)).recent == 1);
+  count.note_uptime(24h, 30min);
+  CHECK(count.recent == 0);
+}
+
+TEST_CASE("a storage outage on several nodes takes out none", "[autopilot][health]") {
+  AutopilotStage stage(13, {.nodes = 5}, 10);
+  for (const NodeId machine : {m4, m5}) stage.hang_disk(machine, 50s);
+  await_refusal(stage, RefusalReason::too_many_down);
+  CHECK(stage.count(AutoAction::out) == 0);
+}
+
+TEST_CASE("a bucket with w=1 is rebuilt, and no read of all replicas misses a write",
+          "[autopilot][health]") {
+  AutopilotStage stage(14, {.nodes = 4}, 2);
+  stage.put("/v1/buckets/values", R"({"w":1,"sloppy":false})");
+  CHECK(advises(stage, "bucket_blocks_removal"));
+  REQUIRE(stage.write(m1, 1) == 1);
+  await_mark(stage, SingleCopyMark::set);
+  CHECK(advises(stage, "autopilot_marked"));
+  stage.isolate({m4});
+  REQUIRE(stage.write(m4, 40) > 0);
+  stage.cluster().kill(m4);
+  await_refusal(stage, RefusalReason::marked);
+  CHECK(stage.read_from_all(m1) > 0);
+  const DiskProbe probe{stage.cluster(), m1};
+  CHECK(probe.says("/v1/kv/values?r=3", "has moved without n4"));
+  stage.cluster().network().heal();
+  stage.start(m4);
+  stage.await("all replicas can be read", [&] { return stage.read_from_all(m1) == 0; });
+  stage.await_members(4);
+  stage.verify();
+}
+
+TEST_CASE("advice on later failures leaves the cluster healthy", "[autopilot][health]") {
+  AutopilotStage stage(15, {.nodes = 4}, 2);
+  std::string text;
+  SECTION("slow syncs") {
+    stage.machine(m4).lane_timing() = {250ms, 250ms};
+    text = "slow_syncs";
+  }
+  SECTION("a death") {
+    stage.cluster().kill(m4);
+    stage.await_members(3);
+    text = "from 4 nodes with data to 3";
+  }
+  SECTION("a bucket") {
+    CHECK_FALSE(advises(stage, "bucket_blocks"));
+    stage.put("/v1/buckets/mirror", R"({"r":1,"w":3})");
+    text = "because of bucket mirror";
+  }
+  CHECK(stage.wait(1min, [&] { return advises(stage, text) && advises(stage, R"("healthy")"); }));
 }
 
 TEST_CASE("setting the databases aside survives a crash at any point", "[autopilot]") {

@@ -158,7 +158,8 @@ def flipped_bit(cluster, event, machine):
         cluster.insist("scrub", "start", machine.name, "--kind", "disk")
         cluster.wait("the corrupt file is replaced", lambda: [f"{corrupt} is in use"] * corrupt.exists())
         cluster.wait("the replicas are rebuilt", lambda: [
-            each["what"] for each in cluster.doctor() if each["code"] in ("storage_rebuilding", "shard_forgot")])
+            each["what"] for each in cluster.doctor()
+            if each["code"] in ("storage_rebuilding", "shard_forgot", "shard_incomplete", "shard_value_corrupt")])
     return acknowledge
 
 

@@ -11,7 +11,7 @@ DISABLED = {
 UNWRITTEN = (
     "bursts of the largest batches and table reads keep the memory bound: only burst_test.py sends them",
     "a light tenant does not slow a heavy one: only bench/tenants.py measures it",
-    "a flipped bit on two replicas of a shard, or beside a death: a replica cannot repair a single value",
+    "a flipped bit on two replicas of a shard, or beside a death: only the simulator draws these pairs",
     "a node that most peers cannot reach is taken out: the autopilot sees only liveness",
     "healing beside a w=1 bucket, a second death or a death in another region: a refusal stops all rebuilding",
     "doctor reports slow syncs, the mark, and a cluster that deaths have shrunk: it has no such advice",

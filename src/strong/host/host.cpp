@@ -379,6 +379,7 @@ Task<ShardReply> Host::receive(MissedEntries entries) {
 Task<ShardReply> Host::read_row(RowRequest request) {
   const Replica* const replica = replicas_.find(request.id);
   if (replica == nullptr) co_return no_replica_here();
+  const Nursery::Ticket ticket = context_.nursery.ticket();  // keeps the database open
   auto reading = read_replica_row(*replica, std::move(request.key), {});
   Result<SharedBytes> row = co_await std::move(reading);
   co_return ShardReply{std::move(row)};

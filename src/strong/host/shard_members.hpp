@@ -22,8 +22,8 @@ struct GroupSigns {
   std::vector<NodeId> wanted{};             ///< The preferred leader first.
   std::map<NodeId, MemberSigns> members{};  ///< The leader too.
   bool may_yield = false;  ///< It has led long enough to give way to the preferred leader.
-  bool incomplete =
-      false;  ///< The leader has lost rows, so any voter that has caught up is better.
+  /// The leader has lost rows, so any voter that has caught up is better.
+  bool incomplete = false;
 };
 
 struct MemberStep {

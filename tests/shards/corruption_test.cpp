@@ -1,7 +1,9 @@
 // Shards with corrupt values and table blocks, alone and in pairs of faults, in the simulator.
 #include "base/coding.hpp"
 #include "engine/maintenance.hpp"
+#include "sim/run.hpp"
 #include "strong/host/shard_format.hpp"
+#include "strong/service.hpp"
 #include "tests/node/disk_probe.hpp"
 #include "tests/shards/shard_cluster.hpp"
 #include "tests/support/catch.hpp"
@@ -10,6 +12,7 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::strong::corruption_test {
@@ -60,6 +63,15 @@ struct Shard {
       ++flipped;
     }
     REQUIRE(flipped > 0);
+  }
+
+  Outcome<Listing> list(const List& request) {
+    sim::SimWorld& world = cluster.sim.machine(nodes[0]).world();
+    auto task =
+        cluster.sim.node(nodes[0]).strong(0).list({"s", world.loop(0).clock().now() + 5s}, request);
+    auto page = sim::run(cluster.sim.scheduler(), world.life(), std::move(task), 60s);
+    REQUIRE(page.has_value());
+    return *std::move(page);
   }
 
   bool reports(NodeId machine, bool ReplicaReport::*flag) {
@@ -144,6 +156,27 @@ TEST_CASE("a read waits for the repair of the leader's value", "[rot]") {
   for (unsigned i = 0; i < 3; ++i) shard.corrupt(shard.nodes[i], large(i));
   for (unsigned i = 0; i < 3; ++i) CHECK((shard.cluster.get(large(i)) == shard.model.at(large(i))));
   shard.check_heals();
+}
+
+TEST_CASE("a snapshot list shows a repaired value, but never a later one", "[rot][rot-pinned]") {
+  for (const bool overwritten : {false, true}) {
+    CAPTURE(overwritten);
+    Shard shard(6);
+    List request{.prefix = "large1", .limit = 1, .values = true, .snapshot = true};
+    const Outcome<Listing> first = shard.list(request);
+    REQUIRE(first.has_value());
+    shard.corrupt(shard.nodes[0], large(13));
+    if (overwritten) shard.put(large(13), 2000);
+
+    request.cursor = first->cursor;
+    request.limit = 100;
+    const Outcome<Listing> rest = shard.list(request);
+    REQUIRE(rest.has_error() == overwritten);
+    if (overwritten) continue;
+    CHECK(rest->items.size() == 10);
+    for (const Listed& item : rest->items)
+      CHECK((item.value.bytes.view() == shard.model.at(item.key)));
+  }
 }
 
 TEST_CASE("a value is not repaired from an older revision", "[rot][rot-revision]") {

@@ -1,5 +1,8 @@
 #include "strong/host/shard_rows.hpp"
 
+#include "strong/row_heads.hpp"
+
+#include <optional>
 #include <utility>
 
 namespace ouro::strong {
@@ -29,7 +32,10 @@ class SlotRows final : public Rows {
 
   Result<std::optional<SharedBytes>> get(std::string_view key,
                                          engine::ReadOptions options) const override {
-    return db_.get(shard_rows_table, std::string(range_.start).append(key), options);
+    Result<std::optional<SharedBytes>> row = stored(key, options);
+    if (!row && options.snapshot != nullptr && options.body.is_whole())
+      if (std::optional<SharedBytes> copy = repaired(key, options)) row = std::move(copy);
+    return row;
   }
 
   std::unique_ptr<engine::Iterator> scan(engine::Range range,
@@ -43,6 +49,22 @@ class SlotRows final : public Rows {
   std::shared_ptr<const engine::Snapshot> snapshot() const override { return db_.snapshot(); }
 
  private:
+  Result<std::optional<SharedBytes>> stored(std::string_view key,
+                                            const engine::ReadOptions& options) const {
+    return db_.get(shard_rows_table, std::string(range_.start).append(key), options);
+  }
+
+  /// The current row, if it is the revision in the snapshot. A snapshot sees no later repair.
+  std::optional<SharedBytes> repaired(std::string_view key, engine::ReadOptions options) const {
+    options.body = no_bytes;
+    const auto earlier = stored(key, options), current = stored(key, {.mode = options.mode});
+    if (!earlier || !current) return std::nullopt;
+    const std::optional<SharedBytes>& head = *earlier;
+    const std::optional<SharedBytes>& row = *current;
+    if (!head || !row || !is_row_head(key, head->view())) return std::nullopt;
+    return matches_head(row->view(), head->view()) ? row : std::nullopt;
+  }
+
   engine::Db& db_;
   engine::Range range_;  // starts with the slot's prefix
 };

@@ -30,9 +30,10 @@ Result<SharedBytes> read_whole_row(const Rows& rows, std::string_view key,
   return std::move(**row);
 }
 
-/// As scan_rows_in_reverse(), but the bisection reads heads, so each value is read at most once.
-Status scan_values_in_reverse(
-    const Rows& rows, engine::Range range, const engine::Snapshot* snapshot,
+/// Scans heads, and gets each large value by itself. So the bisection of a reverse scan reads a
+/// value at most once, and a value that was repaired after the snapshot is found.
+Status scan_values_by_heads(
+    const Rows& rows, const PageCall& request, const engine::Snapshot* snapshot,
     const std::function<ScanStep(std::string_view, const SharedBytes&)>& visit) {
   Status fetched;
   const auto visit_whole = [&](std::string_view key, const SharedBytes& stored) {
@@ -42,12 +43,13 @@ Status scan_values_in_reverse(
     fetched = row.error();
     return ScanStep::stop;
   };
-  const Status scanned =
-      scan_rows_in_reverse(HeadRows(rows), std::move(range), snapshot, visit_whole);
+  const auto scan = request.reverse ? scan_rows_in_reverse : scan_rows;
+  const Status scanned = scan(HeadRows(rows), rows_of(request.range), snapshot, visit_whole);
   return scanned ? fetched : scanned;
 }
 
-Outcome<Page> scan_list_page(const Rows& rows, const PageCall& request, const PageSource& source) {
+Outcome<Page> scan_list_page(const Rows& rows, const PageCall& request, const PageSource& source,
+                             bool by_heads) {
   PageFiller filler(request, source.time);
   Page& page = filler.page();
   std::size_t visited = 0;
@@ -71,11 +73,12 @@ Outcome<Page> scan_list_page(const Rows& rows, const PageCall& request, const Pa
     return ScanStep::next;
   };
   const bool whole = request.values && request.step == PageStep::whole;
-  const auto in_reverse = whole ? scan_values_in_reverse : scan_rows_in_reverse;
-  const auto scan = request.reverse ? in_reverse : scan_rows;
+  const auto scan = request.reverse ? scan_rows_in_reverse : scan_rows;
   const HeadRows heads(rows);
   const Status scanned =
-      scan(whole ? rows : heads, rows_of(request.range), source.snapshot.get(), visit);
+      whole && by_heads
+          ? scan_values_by_heads(rows, request, source.snapshot.get(), visit)
+          : scan(whole ? rows : heads, rows_of(request.range), source.snapshot.get(), visit);
   if (!scanned) return storage_failure(scanned.error());
   if (overdue) return overdue_key();
   return std::move(page);
@@ -110,7 +113,9 @@ Outcome<Page> fetch_page_values(const Rows& rows, const PageCall& request,
 Outcome<Page> scan_page(const Rows& rows, const PageCall& request, const PageSource& source) {
   if (request.step == PageStep::fetch) return fetch_page_values(rows, request, source);
   if (request.index) return scan_index_page(rows, request, *request.index, source);
-  return scan_list_page(rows, request, source);
+  Outcome<Page> page = scan_list_page(rows, request, source, request.reverse);
+  if (page || page.error().code != FailureCode::storage || request.reverse) return page;
+  return scan_list_page(rows, request, source, true);
 }
 
 }  // namespace ouro::strong

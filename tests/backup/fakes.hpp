@@ -5,6 +5,7 @@
 #include "backup/operations/create.hpp"
 #include "backup/operations/prune.hpp"
 #include "backup/operations/restore.hpp"
+#include "backup/operations/restore_plan.hpp"
 #include "backup/operations/verify.hpp"
 #include "base/check.hpp"
 #include "base/hash.hpp"
@@ -244,9 +245,12 @@ struct MemoryCluster final : Cluster {
   }
   Status check_configure(std::span<const ConfigureStep> steps) override {
     return environment.step("check", [&] {
-      for (const ConfigureStep& step : steps)
+      unsigned shards = 0;
+      for (const ConfigureStep& step : steps) {
         if (Status room = check_room(step.bucket); !room) return room;
-      return Status();
+        shards += shard_count_in(step.properties);
+      }
+      return shards <= shard_room ? Status() : Status(Error{ErrorCode::io, "too many shards"});
     });
   }
   /// At most `configured_max` buckets can have properties.
@@ -381,6 +385,7 @@ struct MemoryCluster final : Cluster {
   WallTime clock_ahead = 0;
   std::size_t page_keys = 5;
   std::ptrdiff_t configured_max = std::numeric_limits<std::ptrdiff_t>::max();
+  unsigned shard_room = std::numeric_limits<unsigned>::max();  ///< For the steps of one check.
   Caller user{"", true};
   std::map<std::string, Bucket> buckets;
   std::map<std::string, Bucket> cuts;  ///< The latest of each strong bucket.

@@ -378,6 +378,40 @@ TEST_CASE("a limit on shards changes only the buckets above it") {
   CHECK(setups[2].properties.empty());
 }
 
+TEST_CASE("a restore lowers the shards to fit, or keeps the buckets that it could not recreate") {
+  const auto with_shards = [](unsigned shards) {
+    return R"({"conflict":"strong","shards":)" + std::to_string(shards) + R"(,"value_max":1})";
+  };
+  BackupWorld world;
+  world.source.level = world.target.level = 6;
+  for (const char* const name : {"a", "z"}) {
+    world.source.buckets[name] = {{}, with_shards(16), 1, ++world.source.era};
+    world.source.fill(name, 3, "saved");
+  }
+  REQUIRE(world.create().has_value());
+  world.target.fill("a", 1, "newer");
+  SECTION("an empty bucket makes it plan again under its locks") {}
+  SECTION("it plans once") { world.target.fill("z", 1, "newer"); }
+  const std::string before = world.target.contents();
+  RestoreOptions options = replacing();
+  options.buckets = {"a", "z"};
+
+  world.target.shard_room = 1;
+  const Result<RestoreReport> refused = world.restore(options);
+  REQUIRE(!refused);
+  CHECK(refused.error().message.find("too many shards; nothing was changed") != std::string::npos);
+  CHECK(world.target.contents() == before);
+
+  world.target.shard_room = 15;
+  REQUIRE(world.restore(options).has_value());
+  for (const std::string& name : options.buckets) {
+    CHECK(world.target.buckets[name].properties == with_shards(4));
+    CHECK(world.target.buckets[name].records == world.source.buckets[name].records);
+    CHECK(world.environment.notices.find(name + " gets shards=4") != std::string::npos);
+  }
+  CHECK(world.environment.notices.find("shards=8") == std::string::npos);
+}
+
 TEST_CASE("the default backup is never a guess between clusters") {
   const std::vector<CatalogEntry> catalog{{{"a", 1}}, {{"b", 2}}};
   CHECK(latest_backup(catalog, 1, 9)->id == "a");

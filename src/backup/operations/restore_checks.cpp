@@ -176,12 +176,17 @@ Result<unsigned> fit_setups(Cluster& cluster, Environment& environment,
   for (const BucketSetup& bucket : buckets)
     shards = std::max(shards, shard_count_in(bucket.properties));
   while (true) {
-    const Status possible = check_setups(cluster, environment, buckets);
-    if (possible) return shards;
+    // A copy, so that a bucket gets no warning of a count that was only tried.
+    std::vector<BucketSetup> limited = buckets;
+    limit_shards(limited, shards);
+    const Status possible = check_setups(cluster, environment, limited);
+    if (possible) {
+      buckets = std::move(limited);
+      return shards;
+    }
     const Error& error = possible.error();
     if (shards == 1 || is_transient(error) || error.code == ErrorCode::closed) return error;
     shards /= 2;
-    limit_shards(buckets, shards);
   }
 }
 

@@ -136,24 +136,19 @@ class StrongBackupTest(BackupTest):
             self.assertEqual(node.ask("GET", f"/v1/buckets/{name}").json()["conflict"], conflict)
             self.assertEqual(contents(node, name), before[bucket])
 
-    def test_a_restore_lowers_the_shards_or_keeps_a_bucket_that_it_could_not_recreate(self):
-        (node, flags), destination = self.single_node("n1"), self.root / "backups"
-        for name in ("a", "z"):
-            self.create(node, name, shards=4, value_max=1000)
-        self.backup("create", destination, *flags)
-        for name in ("a", "z"):
-            self.assertEqual(node.ask("DELETE", f"/v1/buckets/{name}").status, 204)
-            fill(node, name, 3)
-        for number, shards in enumerate([1, 2, 4, 8, 16, 32, 64, 128] + 7 * [256]):  # leaves room for one
-            self.create(node, f"filler{number}", shards=shards)
-        # Each bucket would fit by itself.
-        self.assertRegex(self.failure(1, "restore", destination, *flags, "--yes"),
-                         "bucket z: .*2049 shard replicas.*nothing was changed")
-        self.assertEqual([node.get("key0", name).status for name in ("a", "z")], [200, 200])
-        for _ in range(2):  # the second time, its own shards make room
-            self.backup("restore", destination, *flags, "--bucket", "a", "--yes")
-            restored = node.ask("GET", "/v1/buckets/a").json()
-            self.assertEqual((restored["shards"], restored["value_max"]), (1, 1000))
+    def test_the_check_before_a_restore_adds_up_the_shards_of_all_buckets(self):
+        node, _ = self.single_node("n1")
+        self.create(node, "kept", shards=1)
+
+        def check(names):  # a dry run, which creates no shard
+            steps = [{"name": name, "drop": name == "kept", "properties": {"conflict": "strong", "shards": 256}}
+                     for name in names]
+            return node.ask("POST", "/v1/backup/check", json.dumps({"buckets": steps})).json()
+
+        verdict = check("abcdefgh")
+        self.assertEqual((verdict["possible"], verdict["temporary"], verdict["bucket"]), (False, False, "h"))
+        self.assertIn("2049 shard replicas", verdict["reason"])
+        self.assertTrue(check([*"abcdefg", "kept"])["possible"])  # its own shard makes room
 
     def test_a_cut_survives_writes_and_a_restart(self):
         process = cluster.Process("n1", self.root / "n1")

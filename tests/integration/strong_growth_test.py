@@ -98,7 +98,7 @@ class StrongGrowthTest(BackupTest):
         self.assertEqual(configure(node, "tables", type="dynamodb", shards=2)["shard_mib"], 2048)
         again = configure(node, "fixed")
         self.assertEqual((again["shards"], again["shard_mib"]), (2, 0))
-        for wrong in ({"shards": 3}, {"shards": 256}, {"shard_mib": 2**40}):
+        for wrong in ({"shards": 3}, {"shards": 512}, {"shard_mib": 2**40}):
             answer = node.ask("PUT", "/v1/buckets/fixed", json.dumps({"conflict": "strong", **wrong}))
             self.assertEqual(answer.status, 422, answer)
         self.assertEqual(node.ask("PUT", "/v1/buckets/eventual", '{"shard_mib":1}').status, 422)

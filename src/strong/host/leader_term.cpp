@@ -178,6 +178,9 @@ void LeaderTerm::send(unsigned shard, SharedBytes request, Instant deadline, Res
 
 Task<void> LeaderTerm::carry(std::weak_ptr<LeaderTerm> term, Task<Result<SharedBytes>> call,
                              Respond done) {
+  // spawn() may start this inside send(), and a shard of the same loop may respond at once.
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  co_await yield_to(executor);
   Result<SharedBytes> response = co_await std::move(call);
   const std::shared_ptr<LeaderTerm> alive = term.lock();
   if (alive && !alive->stopped_) done(std::move(response));

@@ -42,7 +42,9 @@ TEST_CASE("a sickness outlasts restarts, and ends after lasting health", "[autop
   timer.observe(NodeHealth::sick, Instant(62s));
   CHECK(timer.at(Instant(70s)).is_down(60s));
   timer.observe(NodeHealth::healthy, Instant(70s));
-  timer.observe(NodeHealth::dead, Instant(100s));
+  timer.observe(NodeHealth::unknown, Instant(85s));
+  timer.observe(NodeHealth::healthy, Instant(86s));
+  timer.observe(NodeHealth::dead, Instant(101s));
   CHECK_FALSE(timer.at(Instant(105s)).is_down(6s));
 }
 

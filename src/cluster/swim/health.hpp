@@ -48,13 +48,15 @@ struct HealthAge {
 /// Turns the observations of one member into a HealthAge.
 class HealthTimer {
  public:
-  /// A sickness ends after so much health. A node that has restarted, or whose disk has completed
-  /// one write, needs less to report it again.
+  /// A sickness ends after so much health in total, since an overloaded node is often suspected. A
+  /// node that has restarted, or whose disk has completed one write, needs less to report it again.
   static constexpr Duration recovery_time = std::chrono::seconds(30);
 
   void observe(NodeHealth health, Instant now) {
-    if (health_ == NodeHealth::healthy && now - since_ >= recovery_time) is_sick_ = false;
+    const Duration well = well_for_ + (health_ == NodeHealth::healthy ? now - since_ : Duration());
+    if (well >= recovery_time) is_sick_ = false;
     if (health == health_) return;
+    well_for_ = health == NodeHealth::sick ? Duration() : well;
     if (health == NodeHealth::sick && !is_sick_) sick_since_ = now;
     was_sick_ = is_sick_ = is_sick_ || health == NodeHealth::sick;
     health_ = health;
@@ -71,6 +73,7 @@ class HealthTimer {
   NodeHealth health_ = NodeHealth::unknown;
   Instant since_{};
   Instant sick_since_{};  // valid while is_sick_
+  Duration well_for_{};   // healthy time between the last sickness and since_
   bool is_sick_ = false;
   bool was_sick_ = false;
 };

@@ -194,6 +194,10 @@ enum class Feature : std::uint16_t {
   shard_repair,
   /// The autopilot records sick and absent members, and moves buckets with `w=1` without them.
   absent_replicas,
+  /// Shard leaders enforce restore locks.
+  shard_restore_locks,
+  /// The metadata records conversions of buckets, and nodes list the requests that they remember.
+  conversions,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -47,6 +47,7 @@ suites += {'cluster': [
     'bulk_gate_test.cpp',
     'apply_regions_test.cpp',
     'apply_restores_test.cpp',
+    'apply_conversions_test.cpp',
     'bucket_edit_test.cpp',
     'founding_mark_test.cpp',
     'bucket_trial_test.cpp',

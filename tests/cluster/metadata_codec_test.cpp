@@ -81,7 +81,8 @@ std::vector<CommandBody> every_command() {
           RetireMembers{{NodeId(2)}},
           GrowShards{"b", 3, 2},
           ReportSplit{"b", 1, 3, 2},
-          SetTable{"b", "t", 3, "d"}};
+          SetTable{"b", "t", 3, "d"},
+          ConvertBucket{"b", 7, ConversionStep::fence, {}, 0, {9, true, false}}};
 }
 
 State busy_state() {

@@ -11,6 +11,8 @@ namespace ouro::cluster {
 Result<Applied> apply(State& state, const Command& command) {
   if (const Status checked = check_origin(command.origin); !checked) return checked.error();
   if (const Status current = check_basis(state, command.body); !current) return current.error();
+  if (const Status free = apply_parts::check_not_converting(state, command.body); !free)
+    return free.error();
   return std::visit(
       [&](const auto& body) { return apply_parts::carry_out(state, body, command.origin); },
       command.body);

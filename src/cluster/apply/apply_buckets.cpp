@@ -55,11 +55,12 @@ bool quorums_meet(const State& state, const BucketProperties& before,
   return meet(replica_count(layout)) && std::ranges::all_of(layout, meet, &RegionReplicas::n);
 }
 
-Error keeps_placement(const std::string& name) {
+Error keeps_placement(const std::string& name, const std::string& wanted) {
   return refuse(ErrorCode::invalid_argument,
                 "bucket " + name +
-                    " has keys, and placement can only change while a bucket is empty: copy the "
-                    "keys into a bucket with the new placement, or truncate this one first");
+                    " has keys, and placement can only change while a bucket is empty: truncate it "
+                    "first, or keep the keys with: " +
+                    convert_command(name, "placement=" + wanted));
 }
 
 Error keeps_type(const std::string& bucket, BucketType type) {
@@ -124,7 +125,7 @@ Status check_living(const State& state, const BucketProperties& before,
 Result<Applied> change_bucket(State& state, const std::string& name, BucketProperties wanted,
                               const Origin& origin) {
   BucketProperties present = bucket(state, name);
-  if (wanted.placement != present.placement) return keeps_placement(name);
+  if (wanted.placement != present.placement) return keeps_placement(name, wanted.placement);
   if (wanted.type != present.type) return keeps_type(name, present.type);
   if (state.change)
     return refuse(ErrorCode::busy, "another change is running (began at epoch " +
@@ -302,6 +303,7 @@ Result<Applied> carry_out(State& state, const DropBucket& drop, const Origin& or
 
   begin(state);
   state.restore_locks.erase(drop.name);
+  state.retry_fences.erase(drop.name);
   end_change_of(state, drop.name);
   forget_indexes(state, drop.name);
   state.holders.strict_buckets.erase(drop.name);

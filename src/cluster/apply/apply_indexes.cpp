@@ -85,9 +85,9 @@ Status check_keeps_indexes(const State& state, const std::string& name,
                            const BucketProperties& wanted) {
   if (!state.indexes.contains(name)) return {};
   if (wanted.conflicts == Conflicts::strong && bucket(state, name).conflicts != Conflicts::strong)
-    return invalid("bucket " + name +
-                   " has indexes: drop them first (see ouro index list), and create them again "
-                   "once it is strong");
+    return invalid(
+        "bucket " + name +
+        " has indexes: to make it strong with its indexes and keys, run: " + convert_command(name));
   if (is_indexable(wanted)) return {};
   return invalid("bucket " + name +
                  " has indexes, which counters and sets cannot have: drop them "

@@ -151,6 +151,17 @@ Result<Applied> replace_strong_bucket(State& state, const ReplaceBucket& replace
 /// Empties an eventually consistent bucket, and gives it eventually consistent properties. Call it
 /// after begin(). An error changes nothing.
 Status install_bucket(State& state, const std::string& name, BucketProperties properties);
+/// The same with any properties. The name may have sealed shards, which are forgotten even after an
+/// error. A strong successor gets no suspension, so no node may accept eventually consistent writes
+/// for the name.
+Status install_successor(State& state, const std::string& name, const BucketProperties& properties);
+/// ReplaceBucket without its checks. A strong successor has the precondition above.
+Result<Applied> replace_locked_bucket(State& state, const ReplaceBucket& replace,
+                                      const Origin& origin);
+
+Result<Applied> carry_out(State& state, const ConvertBucket& convert, const Origin& origin);
+/// Error denied if the command would interfere with a conversion.
+Status check_not_converting(const State& state, const CommandBody& command);
 
 Result<Applied> carry_out(State& state, const CreateIndex& create, const Origin& origin);
 Result<Applied> carry_out(State& state, const DropIndex& drop, const Origin& origin);

@@ -68,13 +68,18 @@ Result<Applied> carry_out(State& state, const EndRestore& restore, const Origin&
 Result<Applied> carry_out(State& state, const ReplaceBucket& replace, const Origin& origin) {
   if (const Status locked = check_restore_lock(state, replace.name, replace.restore); !locked)
     return locked.error();
-  if (state.strong.contains(replace.name)) return replace_strong_bucket(state, replace, origin);
-  if (replace.properties.conflicts == Conflicts::strong)
+  if (!state.strong.contains(replace.name) && replace.properties.conflicts == Conflicts::strong)
     return refuse(ErrorCode::busy, "bucket " + replace.name + " is not strong any more: try again");
+  return replace_locked_bucket(state, replace, origin);
+}
 
+Result<Applied> replace_locked_bucket(State& state, const ReplaceBucket& replace,
+                                      const Origin& origin) {
+  if (state.strong.contains(replace.name)) return replace_strong_bucket(state, replace, origin);
   State next = state;
   begin(next);
-  if (const Status installed = install_bucket(next, replace.name, replace.properties); !installed)
+  if (const Status installed = install_successor(next, replace.name, replace.properties);
+      !installed)
     return installed.error();
   state = std::move(next);
   Applied applied = told(state, origin, "bucket " + replace.name + " was replaced");

@@ -125,21 +125,6 @@ void forget_strong(State& state, const std::string& name) {
   state.buckets[name] = Bucket{std::move(left), true};
 }
 
-/// Replaces a sealed bucket, which is forgotten even after an error. Its name has taken no
-/// eventually consistent write, so a strong successor needs no suspension.
-Status install_successor(State& state, const std::string& name,
-                         const BucketProperties& properties) {
-  const unsigned freed = state.strong.at(name).count() * bucket(state, name).n;
-  forget_strong(state, name);
-  if (properties.conflicts != Conflicts::strong) return install_bucket(state, name, properties);
-  const CreateStrong create{name, CreateStep::activate, 0, properties};
-  const bool grows = properties.shards * properties.n > freed;
-  Status checked =
-      check_creation(state, create, grows ? ShardDemand::request : ShardDemand::repair);
-  if (checked) activate_strong(state, create);
-  return checked;
-}
-
 Applied seal_shards(State& state, const std::string& name, const Origin& origin, std::string what) {
   const Epoch epoch = begin(state);
   StrongBucket& bucket = state.strong[name];
@@ -152,6 +137,22 @@ Applied seal_shards(State& state, const std::string& name, const Origin& origin,
 }
 
 }  // namespace
+
+Status install_successor(State& state, const std::string& name,
+                         const BucketProperties& properties) {
+  unsigned freed = 0;
+  if (state.strong.contains(name)) {
+    freed = state.strong.at(name).count() * bucket(state, name).n;
+    forget_strong(state, name);
+  }
+  if (properties.conflicts != Conflicts::strong) return install_bucket(state, name, properties);
+  const CreateStrong create{name, CreateStep::activate, 0, properties};
+  const bool grows = properties.shards * properties.n > freed;
+  Status checked =
+      check_creation(state, create, grows ? ShardDemand::request : ShardDemand::repair);
+  if (checked) activate_strong(state, create);
+  return checked;
+}
 
 Status check_era(Era last) {
   if (last < era_max) return {};
@@ -178,8 +179,10 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
       (present.watch && !wanted.watch) || wanted.placement != present.placement)
     return invalid(std::string(has_regions(state) ? "only n, regions, home," : "only n,") +
                    " shards, shard_mib, quota, ttl and value_max of strong bucket " + set.name +
-                   " can change, and watch can be turned on: export its keys and import them into "
-                   "a new bucket");
+                   " can change, and watch can be turned on: " +
+                   (wanted.placement != present.placement
+                        ? "run " + convert_command(set.name, "placement=" + wanted.placement)
+                        : "export its keys and import them into a new bucket"));
   if (wanted.watch != present.watch) {
     const Status able = require(state.feature_level, Feature::strong_v2,
                                 "turning watch on for strong bucket " + set.name);
@@ -277,6 +280,7 @@ void complete_drops(State& state, const Origin& origin) {
     if (successor.empty()) {
       forget_strong(state, name);
       state.restore_locks.erase(name);
+      state.retry_fences.erase(name);
     }
     // If a limit was reached since the replacement began, the name stays locked.
     const bool replaced = !successor.empty() && install_successor(state, name, successor.mapped());

@@ -119,6 +119,11 @@ void fields(auto& io, SetTable& v) {
   io(bucket_name_field(v.bucket), at_most(v.name, TableLimits::name_bytes), v.expected,
      at_most(v.definition, TableLimits::definition_bytes));
 }
+void fields(auto& io, ConvertBucket& v) {
+  io(bucket_name_field(v.name), fixed_width(v.lock), at_most(v.step, ConversionStep::cancel));
+  if (v.step == ConversionStep::begin) io(v.target, fixed_width(v.basis));
+  if (v.step == ConversionStep::fence) io(v.fence);
+}
 
 /// What follows the kind and the form. A decoder's body already has the right alternative.
 void fields(auto& io, Command& v) {

@@ -68,7 +68,8 @@ constexpr std::array<Kind, std::variant_size_v<CommandVariant>> kinds = {
      {"retire_members", Feature::autopilot},
      {"grow_shards", Feature::shard_growth},
      {"report_split", Feature::shard_growth},
-     {"set_table", Feature::dynamodb}}};
+     {"set_table", Feature::dynamodb},
+     {"convert_bucket", Feature::conversions}}};
 
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))

@@ -4,6 +4,7 @@
 // Numbers of kinds are in the format (command_codec.hpp) and are never given to anything else.
 #pragma once
 
+#include "cluster/state/conversions.hpp"
 #include "cluster/state/state.hpp"
 
 #include <cstdint>
@@ -393,6 +394,16 @@ struct SetTable {
   std::string definition{};  ///< From encode_table(). Empty: it is removed.
 };
 
+/// Takes a step of a conversion. A repeated step changes nothing.
+struct ConvertBucket {
+  std::string name{};
+  std::uint64_t lock = 0;  ///< Identifies the run. Not 0.
+  ConversionStep step = ConversionStep::begin;
+  BucketProperties target{};  ///< For `begin`.
+  std::uint64_t basis = 0;    ///< For `begin`: the bucket_basis() that `target` is derived from.
+  RetryFence fence{};         ///< For `fence`.
+};
+
 using CommandVariant =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
@@ -402,7 +413,7 @@ using CommandVariant =
                  RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket, CreateIndex,
                  DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
                  ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers, GrowShards,
-                 ReportSplit, SetTable>;
+                 ReportSplit, SetTable, ConvertBucket>;
 
 /// One of the commands. Its special members are defined out of line, because those of so large a
 /// variant take seconds to compile in each unit that uses them.

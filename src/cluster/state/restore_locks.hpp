@@ -23,6 +23,7 @@ constexpr std::size_t restore_lock_buckets_max = 1000;
 struct RestoreLock {
   std::uint64_t restore = 0;  ///< Identifies one run of a restore. Not 0.
   std::string prefix{};       ///< Of the stored keys. Empty: the bucket, with its leases and locks.
+  bool converts = false;      ///< It belongs to a conversion. Set in a View only.
 
   bool operator==(const RestoreLock&) const = default;
 };
@@ -40,5 +41,10 @@ std::string restore_name(std::uint64_t restore);
 
 /// The detail of the error that a client gets. It does not disclose the prefix.
 std::string restoring_text(std::string_view bucket, const RestoreLock& lock);
+
+/// Says that the bucket is being converted, and how to end that.
+std::string converting_text(std::string_view bucket);
+/// The command that gives a bucket with keys the `property`, for error messages.
+std::string convert_command(std::string_view bucket, std::string_view property = "conflict=strong");
 
 }  // namespace ouro::cluster

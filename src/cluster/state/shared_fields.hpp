@@ -75,6 +75,8 @@ void fields(auto& io, BucketProperties& v) {
   if (regional) region_fields(io, v);
 }
 
+void fields(auto& io, RetryFence& v) { io(v.birth, v.lists_opaque, v.lists_sessions); }
+
 void fields(auto& io, BackupRecord& v) {
   io(at_most(v.id, StateLimits::backup_id_bytes),
      at_most(v.destination, StateLimits::backup_destination_bytes), v.started_us, v.finished_us,

@@ -9,6 +9,7 @@
 #include "base/result.hpp"
 #include "cluster/state/access.hpp"
 #include "cluster/state/autopilot_state.hpp"
+#include "cluster/state/conversions.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/view.hpp"
 #include "ring/ring.hpp"
@@ -316,6 +317,8 @@ struct State {
   AutopilotState autopilot;
   /// By bucket, which is strong and of type dynamodb. An entry outlasts its last table.
   ChunkedMap<std::shared_ptr<const TableSet>> tables;
+  std::map<std::string, Conversion, std::less<>> conversions{};  ///< By bucket.
+  ChunkedMap<RetryFence> retry_fences{};  ///< Of the converted buckets, until they are dropped.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

@@ -261,6 +261,9 @@ class Checker {
     for (const auto& [name, properties] : state_.successors)
       expect(state_.strong.contains(name) && state_.strong.at(name).phase == StrongPhase::dropping,
              "bucket " + name + " has a successor and is not being dropped");
+    for (const auto& [name, conversion] : state_.conversions)
+      expect(check_bucket_name(name) && conversion.id != 0 && conversion.lock != 0,
+             "the conversion of bucket " + name + " is malformed");
   }
 
   void check_indexes() {

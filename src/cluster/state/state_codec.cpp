@@ -76,6 +76,10 @@ void fields(auto& io, StrongBucket& v) {
 void fields(auto& io, RestoreLock& v) {
   io(fixed_width(v.restore), at_most(v.prefix, restore_prefix_bytes_max));
 }
+void fields(auto& io, Conversion& v) {
+  io(fixed_width(v.id), fixed_width(v.lock), at_most(v.step, ConversionStep::revert), v.replaced,
+     v.original, v.target, at_most(v.indexes, IndexLimits::per_bucket), v.fence);
+}
 void fields(auto& io, CounterSlot& v) {
   io(v.number, v.node, v.boot, v.since, v.previous_node, v.previous_boot);
 }
@@ -188,9 +192,14 @@ void absences_fields(auto& io, AutopilotState& autopilot) {
     if (io.decoding && autopilot.out.contains(node)) autopilot.out[node].sick = true;
 }
 
+bool has_conversions(const State& state) {
+  return !state.conversions.empty() || !state.retry_fences.empty();
+}
+
 void autopilot_and_tables_fields(auto& io, State& state) {
   const bool has_absences =
-      state.autopilot.intended_owners != 0 || !state.autopilot.absent.empty() ||
+      has_conversions(state) || state.autopilot.intended_owners != 0 ||
+      !state.autopilot.absent.empty() ||
       std::ranges::any_of(state.autopilot.out, [](const auto& out) { return out.second.sick; });
   const bool has_tables = has_absences || !state.tables.empty();
   if (io.trailing(has_tables || state.autopilot != AutopilotState())) io(state.autopilot);
@@ -198,6 +207,9 @@ void autopilot_and_tables_fields(auto& io, State& state) {
     io(map_of(state.tables, StateLimits::bucket_names, bucket_name_field,
               [&io](auto& tables) { table_set_fields(io, tables); }));
   if (io.trailing(has_absences)) absences_fields(io, state.autopilot);
+  if (io.trailing(has_conversions(state)))
+    io(map_of(state.conversions, conversions_max, bucket_name_field),
+       map_of(state.retry_fences, StateLimits::bucket_names, bucket_name_field));
 }
 
 Error damaged(const std::string& why) {
@@ -214,7 +226,8 @@ void fields(auto& io, State& state) {
      state.staged_at, state.change, state.defaults,
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
-  const bool has_holders = !state.tables.empty() || state.holders.changed_at != 0;
+  const bool has_holders =
+      has_conversions(state) || !state.tables.empty() || state.holders.changed_at != 0;
   const bool has_outcomes = has_holders || !state.ended_changes.empty();
   const bool has_losses = has_outcomes || !state.losses.empty();
   const bool indexed = has_losses || !state.indexes.empty();

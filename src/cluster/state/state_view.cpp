@@ -113,6 +113,9 @@ ViewParts parts_without_buckets(const State& state, const View* previous) {
   parts.founding_mark = {state.founding_id, state.feature_level, state.requires_founding_mark};
   parts.strong = state.strong;
   parts.restore_locks = state.restore_locks;
+  for (const auto& [name, conversion] : state.conversions)
+    parts.restore_locks[name] = {RestoreLock{conversion.lock, "", true}};
+  parts.retry_fences = state.retry_fences;
   parts.indexes = state.indexes;
   parts.tables = state.tables;
   for (const auto& [id, out] : state.autopilot.out) parts.out.insert(id);

@@ -246,6 +246,11 @@ IndexDefinitions View::indexes(std::string_view bucket) const {
   return at == parts_.indexes.end() ? IndexDefinitions() : IndexDefinitions(at->second);
 }
 
+const RetryFence* View::retry_fence(std::string_view bucket) const {
+  const auto at = parts_.retry_fences.find(bucket);
+  return at == parts_.retry_fences.end() ? nullptr : &at->second;
+}
+
 RestoreLocks View::restore_locks(std::string_view bucket) const {
   const auto at = parts_.restore_locks.find(bucket);
   return at == parts_.restore_locks.end() ? RestoreLocks() : RestoreLocks(at->second);

@@ -12,6 +12,7 @@
 #include "cluster/state/indexes.hpp"
 #include "cluster/state/regions.hpp"
 #include "cluster/state/restore_locks.hpp"
+#include "cluster/state/retry_fence.hpp"
 #include "cluster/state/shared_map.hpp"
 #include "cluster/state/strong_bucket.hpp"
 #include "ring/preference_table.hpp"
@@ -292,7 +293,8 @@ struct ViewParts {
   /// The autopilot is on and its mark is not set, so a write needs two synced votes (P5).
   bool forbids_single_copy = false;
   ChunkedMap<std::shared_ptr<const TableSet>> tables = {};  ///< By bucket.
-  std::map<NodeId, ArcBitmap> absent = {};  ///< AutopilotState::absent, without lost members.
+  std::map<NodeId, ArcBitmap> absent = {};   ///< AutopilotState::absent, without lost members.
+  ChunkedMap<RetryFence> retry_fences = {};  ///< By bucket.
 };
 
 /// The state of the cluster at one epoch. Immutable, shared by all loops of a node.
@@ -357,6 +359,8 @@ class View {
   const StrongBucket* strong(std::string_view name) const;
   bool has_restore_locks() const { return !parts_.restore_locks.empty(); }
   RestoreLocks restore_locks(std::string_view bucket) const;
+  /// Null unless the bucket was converted.
+  const RetryFence* retry_fence(std::string_view bucket) const;
   IndexDefinitions indexes(std::string_view bucket) const;
   /// Null if the bucket has never had a table.
   const TableSet* tables(std::string_view bucket) const;

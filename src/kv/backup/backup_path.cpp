@@ -375,6 +375,7 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
   MissedNodes missed(with);
   RangeWalk::Output output;
   output.keys_left = request.limit;
+  output.fence_birth = request.fence_birth;
   std::optional<BucketSelection> selection;
   while (true) {
     const std::shared_ptr<const cluster::View> view = with.metadata.view();
@@ -437,6 +438,14 @@ Task<Outcome<BucketNames>> BackupPath::buckets(std::string cursor, cluster::Scop
   page.names.assign(names.begin(), names.end());
   page.missed = missed.names(*view);
   co_return page;
+}
+
+Task<Result<BucketNames>> BackupPath::archived_requests(NodeId node, std::string bucket,
+                                                        std::string cursor, Instant deadline) {
+  BucketQuery query{false, std::move(cursor), std::move(bucket)};
+  Result<BucketReply> reply = co_await buckets_of(node, std::move(query), deadline);
+  if (!reply) co_return reply.error();
+  co_return BucketNames{std::move(reply->names), std::move(reply->next)};
 }
 
 Task<Result<BucketReply>> BackupPath::buckets_of(NodeId node, BucketQuery query, Instant deadline) {

@@ -31,6 +31,8 @@ class BackupPath final : public BackupSource {
   Task<Outcome<RecordPage>> read(RangeRead request) override;
   Task<Outcome<BucketNames>> buckets(std::string cursor, cluster::Scope scope,
                                      Instant deadline) override;
+  Task<Result<BucketNames>> archived_requests(NodeId node, std::string bucket, std::string cursor,
+                                              Instant deadline) override;
 
   /// `node` may be this one.
   Task<Result<BucketReply>> buckets_of(NodeId node, BucketQuery query, Instant deadline);

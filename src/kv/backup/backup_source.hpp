@@ -31,6 +31,9 @@ struct RangeRead {
   std::vector<BucketGeneration> buckets{};
   /// Return only the keys with a value that a read quorum can miss, as while hints are pending.
   bool pending = false;
+  /// Unless 0, the records are empty, and their keys are the requests_to_fence() at this birth.
+  /// There may be more than `limit` of them.
+  std::uint64_t fence_birth = 0;
 };
 
 struct BucketNames {
@@ -60,6 +63,11 @@ class BackupSource {
   /// regions and `scope` is `local`.
   virtual Task<Outcome<BucketNames>> buckets(std::string cursor, cluster::Scope scope,
                                              Instant deadline) = 0;
+
+  /// A page of the opaque keys that one node has archived for a bucket, each as its
+  /// fenced_request_name(). The cursor is binary. Needs Feature::conversions.
+  virtual Task<Result<BucketNames>> archived_requests(NodeId node, std::string bucket,
+                                                      std::string cursor, Instant deadline) = 0;
 };
 
 }  // namespace ouro::kv

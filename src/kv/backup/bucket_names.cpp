@@ -1,10 +1,13 @@
 #include "kv/backup/bucket_names.hpp"
 
 #include "kv/hints/hint.hpp"
+#include "kv/model/archive_row.hpp"
+#include "kv/model/fenced_retries.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/wire/wire_parts.hpp"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -37,10 +40,33 @@ Result<BucketReply> hinted_buckets(engine::Db& db, const cluster::View& view,
   return reply;
 }
 
+Result<BucketReply> archived_request_names(engine::Db& db, const BucketQuery& query) {
+  constexpr std::size_t rows_per_reply = 100'000;
+  BucketReply reply;
+  std::size_t visited = 0;
+  const auto rows =
+      db.scan(clocks_table, {std::max(query.position, std::string(archive_prefix)), std::string()});
+  for (rows->seek_to_first(); rows->valid() && rows->key().starts_with(archive_prefix);
+       rows->next()) {
+    if (visited++ == rows_per_reply || reply.names.size() == bucket_reply_names_max) {
+      reply.next = rows->key();
+      break;
+    }
+    const auto value = rows->value();
+    const Result<ArchiveRow> row = decode_archive_row(rows->key(), value);
+    if (!row) return row.error();
+    if (row->bucket == query.archive_of && row->record.opaque)
+      reply.names.push_back(fenced_request_name(row->record.request.key, true));
+  }
+  if (const Status status = rows->status(); !status) return status.error();
+  return reply;
+}
+
 }  // namespace
 
 Result<BucketReply> local_buckets(engine::Db& db, const cluster::View& view,
                                   const BucketQuery& query) {
+  if (!query.archive_of.empty()) return archived_request_names(db, query);
   if (query.hints) return hinted_buckets(db, view, query.position);
   const Result<bool> indexed = is_indexed(db);
   if (!indexed) return indexed.error();
@@ -53,7 +79,10 @@ Result<BucketReply> local_buckets(engine::Db& db, const cluster::View& view,
   return reply;
 }
 
-void fields(auto& io, BucketQuery& v) { io(v.hints, v.position); }
+void fields(auto& io, BucketQuery& v) {
+  io(v.hints, v.position);
+  if (io.trailing(!v.archive_of.empty())) io(v.archive_of);
+}
 void attachment_fields(auto& io, BucketReply& v) {
   io(v.next, at_most(v.names, bucket_reply_names_max));
 }

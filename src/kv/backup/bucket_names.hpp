@@ -15,6 +15,8 @@ struct BucketQuery {
   static const Rpc<BucketQuery, struct BucketReply> rpc;
   bool hints = false;      ///< Look at the hints, not at the data.
   std::string position{};  ///< BucketReply::next of the previous reply, or empty.
+  /// If not empty, the names are those of BackupSource::archived_requests() for this bucket.
+  std::string archive_of{};
 };
 
 struct BucketReply {

@@ -3,6 +3,7 @@
 #include "base/base64.hpp"
 #include "base/check.hpp"
 #include "base/coding.hpp"
+#include "kv/model/archived_request.hpp"
 #include "kv/model/shown.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/model/targets.hpp"
@@ -52,17 +53,34 @@ bool append_document(std::string_view key, const std::vector<Sibling>& live, Wal
   return true;
 }
 
-/// Appends the key as a GET would show it. False if it is deleted or expired.
-Result<bool> append_shown(const MergedKey& key, const cluster::BucketProperties& bucket,
-                          const cluster::View& view, WallTime now, std::string& records) {
-  const Result<DataKey> name = parse_data_key(key.data_key);
-  if (!name) return name.error();
+Result<std::vector<Sibling>> decode_merged_entries(const MergedKey& key) {
   std::vector<Sibling> live;
   for (const PageValue& value : key.live) {
     Result<Object> object = decode_record(value.value);
     if (!object) return object.error();
     for (Sibling& sibling : object->live) live.push_back(std::move(sibling));
   }
+  return live;
+}
+
+/// See RangeRead::fence_birth.
+Status append_requests(const MergedKey& key, RangeWalk::Output& output, std::string& records) {
+  const Result<std::vector<Sibling>> live = decode_merged_entries(key);
+  if (!live) return live.error();
+  const std::vector<std::string> names = requests_to_fence(*live, output.fence_birth);
+  for (const std::string& name : names) append_record(records, {name, {RecordValue()}});
+  output.keys_left -= std::min(names.size(), output.keys_left);
+  return {};
+}
+
+/// Appends the key as a GET would show it. False if it is deleted or expired.
+Result<bool> append_shown(const MergedKey& key, const cluster::BucketProperties& bucket,
+                          const cluster::View& view, WallTime now, std::string& records) {
+  const Result<DataKey> name = parse_data_key(key.data_key);
+  if (!name) return name.error();
+  const Result<std::vector<Sibling>> entries = decode_merged_entries(key);
+  if (!entries) return entries.error();
+  const std::vector<Sibling>& live = *entries;
   if (bucket.type == cluster::BucketType::document && view.supports(Feature::field_expiry))
     return append_document(name->key, live, now, records);
   if (bucket.type != cluster::BucketType::value) {
@@ -84,6 +102,7 @@ Status append_key(const MergedKey& key, const BucketSelection& selection,
   const BucketSelection::Bucket* const bucket = selection.find(key.data_key);
   check(bucket != nullptr);
   std::string& records = output.records[bucket->index];
+  if (output.fence_birth != 0) return append_requests(key, output, records);
   const std::size_t before = records.size();
   const Result<bool> appended =
       append_shown(key, *bucket->properties, selection.view(), output.now, records);

@@ -69,6 +69,7 @@ class RangeWalk {
     std::size_t keys_left = 0;
     std::map<std::size_t, std::string> records{};  ///< By BucketSelection::Bucket::index.
     std::size_t bytes = 0;                         ///< Of all records.
+    std::uint64_t fence_birth = 0;                 ///< As in RangeRead.
   };
   /// Merges the window into records and moves behind them. It stops at a key whose value no
   /// response included, and the next step then asks all nodes for values. Error corruption.

@@ -260,9 +260,10 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
       return write->finish(writing::stale_epoch(order.epoch, false));
   } else {
     if (strong) return write->finish(strong_bucket(order.name.bucket));
-    if (!write->repeats && !order.terms.restoring)
-      if (auto locked = check_restore(*placed.view, order.name))
-        return write->finish(std::move(*locked));
+    if (!write->repeats)
+      if (auto locked = check_restore(*placed.view, order.name);
+          locked.has_value() != order.terms.restoring)
+        return write->finish(locked.value_or(writing::stale_epoch(order.epoch, false)));
     // Only at the origin: a coordinator's view may be older.
     if (auto wrong = check_level(order, placed.view->feature_level()))
       return write->finish(std::move(*wrong));

@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "kv/model/fenced_retries.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/types/document_history.hpp"
 
@@ -156,6 +157,19 @@ std::optional<ArchivedRequest> recorded_request(const std::vector<Sibling>& live
   if (found.empty()) return std::nullopt;
   found.front().amount = 0;  // a retry does not need it, and release 0.5.0 cannot decode it
   return found.front();
+}
+
+std::vector<std::string> requests_to_fence(const std::vector<Sibling>& live, std::uint64_t birth) {
+  std::vector<ArchivedRequest> found;
+  const auto passes = [birth](std::uint64_t, const SessionTag& tag) {
+    return !is_born_before(tag, birth);
+  };
+  for (const Sibling& entry : live) collect_requests(entry, passes, found);
+  std::vector<std::string> names;
+  for (const ArchivedRequest& record : found)
+    if (record.request && std::uint64_t{record.time} * 1'000'000 + remains_time >= birth)
+      names.push_back(fenced_request_name(record.request.key, record.opaque));
+  return names;
 }
 
 bool has_record_gap(const std::vector<Sibling>& before, const std::vector<Sibling>& after) {

@@ -54,6 +54,10 @@ std::uint64_t counter_content(std::optional<CounterValue> amount);
 std::optional<ArchivedRequest> recorded_request(const std::vector<Sibling>& live,
                                                 std::uint64_t key);
 
+/// The names of the requests of the last hour in `live` that a fence at `birth` must list
+/// (fenced_retries.hpp).
+std::vector<std::string> requests_to_fence(const std::vector<Sibling>& live, std::uint64_t birth);
+
 /// False if the entry has too few records to have evicted any.
 bool may_have_evicted(const Sibling& entry);
 

@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -94,6 +95,9 @@ class Admin {
   /// Succeeds once every shard is sealed and the name is an ordinary one again. After the error
   /// timeout the drop continues. Error not_found: no such strong bucket.
   virtual Task<Status> drop(AdminRequest request) = 0;
+  /// Returns the members that have applied `epoch`, and have stored the eventually consistent
+  /// writes that they accepted before. Unreachable ones are not asked.
+  virtual Task<std::set<NodeId>> drain(Epoch epoch, Instant deadline) = 0;
   /// Asks the replicas, for 2.5 seconds at most. Error not_found: no such strong bucket.
   virtual Task<Result<std::vector<ShardStatus>>> status(AdminRequest request) = 0;
   /// Surveys the shards that want `wait.node` as a voter, and returns those in which it does not

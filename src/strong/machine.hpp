@@ -10,6 +10,7 @@
 #include "base/result.hpp"
 #include "base/shared_bytes.hpp"
 #include "cluster/state/indexes.hpp"
+#include "cluster/state/restore_locks.hpp"
 #include "cluster/state/strong_bucket.hpp"
 #include "engine/db.hpp"
 #include "runtime/clock.hpp"
@@ -111,6 +112,8 @@ class Leadership {
   virtual const GroupSizes* group_sizes() const { return nullptr; }
   /// Whether transactions that add data must be rejected.
   virtual bool is_over_quota() const { return false; }
+  /// The locks that the leader enforces. Valid like properties().
+  virtual cluster::RestoreLocks restore_locks() const { return {}; }
   /// Monotonic.
   virtual Instant now() const = 0;
   /// For how long the shard has had a leader with a majority since the last write of an earlier

@@ -78,7 +78,7 @@ enum class FailureCode : std::uint8_t {
   storage,               ///< A row could not be read: an I/O error or corruption.
   quorum_not_met,        ///< 503: a watch cannot learn of changes. No leader sends it.
   expiry_unconfirmed,    ///< 503: a key is past its expiry, which cannot be logged yet.
-  restoring,             ///< 503: a restore has locked the keys. No leader sends it.
+  restoring,             ///< 503: a restore or a conversion has locked the keys.
   not_a_document,        ///< 409: a stored value, or a field's parent, is not a JSON object.
   quota_exceeded,        ///< 409
   invalid_item,          ///< A table's item would be invalid. The detail is DynamoDB's message.

@@ -3,6 +3,7 @@
 
 #include "runtime/task.hpp"
 #include "strong/index_requests.hpp"
+#include "strong/inventory.hpp"
 #include "strong/request.hpp"
 #include "strong/table_survey.hpp"
 
@@ -89,6 +90,8 @@ class Service {
   /// Asks all shards about Target::tables, or about every table if that is empty. Shards that do
   /// not respond make the survey incomplete.
   virtual Task<TableSurvey> survey_tables(Target target) = 0;
+  /// Restore locks do not apply to it.
+  virtual Task<Outcome<Inventory>> inventory(Target target, unsigned shard, InventoryCall page) = 0;
 
   /// A page has every write that was acknowledged before it began. Failures: those of list();
   /// unknown_index, index_building, index_failed, bad_query, too_many.

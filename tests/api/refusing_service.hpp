@@ -14,6 +14,9 @@ namespace ouro::strong {
 class RefusingService : public Service {
  public:
   Task<TableSurvey> survey_tables(Target) override { co_return TableSurvey(); }
+  Task<Outcome<Inventory>> inventory(Target, unsigned, InventoryCall) override {
+    return refuse<Inventory>();
+  }
   Task<Outcome<IndexListing>> scan_index(Target, IndexScan) override {
     return refuse<IndexListing>();
   }

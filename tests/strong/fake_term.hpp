@@ -42,6 +42,7 @@ struct Surroundings {
   std::vector<cluster::IndexDefinition> indexes{};
   Epoch epoch = 1;
   std::shared_ptr<const cluster::TableSet> tables{};
+  std::vector<cluster::RestoreLock> restore_locks{};
 };
 
 class FakeTerm final : public Leadership {
@@ -77,6 +78,7 @@ class FakeTerm final : public Leadership {
   cluster::IndexDefinitions indexes() const override { return parts_.around.indexes; }
   Epoch epoch() const override { return parts_.around.epoch; }
   const cluster::TableSet* tables() const override { return parts_.around.tables.get(); }
+  cluster::RestoreLocks restore_locks() const override { return parts_.around.restore_locks; }
   Instant now() const override { return parts_.around.now; }
   Duration served() const override { return parts_.served_before + (now() - started_); }
   WallReading wall() const override;

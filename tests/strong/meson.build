@@ -22,5 +22,6 @@ suites += {'strong': [
     'split_faults_test.cpp',
     'split_test.cpp',
     'tables_test.cpp',
+    'restore_gate_test.cpp',
     'unique_test.cpp',
   ), [strong]]}

@@ -51,6 +51,11 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
     return host_.parts.metadata.is_over_quota(*assignment_.name, properties()) &&
            assignment_.view->restore_locks(*assignment_.name).empty();
   }
+  cluster::RestoreLocks restore_locks() const override {
+    const cluster::View& view = *assignment_.view;
+    if (!view.has_restore_locks() || !view.supports(Feature::shard_restore_locks)) return {};
+    return view.restore_locks(*assignment_.name);
+  }
   Instant now() const override { return host_.now(); }
   Duration served() const override;
   WallReading wall() const override { return host_.parts.wall(); }

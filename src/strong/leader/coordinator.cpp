@@ -229,6 +229,10 @@ void Coordinator::fail(Attempt attempt, const Failure& failure) {
 }
 
 void Coordinator::decide(Attempt attempt) {
+  // The keys may have been locked while a client's attempt waited.
+  if (!attempt.done && attempt.claims.tasks.empty())
+    if (auto locked = term_.restore_gate().admit(attempt.request))
+      return fail(std::move(attempt), *locked);
   if (attempt.plan.traits.writes) attempt.reads[0].revision = term_.journal.next_revision();
   const cluster::BucketProperties& bucket = term_.host.properties();
   if (attempt.plan.traits.uses_leases) attempt.seen = term_.journal.last();

@@ -9,6 +9,7 @@
 #include "strong/leader/index/claim_search.hpp"
 #include "strong/leader/index/indexer.hpp"
 #include "strong/leader/intake.hpp"
+#include "strong/leader/inventory_server.hpp"
 #include "strong/leader/lease_server.hpp"
 #include "strong/leader/mover.hpp"
 #include "strong/leader/page_server.hpp"
@@ -62,7 +63,7 @@ bool is_routed(const ShardRequest& request) {
   if (const auto* const poll = std::get_if<PollCall>(&request)) return !poll->after;
   return !is_any_of<IntakeCall, ResolveCall, InquireCall, ReleaseCall, UnpinCall, GrantCall,
                     LeaseCall, AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall, Reserve,
-                    PinCall, ResumeCall>(request);
+                    PinCall, ResumeCall, InventoryCall>(request);
 }
 
 KeyLayout layout_of(const Leadership& host) {
@@ -221,6 +222,13 @@ class LeaderMachine final : public ShardMachine {
     term_.calls.respond(call, Failure{code, detail});
   }
 
+  std::optional<Failure> check_restore(const ShardRequest& request) const {
+    if (const auto* const txn = std::get_if<TxnCall>(&request))
+      return term_.restore_gate().admit(*txn);
+    if (!is_any_of<GrantCall, LeaseCall, AcquireCall, UnlockCall>(request)) return std::nullopt;
+    return term_.restore_gate().admit(std::string_view());
+  }
+
   void dispatch(CallHandle call, ShardRequest request, const Splits& splits) {
     if (!loaded_) {
       if (auto* const batch = std::get_if<IntakeCall>(&request)) return handle(call, *batch);
@@ -230,6 +238,7 @@ class LeaderMachine final : public ShardMachine {
     call.depth = caller_layout_.depth_of(term_.shard());
     if (auto failure = term_.ownership.check(call); failure && is_routed(request))
       return term_.calls.respond(call, *failure);
+    if (auto failure = check_restore(request)) return term_.calls.respond(call, *failure);
     if (auto failure = tables_.admit(request)) return term_.calls.respond(call, *failure);
     leases_.expire();
     const ShardTime key_time = term_.journal.key_time();
@@ -269,6 +278,7 @@ class LeaderMachine final : public ShardMachine {
     indexer_.tick();  // the indexes of a deleted table stop serving before its items go
     tables_.survey(call, request);
   }
+  void handle(CallHandle call, InventoryCall& it) { serve_inventory(term_, call, std::move(it)); }
   void handle(CallHandle call, PrepareCall& it) { participant_.prepare(call, std::move(it)); }
   void handle(CallHandle call, ResolveCall& it) { participant_.resolve(call, std::move(it)); }
   void handle(CallHandle call, InquireCall& it) { coordinator_.inquire(call, it); }

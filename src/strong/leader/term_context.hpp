@@ -14,6 +14,7 @@
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
 #include "strong/model/plan.hpp"
+#include "strong/model/restore_gate.hpp"
 
 #include <utility>
 
@@ -25,6 +26,7 @@ struct TermContext {
       : host(leadership), layout(std::move(key_layout)) {}
 
   std::uint32_t shard() const { return host.facts().shard; }
+  RestoreGate restore_gate() const { return {host.facts().bucket, host.restore_locks()}; }
   UniqueId next_id() { return {shard(), host.facts().era, host.facts().term, ++last_serial}; }
 
   Leadership& host;

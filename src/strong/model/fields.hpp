@@ -12,7 +12,7 @@ constexpr bool is_known(FailureCode code) {
   return (code >= FailureCode::invalid_argument && code <= FailureCode::storage) ||
          code == FailureCode::expiry_unconfirmed || code == FailureCode::no_table ||
          code == FailureCode::not_a_document || code == FailureCode::quota_exceeded ||
-         code == FailureCode::invalid_item ||
+         code == FailureCode::invalid_item || code == FailureCode::restoring ||
          (code >= FailureCode::unique_violation && code <= FailureCode::bad_query);
 }
 constexpr bool is_known(Compare::Target target) { return target <= Compare::Target::where; }
@@ -152,10 +152,12 @@ void fields(auto& io, FeedPosition& v) { io(v.recovered_era, v.count); }
 void fields(auto& io, TxnCall& v) {
   io(v.txn, v.wall);
   ByteSlice& slice = v.txn.slice;
-  if (io.trailing(!slice.is_whole() || !v.additions.empty() || v.txn.restores))
+  const bool restores = v.txn.restores || v.under_lock;
+  if (io.trailing(!slice.is_whole() || !v.additions.empty() || restores))
     io(slice.offset, slice.size, slice.from_end);
-  if (io.trailing(!v.additions.empty() || v.txn.restores)) io(v.additions);
-  if (io.trailing(v.txn.restores)) io(v.txn.restores);
+  if (io.trailing(!v.additions.empty() || restores)) io(v.additions);
+  if (io.trailing(restores)) io(v.txn.restores);
+  if (io.trailing(v.under_lock)) io(v.under_lock);
 }
 void fields(auto& io, PrepareCall& v) {
   io(v.attempt, v.reads, v.grows);
@@ -224,6 +226,8 @@ void fields(auto& io, Events& v) { io(v.groups, v.position); }
 void fields(auto& io, TablesCall& v) { io(v.only); }
 void fields(auto& io, TableProgress& v) { io(v.ready, v.contents.keys, v.contents.bytes); }
 void fields(auto& io, TableSurvey& v) { io(v.epoch, v.measured, map_of(v.by_id, input_limited)); }
+void fields(auto& io, InventoryCall& v) { io(v.fence_birth, v.position); }
+void fields(auto& io, Inventory& v) { io(v.leases, v.examples, v.requests, v.next); }
 void fields(auto&, Acknowledged&) {}
 
 }  // namespace ouro::strong

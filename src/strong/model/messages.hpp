@@ -3,6 +3,7 @@
 #pragma once
 
 #include "strong/index_requests.hpp"
+#include "strong/inventory.hpp"
 #include "strong/model/cut_records.hpp"
 #include "strong/model/index/index_messages.hpp"
 #include "strong/model/logged_tables.hpp"
@@ -30,6 +31,7 @@ struct TxnCall {
   WallTime wall = 0;  ///< For Value::modified.
   Additions additions{};
   TableIds tables{};
+  bool under_lock = false;  ///< Target::restoring, from Feature::shard_restore_locks on.
 };
 
 /// Logs the holds of an attempt. Response: ShardRead.
@@ -173,7 +175,7 @@ using ShardRequest =
     std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall, ReleaseCall, CutCall,
                  PageCall, PollCall, GrantCall, LeaseCall, AcquireCall, AwaitCall, UnlockCall,
                  LocksCall, EndedCall, UnpinCall, IntakeCall, ClaimCall, IndexStateCall, TablesCall,
-                 Reserve, PauseCall, PinCall, ResumeCall, FindClaimsCall>;
+                 Reserve, PauseCall, PinCall, ResumeCall, FindClaimsCall, InventoryCall>;
 
 /// The tables that the shard must serve for a ShardRequest; null for a kind that names none. They
 /// are encoded before the request, and not with its other members.
@@ -252,7 +254,7 @@ struct Events {
 using ShardResponse =
     std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut, Page, Events,
                  Lease, LockGrant, HeldLocks, EndedLeases, IntakeResult, Additions, Duplicates,
-                 IndexReports, TableSurvey, Reserved, FoundClaims>;
+                 IndexReports, TableSurvey, Reserved, FoundClaims, Inventory>;
 
 /// Whether the request must be routed again, because a shard has split.
 inline bool has_moved(const ShardResponse& response) {

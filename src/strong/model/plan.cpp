@@ -347,4 +347,8 @@ TxnPlan plan_keys(std::vector<NamedKey> keys, TxnTraits traits, const KeyLayout&
   return plan;
 }
 
+std::string_view idempotency_key_of(std::string_view receipt_id) {
+  return receipt_id.substr(std::min(sizeof(std::uint64_t), receipt_id.size()));
+}
+
 }  // namespace ouro::strong

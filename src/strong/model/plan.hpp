@@ -67,4 +67,7 @@ TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence =
 /// The plan of a transaction over `keys`, which may repeat.
 TxnPlan plan_keys(std::vector<NamedKey> keys, TxnTraits traits, const KeyLayout& layout);
 
+/// Of a ReadSet::receipt.
+std::string_view idempotency_key_of(std::string_view receipt_id);
+
 }  // namespace ouro::strong

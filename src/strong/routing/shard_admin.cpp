@@ -53,7 +53,8 @@ Task<Result<bool>> check_empty(std::string bucket, const KeyCheck& has_keys) {
   if (*found != cluster::BucketContent::some) co_return *found == cluster::BucketContent::nothing;
   co_return Error{ErrorCode::exists, "bucket " + bucket +
                                          " has keys, and only an empty bucket can become strong: "
-                                         "drop it first, or choose another name"};
+                                         "drop it first, or keep the keys with: " +
+                                         cluster::convert_command(bucket)};
 }
 
 }  // namespace
@@ -120,6 +121,21 @@ Task<Result<bool>> ShardAdmin::pass_barrier(EpochBarrier barrier, Instant deadli
                                          "): try again"};
   }
   co_return all;
+}
+
+Task<std::set<NodeId>> ShardAdmin::drain(Epoch epoch, Instant deadline) {
+  const std::shared_ptr<const cluster::State> state = administration_.state();
+  const ShardEndpoint::Parts& parts = endpoint_.parts();
+  std::set<NodeId> members;
+  for (const auto& [node, member] : state->members)
+    if (!member.lost && (node == parts.self || parts.loop.peers().reachable(node)))
+      members.insert(node);
+  const EpochBarrier barrier{epoch, true};
+  const Replies replies = co_await ask_all(members, to_message(barrier), deadline);
+  std::erase_if(members, [&replies](NodeId node) {
+    return !replies.contains(node) || !replies.at(node).result;
+  });
+  co_return members;
 }
 
 Task<Census> ShardAdmin::take_census(const cluster::StrongBucket& bucket, Instant deadline) {

@@ -24,6 +24,7 @@ class ShardAdmin final : public Admin {
   Task<std::vector<ShardLag>> find_lag(CatchUp& wait, Instant deadline,
                                        std::stop_token stop) override;
   Task<Result<std::vector<unsigned>>> recover(AdminRequest request) override;
+  Task<std::set<NodeId>> drain(Epoch epoch, Instant deadline) override;
   Task<void> close();
 
  private:

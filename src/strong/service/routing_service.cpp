@@ -75,8 +75,12 @@ class RoutingService final : public LoopService {
       return interceptor_->execute(std::move(target), std::move(txn));
     txn.restores = (txn.restores || target.restoring) && route->supports(Feature::unchecked_keys);
     ShardAddress home = route->address(home_of(txn, route->layout));
-    SharedBytes request = route->encode(
-        TxnCall{std::move(txn), client_.clock().wall(), {}, std::move(target.tables)});
+    SharedBytes request =
+        route->encode(TxnCall{std::move(txn),
+                              client_.clock().wall(),
+                              {},
+                              std::move(target.tables),
+                              target.restoring && route->supports(Feature::shard_restore_locks)});
     return call<TxnResult>({.to = std::move(home),
                             .request = std::move(request),
                             .kind = kind,
@@ -202,6 +206,13 @@ class RoutingService final : public LoopService {
 
   Task<TableSurvey> survey_tables(Target target) override {
     return take_table_census(client_, std::move(target));
+  }
+
+  Task<Outcome<Inventory>> inventory(Target target, unsigned shard, InventoryCall page) override {
+    const Outcome<BucketRoute> route = client_.route(target.bucket);
+    if (!route) return failed<Inventory>(route.error());
+    return call<Inventory>({route->address(shard), encode_shard_request(std::move(page)),
+                            CallKind::read, target.deadline});
   }
 
   Task<void> close() override { return client_.close(); }

@@ -29,39 +29,10 @@ Task<void> call_and_forget(ShardClient& client, LeaderCall call) {
   static_cast<void>(co_await client.call(std::move(call)));
 }
 
-std::optional<Failure> failure_of_lock(const std::string& bucket,
-                                       const cluster::RestoreLock* lock) {
-  if (lock == nullptr) return std::nullopt;
-  return Failure{FailureCode::restoring, cluster::restoring_text(bucket, *lock)};
-}
-
 }  // namespace
 
 SharedBytes BucketRoute::encode(const ShardRequest& request) const {
   return encode_shard_request(request, layout.splits);
-}
-
-std::optional<Failure> BucketRoute::check_restore(std::string_view key) const {
-  return failure_of_lock(layout.bucket, cluster::lock_of_key(restore_locks, key));
-}
-
-std::optional<Failure> BucketRoute::check_restore(const TxnRange& range) const {
-  const KeyRange keys = keys_of(range);
-  return failure_of_lock(layout.bucket,
-                         cluster::lock_in_range(restore_locks, keys.start, keys.end));
-}
-
-std::optional<Failure> BucketRoute::check_restore(const Txn& txn) const {
-  if (restore_locks.empty()) return std::nullopt;
-  std::optional<Failure> failure = check_restore(std::string_view());
-  const auto check_each = [&](const auto& items) {
-    for (const auto& item : items)
-      if (!failure) failure = item.range ? check_restore(*item.range) : check_restore(item.key);
-  };
-  check_each(txn.compare);
-  check_each(txn.then);
-  check_each(txn.otherwise);
-  return failure;
 }
 
 std::optional<Failure> BucketRoute::check_level(std::string_view extension, Feature feature) const {
@@ -80,8 +51,10 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
   const cluster::StrongBucket* const strong = view->strong(bucket);
   const cluster::RestoreLocks locks = view->restore_locks(bucket);
   if (strong == nullptr)
-    return Failure{FailureCode::not_strong,
-                   "this request needs a bucket that was created with conflict=strong"};
+    return Failure{
+        FailureCode::not_strong,
+        "this request needs a bucket that was created with conflict=strong, or converted with: " +
+            cluster::convert_command(bucket)};
   if (strong->phase == cluster::StrongPhase::creating)
     return Failure{FailureCode::no_leader, "the bucket is being created; retry shortly"};
   const cluster::BucketProperties& properties = view->bucket(bucket);

@@ -8,6 +8,7 @@
 #include "strong/model/commit.hpp"
 #include "strong/model/messages.hpp"
 #include "strong/model/plan.hpp"
+#include "strong/model/restore_gate.hpp"
 #include "strong/router.hpp"
 
 #include <cstdint>
@@ -39,10 +40,10 @@ struct BucketRoute {
   /// Fails if `extension` is not empty and the cluster does not support `feature`.
   std::optional<Failure> check_level(std::string_view extension,
                                      Feature feature = Feature::strong_v2) const;
-  /// These fail if a restore has locked any of the keys. The empty key stands for leases and locks.
-  std::optional<Failure> check_restore(std::string_view key) const;
-  std::optional<Failure> check_restore(const TxnRange& range) const;
-  std::optional<Failure> check_restore(const Txn& txn) const;
+  /// RestoreGate::admit() of a key, a range or a transaction.
+  std::optional<Failure> check_restore(const auto& keys) const {
+    return RestoreGate{layout.bucket, restore_locks}.admit(keys);
+  }
 };
 
 struct LeaderCall {

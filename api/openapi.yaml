@@ -1004,6 +1004,53 @@ paths:
         "204": { description: The restore has no locks. }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/conversions/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    post:
+      operationId: post_conversion_step
+      tags: [backup]
+      summary: Take a step of a bucket's conversion
+      description: >-
+        For ouro bucket convert, which copies and verifies the keys between the steps; see docs/internals/conversions.md. A step can be repeated.
+        Returns 409 restore_conflict if another run has taken over, and 422 for a step out of turn. Needs feature level 6.
+      parameters:
+        - { name: step, in: query, required: true, schema: { enum: [plan, begin, stage, drain, remember, replace, revert, finish, cancel] }, description: "plan changes nothing. replace and revert empty the bucket." }
+        - { name: lock, in: query, required: true, schema: { type: string }, description: "Identifies the run, like the id of a restore." }
+        - { name: part, in: query, schema: { type: integer, minimum: 0 }, description: "For remember: less than the parts that drain has returned." }
+        - { name: cursor, in: query, schema: { type: string }, description: "For remember: from the previous response for this part." }
+      requestBody:
+        description: "For plan and begin: the properties to change, as in a PATCH of the bucket. Absent: those of the running conversion."
+        content: { application/json: { schema: { type: object, additionalProperties: true } } }
+      responses:
+        "200":
+          description: The state after the step. In the phase none it has only the required fields.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [phase, bucket]
+                properties:
+                  phase: { enum: [none, planned, locked, replaced] }
+                  bucket: &converted_copy
+                    type: object
+                    required: [name, configured, strong, generation]
+                    properties: { name: { type: string }, configured: { type: boolean }, strong: { type: boolean }, generation: { type: integer } }
+                  staging: *converted_copy
+                  original: { type: object, additionalProperties: true, description: The properties before the conversion. }
+                  target: { type: object, additionalProperties: true, description: The properties after it. }
+                  indexes: { type: array, items: { type: object, additionalProperties: true }, description: The definitions to declare again. }
+                  rejected_options: { type: array, items: { type: string }, description: Request options that only the original accepts. }
+                  unreachable: { type: array, items: { type: string }, description: "After plan: the holders that are down." }
+                  leases: { type: integer, description: "After plan and drain: how many are live." }
+                  lease_examples: { type: array, items: { type: string } }
+                  disks:
+                    type: array
+                    description: "After plan: each node's free bytes, and the share of the keys that it will store."
+                    items: { type: object, properties: { node: { type: string }, free: { type: integer }, share: { type: number } } }
+                  parts: { type: integer, description: After drain. }
+                  cursor: { type: string, description: "After remember. Empty: the part is finished." }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/buckets:
     get:
       operationId: get_backup_buckets
@@ -1153,6 +1200,7 @@ paths:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
         - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
         - { name: leased, in: query, schema: { enum: [0, 1] }, description: "1: include the leased keys of a strong bucket, without expiry times." }
+        - { name: snapshot, in: query, schema: { enum: [0, 1], default: 1 }, description: "0: each page of a strong bucket is of its current state, not of one snapshot." }
         - { name: pending, in: query, schema: { enum: [0, 1] }, description: "1: only the keys with a value that a read quorum can miss, as while hints are pending. Not for strong buckets." }
         - { name: scope, in: query, schema: { enum: [each, local], default: each }, description: "each: an arc needs a read quorum in every region of the bucket. local: in one of them, and the page names the others. Ignored for a strong bucket." }
         - { name: since, in: query, schema: { type: integer }, description: "An epoch from GET /v1/backup. Fail with 409 restore_conflict if a restore has locked any keys after it." }

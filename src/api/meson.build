@@ -52,6 +52,7 @@ api_units = {
   'api_data': files(
     'data/kv_fields.cpp',
     'data/kv_terms.cpp',
+    'data/retry_check.cpp',
     'data/replica_changes.cpp',
     'data/replica_pages.cpp',
     'data/scan_json.cpp',
@@ -119,6 +120,9 @@ api_units = {
     'admin/risks_json.cpp',
     'backup/backup_json.cpp',
     'backup/backup_routes.cpp',
+    'backup/conversion_json.cpp',
+    'backup/conversion_route.cpp',
+    'backup/fenced_requests.cpp',
     'backup/ordinary_records.cpp',
     'backup/restore_check_route.cpp',
     'backup/restore_conflicts.cpp',

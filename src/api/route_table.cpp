@@ -135,7 +135,7 @@ constexpr std::array table{
     Route{put, "/v1/backup/tables/{bucket}/{name}", backup_users, put_restored_table, "lock",
           restore_check_body_max},
     Route{get, "/v1/backup/records/{bucket}", backup_users.as_data_access(), get_backup_records,
-          "generation first last limit cursor leased pending scope since"},
+          "generation first last limit cursor leased pending scope since snapshot"},
     Route{post, "/v1/backup/records/{bucket}", backup_users.as_data_access(), post_backup_records,
           "generation repeated append remove restore lock", restore_body_max},
     Route{post, "/v1/backup/scan", backup_users.as_data_access().only_reading(), post_backup_scan,
@@ -145,6 +145,8 @@ constexpr std::array table{
     Route{post, "/v1/backup/era", backup_users, post_backup_era, "", operator_body_max},
     Route{put, "/v1/backup/restores/{id}", backup_users, put_restore, "", restore_check_body_max},
     Route{del, "/v1/backup/restores/{id}", backup_users, delete_restore},
+    Route{post, "/v1/backup/conversions/{bucket}", backup_users, post_conversion_step,
+          "step lock part cursor", operator_body_max},
     Route{put, "/v1/backup/last", backup_users, put_last_backup, "", operator_body_max},
     Route{del, "/v1/backup/last", backup_users, delete_last_backup},
 

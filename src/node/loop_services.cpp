@@ -255,7 +255,8 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
                                                       .strong_admin = &parts_.strong->admin(index),
                                                       .time_state = time_state,
                                                       .meter = &meter,
-                                                      .lane = &parts_.list_lane},
+                                                      .lane = &parts_.list_lane,
+                                                      .former_keys = former_keys.get()},
                                         parts_.unsent_bytes);
   gate = std::make_shared<api::AccessGate>(
       *parts_.access, loop.clock(),

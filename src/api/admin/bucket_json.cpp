@@ -303,7 +303,8 @@ void add_shard_warnings(Json& object, const cluster::StrongBucket& bucket,
                         const BucketProperties& properties) {
   if (properties.shard_mib == 0 && bucket.count() > properties.shards)
     object["warnings"].push_back(
-        fmt::format("the bucket keeps its {} shards: shards is a minimum, and shards never merge",
+        fmt::format("the bucket keeps its {} shards: shards is a minimum, and shards never merge; "
+                    "ouro bucket convert copies it into fewer",
                     bucket.count()));
   if (properties.shard_mib != 0 && properties.watch && bucket.count() == 1)
     object["warnings"].push_back(

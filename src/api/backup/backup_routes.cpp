@@ -40,6 +40,7 @@ struct BackupQuery {
   bool remove = false;
   bool empty = false;
   bool leased = false;
+  bool snapshot = true;
   std::uint64_t lock = 0;
   std::optional<Epoch> since{};
   std::uint64_t restore_id = 0;
@@ -77,7 +78,8 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     }
     const bool is_token = name == "first" || name == "last";
     const bool is_flag = name == "repeated" || name == "append" || name == "remove" ||
-                         name == "empty" || name == "leased" || name == "pending";
+                         name == "empty" || name == "leased" || name == "pending" ||
+                         name == "snapshot";
     const auto parsed = parse_integer<std::uint64_t>(text, is_token ? 16 : 10);
     if (!parsed || (is_flag && *parsed > 1)) {
       const char* const wanted = is_flag ? " must be 0 or 1" : " must be a number";
@@ -90,6 +92,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     if (name == "remove") query.remove = number == 1;
     if (name == "empty") query.empty = number == 1;
     if (name == "leased") query.leased = number == 1;
+    if (name == "snapshot") query.snapshot = number == 1;
     if (name == "pending") range.pending = number == 1;
     if (name == "since") query.since = number;
     if (name == "generation") range.generation = number;
@@ -159,7 +162,7 @@ Task<Checked<RecordPage>> read_bucket_page(const Services& with, const BackupQue
   if (begins_backup && query.format < backup_format_with_tables &&
       is_table_bucket(with, range.bucket))
     return read_with_schema(with, range);
-  return read_strong(with, range, query.leased);
+  return read_strong(with, range, query.leased, query.snapshot);
 }
 
 ReadDemand record_page_demand(const Call& call) {
@@ -398,6 +401,7 @@ Task<HttpResponse> post_backup_records(Call call) {
   batch.type = bucket_kind(with, batch.bucket).type;
   batch.restore_id = query->restore_id;
   batch.lock = query->lock;
+  batch.strict = cluster::converted_through(*with.administration.state(), batch.bucket) != nullptr;
   if (with.metadata.view()->has_regions()) batch.scope = cluster::Scope::each;
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
@@ -437,7 +441,17 @@ Task<HttpResponse> put_restore(Call call) {
   if (!id) co_return problem_response(id.error(), call.asked);
   restore->restore = *id;
   cluster::CommandBody command = *std::move(restore);
-  co_return co_await commit_backup_command(call, std::move(command), backup_request_time, true);
+  HttpResponse response =
+      co_await commit_backup_command(call, std::move(command), backup_request_time, true);
+  // The restore then finds the writes that were in flight. It does not wait for nodes that are
+  // down.
+  const Services& with = call.services;
+  const Epoch epoch = with.metadata.view()->epoch();
+  if (response.status == 204 && with.strong_admin != nullptr &&
+      with.metadata.view()->supports(Feature::shard_restore_locks))
+    static_cast<void>(
+        co_await with.strong_admin->drain(epoch, with.clock.now() + lock_announcement_time));
+  co_return response;
 }
 
 Task<HttpResponse> delete_restore(Call call) {

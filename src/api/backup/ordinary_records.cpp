@@ -16,9 +16,7 @@ kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::stri
   put.value = batch.bytes_of(value);
   put.content_type = value.content_type;
   put.meta = value.meta;
-  put.deadline = batch.deadline;
-  put.terms.scope = batch.scope;
-  put.terms.restoring = batch.lock != 0;
+  batch.set_terms(put);
   put.ttl_seconds = batch.ttl_of(value);
   if (with.metadata.view()->supports(Feature::restored_expiry))
     put.terms.restored_expiry = value.expires;
@@ -32,9 +30,7 @@ kv::Put record_put(const RestoreBatch& batch, const BackupRecord& record, std::s
   put.name = {batch.bucket, std::string(record.key)};
   put.value = SharedBytes(std::move(encoded));
   put.context = std::move(context);
-  put.deadline = batch.deadline;
-  put.terms.scope = batch.scope;
-  put.terms.restoring = batch.lock != 0;
+  batch.set_terms(put);
   return put;
 }
 

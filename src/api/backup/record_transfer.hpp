@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/http/route.hpp"
+#include "base/quorum_counts.hpp"
 #include "runtime/backup_records.hpp"
 
 #include <algorithm>
@@ -28,7 +29,16 @@ struct RestoreBatch {
   /// `each` in a cluster with regions, so that `local` reads find the keys in every region.
   std::optional<cluster::Scope> scope{};
   std::uint64_t lock = 0;  ///< The restore that claims to have locked the keys. 0: none.
+  bool strict = false;     ///< A majority of the primaries must have each value on disk.
 
+  void set_terms(kv::Put& put) const {
+    put.deadline = deadline;
+    put.terms.scope = scope;
+    put.terms.restoring = lock != 0;
+    if (!strict) return;
+    put.w = put.terms.pw = cluster::quorum_majority;
+    put.terms.durability = cluster::Durability::disk;
+  }
   SharedBytes bytes_of(const RecordValue& value) const {
     return body.part(static_cast<std::size_t>(value.bytes.data() - body.view().data()),
                      value.bytes.size());
@@ -60,8 +70,9 @@ std::optional<Problem> problem_with_typed_record(const RestoreBatch& batch,
 
 Task<Checked<RecordPage>> read_ordinary(const Services& with, kv::RangeRead request);
 /// A page of one cut of a strong bucket. Keys that are attached to leases are left out unless
-/// `leased`, and then have no expiry time.
-Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request, bool leased);
+/// `leased`, and then have no expiry time. Without `snapshot`, each page is of the current state.
+Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request, bool leased,
+                                      bool snapshot = true);
 
 /// Whether the bucket has no keys, counting hints, and no held locks.
 Task<Checked<bool>> is_ordinary_empty(const Services& with, std::string bucket, Instant deadline);

@@ -110,13 +110,15 @@ Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch
   co_return problem;
 }
 
-Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request, bool leased) {
+Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead request, bool leased,
+                                      bool snapshot) {
   if (request.first != 0 || request.last != kv::RangeRead().last)
     co_return bad_parameter("a strong bucket is read as one cut, without first and last");
   strong::List list;
   list.limit = request.limit;
-  list.values = list.snapshot = true;
-  list.durable = !leased;  // leased keys are read only for the comparison of a restore
+  list.values = true;
+  list.snapshot = snapshot;
+  list.durable = snapshot && !leased;  // leased keys are read only for the comparison of a restore
   list.cursor = std::move(request.cursor);
   strong::Target target{std::move(request.bucket), request.deadline, true};
   strong::Outcome<strong::Listing> listing =

@@ -19,9 +19,7 @@ kv::Put typed_put(const RestoreBatch& batch, const BackupRecord& record) {
   put.value = batch.bytes_of(value);
   put.content_type = value.content_type;
   put.meta = value.meta;
-  put.deadline = batch.deadline;
-  put.terms.scope = batch.scope;
-  put.terms.restoring = batch.lock != 0;
+  batch.set_terms(put);
   put.terms.restored_expiry = value.expires;
   if (record.values.size() > 1) {
     std::string parts;

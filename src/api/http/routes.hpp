@@ -52,6 +52,9 @@ Task<HttpResponse> delete_restore(Call call);
 Task<HttpResponse> put_last_backup(Call call);
 Task<HttpResponse> delete_last_backup(Call call);
 
+// backup/conversion_route.cpp
+Task<HttpResponse> post_conversion_step(Call call);
+
 // backup/restore_check_route.cpp
 Task<HttpResponse> post_backup_check(Call call);
 

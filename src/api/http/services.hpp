@@ -30,6 +30,7 @@
 
 namespace ouro::kv {
 class Querier;
+class WriteGuard;
 }  // namespace ouro::kv
 
 namespace ouro::strong {
@@ -91,6 +92,7 @@ struct Services {
   Meter* meter = nullptr;               ///< Null: usage is not counted.
   Lane* lane = nullptr;                 ///< For large bodies. Null: they are processed on the loop.
   std::shared_ptr<ReadBudget> read_budget{};  ///< Set by the handler.
+  const kv::WriteGuard* former_keys = nullptr;
 
   /// Whether so many bytes of JSON would occupy the loop for too long, and there is a lane.
   bool needs_lane(std::size_t bytes) const {

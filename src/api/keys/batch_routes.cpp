@@ -199,17 +199,22 @@ std::vector<Task<void>> batch_tasks(Batch& batch, std::vector<BatchItem*>& items
     for (++end; end != items.end() && name_of(*end) == name_of(*first);) ++end;
     keys.emplace_back(first, end);
   }
-  const auto can_join = [](SameKey key) {
-    return key.size() == 1 && can_execute_together(key.front()->request);
+  const auto can_join = [&batch](SameKey key) {
+    return key.size() == 1 && can_execute_together(batch.call.services, key.front()->request);
   };
   std::vector<KeyOperation*> group;
-  for (const SameKey key : keys)
-    if (can_join(key)) group.push_back(key.front());
+  std::vector<SameKey> others;
+  for (const SameKey key : keys) {
+    if (can_join(key))
+      group.push_back(key.front());
+    else
+      others.push_back(key);
+  }
   std::vector<Task<void>> tasks;
   if (group.size() > 1 && batch.call.services.together != nullptr) {
     if (group.size() > kv::slice_operations) split_slices(batch.call, group, tasks);
     tasks.push_back(execute_together(batch.call, std::move(group)));
-    std::erase_if(keys, can_join);
+    keys = std::move(others);
   }
   for (const SameKey key : keys) tasks.push_back(carry_out_in_order(batch, key));
   return tasks;

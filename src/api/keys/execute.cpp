@@ -1,5 +1,6 @@
 #include "api/keys/execute.hpp"
 
+#include "api/data/retry_check.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/http/value_meta.hpp"
@@ -104,6 +105,32 @@ Task<void> write_replicas(const Call& call, KeyOperation& operation) {
   finish_write(operation, std::move(outcome));
 }
 
+Continuation execute_in_store(const Call& call, KeyOperation& operation) {
+  const KeyRequest& request = operation.request;
+  if (request.kind.is_strong) return execute_on_shard(call, operation);
+  if (request.kind.type == cluster::BucketType::set) return execute_on_set(call, operation);
+  if (request.verb == KeyVerb::get) return read_replicas(call, operation);
+  return write_replicas(call, operation);
+}
+
+bool needs_retry_check(const Services& services, const KeyRequest& request) {
+  return request.verb != KeyVerb::get &&
+         may_be_fenced(services, request.name.bucket, request.fields.idempotency_key);
+}
+
+Task<void> execute_unless_fenced(const Call& call, KeyOperation& operation) {
+  const KeyRequest& request = operation.request;
+  std::optional<Problem>& problem = operation.result.problem;
+  problem = co_await problem_with_retry(call.services, request.name.bucket,
+                                        request.fields.idempotency_key, request.deadline);
+  if (problem) {
+    record_journey(call, operation, operation_status(*problem));
+    co_return;
+  }
+  Continuation rest = execute_in_store(call, operation);
+  if (rest.valid()) co_await std::move(rest);
+}
+
 }  // namespace
 
 Continuation execute(const Call& call, KeyOperation& operation) {
@@ -117,15 +144,14 @@ Continuation execute(const Call& call, KeyOperation& operation) {
   result.began = true;
   result.journey.arrived = call.request.received;
   result.journey.trace = call.asked.trace;
-  if (request.kind.is_strong) return execute_on_shard(call, operation);
-  if (request.kind.type == cluster::BucketType::set) return execute_on_set(call, operation);
-  if (request.verb == KeyVerb::get) return read_replicas(call, operation);
-  return write_replicas(call, operation);
+  if (needs_retry_check(call.services, request)) return execute_unless_fenced(call, operation);
+  return execute_in_store(call, operation);
 }
 
-bool can_execute_together(const KeyRequest& request) {
+bool can_execute_together(const Services& services, const KeyRequest& request) {
   return (request.verb == KeyVerb::put || request.verb == KeyVerb::remove) &&
-         request.kind.is_plain() && request.parameters.empty() && !request.keeps_ttl();
+         request.kind.is_plain() && request.parameters.empty() && !request.keeps_ttl() &&
+         !needs_retry_check(services, request);
 }
 
 Task<void> execute_together(const Call& call, std::vector<KeyOperation*> operations) {

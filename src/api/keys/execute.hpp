@@ -13,7 +13,7 @@ namespace ouro::api {
 /// continuation is empty if nothing had to wait; both arguments must outlive it.
 Continuation execute(const Call& call, KeyOperation& operation);
 
-bool can_execute_together(const KeyRequest& request);
+bool can_execute_together(const Services& services, const KeyRequest& request);
 /// execute() for such writes of different keys, in one message to each node and one write to each
 /// disk.
 Task<void> execute_together(const Call& call, std::vector<KeyOperation*> operations);

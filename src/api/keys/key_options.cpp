@@ -1,4 +1,5 @@
 #include "api/keys/key_options.hpp"
+#include "cluster/state/restore_locks.hpp"
 
 #include <fmt/core.h>
 
@@ -57,8 +58,13 @@ std::optional<Problem> reject_or_warn(KeyRequest& request, const KeyOption& opti
                                                     : fmt::format("a bucket with type={}",
                                                                   cluster::name(request.kind.type));
   switch (support) {
-    case Support::wrong_type:
-      return wrong_type(name, request);
+    case Support::wrong_type: {
+      Problem problem = wrong_type(name, request);
+      if (option.support.back() == Support::yes && request.kind.type != cluster::BucketType::set)
+        problem.detail +=
+            ". A strong bucket supports it: " + cluster::convert_command(request.name.bucket);
+      return problem;
+    }
     case Support::cas_needs_strong:
       return needs_strong_bucket(name, request.name.bucket);
     case Support::bad_parameter:

@@ -1,5 +1,6 @@
 // POST /v1/txn: a transaction over keys of a strong bucket.
 #include "api/data/kv_fields.hpp"
+#include "api/data/retry_check.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/json_body.hpp"
 #include "api/http/reservation.hpp"
@@ -8,6 +9,7 @@
 #include "api/strong/response_json.hpp"
 #include "api/strong/strong_call.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/model/plan.hpp"
 #include "strong/model/txn_limits.hpp"
 
 #include <algorithm>
@@ -115,6 +117,12 @@ Task<HttpResponse> run_txn(Call call) {
   Reservation memory(call.services.read_budget, txn_demand(call, *txn));
   if (!memory.granted()) co_await memory.wait(target->deadline);
   if (!memory.granted()) co_return problem_response(problem_of(too_much_unsent()), call.asked);
+  if (may_be_fenced(call.services, call.name.bucket, fields->idempotency_key) &&
+      strong::traits_of(*txn).writes) {
+    const std::optional<Problem> fenced = co_await problem_with_retry(
+        call.services, call.name.bucket, fields->idempotency_key, target->deadline);
+    if (fenced) co_return problem_response(*fenced, call.asked);
+  }
   const strong::Outcome<strong::TxnResult> outcome =
       co_await execute_recorded(call, *std::move(target), *std::move(txn));
   if (!outcome) co_return timed(failure_response(outcome.error(), call), call);

@@ -393,6 +393,12 @@ class Rules {
                       id, buckets.size() == 1 ? "" : "s", name_list(buckets)),
           shell_command({"ouro", "api", "DELETE", "/v1/backup/restores/" + id}));
     }
+    for (const std::string& bucket : now_.conversions)
+      say(Severity::warning, "conversion_unfinished",
+          fmt::format("bucket {} is being converted: requests for it and backups fail. If that was "
+                      "interrupted, repeat its command, or return to the old bucket",
+                      bucket),
+          shell_command(with_operands({"ouro", "bucket", "convert", "--abort"}, {bucket})));
   }
 
   // Only information, because the cluster is not degraded: scripts wait for the status "healthy".

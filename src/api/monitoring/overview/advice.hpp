@@ -126,6 +126,7 @@ struct Situation {
   RegionSituation regions{};
   std::vector<ShardOutage> shard_outages{};
   std::map<std::string, std::vector<std::string>> restores{};  ///< Locked buckets, by restore.
+  std::vector<std::string> conversions{};  ///< The buckets that are being converted.
   std::vector<cluster::Exposure> exposures{};
   std::vector<cluster::AutoRefusal> refusals{};
   bool joins_only = false;  ///< The autopilot commits all that is staged.

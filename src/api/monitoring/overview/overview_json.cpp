@@ -116,6 +116,10 @@ class Overview {
     if (const auto& backup = state.last_backup)
       now_.last_backup = LastBackup{backup->destination, backup_age(*backup, parts_.wall)};
     now_.restores = buckets_by_restore(state);
+    for (const auto& [bucket, conversion] : state.conversions) {
+      now_.restores.erase(cluster::restore_name(conversion.lock));
+      now_.conversions.push_back(bucket);
+    }
     now_.refusals = parts_.refusals;
     now_.joins_only = state.autopilot.enabled && !cluster::staging_objection(state);
     now_.exposures = cluster::exposures(state);

@@ -104,15 +104,15 @@ def run(measurement: Callable[[int, int, int, pathlib.Path], bool], keys: int, v
                 demo.send_signal(signal.SIGINT)
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+def main(measurement: Callable[[int, int, int, pathlib.Path], bool], description: str | None) -> int:
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--keys", type=int, nargs="+", default=[200_000, 2_000_000])
     parser.add_argument("--value-size", type=int, default=200)
     parser.add_argument("--port", type=int, default=27070, help="the first HTTP port; peer ports are 10 higher")
     arguments = parser.parse_args()
-    results = [run(measure, keys, arguments.value_size, arguments.port) for keys in arguments.keys]
+    results = [run(measurement, keys, arguments.value_size, arguments.port) for keys in arguments.keys]
     return 0 if all(results) else 1
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(measure, __doc__))

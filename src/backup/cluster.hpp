@@ -1,6 +1,7 @@
 // The cluster as a backup or a restore sees it.
 #pragma once
 
+#include "backup/conversion_state.hpp"
 #include "backup/format/manifest.hpp"
 #include "runtime/backup_records.hpp"
 #include "runtime/time_state.hpp"
@@ -94,6 +95,8 @@ struct PageRequest {
   std::optional<std::uint64_t> since{};
   /// Only the keys of an ordinary bucket whose writes a read can miss. Needs feature level 5.
   bool pending = false;
+  /// False: the pages of a strong bucket are not of one cut, which cannot be lost. Needs level 6.
+  bool snapshot = true;
 };
 
 struct RecordBatch {
@@ -170,6 +173,8 @@ class Cluster {
   virtual Status drop_index(const std::string& bucket, const std::string& name) = 0;
   /// Repeat it until it returns true. Needs feature level 5.
   virtual Result<bool> restore_table(const TableRestore& step) = 0;
+  /// Fails with `exists` if another run has taken the conversion over. Needs feature level 6.
+  virtual Result<ConversionState> convert(const ConversionRequest& request) = 0;
   /// Returns how many of the keys were left out because they have expired.
   virtual Result<std::uint64_t> write(const RecordBatch& batch) = 0;
 };

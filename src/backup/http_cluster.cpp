@@ -64,6 +64,31 @@ Result<T> parse_response(const Result<std::string>& response,
   return Error{ErrorCode::io, "cannot parse the response; the server may be another service"};
 }
 
+ConversionState read_conversion(const nlohmann::json& json) {
+  using enum ConversionState::Phase;
+  const auto read_bucket = [](const nlohmann::json& bucket) {
+    return BucketInfo{bucket.at("name"), bucket.at("configured"), bucket.at("strong"),
+                      bucket.at("generation")};
+  };
+  ConversionState state{.bucket = read_bucket(json.at("bucket"))};
+  const std::string phase = json.at("phase");
+  if (phase == "none") return state;
+  state.phase = phase == "planned" ? planned : phase == "locked" ? locked : replaced;
+  if (state.phase != planned) state.staging = read_bucket(json.at("staging"));
+  state.original = json.at("original").dump();
+  state.target = json.at("target").dump();
+  if (!json.at("indexes").empty()) state.indexes = json.at("indexes").dump();
+  json.at("rejected_options").get_to(state.rejected_options);
+  json.at("unreachable").get_to(state.unreachable);
+  for (const nlohmann::json& disk : json.at("disks"))
+    state.disks.push_back({disk.at("node"), disk.at("free"), disk.at("share")});
+  json.at("leases").get_to(state.leases);
+  json.at("lease_examples").get_to(state.lease_examples);
+  json.at("parts").get_to(state.parts);
+  json.at("cursor").get_to(state.cursor);
+  return state;
+}
+
 class HttpCluster final : public Cluster {
  public:
   HttpCluster(Sender sender, std::function<bool()> interrupted)
@@ -152,6 +177,7 @@ class HttpCluster final : public Cluster {
                           request.range.last, request.limit);
     if (!request.cursor.empty()) target += "&cursor=" + percent_encode(request.cursor, false);
     if (request.leased) target += "&leased=1";
+    if (!request.snapshot) target += "&snapshot=0";
     if (request.pending) target += "&pending=1";
     if (request.local) target += "&scope=local";
     if (request.since) target += fmt::format("&since={}", *request.since);
@@ -269,6 +295,14 @@ class HttpCluster final : public Cluster {
     return parse_response<bool>(send("PUT", target, text), [](const nlohmann::json& json) {
       return json.at("done").get<bool>();
     });
+  }
+
+  Result<ConversionState> convert(const ConversionRequest& request) override {
+    std::string target =
+        fmt::format("{}?step={}&lock={:016x}&part={}", bucket_path("conversions", request.bucket),
+                    request.step, request.lock, request.part);
+    if (!request.cursor.empty()) target += "&cursor=" + percent_encode(request.cursor, false);
+    return parse_response(send("POST", target, request.changes), read_conversion);
   }
 
   Result<std::uint64_t> write(const RecordBatch& batch) override {

@@ -68,6 +68,7 @@ cli_units = {
   'cli_tools': files(
     'backup/backup_commands.cpp',
     'backup/backup_report.cpp',
+    'backup/convert_command.cpp',
     'backup/destination.cpp',
     'backup/last_backup.cpp',
     'backup/process_environment.cpp',

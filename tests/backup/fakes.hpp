@@ -290,6 +290,10 @@ struct MemoryCluster final : Cluster {
     return next_index_state();
   }
   /// A table gets its definition only in the second step.
+  Result<ConversionState> convert(const ConversionRequest&) override {
+    return Error{ErrorCode::unsupported, "conversions are tested on simulated nodes"};
+  }
+
   Result<bool> restore_table(const TableRestore& step) override {
     check(locks.at(step.bucket) == step.lock);
     return environment.step("table " + step.table.name, [&]() -> Result<bool> {

@@ -2,6 +2,7 @@ suites += {'backup': [
   files(
     'aws_config_test.cpp',
     'chain_test.cpp',
+    'convert_checks_test.cpp',
     'format_test.cpp',
     'history_test.cpp',
     'indexes_test.cpp',

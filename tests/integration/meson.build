@@ -46,6 +46,7 @@ other_tests = [
   'buckets',
   'burst',
   'command',
+  'convert',
   'cpp_client',
   'crash',
   'delete_prefix',

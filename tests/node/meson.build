@@ -72,6 +72,7 @@ suites += {'node': [
     'directory_sim_test.cpp',
     'founding_test.cpp',
     'rebuild_sim_test.cpp',
+    'convert_sim_test.cpp',
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',

@@ -4,6 +4,7 @@
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
 #include "tests/backup/fakes.hpp"
+#include "tests/node/command_answer.hpp"
 #include "tests/node/restore_faults.hpp"
 #include "tests/node/sim_transport.hpp"
 #include "tests/support/catch.hpp"
@@ -229,17 +230,7 @@ class Rebuild {
     sent.fields = request.headers;
     sent.timeout = 40s;
     if (crashes_ && request.method != "GET" && random_.one_in(12)) return crash_during(sent);
-    const RestResponse response = ask(command_node_, std::move(sent));
-    if (response.status == 0) return Error{ErrorCode::connection_lost, "no response"};
-    client::Answer answer;
-    answer.status = response.status;
-    answer.body = response.body;
-    if (answer.ok()) return answer;
-    const nlohmann::json problem = nlohmann::json::parse(response.body);
-    answer.code = problem.value("code", "");
-    answer.detail = problem.value("detail", "");
-    answer.retryable = problem.value("retryable", false);
-    return answer;
+    return command_answer(ask(command_node_, std::move(sent)));
   }
 
   Error crash_during(RestRequest request) {

@@ -12,6 +12,8 @@
 namespace ouro::backup {
 namespace {
 
+constexpr Duration index_poll_interval = std::chrono::milliseconds(200);
+
 /// Definitions as JSON, by name.
 using NamedIndexes = std::map<std::string, std::string>;
 
@@ -76,7 +78,6 @@ Status restore_indexes_of(Cluster& cluster, Environment& environment, const Inde
 /// An index that had failed, or was not built yet, at the time of the backup can fail here.
 Status await_build(Cluster& cluster, Environment& environment, const std::string& bucket,
                    const std::string& name) {
-  constexpr Duration poll_interval = std::chrono::milliseconds(200);
   const std::string title = "unique index " + name + " of bucket " + bucket;
   const auto read_state = [&]() -> Result<std::string> {
     Result<std::string> state = cluster.index_state(bucket, name);
@@ -84,7 +85,7 @@ Status await_build(Cluster& cluster, Environment& environment, const std::string
     return Error{ErrorCode::busy, state.error().message};  // the node may not know it yet
   };
   environment.notify("waiting until " + title + " is built");
-  for (; !environment.interrupted(); environment.wait(poll_interval)) {
+  for (; !environment.interrupted(); environment.wait(index_poll_interval)) {
     const Result<std::string> state = with_retries(environment, read_state);
     if (!state) return state.error();
     if (*state == "failed")
@@ -127,6 +128,24 @@ Status restore_indexes(Cluster& cluster, Environment& environment, const IndexRe
   Status status = restore_indexes_by_kind(cluster, environment, restore, true);
   if (status) status = unlock();
   return status ? restore_indexes_by_kind(cluster, environment, restore, false) : status;
+}
+
+void await_indexes(Cluster& cluster, Environment& environment, const BucketInfo& bucket) {
+  const Result<NamedIndexes> indexes = indexes_by_name(bucket);
+  if (!indexes || indexes->empty()) return;
+  environment.notify("bucket " + bucket.name +
+                     " serves requests; waiting until its indexes are built");
+  for (auto index = indexes->begin(); index != indexes->end();) {
+    const Result<std::string> state = cluster.index_state(bucket.name, index->first);
+    if (state && *state != "building") {
+      ++index;
+      continue;
+    }
+    const Result<ClusterInfo> info = cluster.info();
+    if (!state || !info || !info->unreachable.empty() || environment.interrupted())
+      return environment.notify("the indexes may still be building; see ouro index list");
+    environment.wait(index_poll_interval);
+  }
 }
 
 }  // namespace ouro::backup

@@ -24,4 +24,8 @@ struct IndexRestore {
 Status restore_indexes(Cluster& cluster, Environment& environment, const IndexRestore& restore,
                        const std::function<Status()>& unlock);
 
+/// Waits until the indexes of `bucket` serve queries. It gives up with a notice if a node is down
+/// or the cluster does not say.
+void await_indexes(Cluster& cluster, Environment& environment, const BucketInfo& bucket);
+
 }  // namespace ouro::backup

@@ -60,19 +60,9 @@ int run_on_destination(const BackupArguments& arguments, const Operation& operat
   backup::Repository repository(**store, process, keys->get(),
                                 std::chrono::seconds(arguments.lock_ttl_seconds));
   std::optional<decltype(operation(repository, process))> result;
-  process.run(repository.lock(), [&] { result.emplace(operation(repository, process)); });
+  process.run(&repository.lock(), [&] { result.emplace(operation(repository, process)); });
   return *result ? print_report(**result, arguments.reach.json)
                  : print_backup_error(result->error(), arguments.how_to_continue);
-}
-
-Result<std::unique_ptr<backup::Cluster>> backup_cluster(const Reach& reach) {
-  const Result<client::Client> client = client_for(reach);
-  if (!client) return client.error();
-  auto cluster = backup::make_http_cluster(*client, ProcessEnvironment::was_interrupted);
-  // A wrong address or token fails at once, without the retries of a running operation.
-  if (const auto info = cluster->info(); !info && info.error().code != ErrorCode::busy)
-    return info.error();
-  return cluster;
 }
 
 int tell_cluster_error(const Error& error) {
@@ -324,6 +314,16 @@ void add_backup(CLI::App& app, Chosen& chosen) {
   for (const auto add : {add_backup_create, add_backup_list, add_backup_verify, add_backup_restore,
                          add_backup_prune})
     add(group, chosen);
+}
+
+Result<std::unique_ptr<backup::Cluster>> backup_cluster(const Reach& reach) {
+  const Result<client::Client> client = client_for(reach);
+  if (!client) return client.error();
+  auto cluster = backup::make_http_cluster(*client, ProcessEnvironment::was_interrupted);
+  // A wrong address or token fails at once, without the retries of a running operation.
+  if (const auto info = cluster->info(); !info && info.error().code != ErrorCode::busy)
+    return info.error();
+  return cluster;
 }
 
 }  // namespace ouro::cli

@@ -24,12 +24,12 @@ Duration read_system_clock(clockid_t clock) {
 }
 
 /// A request to a destination that hangs cannot be cancelled. Exiting is as safe as being killed.
-void exit_unless_stopped_soon() {
-  std::thread([] {
+void exit_unless_stopped_soon(bool has_lock) {
+  std::thread([has_lock] {
     std::this_thread::sleep_for(std::chrono::milliseconds(1800));
-    say_error(
-        "interrupted",
-        "repeat the command; it first waits until this run's lock on the destination expires");
+    say_error("interrupted", !has_lock ? "repeat the command"
+                                       : "repeat the command; it first waits until this run's lock "
+                                         "on the destination expires");
     net::end_process(failed);
   }).detach();
 }
@@ -116,7 +116,7 @@ bool ProcessEnvironment::confirm(const std::string& question) {
   return yes;
 }
 
-void ProcessEnvironment::run(backup::DestinationLock& lock,
+void ProcessEnvironment::run(backup::DestinationLock* lock,
                              const std::function<void()>& operation) {
   SignalQueue signals;  // before the thread, which inherits the blocked signals
   phase_began_ = std::chrono::steady_clock::now();
@@ -128,14 +128,14 @@ void ProcessEnvironment::run(backup::DestinationLock& lock,
   });
   // Not on this thread, which must take signals while the destination hangs.
   std::thread renewer([&] {
-    for (; !finished; std::this_thread::sleep_for(std::chrono::milliseconds(20)))
-      static_cast<void>(lock.keep());  // the operation's next step reports a lapse
+    for (; lock != nullptr && !finished; std::this_thread::sleep_for(std::chrono::milliseconds(20)))
+      static_cast<void>(lock->keep());  // the operation's next step reports a lapse
   });
   while (!finished) {
     if (signals.wait(std::chrono::milliseconds(20)) == Signal::stop) {
       const bool again = interrupted_.exchange(true);
-      if (!again) exit_unless_stopped_soon();
-      if (asking_) lock.release();
+      if (!again) exit_unless_stopped_soon(lock != nullptr);
+      if (asking_ && lock != nullptr) lock->release();
       if (again || asking_) net::end_process(failed);
       notify("stopping; interrupt again to exit at once");
     }

@@ -28,10 +28,10 @@ class ProcessEnvironment final : public backup::Environment {
   void notify(const std::string& message) override;
   void progress(const char* phase, std::uint64_t done, std::uint64_t total) override;
 
-  /// Runs `operation` on another thread, and meanwhile renews the lock and shows progress. The
-  /// first SIGINT or SIGTERM asks the operation to stop. The process ends within two seconds of it,
-  /// or at a second signal. Call from the main thread.
-  void run(backup::DestinationLock& lock, const std::function<void()>& operation);
+  /// Runs `operation` on another thread, and meanwhile renews the lock, if any, and shows progress.
+  /// The first SIGINT or SIGTERM asks the operation to stop. The process ends within two seconds of
+  /// it, or at a second signal. Call from the main thread.
+  void run(backup::DestinationLock* lock, const std::function<void()>& operation);
 
   /// Asks the user. For the operation's thread.
   bool confirm(const std::string& question);

@@ -1,5 +1,6 @@
 // `ouro bucket`: how buckets keep their keys.
 #include "api/admin/property_edit_json.hpp"
+#include "cli/backup/convert_command.hpp"
 #include "cli/commands/command_set.hpp"
 #include "cli/commands/region_report.hpp"
 #include "cli/commands/risks.hpp"
@@ -29,7 +30,8 @@ struct BucketArguments {
   Reach reach;
   std::string name;
   std::vector<std::string> properties;
-  bool yes = false, dry_run = false;
+  bool yes = false, dry_run = false, abort = false;
+  unsigned workers = 4;
 };
 
 std::string target_of(const std::string& name) {
@@ -325,6 +327,41 @@ int truncate_bucket(const BucketArguments& arguments) {
                        [&](const Json&) { return arguments.name + " was truncated\n"; });
 }
 
+int convert_or_abort(const BucketArguments& arguments) {
+  const std::optional<Json> changes = parse_properties(arguments, "convert");
+  if (!changes) return wrong_usage;
+  if (changes->empty() && !arguments.abort) {
+    say_error("expected a property such as conflict=strong, or --abort", "ouro bucket convert -h");
+    return wrong_usage;
+  }
+  const std::string patch = changes->dump(-1, ' ', false, Json::error_handler_t::replace);
+  return run_conversion({arguments.reach, arguments.name, arguments.abort ? "" : patch,
+                         arguments.workers, arguments.yes, arguments.dry_run});
+}
+
+void add_bucket_convert(CLI::App& group, Chosen& chosen) {
+  CLI::App& convert = add_command(
+      group, "convert",
+      "Make a bucket strong, change its placement or lower its shards, keeping its keys",
+      "  ouro bucket convert users conflict=strong --dry-run\n"
+      "  ouro bucket convert users conflict=strong --yes\n"
+      "  ouro bucket convert orders placement=/\n"
+      "  ouro bucket convert bank shards=2\n"
+      "  ouro bucket convert users --abort");
+  const auto arguments = std::make_shared<BucketArguments>();
+  convert.add_option("BUCKET", arguments->name)->required();
+  convert.add_option("PROPERTY", arguments->properties, "NAME=VALUE");
+  convert.add_flag("--dry-run", arguments->dry_run,
+                   "Check the keys and show the plan without applying it");
+  convert.add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
+  convert.add_flag("--abort", arguments->abort, "Undo an unfinished conversion");
+  convert.add_option("--parallel", arguments->workers, "Number of parallel transfers")
+      ->check(CLI::Range(1, 16));
+  add_node(convert, arguments->reach);
+  convert.add_flag("--json", arguments->reach.json, "Print the result as JSON");
+  on_chosen(convert, chosen, arguments, convert_or_abort);
+}
+
 }  // namespace
 
 void add_buckets(CLI::App& app, Chosen& chosen) {
@@ -385,6 +422,7 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
   drop.add_flag("--dry-run", arguments->dry_run,
                 "Check whether the bucket can be dropped, without dropping it");
   on_chosen(drop, chosen, [arguments] { return drop_bucket(*arguments); });
+  add_bucket_convert(group, chosen);
   add_shard_commands(group, chosen);
 }
 

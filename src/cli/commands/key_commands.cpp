@@ -11,6 +11,7 @@
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/response_parser.hpp"
+#include "cluster/state/restore_locks.hpp"
 #include "kv/request.hpp"
 #include "net/os/this_process.hpp"
 #include "runtime/header_text.hpp"
@@ -63,7 +64,8 @@ std::string next_step(const Result<client::Answer>& answer, const KeyCommand& co
   const bool adds = command.what == KeyCommand::What::add;
   if (answer && command.field &&
       (answer->code == "wrong_type" || answer->code == "cas_needs_strong"))
-    return "--field needs a bucket that was created with conflict=strong";
+    return "--field needs a strong bucket; convert this one with: " +
+           cluster::convert_command(command.bucket);
   if (answer && (answer->code == "wrong_type" || (adds && answer->code == "cas_needs_strong")))
     return type_hint(bucket_type_of(*answer), command.needed_type, command.bucket, command.key);
   if (!answer || answer->code != "quorum_not_met") return "";

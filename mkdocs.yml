@@ -95,6 +95,7 @@ nav:
           - reference/errors.md
           - reference/limits.md
           - reference/buckets.md
+          - reference/conversions.md
           - reference/guarantees.md
           - reference/types.md
           - reference/strong-buckets.md

@@ -66,6 +66,17 @@ TEST_CASE("other commands leave a conversion's buckets and locks alone", "[conve
   done(state, TruncateBucket{"b"});
 }
 
+TEST_CASE("a copy that may have missed a former replica replaces nothing", "[convert]") {
+  State state = founded_at(6, 3);
+  take(state, 1, {Step::begin});
+  State unsettled = state;
+  unsettled.members.begin()->second.leftover.insert(0);
+  CHECK(refused(unsettled, step_of(state, 1, Step::stage)).code == ErrorCode::busy);
+  take(state, 1, {Step::stage, Step::fence});
+  state.ended_changes.emplace_back().ended = state.epoch;
+  CHECK(refused(state, step_of(state, 1, Step::replace)).code == ErrorCode::denied);
+}
+
 TEST_CASE("an abort after the replacement brings the old properties back", "[convert]") {
   State state = founded_at(6, 3);
   take(state, 1, {Step::begin, Step::stage, Step::fence, Step::replace});

@@ -24,6 +24,29 @@ bool is_installed(const State& state, const std::string& name) {
   return at != state.buckets.end() && !at->second.dropped && !state.successors.contains(name);
 }
 
+/// The copy reads the current replicas and the hints. Around a move, a write with a small quorum
+/// can be on a former replica alone.
+Status check_arcs_at_rest(const State& state, const std::string& name) {
+  const auto has_former_arcs = [&state](const auto& entry) {
+    return !entry.second.lost &&
+           (!entry.second.leftover.empty() || state.autopilot.absent.contains(entry.first));
+  };
+  if (state.strong.contains(name) ||
+      (!state.change && std::ranges::none_of(state.members, has_former_arcs)))
+    return {};
+  return refuse(ErrorCode::busy,
+                "a topology change is running, or a node has not yet handed over its former arcs: "
+                "convert bucket " +
+                    name + " after that");
+}
+
+/// Whether a topology change has overlapped the run that holds `lock`.
+bool has_moved_under(const State& state, std::uint64_t lock) {
+  const auto locked = std::ranges::find(state.restores, lock, &RestoreRecord::restore);
+  const Epoch since = locked == state.restores.end() ? 0 : locked->epoch;
+  return state.change || (!state.ended_changes.empty() && state.ended_changes.back().ended > since);
+}
+
 Status check_new_conversion(const State& state, const ConvertBucket& convert) {
   const std::string& name = convert.name;
   if (state.restore_locks.contains(name))
@@ -135,9 +158,14 @@ Result<Applied> continue_conversion(State& state, const ConvertBucket& convert,
     begin(state);
     return untold(state, "the earlier writes to bucket " + name + " are fenced");
   }
-  if (convert.step == ConversionStep::stage)
+  if (convert.step == ConversionStep::stage) {
+    if (const Status rests = check_arcs_at_rest(state, name); !rests) return rests.error();
     return replace_locked_bucket(
         state, {conversion.staging(), convert.lock, staging_properties(conversion.target)}, origin);
+  }
+  if (!conversion.replaced && !state.strong.contains(name) && has_moved_under(state, convert.lock))
+    return refuse(ErrorCode::denied,
+                  "the topology changed while bucket " + name + " was copied: repeat the command");
   conversion.replaced = true;
   extend_fence(state.retry_fences[name], conversion.fence);
   BucketProperties wanted = conversion.target;

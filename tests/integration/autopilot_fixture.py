@@ -14,7 +14,8 @@ from secure_nodes import SecureNodesTest, tool
 
 ROUTE = "/v1/cluster/autopilot"
 SECONDS = 180
-# The disk is empty, or 85% full while the file FULL exists. Syncs block while the file HANGING exists.
+# The disk is empty, or 85% full while the file FULL exists. Syncs block while the file HANGING exists,
+# and are slow while SLOW does.
 DISK_SOURCE = """
 #define _GNU_SOURCE
 #include <stdlib.h>
@@ -31,6 +32,7 @@ int fstatvfs64(int file, struct statvfs64* disk) { return statvfs64("", disk); }
 int fstatvfs(int file, struct statvfs* disk) { return statvfs("", disk); }
 int fdatasync(int file) {
   while (access(getenv("HANGING"), F_OK) == 0) usleep(50000);
+  if (getenv("SLOW") && access(getenv("SLOW"), F_OK) == 0) usleep(250000);
   return syscall(SYS_fdatasync, file);
 }
 """

@@ -28,16 +28,23 @@ class Application:
     uses_aws_keys = False
     keys = 100
 
-    def __init__(self, cluster, options):
-        self.cluster, self.options, self.name = cluster, options, type(self).__name__.lower()
-        self.rng, self.ledger = random.Random(f"{options.seed} {self.name}"), self.ledger_type()
+    def __init__(self, cluster, suffix=""):
+        self.cluster, self.name = cluster, type(self).__name__.lower() + suffix
+        self.rng, self.ledger = random.Random(f"{cluster.options.seed} {self.name}"), self.ledger_type()
         self.strong, self.watched = "conflict=strong" in self.properties, "watch=true" in self.properties
         # Only strict requests promise that a write replaces the previous one while nodes fail.
         self.consistency = "" if self.strong else "strict"
         self.region, self.calls, self.live_bytes = HOME, [], 0
 
+    @classmethod
+    def for_event(cls, cluster, event):
+        """A deployed application with a new name. The event ends it with check_and_drop()."""
+        application = cls(cluster, f"-{event.seed:x}")
+        application.deploy()
+        return application
+
     def deploy(self):
-        placement = ["regions=eu:3,us:2", "home=eu"] if self.strong and len(self.cluster.regions) > 1 else []
+        placement = self.cluster.strong_placement if self.strong else []
         self.cluster.insist("bucket", "set", self.name, "quota=64GiB", *self.properties.split(), *placement)
         self.cluster.add_user(self.name, self.uses_aws_keys)
         self.token = self.cluster.credentials[self.name].get("token")
@@ -68,13 +75,17 @@ class Application:
             result = send()
         except ouro.Error as failure:
             result, error = failure, str(failure)
-        self.calls.append(checks.Call(f"{self.name}: {what}", began, time.monotonic(), error))
-        self.cluster.report.check("calls succeed in time", checks.availability(self.calls[-1], self.cluster.outages))
+        call = checks.Call(f"{self.name}: {what}", began, time.monotonic(), error)
+        self.calls.append(call)
+        self.cluster.report.check("calls succeed in time", self.check_call(call))
         return result
+
+    def check_call(self, call):
+        return checks.availability(call, self.cluster.outages)
 
     def write(self, changes, send, ttl=None):
         writes = [self.ledger.begin(key, value, time.monotonic(), ttl) for key, value in changes.items()]
-        result = self.call(f"a write of {', '.join(changes)}", send)
+        result = self.call(f"a write of {', '.join(changes):.40}", send)
         for write in writes:
             write.rejected = isinstance(result, ouro.NotApplied)
             if not isinstance(result, ouro.Error):
@@ -102,22 +113,40 @@ class Application:
 
     def contents(self, cluster, region):
         """All keys with their siblings, in this cluster or a restored one. Also measures `live_bytes`."""
-        found, size = {}, 0
-        with cluster.client(region=region) as client:
-            bucket = client.bucket(self.name)
-            for item in bucket.scan(values=True, snapshot=self.strong, consistency=self.consistency):
-                values = [item.value]
-                if item.siblings > 1:
-                    values = bucket.get(item.key, consistency=self.consistency).values
-                found[item.key.decode()] = self.decode_all(values)
-                size += sum(len(value.data) for value in values)
+        found, size, bucket = {}, 0, cluster.client(region=region).bucket(self.name)
+        for item in bucket.scan(values=True, snapshot=self.strong, consistency=self.consistency):
+            values = [item.value]
+            if item.siblings > 1:
+                values = bucket.get(item.key, consistency=self.consistency).values
+            found[item.key.decode()] = self.decode_all(values)
+            size += sum(len(value.data) for value in values)
         self.live_bytes = size
         return found
 
     def indexed_contents(self, cluster, region):
-        with cluster.client(region=region) as client:
-            return {match.key.decode(): [json_digest(match.document)] for group in range(GROUPS)
-                    for match in client.bucket(self.name).query("by-group", {"group": f"g{group}"})}
+        bucket = cluster.client(region=region).bucket(self.name)
+        return {match.key.decode(): [json_digest(match.document)] for group in range(GROUPS)
+                for match in bucket.query("by-group", {"group": f"g{group}"})}
 
     def check(self, contents, read):
         return self.ledger.check(contents, read)
+
+    def verify(self, cluster, region, backup=None):
+        """Checks all keys against the ledger, and the index too. In a restored cluster, `backup` is its Call."""
+        def compare(what, read_all):
+            began = time.monotonic()
+            contents = cluster.retry(what, lambda: read_all(cluster, region))
+            read = Read(backup.began, backup.ended, time.monotonic()) if backup else Read(began, time.monotonic())
+            cluster.report.check(what, self.check(contents, read))
+
+        # While the application writes, a key can move between the groups that are queried in turn.
+        parts = [("keys", self.contents)] + [("index", self.indexed_contents)] * (self.indexed and not cluster.round)
+        for part, read_all in parts:
+            what = f"the {'restored ' * bool(backup)}{part} of {self.name} in {region}"
+            cluster.report.guard(what, lambda: compare(what, read_all))
+
+    def check_and_drop(self):
+        for machine in self.cluster.running():  # its writes may be sloppy
+            self.cluster.insist("hints", "sync", machine.name)
+        self.verify(self.cluster, self.region)
+        self.cluster.insist("bucket", "drop", self.name, "--yes")

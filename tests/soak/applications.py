@@ -1,4 +1,5 @@
 """One application for each kind of bucket. Each bucket is named after its class."""
+import functools
 import http.client
 import json
 import pathlib
@@ -9,6 +10,7 @@ import checks
 from application import Application, digest, json_digest
 from harness import Node, dynamodb, ouro
 from ledger import Counters
+from report import Failure
 
 TTLS = (None, 20, 3600)
 
@@ -19,7 +21,7 @@ class Files(Application):
 
     def prepare(self):
         stored = self.keys = 0
-        while stored < self.options.data_mib * checks.MIB:
+        while stored < self.cluster.options.data_mib * checks.MIB:
             size = self.size(checks.VALUE_MAX) if self.keys else checks.VALUE_MAX
             self.put(f"k{self.keys}", size)
             stored, self.keys = stored + size, self.keys + 1
@@ -57,9 +59,9 @@ class Tags(Application):
         self.write({f"{key}/{member}": present}, lambda: change(key, [member], self.write_options()))
 
     def contents(self, cluster, region):
-        with cluster.client(region=region) as client:
-            return {f"k{number}/{member}": [True] for number in range(self.keys)
-                    for member in client.bucket(self.name).members(f"k{number}", consistency=self.consistency)}
+        bucket = cluster.client(region=region).bucket(self.name)
+        return {f"k{number}/{member}": [True] for number in range(self.keys)
+                for member in bucket.members(f"k{number}", consistency=self.consistency)}
 
 
 class Bank(Application):
@@ -67,11 +69,17 @@ class Bank(Application):
     properties = "conflict=strong shards=1 watch=true"
     ledger_type, decode, keys = Counters, int, 500
 
+    def prepare(self):
+        for first in range(0, self.keys, 50):  # so that every split has keys to move
+            self.transfer({f"k{number}": (-1) ** number for number in range(first, first + 50)})
+
+    def transfer(self, changes):
+        self.write(changes, lambda: self.bucket.transact(then=[ouro.Op.add(*change) for change in changes.items()]))
+
     def step(self):
         payer, payee = self.rng.sample(range(self.keys), 2)
         amount = self.rng.randint(1, 1000)
-        changes = {f"k{payer}": -amount, f"k{payee}": amount}
-        self.write(changes, lambda: self.bucket.transact(then=[ouro.Op.add(*change) for change in changes.items()]))
+        self.transfer({f"k{payer}": -amount, f"k{payee}": amount})
         self.read(self.key())
 
     def check(self, contents, read):
@@ -85,15 +93,20 @@ class Customers(Application):
     def prepare(self):
         super().prepare()
         self.bucket.create_index("by-email", ["email"], unique=True)
+        for number in range(64):  # so that every replica has value files
+            self.put(f"archived{number}", {"group": "g0", "text": self.rng.randbytes(64 << 10).hex()})
+
+    def put(self, key, document, ttl=None):
+        options = self.write_options(ttl=ttl)
+        self.write({key: json_digest(document)}, lambda: self.bucket.put_json(key, document, options), ttl)
 
     def step(self):
-        key, ttl = self.key(), self.rng.choice(TTLS)
-        document = {**self.document(128 << 10), "email": f"{key}.{self.rng.randrange(3)}@example.com"}
+        key = self.key()
         if self.rng.random() < 0.1:
             self.delete(key)
         else:
-            options = self.write_options(ttl=ttl)
-            self.write({key: json_digest(document)}, lambda: self.bucket.put_json(key, document, options), ttl)
+            email = f"{key}.{self.rng.randrange(3)}@example.com"
+            self.put(key, {**self.document(128 << 10), "email": email}, self.rng.choice(TTLS))
         self.read(self.key())
 
 
@@ -177,11 +190,12 @@ class Orders(Application):
     properties = "conflict=strong type=dynamodb shards=2"
     indexed = uses_aws_keys = True
 
-    def connect(self, cluster):
+    @functools.cache
+    def connect(self, cluster, balancer=None):
         if self.name not in cluster.credentials:
             cluster.add_user(self.name, aws=True)
         keys = [cluster.credentials[self.name][part] for part in ("access_key_id", "secret_access_key")]
-        return dynamodb.connect(cluster.balancer.port, keys, cluster.ca_file, f"/v1/dynamodb/{self.name}")
+        return dynamodb.connect((balancer or cluster.balancer).port, keys, cluster.ca_file, f"/v1/dynamodb/{self.name}")
 
     def prepare(self):
         self.table = dynamodb.create_table(self.connect(self.cluster), self.name, {"id": "S"}, {"group": "S"},
@@ -213,6 +227,78 @@ class Orders(Application):
 
     def indexed_contents(self, cluster, region):
         return self.contents(cluster, region, IndexName="by-group")
+
+
+class Reports(Orders):
+    """For bursts: a table with 16 MB in items of the largest size."""
+    indexed, keys = False, 40
+
+    def prepare(self):
+        def create():
+            if self.name not in (table.name for table in resource.tables.all()):
+                dynamodb.create_table(resource, self.name, {"id": "S"})
+
+        resource = self.connect(self.cluster)
+        self.cluster.retry("a table is created", lambda: self.send(create))
+        self.table = resource.Table(self.name)
+        for number in range(self.keys):
+            item = {"id": f"k{number}", "text": self.rng.randbytes(200_000).hex()}
+            self.write({item["id"]: json_digest(item)}, lambda: self.send(self.table.put_item, Item=item))
+
+    def read_all(self, client):
+        """The number of items that one BatchGetItem returns."""
+        request = {self.name: {"Keys": [{"id": f"k{number}"} for number in range(self.keys)]}}
+        response = self.call("a batch", lambda: self.send(client.batch_get_item, RequestItems=request))
+        return 0 if isinstance(response, ouro.Error) else len(response["Responses"][self.name])
+
+
+class Imports(Application):
+    """A heavy tenant. Each part has its own keys, so several threads may load."""
+    properties = "conflict=lww"
+
+    def load(self, part):
+        for batch in range(10):
+            values = {f"{part}/{batch}/{number}": self.rng.randbytes(200) for number in range(300)}
+            self.write({key: digest(value) for key, value in values.items()}, lambda: self.put_all(values))
+
+    def put_all(self, values):
+        for result in self.bucket.batch(ouro.Op.put(*each) for each in values.items()):
+            if isinstance(result, ouro.Error):
+                raise ouro.OutcomeUnknown(result.code, result.detail)
+
+
+class Cache(Application):
+    properties = "conflict=lww w=1"
+
+    def step(self):
+        key, value = f"k{len(self.calls)}", self.rng.randbytes(100)
+        self.write({key: digest(value)}, lambda: self.bucket.put(key, value))
+
+
+class Votes(Application):
+    """Counters that are converted. Their sums show a write that is lost or repeated."""
+    properties = "type=counter"
+    ledger_type, decode, keys = Counters, int, 20
+
+    def prepare(self):
+        self.consistency = ""  # a strong bucket rejects the option
+        for _ in range(2 * self.keys):
+            self.step()
+
+    def step(self):
+        key = self.key()
+        self.write({key: 1}, lambda: self.bucket.add(key, 1))
+
+    def check_call(self, call):
+        locked = call.error.startswith(("restoring", "attempt_too_old"))
+        return [] if locked and checks.outages_during(call, self.cluster.conversions) else super().check_call(call)
+
+    def is_locked(self):
+        try:
+            self.cluster.contacts()[0].request("GET", f"/v1/kv/{self.name}/k0")
+            return False
+        except Failure as failure:
+            return "restoring" in str(failure)
 
 
 ALL = {kind.__name__.lower(): kind for kind in (Files, Sessions, Tags, Bank, Customers, Profiles, Views, Logs, Orders)}

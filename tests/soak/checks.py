@@ -87,6 +87,23 @@ def redundancy(names, status, autopilot, health, shards):
     return problems
 
 
+def rebuilt(name, autopilot, status, reasons=()):
+    """The others have taken over this node's replicas, or the autopilot refuses that for one of these reasons."""
+    if any(each["reason"] in reasons and (each["node"] == name or each["reason"] == "change_stuck")
+           for each in autopilot["refusals"]):
+        return []
+    owners = {member["name"] for member in status["members"]} - {each["node"] for each in autopilot["out"]}
+    return [f"{name} is not out"] * (name in owners) + ["a change is running"] * bool(status["change"])
+
+
+def fair_share(name, names, shards):
+    """Of the replicas and the leaders that these nodes have, this one has its share, to within one."""
+    roles = {"replicas": [voter for shard in shards for voter in shard["voters"] if voter in names],
+             "leaders": [shard["leader"] for shard in shards if shard["leader"] in names]}
+    return [f"{name} has {holders.count(name)} of {len(holders)} {role} among {len(names)} nodes"
+            for role, holders in roles.items() if holders.count(name) < len(holders) / len(names) - 1]
+
+
 def doctor_is_silent(findings):
     return [f"{finding['what']} [{finding['code']}]" for finding in findings
             if finding["grade"] != "ok" and finding["code"] not in LAYOUT_ADVICE]

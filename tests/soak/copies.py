@@ -5,19 +5,18 @@ import time
 import checks
 from deployment import LINK, Deployment
 from harness import ouro
-from ledger import Read
 from report import Failure
 from schedule import HOME
 
-POLL_SECONDS = 3
+POLL_SECONDS = 5
 
 
 class Mirror:
-    """Follows a watch of an application's bucket, which must still be empty. It scans only when the watch says so."""
+    """Follows a watch of an application's bucket from its first key. It scans only when the watch says so."""
 
     def __init__(self, application):
         self.application, self.cluster = application, application.cluster
-        self.watch = application.bucket.watch(values=True)
+        self.watch = application.bucket.watch(since="0", values=True)
         self.contents = {}
 
     def step(self):
@@ -66,6 +65,8 @@ class Backups:
         failing = [outage.subject for outage in checks.outages_during(call, self.cluster.outages)]
         if not error:
             self.completed[created["id"]] = call
+        elif "exited with 4" in error and checks.outages_during(call, self.cluster.conversions):
+            self.cluster.report.say(f"a backup failed during a conversion: {error}")
         elif LINK in failing:
             self.cluster.report.say(f"a backup failed during the outage of {', '.join(failing)}: {error}")
         else:
@@ -79,11 +80,8 @@ class Backups:
         disturbed = [name for name, call in self.completed.items() if checks.outages_during(call, old.outages)]
         chosen = (disturbed or list(self.completed))[-1]
         report.say(f"{len(self.completed)} backups, {len(disturbed)} of them during an outage; restoring {chosen}")
-        with Deployment(old.root.with_name("restored"), {"n1": HOME}, report, old.skipped) as new:
+        with Deployment(old.root.with_name("restored"), {"n1": HOME}, report, old.options) as new:
             new.bootstrap(["n1"])
             new.admin("backup", "restore", *self.destination, "--backup", chosen, "--first-region")
-            call = self.completed[chosen]
             for application in applications:
-                contents = new.retry("a scan", lambda: application.contents(new, HOME))
-                report.check(f"the restore of {application.name}",
-                             application.check(contents, Read(call.began, call.ended, time.monotonic())))
+                application.verify(new, HOME, self.completed[chosen])

@@ -13,28 +13,36 @@ from schedule import HOME
 
 MEMORY_MIB, MEMTABLE_MIB = 16, 4
 DOWN_AFTER, STABLE_FOR = 20, 3
-STALL_SECONDS, WAIT_SECONDS_MAX = 180, 900
+WAIT_SECONDS_MAX = 900
+DIAGNOSTICS = ("cluster", "cluster/autopilot", "overview", "transfers", "hints", "anti-entropy", "workers",
+               "shards/bank")
 LINK = "the link between the regions"
 
 
 class Deployment(contextlib.ExitStack):
     """Any thread may use it. Leaving its scope kills the nodes."""
 
-    def __init__(self, root, regions, report, skipped):
+    def __init__(self, root, regions, report, options):
         super().__init__()
         root.mkdir()
-        self.root, self.report, self.skipped = root, report, skipped
+        self.root, self.report, self.options = root, report, options
         self.regions = sorted(set(regions.values()))
         self.security, self.ca_file = root / "security", str(root / "security/ca.crt")
         self.security_mutex = threading.RLock()
-        self.outages, self.epoch, self.credentials = [], 0, {}
+        self.strong_placement = ["regions=eu:3,us:2", "home=eu"] if len(self.regions) > 1 else []
+        self.outages, self.conversions, self.credentials, self.clients = [], [], {}, {}
+        self.round, self.epoch, self.strong_buckets = None, 0, []
         self.local("security", "init", "--dir", self.security)
         source = (DISK_SOURCE + CONNECT_SOURCE).encode()
         tool("cc", "-shared", "-fPIC", "-x", "c", "-", "-o", root / "preload.so", input=source)
         self.tls, self.token = tls_context(self.ca_file), (self.security / "admin.token").read_text().strip()
         self.machines = {name: Machine(name, region, root, self.tls, self.token) for name, region in regions.items()}
-        self.balancer = Balancer(self.region(HOME))
-        self.callback(self.balancer.shutdown)
+        self.balancer = self.add_balancer(self.region(HOME))
+
+    def add_balancer(self, machines):
+        balancer = Balancer(machines)
+        self.callback(balancer.shutdown)
+        return balancer
 
     def bootstrap(self, founders):
         for machine in self.machines.values():
@@ -73,17 +81,37 @@ class Deployment(contextlib.ExitStack):
     def running(self):
         return [machine for machine in self.machines.values() if machine.process]
 
+    def failing(self):
+        return {outage.subject for outage in self.outages if outage.ended > time.monotonic()}
+
     def contacts(self):
         """The machines that the operator uses, best first."""
-        failing = {outage.subject for outage in self.outages if outage.ended > time.monotonic()}
+        failing = self.failing()
         return sorted(self.region(HOME), key=lambda each: (not each.process, each.name in failing, not each.serving))
 
     @contextlib.contextmanager
-    def outage(self, subject):
+    def during(self, outages, subject):
         outage = checks.Outage(subject, time.monotonic())
-        self.outages.append(outage)
-        yield
-        outage.ended = time.monotonic()
+        outages.append(outage)
+        try:
+            yield
+        finally:
+            outage.ended = time.monotonic()
+
+    def outage(self, subject):
+        return self.during(self.outages, subject)
+
+    @contextlib.contextmanager
+    def repeating(self, *jobs):
+        """Each job is a name, a function and the pause between its calls."""
+        threads = [Repeater(self.report, *job) for job in jobs]
+        try:
+            yield
+        finally:
+            for thread in threads:
+                thread.ending.set()
+        for thread in threads:
+            thread.join()
 
     def flags(self):
         return ["--node", ",".join(machine.url for machine in self.contacts() if machine.process),
@@ -101,13 +129,25 @@ class Deployment(contextlib.ExitStack):
 
     def insist(self, *words):
         """Repeats a command until it succeeds, because another event may be in its way."""
-        return self.retry(" ".join(map(str, words)), lambda: self.admin(*words))
+        return self.retry(" ".join(map(str, words)), lambda: self.admin(*words), pause=3)
 
     def document(self, path):
         return self.contacts()[0].request("GET", path).json()
 
     def doctor(self):
         return json.loads(run_ouro("doctor", "--json", *self.flags(), timeout=WAIT_SECONDS_MAX).stdout)
+
+    def advice(self):
+        """What doctor learns from the cluster, without the cost of a process."""
+        return [{"grade": each["severity"], "what": each["text"], "code": each["code"]}
+                for each in self.document("/v1/overview")["advice"]]
+
+    def save_diagnostics(self):
+        directory = self.root / time.strftime("diagnostics-%H%M%S", time.gmtime())
+        directory.mkdir(exist_ok=True)
+        for route in DIAGNOSTICS:
+            with contextlib.suppress(Failure):
+                (directory / f"{route.replace('/', '-')}.json").write_text(json.dumps(self.document(f"/v1/{route}")))
 
     def add_user(self, name, aws=False):
         """The user may use only the bucket of the same name."""
@@ -121,13 +161,16 @@ class Deployment(contextlib.ExitStack):
 
     def client(self, token=None, region=HOME):
         """With two regions it does not discover the other, whose reads could miss its writes."""
-        return ouro.Client([machine.url for machine in self.region(region)], token=token or self.token,
-                           ca_file=self.ca_file, discover=len(self.regions) == 1)
+        if (token, region) not in self.clients:
+            self.clients[token, region] = self.enter_context(ouro.Client(
+                [machine.url for machine in self.region(region)], token=token or self.token, ca_file=self.ca_file,
+                discover=len(self.regions) == 1))
+        return self.clients[token, region]
 
     def check_log(self, machine, expected=None):
         self.report.check(f"{machine.name} keeps its data", checks.volume_is_intact(machine.new_log(), expected))
 
-    def retry(self, what, attempt):
+    def retry(self, what, attempt, pause=1):
         """The result of attempt(), which is repeated after a failure for as long as the metadata keeps changing."""
         began = progressed = time.monotonic()
         epoch = self.epoch
@@ -140,9 +183,10 @@ class Deployment(contextlib.ExitStack):
                     self.epoch = max(self.epoch, self.document(AUTOPILOT)["epoch"])
                 if self.epoch > epoch:
                     epoch, progressed = self.epoch, now
-                if now - progressed > STALL_SECONDS or now - began > WAIT_SECONDS_MAX:
+                if now - progressed > self.options.patience or now - began > WAIT_SECONDS_MAX:
+                    self.save_diagnostics()
                     raise Failure(f"not within {now - began:.0f} s: {what}: {failure}") from None
-                time.sleep(min(0.5 + (now - began) / 10, 3))
+                time.sleep(pause * min(1 + (now - began) / 10, 3))
 
     def wait(self, what, check):
         """Waits until check() returns no problems."""
@@ -151,15 +195,26 @@ class Deployment(contextlib.ExitStack):
                 raise Failure("; ".join(problems)[:3000])
         self.retry(what, attempt)
 
+    def expect(self, what, check):
+        """Like wait(), but the run continues after a failure."""
+        self.report.guard(what, lambda: self.wait(what, check))
+
     def wait_ready(self, *machines):
         for machine in machines:
             self.wait(f"{machine.name} is ready", lambda: machine.unready("?quorum"))
 
-    def wait_reported(self, subject, pattern):
-        self.wait("doctor reports the fault", lambda: checks.doctor_reports(self.doctor(), subject, pattern))
+    def expect_reported(self, subject, pattern):
+        self.expect(f"doctor reports {pattern}", lambda: checks.doctor_reports(self.advice(), subject, pattern)
+                    or checks.doctor_reports(self.doctor(), subject, pattern))
 
-    def wait_redundant(self, strong_buckets=()):
-        self.wait("full redundancy returns", lambda: checks.redundancy(
-            [machine.name for machine in self.running()], self.document("/v1/cluster"), self.document(AUTOPILOT),
-            self.document("/v1/overview")["health"],
-            {bucket: self.document(f"/v1/shards/{bucket}") for bucket in strong_buckets}))
+    def wait_redundant(self):
+        def problems():
+            status = self.document("/v1/cluster")
+            if status["change"]:  # the other documents cost a request to every node or shard
+                return [f"a change is running: {status['change']}"]
+            return checks.redundancy(
+                [machine.name for machine in self.running()], status, self.document(AUTOPILOT),
+                self.document("/v1/overview")["health"],
+                {bucket: self.document(f"/v1/shards/{bucket}") for bucket in self.strong_buckets})
+
+        self.wait("full redundancy returns", problems)

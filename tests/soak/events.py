@@ -1,39 +1,54 @@
-"""One function for each kind of event in schedule.py.
+"""The faults of machines and the work of the operator: one function for each such kind of event in schedule.py.
 
 An event returns when its fault has ended. It may return a function with the operator's remaining steps, which runs once
 redundancy has returned. No event helps the cluster to heal."""
+import contextlib
 import random
 import shutil
 import time
 
 import checks
+import healing
 import network
 from deployment import LINK
-from harness import AUTOPILOT, ouro
-from report import Failure
 from schedule import HOME, REMOTE
 
 DOWN = "node_down|node_silent"
-FILE_AGE_MIN = 5  # seconds; a younger file may be unfinished
+REPAIRING = ("storage_corrupt", "storage_rebuilding", "shard_forgot", "shard_incomplete", "shard_value_corrupt")
 
 
-def wait_removed(cluster, machine):
-    cluster.wait(f"the autopilot removes {machine.name}", lambda: [
-        str(cluster.document(AUTOPILOT)["refusals"]) for member in cluster.document("/v1/cluster")["members"]
-        if member["name"] == machine.name])
+@contextlib.contextmanager
+def down(cluster, machine):
+    """The node is killed, and starts again after the block."""
+    with cluster.outage(machine.name):
+        machine.kill()
+        try:
+            yield
+        finally:
+            machine.launch()
+        cluster.wait_ready(machine)
 
 
-def not_taken_out(cluster, machine):
-    if "sick_node_out" in cluster.skipped or machine.region == REMOTE:
-        return []
-    out = [each["node"] for each in cluster.document(AUTOPILOT)["out"]]
-    return [] if machine.name in out else [f"{machine.name} is not out"]
+@contextlib.contextmanager
+def dead(cluster, event, machine):
+    """The node is killed for good. After the block and its removal, a new machine takes its address."""
+    with cluster.outage(machine.name):
+        machine.kill()
+        try:
+            yield
+            healing.wait_removed(cluster, machine)
+        except Exception:
+            machine.launch()  # so that the later rounds can run
+            raise
+    if not cluster.round.resizes:
+        cluster.expect_reported("cluster", "cluster_shrunk")
+    grow(cluster, event, machine)
 
 
 def hold_fault(cluster, event, subject, pattern):
     """Waits until doctor has reported the fault and the event's time is over."""
     end = time.monotonic() + event.seconds
-    cluster.wait_reported(subject, pattern)
+    cluster.expect_reported(subject, pattern)
     time.sleep(max(end - time.monotonic(), 0))
 
 
@@ -47,8 +62,14 @@ def rolling_restart(cluster, event, *machines):
 
 
 def grow(cluster, event, machine):
+    def unfair_shares():
+        names = [each.name for each in cluster.region(machine.region) if each.process]
+        return [f"{bucket}: {problem}" for bucket in cluster.strong_buckets for problem in checks.fair_share(
+            machine.name, names, cluster.document(f"/v1/shards/{bucket}")["shards"])]
+
     cluster.install(machine)
     cluster.wait_ready(machine)
+    return lambda: cluster.expect("a new node gets its share of each strong bucket", unfair_shares)
 
 
 def shrink(cluster, event, machine):
@@ -57,20 +78,13 @@ def shrink(cluster, event, machine):
 
 
 def death(cluster, event, machine):
-    """The others rebuild its replicas. Only then does a new machine take its address."""
-    with cluster.outage(machine.name):
-        machine.kill()
-        cluster.wait_reported(machine.name, DOWN)
-        wait_removed(cluster, machine)
-    grow(cluster, event, machine)
+    with dead(cluster, event, machine):
+        cluster.expect_reported(machine.name, DOWN)
 
 
 def wiped_volume(cluster, event, machine):
-    with cluster.outage(machine.name):
-        machine.kill()
+    with down(cluster, machine):
         machine.wipe()
-        machine.launch()
-        cluster.wait_ready(machine)
     return lambda: cluster.check_log(machine, expected=checks.EMPTY)
 
 
@@ -89,16 +103,25 @@ def late_volume(cluster, event, machine):
         machine.launch()
         cluster.wait("the node starts", lambda: [] if any(machine.directory.glob("*/CURRENT")) else ["no database"])
         time.sleep(random.Random(event.seed).choice([1, 1, 10]))
+        covered = machine.process
         machine.mount()
+        cluster.expect("the node exits after the mount", lambda: ["it runs"] * (machine.process is covered))
         cluster.wait_ready(machine)
     return reboot_normally
+
+
+def slow_disk(cluster, event, machine):
+    """This is no outage."""
+    machine.slow.touch()
+    hold_fault(cluster, event, machine.name, "slow_syncs")
+    machine.slow.unlink()
 
 
 def hung_disk(cluster, event, machine):
     with cluster.outage(machine.name):
         machine.hanging.touch()
         hold_fault(cluster, event, machine.name, "storage_failed")
-        cluster.wait("a node whose disk hangs is taken out", lambda: not_taken_out(cluster, machine))
+        cluster.expect("a node whose disk hangs is taken out", lambda: healing.not_taken_out(cluster, machine))
         machine.hanging.unlink()
         cluster.wait_ready(machine)
 
@@ -106,61 +129,61 @@ def hung_disk(cluster, event, machine):
 def crash_loop(cluster, event, machine):
     rng = random.Random(event.seed)
 
-    def crash():
-        machine.kill()
-        time.sleep(1)
-        machine.launch()
-        time.sleep(rng.uniform(0.1, 4))
-
     def crash_and_check():
-        crash()
-        return not_taken_out(cluster, machine)
+        machine.kill()
+        machine.launch()
+        time.sleep(rng.uniform(0, 4))  # with the pause between checks, less than half of down_after
+        return healing.not_taken_out(cluster, machine)
 
     with cluster.outage(machine.name):
-        for _ in range(event.seconds // 3):
-            crash()
-        cluster.wait("a node that keeps crashing is taken out", crash_and_check)
+        cluster.expect("a node that keeps crashing is taken out", lambda: crash_and_check() or checks.doctor_reports(
+            cluster.advice(), machine.name, "node_crashes"))
         cluster.wait_ready(machine)
-    if "crash_report" not in cluster.skipped:
-        cluster.wait_reported(machine.name, "crash|restart")
+    cluster.expect_reported(machine.name, "node_crashes")
 
 
-def flipped_bit(cluster, event, machine):
-    """A scrub stands in for the week after which the node would read the file by itself."""
-    rng = random.Random(event.seed)
-    databases = rng.sample(["data", "strong"], 2)
+def wait_repaired(cluster, flipped):
+    """A scrub stands in for the week after which each machine would read its flipped bits by itself."""
+    for machine, bits in flipped.items():
+        cluster.report.say("flipped " + ", ".join(f"{path.relative_to(cluster.root)} at {at}" for path, at in bits))
+        cluster.insist("scrub", "start", machine.name, "--kind", "disk")
+    cluster.expect("the corrupt files are replaced", lambda: [
+        f"{path} is in use" for bits in flipped.values() for path, _ in bits if path.exists()])
+    cluster.expect("the replicas are rebuilt", lambda: [
+        each["what"] for each in cluster.advice() if each["code"] in REPAIRING])
 
-    def flip():
-        files = [(path, status.st_size) for name in databases for path, status in sorted(machine.files(name).items())
-                 if status.st_size and status.st_mtime < time.time() - FILE_AGE_MIN]
-        try:
-            path, size = rng.choice([each for each in files if each[0].parent == files[0][0].parent])
-            with path.open("r+b") as file:
-                offset = file.seek(rng.randrange(size))
-                byte, = file.read(1)
-                file.seek(offset)
-                file.write(bytes([byte ^ 1 << rng.randrange(8)]))
-        except (IndexError, FileNotFoundError):
-            raise Failure("no finished file") from None
-        cluster.report.say(f"flipped a bit in byte {offset} of {size} in {path}")
-        return path
 
-    def acknowledge():
+def acknowledge_corruption(cluster, *machines):
+    for machine in machines:
         for name in ("quarantine", "lost"):
             for directory in machine.directory.glob(f"*/{name}"):
                 shutil.rmtree(directory)
         cluster.check_log(machine, expected=checks.CORRUPT)
-        cluster.insist("cluster", "autopilot", "unmark")  # a rebuild while another member is down sets the mark
-        cluster.wait("the mark is cleared", lambda: ["marked"] * cluster.document(AUTOPILOT)["marked"])
+    healing.clear_mark(cluster)  # a rebuild while another member is down sets it
+
+
+def flipped_bit(cluster, event, machine):
+    rng = random.Random(event.seed)
+
+    def flip():
+        database, suffix = rng.choice(["data", "strong"]), rng.choice([".sst", ".val"])
+        return machine.flip_bit(rng.choice(machine.finished_files(database, suffix)), rng)
 
     with cluster.outage(machine.name):
-        corrupt = cluster.retry("a bit flips", flip)
-        cluster.insist("scrub", "start", machine.name, "--kind", "disk")
-        cluster.wait("the corrupt file is replaced", lambda: [f"{corrupt} is in use"] * corrupt.exists())
-        cluster.wait("the replicas are rebuilt", lambda: [
-            each["what"] for each in cluster.doctor()
-            if each["code"] in ("storage_rebuilding", "shard_forgot", "shard_incomplete", "shard_value_corrupt")])
-    return acknowledge
+        wait_repaired(cluster, {machine: [cluster.retry("a bit flips", flip)]})
+    return lambda: acknowledge_corruption(cluster, machine)
+
+
+def blocked_port(cluster, event, machine):
+    """The node reaches all peers, but only one of them can connect to it."""
+    targets = [name for each in cluster.round.events if each.kind != "rolling_restart" for name in each.nodes]
+    relay = next(each for each in cluster.contacts() if each.name not in targets)
+    blocked = [each for each in cluster.machines.values() if each not in (machine, relay)]
+    with cluster.outage(machine.name):
+        with network.partition([machine], blocked, peer_port_only=True):
+            hold_fault(cluster, event, machine.name, "link_broken|peer_port_blocked")
+            cluster.expect("a node that few peers reach is taken out", lambda: healing.not_taken_out(cluster, machine))
+        cluster.wait_ready(machine)
 
 
 def cut(cluster, event, machine):
@@ -198,24 +221,3 @@ def key_rotation(cluster, event):
         distribute()
     cluster.insist("encryption", "rewrite")
     return remove_old_key
-
-
-def full_quota(cluster, event):
-    """One tenant fills its bucket, and can write again after a truncation."""
-    rng = random.Random(event.seed)
-
-    def upload():
-        with cluster.client() as client:
-            client.bucket("uploads").put(str(rng.random()), rng.randbytes(64 << 10))
-
-    def accepted():
-        try:
-            upload()
-            return ["a write was accepted"]
-        except ouro.Error as error:
-            return [] if error.code == "quota_exceeded" else [str(error)]
-
-    cluster.wait("a full bucket rejects writes", accepted)
-    hold_fault(cluster, event, "uploads", "quota_exceeded")
-    cluster.insist("bucket", "truncate", "uploads", "--yes")
-    cluster.retry("the bucket accepts writes again", upload)

@@ -6,12 +6,14 @@ import re
 import shutil
 import signal
 import threading
+import time
 
 import checks
 from harness import Node, Process, tool
 from report import Failure
 
 STOP_SECONDS = 60
+FILE_AGE_MIN = 5  # seconds; a younger file may be unfinished
 
 
 class Machine(Process):
@@ -23,13 +25,14 @@ class Machine(Process):
         self.node = Node(name, self.host, self.node.port, tls, token)
         self.url, self.peer = f"https://{self.host}:{self.node.port}", f"{self.host}:{self.node.port + 1}"
         self.arguments[self.arguments.index("--loops") + 1] = str(checks.LOOPS)
-        self.volume, self.hanging = root / f"{name}.volume", root / f"{name}.hanging"
-        self.environment = {"OURO_BIND": self.host, "OURO_REGION": region, "HANGING": self.hanging,
+        self.volume, self.hanging, self.slow = (root / f"{name}.{suffix}" for suffix in ("volume", "hanging", "slow"))
+        self.environment = {"OURO_BIND": self.host, "OURO_REGION": region, "HANGING": self.hanging, "SLOW": self.slow,
                             "FULL": root / f"{name}.full"}
         self.mutex = threading.RLock()  # guards `process`
         self.connections = threading.local()
         self.serving = self.may_exit = False
         self.peak_memory = self.log_position = 0
+        self.kills = 0  # since the last shutdown
         self.log.touch()
         self.directory.mkdir(0o700)
         self.volume.mkdir(0o700)
@@ -50,18 +53,19 @@ class Machine(Process):
 
     def kill(self):
         with self.mutex:
+            self.kills += 1
             self.stop(signal.SIGKILL)
 
     def shut_down(self):
         with self.mutex:
-            process, self.process = self.process, None
+            process, self.process, self.kills = self.process, None, 0
         process.terminate()
         if code := process.wait(STOP_SECONDS):
             raise Failure(f"{self.name} exited with {code} at SIGTERM:\n{self.text()}")
 
     def supervise(self):
         """Runs the health check, and restarts a node that has exited. Returns the problem if it should not have."""
-        self.serving = not self.unready("?quorum")
+        self.serving = bool(self.process) and not self.unready("?quorum")
         with self.mutex:
             if self.process is None:
                 return []
@@ -103,6 +107,26 @@ class Machine(Process):
                 with contextlib.suppress(FileNotFoundError):  # a compaction has just deleted it
                     found[path] = path.stat()
         return found
+
+    def finished_files(self, database, suffix=""):
+        paths = [path for path, status in sorted(self.files(database).items())
+                 if path.name.endswith(suffix) and status.st_size and status.st_mtime < time.time() - FILE_AGE_MIN]
+        if not paths:
+            raise Failure(f"{self.name} has no finished file {database}/*{suffix}")
+        return paths
+
+    @staticmethod
+    def flip_bit(path, rng):
+        """Returns the path and the offset."""
+        try:
+            with path.open("r+b") as file:
+                offset = file.seek(rng.randrange(path.stat().st_size))
+                byte, = file.read(1)
+                file.seek(offset)
+                file.write(bytes([byte ^ 1 << rng.randrange(8)]))
+        except FileNotFoundError:
+            raise Failure(f"a compaction has deleted {path}") from None
+        return path, offset
 
     def new_log(self):
         """What the node has logged since the previous call."""

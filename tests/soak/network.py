@@ -38,14 +38,22 @@ def enter_namespaces():
 
 
 @contextlib.contextmanager
-def partition(side, other_side):
-    """Drops all packets between two lists of machines. Open connections fall silent, and are not reset."""
+def partition(side, other_side, peer_port_only=False):
+    """Drops all packets between two lists of machines, or only those to the peer ports of `side`.
+
+    Open connections fall silent, and are not reset."""
+    def selectors(machine, other):
+        inward = f"from {other.host} to {machine.host}"
+        if peer_port_only:
+            return [f"{inward} ipproto 6 dport {machine.node.port + 1}"]
+        return [inward, f"from {machine.host} to {other.host}"]
+
     def change(verb):
-        rules = (f"rule {verb} priority {priority} from {source.host} to {target.host} unreachable\n"
-                 for pair in itertools.product(side, other_side) for source, target in (pair, pair[::-1]))
+        rules = (f"rule {verb} priority {priority} {selector} unreachable\n"
+                 for pair in itertools.product(side, other_side) for selector in selectors(*pair))
         tool("ip", "-batch", "-", input="".join(rules).encode())
 
-    priority = len(side)  # keeps the rules of a node's cut distinct from those of its region's
+    priority = 50 if peer_port_only else len(side)  # keeps the rules of concurrent partitions distinct
     change("add")
     try:
         yield
@@ -70,6 +78,6 @@ class Balancer(socketserver.ThreadingTCPServer):
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while True:
                 for end in select.select(list(other_end), [], [])[0]:
-                    if not (part := end.recv(1 << 16)):
+                    if not (part := end.recv(1 << 18)):
                         return
                     other_end[end].sendall(part)

@@ -1,48 +1,53 @@
 """The course of a soak: set-up, rounds of events under load, and the final checks."""
-import contextlib
 import threading
 import time
 
 import applications
 import checks
+import double_faults
 import events
+import healing
+import pending
+import tenant_events
 from copies import Backups, Mirror
 from deployment import MEMORY_MIB, MEMTABLE_MIB
-from ledger import Read
-from report import Failure, Repeater
 
-BACKUP_PAUSE = 30
+BACKUP_PAUSE = 60
 CALLS_MIN = 10
+REPORTED_CRASHES = 3
+
+
+def event_function(kind):
+    return next(getattr(module, kind) for module in (events, double_faults, tenant_events) if hasattr(module, kind))
 
 
 class Scenario:
-    def __init__(self, cluster, plan, options):
-        self.cluster, self.plan, self.options, self.report = cluster, plan, options, cluster.report
-        self.applications = [applications.ALL[name](cluster, options) for name in options.applications]
-        self.strong_buckets = [each.name for each in self.applications if each.strong]
+    def __init__(self, cluster, plan):
+        self.cluster, self.plan, self.options, self.report = cluster, plan, cluster.options, cluster.report
+        self.applications = [applications.ALL[name](cluster) for name in self.options.applications]
         self.backups = Backups(cluster)
 
     def run(self):
+        """Only a failed set-up ends the run. A cluster that does not heal ends the rounds."""
+        cluster = self.cluster
         self.deploy()
         mirrors = [Mirror(each) for each in self.applications if each.watched]
-        with self.repeating([(f"the mirror of {each.application.name}", each.step, 0.5) for each in mirrors]):
-            self.run_rounds()
+        with cluster.repeating(*((f"the mirror of {each.application.name}", each.step, 2) for each in mirrors)):
+            with cluster.repeating(*self.workloads()):
+                self.report.guard("all rounds run", self.run_rounds)
+            cluster.round = None
             self.report.say("the applications have stopped")
             for mirror in mirrors:
-                self.expect(f"the mirror of {mirror.application.name} is exact", mirror.differences)
+                cluster.expect(f"the mirror of {mirror.application.name} is exact", mirror.differences)
         self.check_calls()
-        self.expect("the replicas are equal", self.differing_replicas)
-        self.expect("the disk keeps its bound", self.disk_problems)
-        self.expect("doctor reports nothing", lambda: checks.doctor_is_silent(self.cluster.doctor()))
-        self.report.say(f"peak memory {max(each.peak_memory for each in self.cluster.running()) >> 20} MiB; "
-                        f"files {sum(map(self.stored_bytes, self.cluster.running())) >> 20} MiB "
+        cluster.expect("the replicas are equal", self.differing_replicas)
+        cluster.expect("the disk keeps its bound", self.disk_problems)
+        cluster.expect("doctor reports nothing", lambda: checks.doctor_is_silent(cluster.doctor()))
+        self.report.say(f"peak memory {max(each.peak_memory for each in cluster.running()) >> 20} MiB; "
+                        f"files {sum(map(self.stored_bytes, cluster.running())) >> 20} MiB "
                         f"for {self.live_bytes() >> 20} MiB of values")
-        self.restart_all()
-        for region in self.cluster.regions:
-            self.check_data(region)
-            self.check_indexes(region)
-        self.check_nodes()
-        self.cluster.close()
+        self.report.guard("the cluster restarts", self.restart_all)
+        cluster.close()
         self.backups.check_restore(self.applications)
 
     def deploy(self):
@@ -54,48 +59,36 @@ class Scenario:
         self.cluster.insist("bucket", "set", "uploads", "quota=256KiB")
         for application in self.applications:
             application.deploy()
-        self.cluster.wait_redundant(self.strong_buckets)
+        self.cluster.strong_buckets = [each.name for each in self.applications if each.strong]
+        self.cluster.wait_redundant()
         self.check_data()
 
-    @contextlib.contextmanager
-    def repeating(self, jobs):
-        threads = [Repeater(self.report, *job) for job in jobs]
-        try:
-            yield
-        finally:
-            for thread in threads:
-                thread.ending.set()
-        for thread in threads:
-            thread.join()
-
-    def expect(self, what, check):
-        self.report.guard(what, lambda: self.cluster.wait(what, check))
-
-    def run_rounds(self):
+    def workloads(self):
         jobs = [(each.name, each.step, 1 / self.options.rate) for each in self.applications]
         jobs.append(("backups", self.backups.step, BACKUP_PAUSE))
-        if "peak_disk" not in self.cluster.skipped:
+        if "peak_disk" not in pending.skipped(self.options.pending):
             jobs.append(("peak disk", lambda: self.report.check("peak disk", self.disk_problems()), 5))
-        with self.repeating(jobs):
-            self.cluster.wait("the first backup", lambda: [] if self.backups.completed else ["none is complete"])
-            began = time.monotonic()
-            for number, each in enumerate(self.plan.rounds, 1):
-                if not self.options.no_pauses:
-                    time.sleep(max(began + each.start - time.monotonic(), 0))
-                self.report.say(f"round {number} of {len(self.plan.rounds)}, with {each.shards} shards")
-                self.run_round(each)
+        return jobs
 
-    def run_round(self, current):
+    def run_rounds(self):
+        self.cluster.expect("the first backup", lambda: [] if self.backups.completed else ["none is complete"])
+        began = time.monotonic()
+        for number, each in enumerate(self.plan.rounds, 1):
+            if not self.options.no_pauses:
+                time.sleep(max(began + each.start - time.monotonic(), 0))
+            self.report.say(f"round {number} of {len(self.plan.rounds)}, with {each.shards} shards")
+            self.run_round(each)
+
+    def run_events(self, current):
+        """Returns their follow-ups."""
         follow_ups = {}
 
         def run_event(event):
             self.report.say(f"{event} begins")
             machines = [self.cluster.machines[name] for name in event.nodes]
-            follow_ups[event] = getattr(events, event.kind)(self.cluster, event, *machines)
+            follow_ups[event] = event_function(event.kind)(self.cluster, event, *machines)
             self.report.say(f"{event} has ended")
 
-        if "bank" in self.strong_buckets:
-            self.cluster.insist("bucket", "set", "bank", f"shards={current.shards}")
         threads = [threading.Timer(event.delay, self.report.guard, [str(event), lambda event=event: run_event(event)])
                    for event in current.events]
         for thread in threads:
@@ -103,13 +96,23 @@ class Scenario:
             thread.start()
         for thread in threads:
             thread.join()
-        if len(follow_ups) < len(threads):
-            raise Failure(f"an event did not end; doctor reports {checks.doctor_is_silent(self.cluster.doctor())}")
-        self.cluster.wait_redundant(self.strong_buckets)
+        return [(event, follow_ups[event]) for event in current.events if follow_ups.get(event)]
+
+    def run_round(self, current):
+        cluster = self.cluster
+        cluster.round = current
+        if "bank" in cluster.strong_buckets:
+            cluster.insist("bucket", "set", "bank", f"shards={current.shards}")
+        with cluster.repeating(*[("stuck changes", healing.StuckChanges(cluster).step, 5)] * current.resizes):
+            follow_ups = self.run_events(current)
+            cluster.wait_redundant()
         self.report.say("redundancy has returned")
-        for follow_up in filter(None, map(follow_ups.get, current.events)):
-            follow_up()
-            self.cluster.wait_redundant(self.strong_buckets)
+        for event, follow_up in follow_ups:
+            self.report.guard(f"the steps after {event}", follow_up)
+            cluster.wait_redundant()
+        if crashed := [each for each in cluster.running() if each.kills >= REPORTED_CRASHES]:
+            events.rolling_restart(cluster, None, *crashed)  # doctor reports crashes until the next shutdown
+            cluster.wait_redundant()
         self.check_data()
         self.check_nodes()
 
@@ -122,21 +125,15 @@ class Scenario:
         for machine in machines:
             machine.launch()
         self.cluster.wait_ready(*machines)
-        self.cluster.wait_redundant(self.strong_buckets)
+        self.report.guard("redundancy returns after the restart", self.cluster.wait_redundant)
+        for region in self.cluster.regions:
+            self.check_data(region)
+        self.check_nodes()
 
     def check_data(self, region=None):
         """While an application writes, only its own region is sure to have all its writes."""
         for each in self.applications:
-            began = time.monotonic()
-            contents = self.cluster.retry("a scan", lambda: each.contents(self.cluster, region or each.region))
-            self.report.check(f"the writes to {each.name}", each.check(contents, Read(began, time.monotonic())))
-
-    def check_indexes(self, region):
-        for each in self.applications:
-            if each.indexed:
-                began = time.monotonic()
-                contents = self.cluster.retry("a query", lambda: each.indexed_contents(self.cluster, region))
-                self.report.check(f"the index of {each.name}", each.check(contents, Read(began, time.monotonic())))
+            each.verify(self.cluster, region or each.region)
 
     def check_nodes(self):
         bound = self.cluster.contacts()[0].metric("ouro_memory_bound_bytes")

@@ -2,12 +2,16 @@
 import dataclasses
 import random
 
-ROUND_SECONDS = 75
+ROUND_SECONDS = 65
 HOME, REMOTE = "eu", "us"
 DESTRUCTIVE = ("death", "wiped_volume", "late_volume", "flipped_bit")
 RESIZING = ("grow", "shrink")
-UNTARGETED = ("key_rotation", "full_quota", "region_cut")
-KINDS = (*DESTRUCTIVE, *RESIZING, *UNTARGETED, "hung_disk", "crash_loop", "cut", "rolling_restart")
+DOUBLE = ("two_deaths", "death_beside_cache", "two_bad_values", "bad_value_and_death")
+UNTARGETED = ("key_rotation", "full_quota", "heavy_tenant", "region_cut", "two_bad_values", "bad_value_and_death")
+# The remote region has only as many nodes as replicas, so it cannot lose one.
+AT_HOME = ("death", "shrink", "two_deaths", "death_beside_cache", "blocked_port", "burst")
+KINDS = (*DOUBLE, *DESTRUCTIVE, *RESIZING, "key_rotation", "full_quota", "heavy_tenant", "burst", "conversion",
+         "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port", "rolling_restart")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,6 +33,10 @@ class Round:
     shards: int  # to which the growing bucket is raised at the start
     events: tuple
 
+    @property
+    def resizes(self):
+        return any(event.kind in RESIZING for event in self.events)
+
 
 @dataclasses.dataclass(frozen=True)
 class Schedule:
@@ -38,20 +46,21 @@ class Schedule:
 
 
 def may_overlap(one, other):
-    return one != other and not any(one in group and other in group for group in (DESTRUCTIVE, RESIZING))
+    if one == other or one in DOUBLE or other in DOUBLE:
+        return False
+    return not any(one in group and other in group for group in (DESTRUCTIVE, RESIZING))
 
 
 def pairs(rng, kinds):
-    """Deals from a shuffled deck, so that all kinds occur about equally often. One without a partner occurs alone."""
-    deck = []
+    """Deals one shuffled deck after another, so that all kinds occur. One without a partner occurs alone."""
     while True:
-        if not deck or not any(may_overlap(deck[0], kind) for kind in deck):
-            deck += rng.sample(kinds, len(kinds))
-        first = deck.pop(0)
-        second = next((kind for kind in deck if may_overlap(first, kind)), None)
-        if second:
-            deck.remove(second)
-        yield [first, second] if second else [first]
+        deck, dealt = rng.sample(kinds, len(kinds)), []
+        while deck:
+            first = next((kind for kind in deck if kind in DESTRUCTIVE + RESIZING), deck[0])  # these have less choice
+            partners = [kind for kind in deck + rng.sample(kinds, len(kinds)) if may_overlap(first, kind)]
+            dealt.append([first, *partners[:1]])
+            deck = [kind for kind in deck if kind not in dealt[-1]]
+        yield from rng.sample(dealt, len(dealt))
 
 
 def assign_nodes(rng, kinds, regions, members):
@@ -68,8 +77,11 @@ def assign_nodes(rng, kinds, regions, members):
             nodes = spare
         elif kind == "rolling_restart":
             nodes = rng.sample(free, len(free))
-        else:  # the remote region has only as many nodes as replicas, so it cannot lose one
-            nodes = [rng.choice([name for name in free if regions[name] == HOME or kind not in ("death", "shrink")])]
+        else:
+            nodes = [rng.choice([name for name in free if regions[name] == HOME or kind not in AT_HOME])]
+        if kind == "two_deaths":
+            others = [name for name in free if name not in nodes]
+            nodes.append(rng.choice([name for name in others if regions[name] == REMOTE] or others))
         if kind in RESIZING:
             members = sorted(set(members) ^ set(nodes))
         free = [name for name in free if name not in nodes]
@@ -83,7 +95,7 @@ def draw(seed, seconds, kinds=KINDS, shards=64):
     layout = [HOME] * 5 if seed % 2 else [HOME] * 4 + [REMOTE] * 3
     regions = {f"n{number}": region for number, region in enumerate([*layout, HOME], 1)}
     founders = members = tuple(regions)[:-1]
-    kinds = ["cut" if kind == "region_cut" and REMOTE not in layout else kind for kind in kinds]
+    kinds = sorted({"cut" if kind == "region_cut" and REMOTE not in layout else kind for kind in kinds})
     count, doublings, rounds = max(seconds // ROUND_SECONDS, 1), shards.bit_length() - 1, []
     for number, pair in zip(range(count), pairs(rng, kinds)):
         events, members = assign_nodes(rng, pair, regions, members)

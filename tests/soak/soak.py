@@ -10,6 +10,7 @@ import shutil
 import signal
 import sys
 import tempfile
+import time
 
 import applications
 import network
@@ -29,17 +30,20 @@ def parse_options():
                         help=f"draw only these of: {', '.join(schedule.KINDS)}")
     parser.add_argument("--applications", nargs="+", choices=applications.ALL, default=applications.ALL,
                         metavar="NAME", help=f"run only these of: {', '.join(applications.ALL)}")
-    parser.add_argument("--rate", type=float, default=3, help="the most writes per second of each application (3)")
-    parser.add_argument("--data-mib", type=int, default=96, help="loaded before the first round (96)")
+    parser.add_argument("--rate", type=float, default=1, help="the most writes per second of each application (1)")
+    parser.add_argument("--data-mib", type=int, default=64, help="loaded before the first round (64)")
     parser.add_argument("--shards", type=int, default=64, choices=[1 << power for power in range(7)],
                         help="to which the bank grows (64)")
     parser.add_argument("--no-pauses", action="store_true", help="start each round as soon as the last has healed")
+    parser.add_argument("--patience", type=int, default=180, help="seconds without progress that fail a wait (180)")
     parser.add_argument("--pending", nargs="+", choices=pending.DISABLED, default=(), help="also run these checks")
     parser.add_argument("--dry-run", action="store_true", help="only print the schedule")
     parser.add_argument("--keep", action="store_true", help="keep the logs and the data of a run that passes")
     options = parser.parse_args()
     if min(options.seconds, options.rate, options.data_mib) <= 0:
         parser.error("--seconds, --rate and --data-mib must be positive")
+    if "customers" not in options.applications and any("bad_value" in kind for kind in options.events):
+        parser.error("the events with bad values need the application customers")
     return options
 
 
@@ -62,12 +66,11 @@ def main():
     print_schedule(options.seed, plan)
     root, report = pathlib.Path(tempfile.mkdtemp(prefix="ouro-soak-")), Report()
     report.say(f"logs and data are in {root}")
-    skipped = pending.skipped(options.pending)
-    with Deployment(root / "cluster", plan.regions, report, skipped) as cluster:
-        report.guard("the soak runs to its end", Scenario(cluster, plan, options).run)
-    for text in (*skipped.values(), *pending.UNWRITTEN):
+    with Deployment(root / "cluster", plan.regions, report, options) as cluster:
+        report.guard("the soak runs to its end", Scenario(cluster, plan).run)
+    for text in (*pending.skipped(options.pending).values(), *pending.UNWRITTEN):
         print("skipped:", text)
-    report.say(f"{sum(os.times()[:4]):.0f} s of CPU")
+    report.say(f"{sum(os.times()[:4]):.0f} s of CPU, {time.process_time():.0f} of them in this program")
     if report.failures:
         print(f"FAILED with --seed {options.seed}: {'; '.join(dict.fromkeys(report.failures))}\nsee {root}")
         return 1

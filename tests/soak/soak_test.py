@@ -21,10 +21,14 @@ class Schedules(unittest.TestCase):
         for seed, plan in enumerate(self.plans):
             kinds = {event.kind for each in plan.rounds for event in each.events}
             self.assertEqual(set(schedule.KINDS) - kinds, {"region_cut"} if seed % 2 else set())
-            self.assertEqual([each.shards for each in plan.rounds[::2]], [2, 4, 8, 16, 32, 64])
+            self.assertEqual({each.shards for each in plan.rounds}, {2, 4, 8, 16, 32, 64})
 
     def test_two_events_overlap_on_different_nodes_and_at_most_one_destroys_data(self):
-        for one, other in (each.events for plan in self.plans for each in plan.rounds):
+        for events in (each.events for plan in self.plans for each in plan.rounds):
+            if events[0].kind in schedule.DOUBLE:
+                self.assertEqual(len(events), 1)
+                continue
+            one, other = events
             self.assertFalse(set(one.nodes) & set(other.nodes))
             self.assertFalse({one.kind, other.kind} <= set(schedule.DESTRUCTIVE))
 
@@ -124,6 +128,20 @@ class Checks(unittest.TestCase):
                               {"members": [{**member, "reachable": False}]}, {"status": "degraded"},
                               {"shards": [{"state": "incoming"}]},
                               *({field: ["x"]} for field in ("change", "out", "waiting", "refusals", "growth")))
+
+    def test_a_node_that_keeps_its_replicas_without_a_valid_refusal_fails(self):
+        def check(changes):
+            fields = {"members": [{"name": "n1"}], "change": None, "out": [], "refusals": [], **changes}
+            return checks.rebuilt("n1", fields, fields, ["too_many_down"])
+
+        self.assert_separates(check, {"out": [{"node": "n1"}]}, {}, {"out": [{"node": "n1"}], "change": {"id": 1}})
+        self.assert_separates(lambda pair: check({"refusals": [dict(zip(("node", "reason"), pair))]}),
+                              ("n1", "too_many_down"), ("n2", "too_many_down"), ("n1", "sole_copy"))
+
+    def test_too_few_replicas_or_leaders_fail(self):
+        self.assert_separates(
+            lambda lists: checks.fair_share("a", list("abc"), [{"voters": each, "leader": each[0]} for each in lists]),
+            ["ab", "bc", "ca"] * 2, ["ba", "bc", "ca"] * 2, ["ab", "bc", "cb"] * 2)
 
     def test_a_doctor_that_says_too_much_or_too_little_fails(self):
         down = {"grade": "warning", "what": "n1 is down", "code": "node_down"}

@@ -1,0 +1,101 @@
+"""Events that the cluster's users cause. They are like those of events.py."""
+import concurrent.futures
+import contextlib
+import random
+import subprocess
+import time
+
+import checks
+import events
+from applications import Imports, Reports, Votes
+from harness import OURO, ouro
+
+BURST_CLIENTS = checks.CONNECTIONS_MAX // 2  # of each of the two kinds
+
+
+def full_quota(cluster, event):
+    """One tenant fills its bucket, and can write again after a truncation."""
+    rng = random.Random(event.seed)
+
+    def upload():
+        cluster.client().bucket("uploads").put(str(rng.random()), rng.randbytes(64 << 10))
+
+    def accepted():
+        try:
+            upload()
+            return ["a write was accepted"]
+        except ouro.Error as error:
+            return [] if error.code == "quota_exceeded" else [str(error)]
+
+    cluster.expect("a full bucket rejects writes", accepted)
+    events.hold_fault(cluster, event, "uploads", "quota_exceeded")
+    cluster.insist("bucket", "truncate", "uploads", "--yes")
+    cluster.retry("the bucket accepts writes again", upload)
+
+
+def in_parallel(calls):
+    with concurrent.futures.ThreadPoolExecutor(len(calls)) as pool:
+        return [future.result() for future in list(map(pool.submit, calls))]
+
+
+def heavy_tenant(cluster, event):
+    """A user writes batches as fast as it can. Its calls must succeed in time, like those of the light users."""
+    imports = Imports.for_event(cluster, event)
+    in_parallel([lambda part=part: imports.load(part) for part in range(4)])
+    return imports.check_and_drop
+
+
+def burst(cluster, event, machine):
+    """Clients ask one node for more than its memory bound at once, in the largest batches and table reads."""
+    reports = Reports.for_event(cluster, event)
+    large = cluster.client().bucket("large")
+    for number in range(16):
+        value = reports.rng.randbytes(checks.VALUE_MAX)
+        cluster.retry("a large value is written", lambda: large.put(str(number), value))
+
+    def read_batch():
+        results = direct.bucket("large").batch(ouro.Op.get(str(number)) for number in range(16))
+        return sum(not isinstance(result, ouro.Error) for result in results)
+
+    def unserved():
+        counts = in_parallel([read_batch, lambda: reports.read_all(table)] * BURST_CLIENTS)
+        cluster.report.say(f"the burst got {sum(counts[::2])} values and {sum(counts[1::2])} items")
+        return [] if any(counts[::2]) and any(counts[1::2]) else ["one kind of request got nothing"]
+
+    def finish():
+        reports.check_and_drop()
+        cluster.insist("bucket", "truncate", "large", "--yes")
+
+    with ouro.Client(machine.url, token=cluster.token, ca_file=cluster.ca_file, discover=False) as direct:
+        with contextlib.closing(reports.connect(cluster, cluster.add_balancer([machine])).meta.client) as table:
+            cluster.expect("the burst is served", unserved)
+    return finish
+
+
+def conversion(cluster, event, machine):
+    """Counters become strong while they are in use. The command and a node are killed under the lock."""
+    votes = Votes.for_event(cluster, event)
+    words = ["bucket", "convert", votes.name, "conflict=strong", *cluster.strong_placement, "--yes"]
+
+    def interrupt():
+        with subprocess.Popen([OURO, *words, *cluster.flags()], text=True, stdout=subprocess.DEVNULL,
+                              stderr=subprocess.PIPE) as command:
+            while command.poll() is None and not votes.is_locked():
+                time.sleep(0.1)
+            time.sleep(votes.rng.uniform(0, 1))
+            command.kill()
+            return [command.stderr.read()] if command.wait() > 0 else []
+
+    with cluster.repeating((votes.name, votes.step, 0.2)):
+        with cluster.during(cluster.conversions, votes.name):
+            cluster.wait("the conversion begins", interrupt)
+            with events.down(cluster, machine):
+                time.sleep(2)  # for a step that the command had already requested
+                if votes.is_locked():
+                    cluster.report.say("the conversion was interrupted")
+                    cluster.expect_reported(votes.name, "conversion_unfinished")
+            cluster.insist(*words)
+        cluster.retry("the bucket is strong", lambda: cluster.document(f"/v1/shards/{votes.name}"))
+    for _ in range(votes.keys):
+        votes.step()
+    return votes.check_and_drop

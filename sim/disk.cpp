@@ -150,10 +150,7 @@ Result<Disk::File> Disk::create(const std::string& path) {
     return file;
   }
   if (file->is_directory) return wrong_kind(path, "is a directory");
-  if (!file->truncated) {
-    file->bytes.resize(file->synced);
-    file->truncated = file->bytes;
-  }
+  if (!file->truncated) file->truncated = file->bytes.substr(0, file->synced);
   if (file->links > 0) used_ -= file->bytes.size();
   file->bytes.clear();
   file->doubtful.clear();

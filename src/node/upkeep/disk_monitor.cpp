@@ -23,10 +23,14 @@ constexpr Duration sync_probe_interval = std::chrono::seconds(5);
 constexpr std::chrono::milliseconds slow_sync_time{200};
 constexpr unsigned slow_syncs_min = 3;
 
+bool is_resource_shortage(const Error& error) {
+  return error.code == ErrorCode::no_space || error.code == ErrorCode::busy;
+}
+
 // At shutdown a suspension also becomes a failure, but with the code of its cause.
 bool has_disk_error(const engine::Health& health) {
   return health.writes == engine::WriteState::failed && health.cause &&
-         health.cause->code != ErrorCode::no_space && health.cause->code != ErrorCode::busy;
+         !is_resource_shortage(*health.cause);
 }
 
 }  // namespace
@@ -83,6 +87,7 @@ Task<WorkerStep> DiskMonitor::step() {
 // Rewriting the marker also probes the disk of an idle node. The metadata's lane carries no load
 // of clients, and check_stalls() notices if it hangs.
 Task<WorkerStep> DiskMonitor::record_run() {
+  if (recorded_ && !remedy_.empty()) co_return WorkerStep::idle(sync_probe_interval);
   auto work = [&disk = *parts_.storage.disk, path = marker_, is_new = !recorded_,
                bytes = crashes_.marker()]() -> Status {
     const auto file = disk.create(path);
@@ -97,7 +102,11 @@ Task<WorkerStep> DiskMonitor::record_run() {
   const Status written = co_await std::move(writing);
   recorded_ = recorded_ || written.has_value();
   slow_syncs_ = parts_.loop.clock().now() - began >= slow_sync_time ? slow_syncs_ + 1 : 0;
-  co_return WorkerStep::of(written, written ? sync_probe_interval : disk_monitor_tick);
+  if (!recorded_) co_return WorkerStep::of(written, disk_monitor_tick);
+  // A lack of space or of file descriptors has its own report, and costs only the count.
+  if (!written && is_resource_shortage(written.error()))
+    co_return WorkerStep::idle(sync_probe_interval);
+  co_return WorkerStep::of(written, sync_probe_interval);
 }
 
 std::vector<api::NodeFault> DiskMonitor::faults() const {

@@ -102,8 +102,7 @@ TEST_CASE("a dead node leaves its arcs with a quorum, and is named with how long
   CHECK(seen["nodes"][1]["state"] == "dead");
   CHECK(seen["advice"][0]["text"] ==
         "n2 has been unreachable for 40 s: start it. Other nodes store its writes as hints. If it "
-        "runs, its "
-        "/readyz says why it does not serve");
+        "runs, its /readyz says why it does not serve");
   CHECK(seen["advice"][0]["fix"] ==
         "ouro api GET /readyz --node " + seen["nodes"][1]["http"].get<std::string>());
 }

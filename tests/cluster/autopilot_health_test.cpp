@@ -1,5 +1,6 @@
 // The autopilot's decisions on sick nodes and on partial rebuilds.
 #include "cluster/connectivity.hpp"
+#include "cluster/planning/topology_plan.hpp"
 #include "cluster/state/state_view.hpp"
 #include "tests/cluster/autopilot_fixture.hpp"
 
@@ -83,6 +84,15 @@ TEST_CASE("a sick node is taken out, and stays a member while it responds", "[au
   }
 }
 
+TEST_CASE("the last node to recover from a storage outage is not taken out", "[autopilot]") {
+  Fixture f(6);
+  f.sick(n1);
+  f.facts.health[n2] = {NodeHealth::healthy, 5s, Duration(1h), true};
+  CHECK(f.refusals() == Reasons{"too_many_down"});
+  f.up(n2);
+  CHECK(f.step() == "out n1");
+}
+
 TEST_CASE("a sick node receives no arcs", "[autopilot]") {
   Fixture f(3);
   done(f.state, request(4, "n4"));
@@ -113,6 +123,16 @@ TEST_CASE("a bucket with w=1 moves, and reads of all replicas wait for the hand-
   CHECK(moved > 0);
   CHECK(failing("cache", 2) + failing("other", 3) == 0);
   SECTION("it is declared lost") { done(f.state, ForgetLost{{n1}}); }
+  SECTION("it is declared lost after writes with one copy") {
+    done(f.state, MarkSingleCopy{n2});
+    CHECK(refused(f.state, ForgetLost{{n1}}).code == ErrorCode::denied);
+    CHECK(f.decision().report.refusals.at(0).command.ends_with(" --accept-data-loss"));
+    done(f.state, StageLeave{n1});
+    const auto plan = plan_change(f.state, {});
+    REQUIRE(plan.has_value());
+    CHECK(refused(f.state, commit_of(*plan)).code == ErrorCode::denied);
+    done(f.state, ForgetLost{{n1}, true});
+  }
   SECTION("it hands over after a doubling") {
     done(f.state, DoubleArcs{128});
     CHECK(failing("cache", 3) == 2 * moved);
@@ -189,6 +209,23 @@ TEST_CASE("a region without a spare node does not keep another from healing", "[
   CHECK(f.refusals() == Reasons{"too_few_nodes"});
   CHECK(f.decision().report.refusals.at(0).command ==
         "ouro serve --join 10.0.0.1:7170 --region us");
+}
+
+TEST_CASE("healing one region moves no shard to a dead node of another", "[autopilot]") {
+  Fixture f(7, 64, 1, 5);
+  const RegionId eu = region_of(f.state, n1), us = region_of(f.state, n7);
+  SetBucket set{"strong", {}};
+  set.content = BucketContent::nothing;
+  set.properties.conflicts = Conflicts::strong;
+  set.properties.shards = 4;
+  set.properties.regions = {{eu, 2}, {us, 1}};
+  done(f.state, set);
+  for (auto& [bucket_name, strong] : f.state.strong.edit())
+    for (ShardPlacement& shard : strong.shards)
+      shard.wanted = shard.voters = shard.replicas = {n1, n2, NodeId(5)};
+  f.down(n4);
+  f.down(n7, 1min);
+  CHECK(f.step() == "out n4");
 }
 
 }  // namespace

@@ -1,8 +1,11 @@
 // The autopilot in simulated clusters, one situation at a time.
 #include "node/autopilot/rejoin.hpp"
 #include "node/upkeep/crash_count.hpp"
+#include "node/worker_reports.hpp"
 #include "tests/node/autopilot_stage.hpp"
 #include "tests/support/catch.hpp"
+
+#include <algorithm>
 
 namespace ouro::node::autopilot_test {
 namespace {
@@ -277,9 +280,22 @@ TEST_CASE("crashes are counted until a run lasts", "[autopilot][health]") {
 
 TEST_CASE("a storage outage on several nodes takes out none", "[autopilot][health]") {
   AutopilotStage stage(13, {.nodes = 5}, 10);
-  for (const NodeId machine : {m4, m5}) stage.hang_disk(machine, 50s);
+  stage.hang_disk(m4, 50s);
+  stage.hang_disk(m5, 60s);
   await_refusal(stage, RefusalReason::too_many_down);
+  stage.pass(40s);
   CHECK(stage.count(AutoAction::out) == 0);
+}
+
+TEST_CASE("a full disk is no sickness, and fails no probe", "[autopilot][health]") {
+  AutopilotStage stage(16, {.nodes = 4}, 2);
+  stage.machine(m4).disk().set_capacity(0);
+  stage.pass(30s);
+  CHECK(stage.count(AutoAction::out) == 0);
+  const auto workers = worker_statuses(stage.machine(m4).world());
+  const auto probe = std::ranges::find(workers, "run_marker", &WorkerStatus::name);
+  REQUIRE(probe != workers.end());
+  CHECK((probe->steps > 3 && probe->errors == 0));
 }
 
 TEST_CASE("a bucket with w=1 is rebuilt, and no read of all replicas misses a write",

@@ -89,6 +89,21 @@ Status check_target(const State& state, const Table& target) {
   return check_layouts_keep_owners(state, target);
 }
 
+// P11. Such a member has no arcs left, so no receiver would wait for its writes.
+Status check_absent_members_stay(const State& state, const Table& target) {
+  if (state.autopilot.absent.empty() || state.autopilot.mark == SingleCopyMark::clear) return {};
+  bool has_single_writes = state.defaults.w == 1;
+  for (const auto& [bucket_name, each] : bucket_classes(state))
+    has_single_writes = has_single_writes || (!each.dropped && each.properties.w == 1);
+  for (const auto& [node, arcs] : state.autopilot.absent)
+    if (has_single_writes && !target.seats.contains(node) && !state.members.at(node).lost)
+      return refuse(ErrorCode::denied,
+                    title(state, node) +
+                        " may have the only copy of a write to a bucket with w=1: start it and "
+                        "let it hand over its data, or declare it lost");
+  return {};
+}
+
 Status check_shards_fit(const State& state, const Table& target) {
   if (state.strong.empty()) return {};
   State trial = state;
@@ -173,6 +188,7 @@ void end_change(State& state) {
 
 Status check_new_table(const State& state, const Table& target) {
   if (const Status checked = check_target(state, target); !checked) return checked;
+  if (const Status kept = check_absent_members_stay(state, target); !kept) return kept;
   return check_shards_fit(state, target);
 }
 

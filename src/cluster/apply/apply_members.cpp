@@ -162,13 +162,17 @@ Status check_reachable(const State& state, NodeId node, std::string_view host) {
 std::optional<std::string> sole_holders(const State& state, unsigned family,
                                         const CountedList& list,
                                         const std::vector<NodeId>& giving_up) {
-  // Hints stay in their region, and a node without weight has none.
+  const auto is_absent = [&state](NodeId node) {
+    return state.autopilot.mark != SingleCopyMark::clear && state.autopilot.absent.contains(node);
+  };
+  // Hints stay in their region, and a node without weight has none unless it is absent (P11).
   const auto is_near = [&](NodeId node) {
     const Seat* const place = seat(state, node);
     const auto shares_region = [&](NodeId other) {
       return region_of(state, other) == place->region;
     };
-    const bool has_data = place->weight > 0 || running_action(state, node) != nullptr;
+    const bool has_data =
+        place->weight > 0 || running_action(state, node) != nullptr || is_absent(node);
     return has_data && std::ranges::any_of(list.nodes, shares_region);
   };
   if (std::ranges::none_of(giving_up, is_near)) return std::nullopt;
@@ -178,6 +182,8 @@ std::optional<std::string> sole_holders(const State& state, unsigned family,
   const std::size_t least = least_writes(state, family, list.nodes.size(), list.span);
   // One that is enough alone may be any node that stood in.
   if (lost < least && least > 1) return std::nullopt;
+  if (lost == 0 && std::ranges::any_of(giving_up, is_absent))
+    return "they have not handed over to the";
   if (lost == 0) return "they may have been fallback nodes for the";
   return std::to_string(lost) + " of the " + std::to_string(list.nodes.size());
 }

@@ -115,16 +115,25 @@ std::optional<Objection> staging_objection(const State& state) {
 
 Objections outage_objections(const State& state, const AutopilotFacts& facts, NodeId node) {
   const Seat& own = state.table.seats.at(node);
+  const auto is_counted = [&](NodeId other) {
+    const Seat& place = state.table.seats.at(other);
+    if (place.weight == 0 && !is_out_sick(state, facts, other)) return false;
+    return place.region == own.region && !state.members.at(other).lost;
+  };
+  const bool any_sick = std::ranges::any_of(state.table.seats, [&](const auto& entry) {
+    return is_counted(entry.first) && facts.is_sick(entry.first);
+  });
   std::set<NodeId> down;
   std::size_t owners = 0, in_zone = 0, up_in_zone = 0;
   for (const auto& [other, place] : state.table.seats) {
-    if (place.region != own.region || state.members.at(other).lost) continue;
-    if (place.weight == 0 && !is_out_sick(state, facts, other)) continue;
+    if (!is_counted(other)) continue;
     ++owners;
-    if (!facts.is_healthy(other)) down.insert(other);
+    // A storage outage does not end on all nodes at once, and the last one is long overdue.
+    const bool is_recovering = any_sick && facts.of(other).sick_for.has_value();
+    if (!facts.is_healthy(other) || is_recovering) down.insert(other);
     if (place.zone != own.zone) continue;
     ++in_zone;
-    up_in_zone += facts.is_healthy(other) ? 1 : 0;
+    up_in_zone += down.contains(other) ? 0 : 1;
   }
   Objections found;
   const auto object = [&](RefusalReason reason, const std::string& cause) {
@@ -135,7 +144,7 @@ Objections outage_objections(const State& state, const AutopilotFacts& facts, No
   const bool is_spare = in_zone == 1 && owners - down.size() >= most_replicas_in(state, own.region);
   if (down.size() == owners && has_regions(state)) {
     object(RefusalReason::zone_down, "all of region " + region + " is down");
-    if (std::ranges::none_of(down, [&facts](NodeId other) { return facts.is_sick(other); }))
+    if (!any_sick)
       found.back().command = shell_command({"ouro", "cluster", "lost", "--region", region});
   } else if (up_in_zone == 0 && !is_spare) {
     object(RefusalReason::zone_down, "all of zone \"" + own.zone + "\" is down");

@@ -8,6 +8,7 @@
 #include <compare>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -109,13 +110,14 @@ class ShardBalancer {
   }
 
   /// Replaces at most one member: the most loaded one that has a better substitute.
-  bool improve(ShardChoice& choice, Goal goal) {
+  bool improve(ShardChoice& choice, Goal goal, const std::set<RegionId>& skipped) {
     BucketSpread& spread = *choice.spread;
     NodeList by_load = choice.wanted;
     std::ranges::stable_sort(by_load, [&](NodeId a, NodeId b) {
       return cost(spread, as_replica, b, 0) < cost(spread, as_replica, a, 0);
     });
     for (const NodeId member : by_load) {
+      if (!choice.shard->wanted.empty() && skipped.contains(region(member))) continue;
       NodeList rest = choice.wanted;
       std::erase(rest, member);
       const std::optional<NodeId> best = best_addition(spread, rest, region(member), member);
@@ -250,6 +252,17 @@ std::vector<ShardChoice> active_shards(std::vector<BucketSpread>& spreads) {
   return choices;
 }
 
+/// The regions in which an automatic change has no action. It does not balance their replicas,
+/// because a dead node there could become a receiver and block the change (P10).
+std::set<RegionId> uninvolved_regions(const State& state) {
+  std::set<RegionId> regions;
+  if (!has_automatic_change(state) || !supports(state.feature_level, Feature::absent_replicas))
+    return regions;
+  for (const auto& [node, place] : state.table.seats) regions.insert(place.region);
+  for (const auto& [node, action] : state.change->actions) regions.erase(region_of(state, node));
+  return regions;
+}
+
 void improve_until_stable(std::vector<ShardChoice>& choices, const auto& improve) {
   for (bool moved = true; moved;) {
     moved = false;
@@ -285,10 +298,11 @@ void place_shards(State& state, Rebalance rebalance) {
   for (ShardChoice& choice : choices) balancer.fill(choice);
   // A shard whose regions have only lost nodes keeps its placement until they are replaced.
   std::erase_if(choices, [](const ShardChoice& choice) { return choice.wanted.empty(); });
+  const std::set<RegionId> skipped = uninvolved_regions(state);
   const auto move_replicas = [&](ShardBalancer::Goal goal) {
     improve_until_stable(choices, [&](ShardChoice& choice) {
       const bool is_new = by_bucket && choice.shard->wanted.empty();
-      return (rebalance == Rebalance::yes || is_new) && balancer.improve(choice, goal);
+      return (rebalance == Rebalance::yes || is_new) && balancer.improve(choice, goal, skipped);
     });
   };
   // Small buckets would otherwise fill a new node, and move again to make room for the large ones.

@@ -331,8 +331,7 @@ class Rules {
     if (down.empty()) return;
     say(Severity::warning, "node_down",
         fmt::format("{} has been unreachable for {}: start it. Other nodes store its writes as "
-                    "hints. If it "
-                    "runs, its /readyz says why it does not serve",
+                    "hints. If it runs, its /readyz says why it does not serve",
                     each_of(down), words(shortest)),
         shell_command({"ouro", "api", "GET", "/readyz", "--node", first_url}));
   }

@@ -50,8 +50,7 @@ void add_blocking_buckets(const cluster::State& state, std::vector<Advice>& foun
       state,
       {Severity::info, "bucket_blocks_rebuild",
        "the autopilot could not rebuild all replicas of a dead node, or remove it: use at least "
-       "three "
-       "replicas, fewer than there are nodes, and majority quorums",
+       "three replicas, fewer than there are nodes, and majority quorums",
        ""},
       [&](const cluster::BucketProperties& bucket) {
         return cluster::needs_every_replica(state, bucket) ||

@@ -51,23 +51,17 @@ strong_units = {
     'model/index/unchecked.cpp',
     'model/index/where.cpp',
   ),
-  # The pages of lists and indexes.
-  'strong_pages': files(
+  # Pages, cuts and logged pins, and the tables of the DynamoDB API.
+  'strong_reads': files(
     'leader/page_scan.cpp',
     'leader/page_server.cpp',
     'model/page_merge.cpp',
     'model/settled_range.cpp',
-  ),
-  # Cuts and logged pins.
-  'strong_cuts': files(
     'leader/cut/cut_coordinator.cpp',
     'leader/cut/cut_server.cpp',
     'leader/cut/logged_pins.cpp',
     'leader/cut/pinned_rows.cpp',
     'leader/cut/write_pause.cpp',
-  ),
-  # The tables of the DynamoDB API.
-  'strong_tables': files(
     'model/index/table_schema.cpp',
     'model/logged_tables.cpp',
     'model/size_groups.cpp',

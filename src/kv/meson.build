@@ -38,6 +38,7 @@ kv_units = {
     'wire/archive_wire.cpp',
     'wire/bundle.cpp',
     'wire/relayed_votes.cpp',
+    'wire/replica_calls.cpp',
     'wire/wire.cpp',
     # Apart from their folder, where a file-local name clashes.
     'hints/arc_sync.cpp',

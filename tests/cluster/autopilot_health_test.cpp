@@ -10,10 +10,11 @@
 #include <string>
 #include <vector>
 
-namespace ouro::cluster::autopilot_test {
+namespace ouro::cluster::autopilot_health_test {
 namespace {
 
 using namespace std::chrono_literals;
+using namespace autopilot_test;
 using namespace testing;
 
 TEST_CASE("load, a full disk and a rebuild are no sickness", "[autopilot]") {
@@ -229,4 +230,4 @@ TEST_CASE("healing one region moves no shard to a dead node of another", "[autop
 }
 
 }  // namespace
-}  // namespace ouro::cluster::autopilot_test
+}  // namespace ouro::cluster::autopilot_health_test

@@ -3,12 +3,12 @@
 // outage (tests/node/outage.hpp), on a bucket of up to 64 shards. Some end with a longer fault
 // (tests/node/strong_phases.hpp). Some begin at feature level 2, or without watch. In most, the
 // bucket grows.
-#include "base/hash.hpp"
 #include "cluster/state/view.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/clock_faults.hpp"
 #include "sim/run.hpp"
 #include "tests/consistency/campaign.hpp"
+#include "tests/node/consistency_scenario.hpp"
 #include "tests/node/operator.hpp"
 #include "tests/node/outage.hpp"
 #include "tests/node/sim_transport.hpp"
@@ -29,13 +29,10 @@ namespace {
 
 using namespace std::chrono_literals;
 using consistency::Campaign;
-using consistency::CampaignOptions;
 using consistency::FeatureLevel;
 using consistency::StepCount;
 
 enum class Topology : bool { fixed, changing };
-/// One run in so many begins with an outage.
-enum class Outages : std::uint8_t { always = 1, rarely = 25 };
 
 struct Findings {
   std::vector<std::string> violations;
@@ -62,93 +59,6 @@ std::string shard_status(SimTransport& transport, const std::string& bucket) {
   };
   transport.complete(ask());
   return status;
-}
-
-/// The choices of a run that are made before it begins.
-struct Scenario {
-  SimClusterOptions cluster{.random_value_files = true};
-  CampaignOptions work;
-  std::uint64_t variant = 0;  ///< Each test case has other outages and phases, in other seeds.
-  bool changing = false;
-  bool has_outage = false;
-  std::optional<StrongPhase> phase;
-  bool begins_at_level_2 = false;
-  bool raises_level = false;
-  bool begins_with_watch = true;
-  bool clock_faults = true;
-  bool begins_steady = false;  ///< The nodes have run long enough to trust their clocks.
-  unsigned doublings = 0;      ///< A run that begins at level 2 first rises to level 5 for them.
-
-  bool runs(const char* workload) const {
-    return std::ranges::find(work.workloads, workload) != work.workloads.end();
-  }
-};
-
-std::optional<StrongPhase> draw_phase(const Scenario& scenario, Random& random) {
-  if (scenario.runs("ttl") && random.one_in(2)) return StrongPhase::blackout;
-  if (scenario.runs("leases") && scenario.cluster.nodes >= 4 && scenario.work.shards > 1)
-    return StrongPhase::shard_outage;
-  // These workloads run fewer seeds by default.
-  const bool often = scenario.runs("leases") || scenario.runs("ranges") || scenario.runs("ttl");
-  const std::uint64_t choice = random.below(often ? 24 : 48);
-  if (choice < 2) return StrongPhase::rolling_restart;
-  if (choice < 4) return StrongPhase::full_disks;
-  return choice == 4 ? std::optional(StrongPhase::blackout) : std::nullopt;
-}
-
-unsigned draw_doublings(const Scenario& scenario, Random& random) {
-  constexpr unsigned grown_shards_max = 16;
-  // Below level 4, the documents workload checks that its requests are rejected.
-  if (scenario.begins_at_level_2 && (!scenario.raises_level || scenario.runs("documents")))
-    return 0;
-  auto doublings = static_cast<unsigned>(random.below(4));
-  while (doublings > 0 && scenario.work.shards << doublings > grown_shards_max) --doublings;
-  return doublings;
-}
-
-Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenario, Outages outages) {
-  CampaignOptions& work = scenario.work;
-  scenario.cluster.nodes =
-      static_cast<unsigned>(scenario.changing ? 3 + shape.below(2) : 1 + shape.below(5));
-  scenario.cluster.loops = 1 + shape.below(3);
-  work.shards = 1U << shape.below(4);
-  work.seed = shape.next();
-  scenario.variant = hash64(work.workloads.front(), work.clients);
-  scenario.has_outage = (seed + scenario.variant) % static_cast<unsigned>(outages) == 0;
-  if (scenario.has_outage) work.shards <<= shape.below(4);
-
-  SeededRandom random(work.seed ^ scenario.variant);
-  // More at once would make each run slower without testing anything further.
-  while (scenario.changing && work.workloads.size() > 5)
-    work.workloads.erase(work.workloads.begin() +
-                         static_cast<std::ptrdiff_t>(random.below(work.workloads.size())));
-  const bool has_indexes = scenario.runs("indexes") || scenario.runs("unique") ||
-                           scenario.runs("jobs") || scenario.runs("pages");
-  // The pages of fewer shards have no outlines.
-  if (scenario.runs("pages") && !scenario.changing) work.shards = std::max(work.shards, 8U);
-  scenario.begins_at_level_2 = random.one_in(5) && !has_indexes && !work.has_tables();
-  if (!scenario.changing && !scenario.has_outage) {
-    scenario.phase = draw_phase(scenario, random);
-    scenario.raises_level = scenario.begins_at_level_2 && !random.one_in(3);
-    const bool reaches_level_3 = !scenario.begins_at_level_2 || scenario.raises_level;
-    scenario.begins_with_watch = !(reaches_level_3 && scenario.runs("watch") && random.one_in(3));
-  }
-  if (scenario.runs("ttl")) {
-    // A shard takes the wall clock on trust when it first sees level 3.
-    scenario.clock_faults = !scenario.raises_level && random.one_in(2);
-    scenario.begins_steady = random.one_in(5);
-  }
-  scenario.doublings = draw_doublings(scenario, random);
-  if (scenario.doublings > 0 && random.one_in(3) && !work.has_tables())
-    work.workloads.emplace_back("residents");
-  // Rarely, because such a run takes several times as long.
-  if (scenario.doublings == 0 && !scenario.phase && !scenario.begins_at_level_2 &&
-      random.one_in(16))
-    work.shards = 16U << random.below(3);
-  scenario.cluster.founded_at_level_1 = scenario.begins_at_level_2;
-  if (scenario.phase == StrongPhase::full_disks)
-    scenario.cluster.configure = configure_for_full_disks;
-  return scenario;
 }
 
 /// Until every founder has seen it.

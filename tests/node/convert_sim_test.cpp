@@ -14,6 +14,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <optional>
 #include <set>
 
 namespace ouro::node::convert_sim_test {
@@ -72,6 +73,32 @@ class Conversions {
     CHECK(cluster_.state(any_node())->restore_locks.empty());
   }
 
+  /// For the layout with regions, whose last node stores nothing of this bucket.
+  void retry_through_lagging_node() {
+    const std::size_t lagging = cluster_.nodes().size() - 1;
+    must({"PUT", "/v1/buckets/c", R"({"type":"counter","regions":"eu:3"})"});
+    await_health();
+    RestRequest add("POST", "/v1/kv/c/sum?add=1");
+    add.fields.emplace_back("Idempotency-Key", "once");
+    REQUIRE(ask(add).status / 100 == 2);
+    cluster_.network().isolate(cluster_.nodes().at(lagging));
+    cluster_.scheduler().run_for(15s);
+    only_node_ = 0;
+    const auto converted =
+        backup::convert_bucket(*api_, environment_, {"c", R"({"placement":"/"})", 1});
+    INFO((converted ? "" : converted.error().message));
+    REQUIRE(converted.has_value());
+    cluster_.network().heal();
+    only_node_ = lagging;
+    add.timeout = 10ms;  // the attempts go on, and overlap the arrival of the metadata
+    for (int attempt = 0; attempt < 500; ++attempt) {
+      ask(add);
+      cluster_.scheduler().run_for(10ms);
+    }
+    await_health();
+    CHECK(must({"GET", "/v1/kv/c/sum"}).dump() == "1");
+  }
+
   /// For a strong bucket.
   void check_keys() {
     const nlohmann::json page = must({"GET", "/v1/kv/b?values=1&limit=10000"});
@@ -100,7 +127,7 @@ class Conversions {
   }
 
   RestResponse ask(RestRequest request) {
-    auto sending = transport_.send(random_.next(), std::move(request));
+    auto sending = transport_.send(only_node_.value_or(random_.next()), std::move(request));
     return sim::run(cluster_.scheduler(), sim::outside, std::move(sending), 2min).value();
   }
 
@@ -175,6 +202,7 @@ class Conversions {
   backup::FakeEnvironment environment_;
   std::unique_ptr<backup::Cluster> api_;
   std::uint64_t steps_left_ = unlimited;
+  std::optional<std::uint64_t> only_node_;  // that ask() uses
   bool dead_ = false, stopping_ = false;
   std::vector<std::string> requests_;  // their idempotency keys
   std::set<std::string> acknowledged_;
@@ -191,6 +219,10 @@ TEST_CASE("conversions under faults lose no write and apply none twice", "[conve
     run.convert_in_use({{"shards", 2}});
     run.check_keys();
   }
+}
+
+TEST_CASE("a node that has missed a conversion applies no retry again", "[convert]") {
+  Conversions(3).retry_through_lagging_node();
 }
 
 }  // namespace

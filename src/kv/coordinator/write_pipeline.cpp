@@ -69,10 +69,14 @@ bool needs_convergence(const writing::PendingWrite& write) {
          (quorums.lists.size() > 1 || quorums.largest().replicas.size() > 1);
 }
 
-/// What the votes reported holds only for one generation of the bucket. And a delete that began in
-/// the former generation has bypassed the WriteGuard.
+/// What the votes reported holds only for one generation of the bucket. A delete that began in the
+/// former generation has bypassed the WriteGuard, and a retry that began before a conversion has
+/// bypassed its RetryFence.
 bool is_tied_to_generation(const writing::PendingWrite& write) {
-  return write.repeats || (write.order.removes && write.placed.bucket->former != 0);
+  const WriteOrder& order = write.order;
+  const bool converted = write.placed.view->retry_fence(order.name.bucket) != nullptr;
+  return write.repeats || (order.removes && write.placed.bucket->former != 0) ||
+         (converted && !order.terms.idempotency_key.empty());
 }
 
 /// A majority of primaries would promise that queries see the write.

@@ -14,6 +14,7 @@
 
 #include <chrono>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 namespace ouro::backup {
@@ -160,12 +161,14 @@ class ConvertRun {
     if (!report_.obstacles.empty()) return {};
     const Result<KeySurvey> copied = read("verifying", {into, options_.workers});
     if (!copied) return copied.error();
-    if (Status timed = refresh_info(); !timed || source->matches(*copied, info_.time)) return timed;
-    return Error{
-        ErrorCode::corruption,
-        fmt::format(
-            "the copy in bucket {} ({} keys) differs from bucket {} ({} keys), which is kept",
-            into.name, copied->keys(), from.bucket.name, source->keys())};
+    if (Status timed = refresh_info(); !timed) return timed;
+    // The second copy must also match the original, in case its read has missed keys.
+    if (!original_) original_ = *source;
+    if (source->matches(*copied, info_.time) && original_->matches(*copied, info_.time)) return {};
+    return Error{ErrorCode::corruption,
+                 fmt::format("the copy in bucket {} ({} keys) differs from the original ({} keys); "
+                             "bucket {} is kept",
+                             into.name, copied->keys(), original_->keys(), from.bucket.name)};
   }
 
   Status remember_requests(std::size_t part) {
@@ -253,8 +256,9 @@ class ConvertRun {
   const ConvertOptions& options_;
   const std::uint64_t lock_ = environment_.next() | 1;
   ClusterInfo info_;
-  ConversionState state_;  // after the last step
-  BucketInfo saved_;       // the loaded bucket with its indexes; empty before
+  ConversionState state_;              // after the last step
+  BucketInfo saved_;                   // the loaded bucket with its indexes; empty before
+  std::optional<KeySurvey> original_;  // the source of this run's first copy
   ConvertReport report_;
 };
 

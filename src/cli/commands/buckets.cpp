@@ -339,6 +339,19 @@ int convert_or_abort(const BucketArguments& arguments) {
                          arguments.workers, arguments.yes, arguments.dry_run});
 }
 
+void add_bucket_defaults(CLI::App& group, Chosen& chosen) {
+  const auto arguments = std::make_shared<BucketArguments>();
+  CLI::App& defaults = add_command(
+      group, "defaults", "Show or change the properties of buckets that have none of their own",
+      "  ouro bucket defaults\n"
+      "  ouro bucket defaults regions=eu:3,us:3      store them in both regions");
+  defaults.add_option("PROPERTY", arguments->properties, "NAME=VALUE");
+  defaults.add_flag("--dry-run", arguments->dry_run, "Show the plan without applying it");
+  defaults.add_flag("--yes", arguments->yes, "Do not prompt if the change puts data at risk");
+  add_reach(defaults, arguments->reach);
+  on_chosen(defaults, chosen, [arguments] { return set_defaults(*arguments); });
+}
+
 void add_bucket_convert(CLI::App& group, Chosen& chosen) {
   CLI::App& convert = add_command(
       group, "convert",
@@ -402,15 +415,7 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
   set.add_flag("--dry-run", arguments->dry_run, "Show the result without applying it");
   set.add_flag("--yes", arguments->yes, "Do not prompt if the change puts data at risk");
   on_chosen(set, chosen, [arguments] { return set_bucket(*arguments); });
-  CLI::App& defaults = add_command(
-      group, "defaults", "Show or change the properties of buckets that have none of their own",
-      "  ouro bucket defaults\n"
-      "  ouro bucket defaults regions=eu:3,us:3      store them in both regions");
-  defaults.add_option("PROPERTY", arguments->properties, "NAME=VALUE");
-  defaults.add_flag("--dry-run", arguments->dry_run, "Show the plan without applying it");
-  defaults.add_flag("--yes", arguments->yes, "Do not prompt if the change puts data at risk");
-  add_reach(defaults, arguments->reach);
-  on_chosen(defaults, chosen, [arguments] { return set_defaults(*arguments); });
+  add_bucket_defaults(group, chosen);
   CLI::App& truncate = with_name("truncate", "Delete all keys of a bucket and keep its properties",
                                  "  ouro bucket truncate sessions --yes");
   truncate.add_flag("--yes", arguments->yes, "Do not prompt for confirmation");

@@ -1011,7 +1011,7 @@ paths:
       tags: [backup]
       summary: Take a step of a bucket's conversion
       description: >-
-        For ouro bucket convert, which copies and verifies the keys between the steps; see docs/internals/conversions.md. A step can be repeated.
+        For ouro bucket convert, which copies and verifies the keys between the steps; see docs/reference/conversions.md. A step can be repeated.
         Returns 409 restore_conflict if another run has taken over, and 422 for a step out of turn. Needs feature level 6.
       parameters:
         - { name: step, in: query, required: true, schema: { enum: [plan, begin, stage, drain, remember, replace, revert, finish, cancel] }, description: "plan changes nothing. replace and revert empty the bucket." }

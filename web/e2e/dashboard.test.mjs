@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
 import { Demo, openBrowser, seriousBarriers, until } from './cluster.mjs';
 
-const views = ['overview', 'ring', 'ring?as=matrix&by=load', 'ring?as=table&by=bytes', 'nodes?node=n1', 'transfers', 'plan', 'data?bucket=cities&key=lisbon', 'data?bucket=cities', 'data?new=bucket', 'activity', 'activity?of=logs', 'metrics', 'access'];
+const views = ['overview', 'ring', 'ring?as=matrix&by=load', 'ring?as=table&by=bytes', 'nodes?node=n1', 'transfers', 'plan', 'data?bucket=cities&key=lisbon', 'data?bucket=cities', 'data', 'data?bucket=cities&tab=properties', 'data?new=bucket', 'activity', 'activity?of=logs', 'metrics', 'access'];
 
 let demo, browser, complaints;
 const asked = new Set(); // what pages asked of nodes

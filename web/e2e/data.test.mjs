@@ -16,6 +16,7 @@ const json = async (method, path, body) => {
 };
 const operate = async (op, name, fields) => (await json('POST', '/v1/batch', { ops: [{ op, ...name, ...fields }] })).results[0];
 const press = (name) => page.getByRole('button', { name, exact: true }).click();
+const follow = (name) => page.getByRole('link', { name, exact: true }).click();
 const editor = () => page.getByRole('textbox', { name: 'Value' });
 const property = (name) => page.getByLabel(name, { exact: true });
 const previewed = (text) => page.locator('.preview').getByText(text, { exact: true }).waitFor();
@@ -117,8 +118,10 @@ describe('the data browser', () => {
   it('creates a strong bucket and a key, and replaces neither by creating it again', async () => {
     const createBucket = async (name = 'ledger') => {
       await press('New bucket');
-      await property('name').fill(name);
-      await property('conflict').selectOption('strong');
+      await property('Name').fill(name);
+      await page.getByLabel('keep a field unique').check();
+      assert.ok(await property('shards').isHidden());
+      await page.getByText('Advanced').click();
       await property('shards').fill('2');
       await press('Create bucket');
     };
@@ -129,11 +132,14 @@ describe('the data browser', () => {
     };
     await show({});
     await createBucket();
+    await follow('Shards');
     await page.getByText('2 shards').waitFor();
+    await follow('Properties');
     await press('Edit properties');
     await property('ttl').fill('7d');
     await press('Save properties');
     await page.getByRole('definition').filter({ hasText: '604800' }).waitFor();
+    await follow('Keys');
     await createKey();
     await editor().fill('{"sum":1}');
     await save();
@@ -141,6 +147,7 @@ describe('the data browser', () => {
     await show({ bucket: 'ledger' });
     await createKey();
     await page.getByText('"sum": 1').waitFor();
+    await follow('Buckets');
     await createBucket();
     await page.getByText('bucket ledger already exists').waitFor();
     await operate('put', { bucket: 'written', key: 'k' }, { value: 'v' });
@@ -152,7 +159,7 @@ describe('the data browser', () => {
   it('edits properties after the warnings of the node, and keeps a concurrent change', async () => {
     const path = '/v1/buckets/risky';
     await operate('put', { bucket: 'risky', key: 'k' }, { value: 'v' });
-    await show({ bucket: 'risky' });
+    await show({ bucket: 'risky', tab: 'properties' });
     await press('Edit properties');
     await property('ttl').fill('soon');
     await press('Save properties');
@@ -165,7 +172,8 @@ describe('the data browser', () => {
     await page.getByRole('alert').getByText(warnings[0]).waitFor();
     await page.getByText('ouro bucket set risky durability=memory ttl=1h').waitFor();
     assert.equal((await json('GET', path)).durability, 'disk');
-    await press('Save anyway');
+    const [request] = await Promise.all([page.waitForRequest((sent) => sent.method() === 'PATCH'), press('Save anyway')]);
+    assert.deepEqual(request.postDataJSON(), { durability: 'memory', ttl: 3600 });
     await page.getByRole('button', { name: 'Edit properties' }).waitFor();
     const { durability, ttl, siblings_max } = await json('GET', path);
     assert.deepEqual([durability, ttl, siblings_max], ['memory', 3600, 7]);
@@ -206,11 +214,51 @@ describe('the data browser', () => {
     const lease = async () => (await json('POST', '/v1/leases/jobs', { ttl: 600 })).lease;
     const holder = await json('POST', '/v1/locks/jobs/nightly', { lease: await lease() });
     await json('POST', '/v1/locks/jobs/nightly', { lease: await lease(), wait: 1 });
-    await show({ bucket: 'jobs' });
+    await show({ bucket: 'jobs', tab: 'locks' });
     const cells = (table) => page.getByRole('group', { name: table }).locator('tbody td').allInnerTexts();
     await until(async () => (await cells('Locks of jobs')).length > 0, 'the lock is listed');
     assert.deepEqual((await cells('Locks of jobs')).map((cell) => cell.trim()), [holder.lease, holder.token, '1']);
+    assert.deepEqual(await seriousBarriers(page), []);
+    await follow('Shards');
     await until(async () => (await page.getByRole('group', { name: 'Shards of jobs' }).locator('b').allInnerTexts()).join() === 'n1,n1', 'both leaders are shown');
+    assert.deepEqual(await seriousBarriers(page), []);
+  });
+});
+
+describe('DynamoDB tables', () => {
+  const call = async (operation, body) => {
+    const response = await demo.ask('/v1/dynamodb/shop', { method: 'POST', headers: { 'X-Amz-Target': `DynamoDB_20120810.${operation}` }, body: JSON.stringify({ TableName: 'orders', ...body }) });
+    assert.ok(response.ok, await response.clone().text());
+    return response.json();
+  };
+
+  it('shows items by their own keys, and finds them by partition key', async () => {
+    await show({ new: 'bucket' });
+    await property('Name').fill('shop');
+    await page.getByLabel('written for DynamoDB').check();
+    await press('Create bucket');
+    await page.getByText('No tables yet.').waitFor();
+    await call('CreateTable', {
+      BillingMode: 'PAY_PER_REQUEST',
+      KeySchema: [{ AttributeName: 'user', KeyType: 'HASH' }, { AttributeName: 'day', KeyType: 'RANGE' }],
+      AttributeDefinitions: [{ AttributeName: 'user', AttributeType: 'N' }, { AttributeName: 'day', AttributeType: 'S' }],
+    });
+    await until(async () => (await call('DescribeTable')).Table.TableStatus === 'ACTIVE', 'the table is active');
+    for (let i = 0; i < 51; ++i) await call('PutItem', { Item: { user: { N: '1' }, day: { S: `d${i}` } } });
+    const user = '12345678901234567891';
+    await call('PutItem', { Item: { user: { N: user }, day: { S: 'a/b' }, more: { M: { list: { L: [{ BOOL: false }, { NULL: true }, { NS: ['1.5'] }] } } } } });
+    await show({ bucket: 'shop' });
+    await press('More items');
+    await page.getByText('2 items on this page').waitFor();
+    await property('Partition key').fill('ann');
+    await press('Find');
+    await page.getByRole('alert').getByText(/num(ber|eric)/).waitFor();
+    await property('Partition key').fill(user);
+    await press('Find');
+    await page.getByText('1 item on this page').waitFor();
+    assert.deepEqual(await page.locator('tr > *').allTextContents(), ['user', 'day', 'more', user, 'a/b', '{"list":[false,null,[1.5]]}']);
+    await follow(user);
+    await page.getByText(`"user": ${user}`).waitFor();
     assert.deepEqual(await seriousBarriers(page), []);
   });
 });
@@ -234,10 +282,13 @@ describe('typed buckets', () => {
   it('chooses the type, creates a document, and patches only the edited fields', async () => {
     const path = '/v1/kv/profiles/ann';
     const area = page.getByRole('textbox', { name: 'Document' });
-    await show({ bucket: 'profiles' });
+    await json('PUT', '/v1/buckets/profiles', { conflict: 'lww' });
+    await show({ bucket: 'profiles', tab: 'properties' });
     await press('Edit properties');
     await property('type').selectOption('document');
     await press('Save properties');
+    await page.getByRole('button', { name: 'Edit properties' }).waitFor();
+    await follow('Buckets');
     await page.getByRole('row', { name: /^profiles .*document merged/ }).waitFor();
 
     await show({ bucket: 'profiles', key: 'ann' });

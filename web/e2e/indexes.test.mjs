@@ -10,6 +10,7 @@ const errors = [];
 const markup = '<img src=x onerror=alert(1)>';
 
 const press = (name) => page.getByRole('button', { name, exact: true }).click();
+const follow = (name) => page.getByRole('link', { name, exact: true }).click();
 const result = () => page.getByRole('group', { name: 'Query result' });
 const keys = () => result().getByRole('link').allInnerTexts();
 const indexRow = (name) => page.getByRole('group', { name: /^Indexes of/ }).getByRole('row').filter({ hasText: name });
@@ -20,9 +21,9 @@ async function store(bucket, values) {
   assert.deepEqual(results.filter(({ status }) => status >= 300), []);
 }
 
-async function show(bucket) {
+async function show(bucket, tab = 'indexes') {
   await page.goto('about:blank');
-  await page.goto(`${demo.nodes[0]}/ui/#/data?bucket=${bucket}`);
+  await page.goto(`${demo.nodes[0]}/ui/#/data?bucket=${bucket}&tab=${tab}`);
 }
 
 async function create(fields) {
@@ -61,7 +62,20 @@ it('creates an index, and shows why another is rejected', async () => {
   await page.getByRole('alert').filter({ hasText: 'recent' }).waitFor();
 });
 
+it('opens a bucket with its query and its keys on the first screen', async () => {
+  for (const viewport of [{ width: 375, height: 667 }, { width: 1366, height: 768 }]) {
+    await page.setViewportSize(viewport);
+    await show('orders', '');
+    for (const part of [page.getByRole('button', { name: 'Run query' }), page.getByRole('link', { name: 'o0' })]) {
+      const { y, height } = await part.boundingBox();
+      assert.ok(y + height < viewport.height, `${part} is at ${y}`);
+    }
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+  }
+});
+
 it('pages, reverses, projects and counts', async () => {
+  await page.getByRole('form', { name: 'Query form' }).getByLabel('Index').selectOption('recent');
   await query('{"customer": "ann"}', '50 keys on this page');
   assert.deepEqual((await keys()).slice(0, 2), ['o118', 'o116']);
   assert.deepEqual(await seriousBarriers(page), []);
@@ -71,10 +85,11 @@ it('pages, reverses, projects and counts', async () => {
   await press('Previous matches');
   await result().getByRole('link', { name: 'o118' }).waitFor();
   await query('{"customer": "ann"}', '60 keys in total', 'Count');
+  await press('Options');
   await page.getByLabel('Reverse order').check();
   await page.getByLabel('Return').fill('at');
   await query('{"customer": "bob", "at": {"lt": 4}}', '2 keys on this page');
-  assert.deepEqual(await result().getByRole('cell').allInnerTexts(), ['{"at":1}', '{"at":3}']);
+  assert.deepEqual(await result().getByRole('cell').allInnerTexts(), ['1', '3']);
 });
 
 it('shows a command that lists the same, and returns to the query from a key', async () => {
@@ -86,14 +101,17 @@ it('shows a command that lists the same, and returns to the query from a key', a
   await page.goBack();
   await result().getByText('2 keys on this page').waitFor();
   assert.equal(await page.getByLabel('Return').inputValue(), 'at');
+  await follow('Clear query');
+  await page.getByRole('group', { name: 'Keys of orders' }).waitFor();
+  await result().waitFor({ state: 'detached' });
 });
 
 it('keeps numbers exact and markup as text, also without an index', async () => {
-  await show('orders');
+  await show('orders', 'keys');
   await page.getByRole('form', { name: 'Query form' }).getByLabel('Index').selectOption('');
   await query('{"at": 12345678901234567891}', '1 key on this page');
   assert.deepEqual(await keys(), [markup]);
-  assert.match(await result().getByRole('cell').innerText(), /"at":12345678901234567891\b/);
+  assert.deepEqual((await result().getByRole('cell').allInnerTexts()).sort(), ['12345678901234567891', markup]);
   assert.equal(await page.locator('main img').count(), 0);
 });
 
@@ -108,9 +126,11 @@ it('asks for the key prefix of an index with a delimiter, and drops the index', 
   await show('tenants');
   await create({ Name: 'by-n', Fields: 'n', Delimiter: '/' });
   await indexRow('by-n').getByText('ready').waitFor();
+  await follow('Keys');
   await page.getByLabel('Keys under').fill('t2/');
   await query('{"n": 1}', '1 key on this page');
   assert.deepEqual(await keys(), ['t2/a']);
+  await follow('Indexes');
   await press('Drop');
   await press('Confirm drop');
   await page.getByText('This bucket has no indexes.').waitFor();

@@ -45,10 +45,11 @@ it('buckets show their regions, scope and members, and siblings their writers', 
   await until(async () => (await (await demo.ask('/v1/buckets/both', {}, 2)).json()).regions === 'eu:2,us:2', 'us stores the bucket', 60);
   const context = (await demo.ask('/v1/kv/both/k')).headers.get('Ouro-Context');
   for (const node of [0, 2]) await send(node, 'PUT', '/v1/kv/both/k?scope=each', node, { 'Ouro-Context': context });
-  await open(2, 'data?bucket=both&key=k');
+  await open(2, 'data');
   const buckets = page.getByRole('table', { name: 'Buckets' });
   await shows(buckets.locator('tr', { hasText: 'both' }), /eu:2,us:2\s+local/);
   await shows(buckets.locator('tr', { hasText: 'tags' }), /3 members[^]*eu:2\s+local/);
+  await open(2, 'data?bucket=both&key=k');
   for (const writer of [/via n[12] in eu/, /via n[34] in us/]) await shows(page.locator('.siblings'), writer);
 
   await open(2, 'ring?key=tags/one');
@@ -71,9 +72,11 @@ it('creates a bucket in both regions, and keeps its regions in an edit', async (
   const press = (name) => page.getByRole('button', { name }).click();
   const fill = (name, text) => page.getByLabel(name, { exact: true }).fill(text);
   await open(0, 'data?new=bucket');
-  await fill('name', 'spread');
+  await fill('Name', 'spread');
+  await page.getByText('Advanced').click();
   await fill('regions', 'eu:2,us:2');
   await press('Create bucket');
+  await page.getByRole('link', { name: 'Properties' }).click();
   await press('Edit properties');
   await fill('ttl', '90s');
   await press('Save properties');

@@ -93,8 +93,7 @@ it('a list that too few nodes answer shows what there is to who asks for it', as
   });
   place.value = { ...place.value, query: { bucket: 'users' } };
   show(<Data />);
-  await settle();
-  expect(root.textContent).toContain('n2 did not answer');
+  await vi.waitFor(() => expect(root.textContent).toContain('n2 did not answer'));
   await press('Show partial results');
   expect(root.textContent).toContain('ann');
   expect(root.textContent).toContain('keys may be missing');

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
-import { effectiveEdits, requestBody } from '../src/model/properties';
+import { answerWith } from '../src/api/client';
+import { effectiveEdits, patchBody, requestBody } from '../src/model/properties';
+import { saveUser } from '../src/views/access/Users';
 
 const bucket = { name: 'b', configured: true, n: 3, w: 3, conflict: 'lww', ttl: 60, later_property: 1 };
 
@@ -19,6 +21,20 @@ it('properties that an edit excludes are left out', () => {
 
 it.each(['', '-1', '1.5', '1w'])('the TTL "%s" does not become a number', (ttl) => {
   expect(requestBody(bucket, { ttl }).ttl).toBe(ttl);
+});
+
+it('a patch has only the edits, and resets what they exclude', () => {
+  expect(patchBody(bucket, { ttl: '2h' })).toEqual({ ttl: 7200 });
+  expect(patchBody(bucket, { type: 'set' })).toEqual({ type: 'set', conflict: null, require_context: null });
+});
+
+it.each([
+  [{ 'Accept-Patch': 'application/merge-patch+json' }, 'PATCH {"rate_limit":null}'],
+  [{}, 'PUT {"roles":["r"],"byte_rate_limit":9}'],
+])('a user is patched if the cluster can (%j)', async (headers, expected) => {
+  answerWith(async (_path, init) => Response.json(`${init?.method} ${init?.body}`, { headers }));
+  const user = { name: 'ann', roles: ['r'], byte_rate_limit: 9 };
+  expect(await saveUser({ ...user, rate_limit: 5 }, user)).toBe(expected);
 });
 
 it('hidden and unchanged fields are no edits', () => {

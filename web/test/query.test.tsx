@@ -8,6 +8,8 @@ import { documentTexts, pathsOf, queryBody } from '../src/model/query';
 import { place } from '../src/router';
 import { identity } from '../src/session';
 import { access } from '../src/state';
+import { Data } from '../src/views/Data';
+import { Indexes } from '../src/views/indexes/Indexes';
 import { Search } from '../src/views/indexes/Search';
 
 const form = { index: 'recent', where: '', prefix: '', fields: '', reverse: false };
@@ -50,7 +52,7 @@ it('continues short pages, and stops a count that does not end', async () => {
 it('follows a build until it is ready', async () => {
   let progress: object = { state: 'building', percent: 41.9, waiting_for: ['n2', 'n3'] };
   answerWith(async () => Response.json({ indexes: [{ name: 'recent', fields: ['<b>'], ...progress }] }));
-  render(<Search bucket="b" strong={false} prefix="" />, root);
+  render(<Indexes bucket="b" strong={false} />, root);
   await vi.waitFor(() => expect(root.querySelector('tbody')?.textContent).toContain('recent<b>building, 41%; waiting for n2 and n3'));
   expect(root.querySelector('.bar')?.getAttribute('aria-label')).toBe('recent is 41% built');
   progress = { state: 'ready', percent: 100 };
@@ -58,23 +60,28 @@ it('follows a build until it is ready', async () => {
 });
 
 it('offers only what the bucket, the roles and the node allow', async () => {
-  answerWith(async () => Response.json({ indexes: [{ name: 'recent', fields: ['a'], state: 'ready', percent: 100 }] }));
-  const offers = async (strong: boolean, buttons: string[]) => {
+  answerWith(async () => Response.json({ buckets: [], items: [], indexes: [{ name: 'recent', fields: ['a'], state: 'ready', percent: 100 }] }));
+  const offers = async (tab: string, buttons: string[]) => {
     render(null, root);
-    render(<Search bucket="b" strong={strong} prefix="" />, root);
+    place.value = { view: 'data', query: { bucket: 'b', tab } };
+    render(<Data />, root);
     await vi.waitFor(() => expect(root.textContent).not.toContain('Loading'));
     expect([...root.querySelectorAll('button')].map((button) => button.textContent)).toEqual(buttons);
   };
+  const querying = ['Run query', 'Count', 'Options'];
   access.value = 'write';
-  await offers(false, ['Drop', 'Create index', 'Run query', 'Count']);
-  await offers(true, ['Drop', 'Create index', 'Run query', 'Count']);
+  await offers('keys', [...querying, 'New key']);
+  await offers('indexes', ['Drop', 'Create index']);
   identity.value = { mode: 'required', user: 'u', grants: [{ bucket: 'b', verbs: ['list', 'read'] }] };
-  await offers(false, ['Run query', 'Count']);
+  await offers('keys', querying);
+  await offers('indexes', []);
   identity.value = { mode: 'required', user: 'u', grants: [{ bucket: 'b', verbs: ['list'] }] };
-  await offers(false, []);
+  await offers('keys', []);
+  expect(root.querySelector('.tabs')!.textContent).toBe('KeysProperties');
   identity.value = unrestricted;
   access.value = 'read';
-  await offers(false, ['Run query', 'Count']);
+  await offers('keys', querying);
+  await offers('indexes', []);
 });
 
 /** Shows the query in the address. Each response is one match, whose document is the request's conditions. */
@@ -87,17 +94,17 @@ function showQuery(where: string, headers: HeadersInit = {}) {
     return Response.json({ ...(body.count ? { count: 1 } : { items: [{ key: 'k', document: body.where }] }), more: false }, { headers });
   });
   place.value = { view: 'data', query: { bucket: 'b', where } };
-  render(<Search bucket="b" strong prefix="" />, root);
+  render(<Search bucket="b" prefix="" />, root);
   return bodies;
 }
 
-const showsMatch = (text: string) => vi.waitFor(() => expect(root.querySelector('tbody code')?.textContent).toBe(text));
+const showsMatch = (text: string) => vi.waitFor(() => expect(root.querySelector('tbody td')?.textContent).toBe(text));
 
 it('follows the address to another query, and runs each query once', async () => {
   const bodies = showQuery('{"n":1}');
-  await showsMatch('{"n":1}');
+  await showsMatch('1');
   place.value = { view: 'data', query: { bucket: 'b', where: '{"n":2}' } };
-  await showsMatch('{"n":2}');
+  await showsMatch('2');
   const conditions = root.querySelector('input')!;
   expect(conditions.value).toBe('{"n":2}');
   conditions.value = ' {"n":3} ';
@@ -105,6 +112,19 @@ it('follows the address to another query, and runs each query once', async () =>
   await act(() => root.querySelector<HTMLElement>('form button[type="button"]')!.click());
   await vi.waitFor(() => expect(root.textContent).toContain('1 key in total'));
   expect(bodies).toMatchObject([{ where: { n: 1 } }, { where: { n: 2 } }, { where: { n: 3 }, count: true }]);
+});
+
+it('shows fields as columns, and quotes only strings that look like other values', async () => {
+  showQuery('{"Key":"a, b","zip":"10","empty":"","nested":{"a":[1,{}],"b":null}}');
+  await showsMatch('a, b');
+  const rows = [...root.querySelectorAll('tr')].map((row) => [...row.children].map((cell) => cell.textContent));
+  expect(rows).toEqual([['Key', 'Key', 'zip', 'empty', 'nested'], ['k', 'a, b', '"10"', '""', '{"a":[1,{}],"b":null}']]);
+});
+
+it('bounds the columns of wide documents', async () => {
+  showQuery(JSON.stringify(Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`f${i}`, i]))));
+  await vi.waitFor(() => expect(root.textContent).toContain('omits 6 fields'));
+  expect(root.querySelectorAll('td')).toHaveLength(24);
 });
 
 it('warns that keys may be missing if a page missed nodes', async () => {
@@ -115,7 +135,7 @@ it('warns that keys may be missing if a page missed nodes', async () => {
 it('loads a result in a background tab', async () => {
   vi.spyOn(document, 'hidden', 'get').mockReturnValue(true);
   showQuery('{"n":1}');
-  await showsMatch('{"n":1}');
+  await showsMatch('1');
 });
 
 it('totals the groups of all pages exactly', async () => {
@@ -126,20 +146,20 @@ it('totals the groups of all pages exactly', async () => {
     return Response.json(sum === 'n' ? { ...part, groups: [{ value: group_by, ...part }], more: !cursor, cursor: 'c' } : { items: [], more: false });
   });
   place.value = { view: 'data', query: { bucket: 'b', where: '{}', sum: 'n', group_by: '<b>' } };
-  render(<Search bucket="b" strong prefix="" />, root);
+  render(<Search bucket="b" prefix="" />, root);
   await act(() => root.querySelector<HTMLElement>('form button[type="button"]')!.click());
   await vi.waitFor(() => expect([...root.querySelectorAll('tbody tr > *')].map((cell) => cell.textContent)).toEqual(['"<b>"', '2', '0.3', 'All matches', '2', '0.3']));
 });
 
 it('names the oversized keys of an index', async () => {
   answerWith(async () => Response.json({ indexes: [{ name: 'i', fields: ['a'], ignore_case: ['a'], state: 'ready', percent: 100, oversized: ['big'] }] }));
-  render(<Search bucket="b" strong={false} prefix="" />, root);
+  render(<Indexes bucket="b" strong={false} />, root);
   await vi.waitFor(() => expect(root.querySelector('tbody')?.textContent).toMatch(/ignoring the case of a.*oversized keys, such as big/));
 });
 
 it('names the duplicates of a failed index, and does not offer it for queries', async () => {
   answerWith(async () => Response.json({ indexes: [{ name: 'email', fields: ['a'], unique: true, prefix: 'u/', state: 'failed', percent: 0, duplicates: ['u/1', '<b>'] }] }));
-  render(<Search bucket="b" strong prefix="" />, root);
+  render(<><Search bucket="b" prefix="" /><Indexes bucket="b" strong /></>, root);
   await vi.waitFor(() => expect(root.querySelector('tbody')?.textContent).toContain('a; unique; only keys under u/failed: u/1 and <b> have the same value'));
   expect([...root.querySelectorAll('option')].map(({ value }) => value)).toEqual(['']);
 });
@@ -148,7 +168,7 @@ it('creates a unique index on a prefix of a strong bucket', async () => {
   const bodies: unknown[] = [];
   answerWith(async (_path, init) => (init?.method === 'PUT' && bodies.push(JSON.parse(init.body as string)), Response.json({ indexes: [] })));
   access.value = 'write';
-  render(<Search bucket="b" strong prefix="" />, root);
+  render(<Indexes bucket="b" strong />, root);
   const created = await vi.waitUntil(() => root.querySelector('form[aria-label="New index"]'));
   const [name, fields, , , prefix, unique] = created.querySelectorAll('input');
   for (const [input, value] of [[name, 'email'], [fields, 'email'], [prefix, 'u/']] as const) await act(() => void Object.assign(input, { value }).dispatchEvent(new Event('input')));

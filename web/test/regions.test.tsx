@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Overview, OverviewNode, RingDocument } from '../src/api/types';
 import { inRegion, nodeColours, regionsWithOwners, replicasOf, writerOf } from '../src/model/regions';
 import { lists, ringOf } from '../src/model/ring';
-import { keysText } from '../src/views/Data';
+import { keysText } from '../src/views/buckets/Buckets';
 import { Cells } from '../src/views/Hearing';
 import { Boards } from '../src/views/Metrics';
 import { Arcs } from '../src/views/Overview';

@@ -34,7 +34,7 @@ it('a user is offered only the views and the keys of their grants', async () => 
   signedIn({ bucket: 'b', prefix: 't1/', verbs: ['read', 'list'] });
   place.value = { view: 'access', query: { bucket: 'b' } };
   render(<App />, root);
-  await vi.waitFor(() => expect(paths.toSorted()).toEqual(['/v1/buckets', '/v1/buckets/b', '/v1/indexes/b', '/v1/kv/b?limit=100&prefix=t1%2F', '/v1/ring']));
+  await vi.waitFor(() => expect(paths.toSorted()).toEqual(['/v1/buckets', '/v1/indexes/b', '/v1/kv/b?limit=100&prefix=t1%2F']));
   expect(texts('nav a')).toEqual(['Data']);
   await vi.waitFor(() => expect(texts('[aria-label="Query form"] option')).toEqual(['per-tenant', 'None: read every key']));
 });
@@ -54,9 +54,10 @@ it('a strong bucket shows its leaders, lock holders and waiters', async () => {
     locks: [{ name: 'job', lease: 'L1', token: 'T1', waiters: 2, user: 'bob' }],
   }));
   signedIn({ bucket: 's', verbs: ['lock'] });
-  place.value = { view: 'data', query: { bucket: 's' } };
+  place.value = { view: 'data', query: { bucket: 's', tab: 'locks' } };
   render(<App />, root);
   await vi.waitFor(() => expect(texts('[aria-label="Locks of s"] tbody tr > *')).toEqual(['job', 'bob L1', 'T1', '2']));
+  place.value = { view: 'data', query: { bucket: 's', tab: 'shards' } };
   await vi.waitFor(() => expect(texts('[aria-label="Shards of s"] tbody tr > *').slice(0, 5)).toEqual(['0', 'ok', 'n2', 'n1, n2, n4 (learner)', '3']));
 });
 

@@ -1,7 +1,7 @@
 import { render } from 'preact';
 import { expect, it, vi } from 'vitest';
 import { answerWith } from '../src/api/client';
-import { Tables } from '../src/views/Tables';
+import { Tables } from '../src/views/tables/Tables';
 import { Value } from '../src/views/Value';
 
 it('tables link to their items, and list their indexes and attributes as text', async () => {
@@ -11,7 +11,7 @@ it('tables link to their items, and list their indexes and attributes as text', 
   const root = document.createElement('div');
   render(<Tables bucket="shop" />, root);
   await vi.waitFor(() => expect(root.textContent).toMatch(/orders.*active<b>id \(S\)12.*until.*orders\/by_day.*creating.*day \(N\).*global/), 4000);
-  expect(decodeURIComponent(root.querySelector('a')!.href)).toContain('prefix=orders/');
+  expect(decodeURIComponent(root.querySelector('a')!.href)).toContain('table=orders');
   render(null, root);
 });
 

@@ -146,9 +146,10 @@ it('the page shows the types of buckets, and sets that of an empty one without l
     '/v1/kv/tags?limit=100': { items: [{ key: 'post' }], more: false },
   };
   serve('', (path) => JSON.stringify(bodies[path] ?? {}));
-  place.value = { view: 'data', query: { bucket: 'new' } };
+  place.value = { view: 'data', query: {} };
   render(<Data />, root);
   await vi.waitFor(() => expect(texts('[aria-label=Buckets] td').slice(-2)).toEqual(['set', 'merged']));
+  place.value = { view: 'data', query: { bucket: 'new', tab: 'properties' } };
   onWrite = () => Response.json({ warnings: [] });
   await press('Edit properties');
   await fill('#property-type', 'counter', 'change');

@@ -85,6 +85,15 @@ export async function post<T>(path: string, body: unknown = {}): Promise<T> {
 export const put = async <T>(path: string, body: unknown): Promise<T> =>
   json<T>(await send(path, { method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) }));
 
+export const patch = async <T>(path: string, body: unknown): Promise<T> =>
+  json<T>(await send(path, { method: 'PATCH', headers: { 'Content-Type': 'application/merge-patch+json' }, body: JSON.stringify(body) }));
+
+/** Reads a bucket or a user. `patchable` is false in an older cluster, whose PUT can undo a concurrent change. */
+export async function getForEdit<T>(path: string): Promise<{ present: T; patchable: boolean }> {
+  const response = await send(path);
+  return { present: await json<T>(response), patchable: response.headers.has('Accept-Patch') };
+}
+
 export const del = async <T>(path: string): Promise<T> => json<T>(await send(path, { method: 'DELETE' }));
 
 /** Browsers resolve "." and ".." in a path, even if encoded, so nodes take "~." and "~.." for these buckets. */

@@ -18,7 +18,7 @@ export interface Property {
 const flag = ['false', 'true'];
 
 const properties: Property[] = [
-  { name: 'type', help: 'What a key holds. Needs an empty bucket', choices: bucketTypes },
+  { name: 'type', help: 'What a key holds. Needs an empty bucket', choices: [...bucketTypes, 'dynamodb'] },
   { name: 'conflict', help: 'Concurrent writes: keep all, keep the last, or order by Raft', choices: ['siblings', 'lww', 'strong'], only: ['values'] },
   { name: 'shards', help: 'Raft groups: a power of two up to 256. Raising it makes the bucket grow', only: ['strong'] },
   { name: 'shard_mib', help: 'Double the shards when most exceed this many MiB; 0 for never', only: ['strong'] },
@@ -45,8 +45,9 @@ export const fieldText = (bucket: Bucket, name: string): string => String(bucket
 
 /** The properties that the bucket has once the edits are applied. */
 export function propertiesOf(bucket: Bucket, edits: Edits = {}): Property[] {
-  const values = (edits.type ?? fieldText(bucket, 'type')) === 'value';
-  const strong = fieldText(bucket, 'type') === 'dynamodb' || (values && (edits.conflict ?? bucket.conflict) === 'strong');
+  const type = edits.type ?? fieldText(bucket, 'type');
+  const values = type === 'value';
+  const strong = type === 'dynamodb' || (values && (edits.conflict ?? bucket.conflict) === 'strong');
   const has = { values, strong, eventual: !strong, regions: bucket.regions !== undefined };
   return properties.filter(({ only = [] }) => only.every((kind) => has[kind]));
 }
@@ -68,6 +69,13 @@ function valueOf({ name, text: isText }: Property, text: string): string | numbe
   if (flag.includes(text)) return text === 'true';
   const [, digits, unit] = (name === 'ttl' ? /^(\d+)([smhd]?)$/ : /^(\d+)$/).exec(text.trim()) ?? [];
   return digits ? Number(digits) * ({ m: 60, h: 3600, d: 86_400 }[unit] ?? 1) : text;
+}
+
+/** The body of the PATCH: the edits, and a reset of the properties that they exclude. Shards cannot be reset. */
+export function patchBody(present: Bucket, edits: Edits): Record<string, unknown> {
+  const applicable = propertiesOf(present, edits);
+  const excluded = present.configured ? propertiesOf(present).filter((property) => !applicable.includes(property) && !property.only?.includes('strong')) : [];
+  return { ...Object.fromEntries(excluded.map(({ name }) => [name, null])), ...requestBody({ ...present, configured: false }, edits) };
 }
 
 /** The body of the PUT. That resets omitted properties to the defaults, so a configured bucket sends all that apply. */

@@ -63,7 +63,7 @@ export interface Column<Row> {
   by?: (row: Row) => string | number | null | undefined;
 }
 
-interface TableProps<Row> {
+export interface TableProps<Row> {
   label: string;
   rows: Row[];
   columns: Column<Row>[];
@@ -95,7 +95,7 @@ export function Table<Row>({ label, rows, columns, id, chosen, empty = 'No entri
               const on = sort.column === i;
               const press = () => setSort({ column: i, down: on && !sort.down });
               return (
-                <th key={column.name} scope="col" class={column.number ? 'number' : ''} aria-sort={on ? (sort.down ? 'descending' : 'ascending') : undefined}>
+                <th key={i} scope="col" class={column.number ? 'number' : ''} aria-sort={on ? (sort.down ? 'descending' : 'ascending') : undefined}>
                   {column.by ? <button type="button" onClick={press}>{column.name}</button> : column.name}
                 </th>
               );
@@ -107,7 +107,7 @@ export function Table<Row>({ label, rows, columns, id, chosen, empty = 'No entri
             <tr key={id(row)} class={chosen?.(row) ? 'chosen' : ''}>
               {columns.map((column, i) => {
                 const Cell = i ? 'td' : 'th';
-                return <Cell key={column.name} scope={i ? undefined : 'row'} class={column.number ? 'number' : ''}>{column.cell(row)}</Cell>;
+                return <Cell key={i} scope={i ? undefined : 'row'} class={column.number ? 'number' : ''}>{column.cell(row)}</Cell>;
               })}
             </tr>
           ))}

@@ -17,7 +17,7 @@ const moods: Record<Shard['state'], Mood> = { ok: 'good', moving: 'info', incomi
 const stateOf = ({ state, lagging }: Shard) =>
   state === 'ok' && lagging?.length ? <Sign mood="warning">ok without {lagging.join(', ')}</Sign> : <Sign mood={moods[state] ?? 'info'}>{state}</Sign>;
 
-function Shards({ bucket }: { bucket: string }) {
+export function Shards({ bucket }: { bucket: string }) {
   const { data, problem } = useAsked<{ shards: Shard[]; growth?: ShardGrowth }>(bucketPath('/v1/shards', bucket), refresh_ms);
   return (
     <Panel title="Shards" aside={data && <>{plural(data.shards.length, 'shard')} {may('monitor') && <a href={href('ring', { bucket })}>on the ring</a>}</>}>
@@ -43,7 +43,7 @@ function Shards({ bucket }: { bucket: string }) {
   );
 }
 
-function Locks({ bucket }: { bucket: string }) {
+export function Locks({ bucket }: { bucket: string }) {
   const [pages, setPages] = useState<string[]>([]);
   const after = pages.length ? `&after=${encodeURIComponent(pages.at(-1)!)}` : '';
   const { data, problem } = useAsked<LockList>(`${bucketPath('/v1/locks', bucket)}?limit=${locks_shown}${after}`, refresh_ms);
@@ -70,14 +70,5 @@ function Locks({ bucket }: { bucket: string }) {
         {data?.more && last && <button type="button" onClick={() => setPages([...pages, last.name])}>More locks</button>}
       </div>
     </Panel>
-  );
-}
-
-export function StrongBucket({ bucket }: { bucket: string }) {
-  return (
-    <div class="stack">
-      {may('lock', bucket) && <Locks bucket={bucket} />}
-      <Shards bucket={bucket} />
-    </div>
   );
 }

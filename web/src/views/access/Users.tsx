@@ -1,12 +1,20 @@
 // Users and their roles.
 
 import { useState } from 'preact/hooks';
-import { del, put } from '../../api/client';
+import { del, getForEdit, patch, put } from '../../api/client';
 import { bytes } from '../../model/format';
 import { Act, Panel, Sign, Table } from '../../parts/basic';
 import { mayWrite } from '../../state';
 import { Checks } from './Checks';
 import { authPath, isAddressable, type Apply, type Role, type User } from './types';
+
+/** Sends only the changed fields if the cluster can patch. `before` has no name for a new user. */
+export async function saveUser(before: User, { name, ...fields }: User): Promise<unknown> {
+  const path = authPath('users', name);
+  if (!before.name || !(await getForEdit(path)).patchable) return put(path, fields);
+  const changed = (['roles', 'rate_limit', 'byte_rate_limit'] as const).filter((field) => String(fields[field]) !== String(before[field]));
+  return patch(path, Object.fromEntries(changed.map((field) => [field, fields[field] ?? null])));
+}
 
 function UserForm({ user, users, roles, apply, onEnd }: { user: User; users: User[]; roles: Role[]; apply: Apply; onEnd: () => void }) {
   const [name, setName] = useState(user.name);
@@ -15,7 +23,7 @@ function UserForm({ user, users, roles, apply, onEnd }: { user: User; users: Use
   const [byteLimit, setByteLimit] = useState(String(user.byte_rate_limit ?? ''));
   const taken = !user.name && users.some((other) => other.name === name);
   const badLimit = !/^\d*$/.test(limit + byteLimit);
-  const save = () => apply(put(authPath('users', name), { roles: chosen, ...(limit && { rate_limit: Number(limit) }), ...(byteLimit && { byte_rate_limit: Number(byteLimit) }) })).then(onEnd);
+  const save = () => apply(saveUser(user, { name, roles: chosen, rate_limit: limit ? Number(limit) : undefined, byte_rate_limit: byteLimit ? Number(byteLimit) : undefined })).then(onEnd);
   return (
     <div class="form" role="group" aria-label={user.name ? `User ${user.name}` : 'New user'}>
       <div class="tools">

@@ -2,12 +2,13 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { bucketPath, get, problemOf, put, send } from '../../api/client';
+import { bucketPath, getForEdit, patch, problemOf, put, send } from '../../api/client';
 import type { Bucket, BucketSize } from '../../api/types';
-import { effectiveEdits, fieldText, propertiesOf, requestBody, type Edits, type Property } from '../../model/properties';
+import { effectiveEdits, fieldText, patchBody, propertiesOf, requestBody, type Edits, type Property } from '../../model/properties';
 import { operands } from '../../model/shell';
 import { Act, Command, Sign } from '../../parts/basic';
 import { editing } from '../../state';
+import { Purposes } from './Purposes';
 
 function Field({ property: { name, help, choices }, value, onChange }: { property: Property; value: string; onChange: (value: string) => void }) {
   const id = `property-${name}`;
@@ -54,22 +55,30 @@ export function BucketForm({ bucket, onSaved, onCancel }: Props): JSX.Element {
   const shown = warned.change === change ? warned.warnings : [];
   const save = async (confirmed: boolean) => {
     const path = bucketPath('/v1/buckets', name);
-    const present = await get<Bucket>(path);
+    const { present, patchable } = await getForEdit<Bucket>(path);
     if (creates && (present.configured || await hasKeys(path))) throw new Error(`bucket ${name} already exists: open it to edit its properties`);
-    const body = requestBody(present, edits);
-    const { warnings } = confirmed ? { warnings: [] } : await put<{ warnings: string[] }>(`${path}?dry_run=warnings`, body);
+    const [write, body] = patchable ? [patch, patchBody(present, edits)] : [put, requestBody(present, edits)];
+    const { warnings } = confirmed ? { warnings: [] } : await write<{ warnings: string[] }>(`${path}?dry_run=warnings`, body);
     if (warnings.length) return setWarned({ change, warnings });
-    await put(path, body);
+    await write(path, body);
     onSaved(name);
   };
+  const fields = (
+    <div class="properties">
+      {propertiesOf(bucket, typed).map((property) => (
+        <Field key={property.name} property={property} value={typed[property.name] ?? fieldText(bucket, property.name)} onChange={(text) => setTyped((last) => ({ ...last, [property.name]: text }))} />
+      ))}
+    </div>
+  );
   return (
     <div class="bucket-form">
-      <div class="properties">
-        {creates && <Field property={{ name: 'name', help: 'Of the new bucket' }} value={name} onChange={(text) => setName(text.trim())} />}
-        {propertiesOf(bucket, typed).map((property) => (
-          <Field key={property.name} property={property} value={typed[property.name] ?? fieldText(bucket, property.name)} onChange={(text) => setTyped((last) => ({ ...last, [property.name]: text }))} />
-        ))}
-      </div>
+      {!creates ? fields : (
+        <>
+          <label class="field"><span>Name</span><input value={name} autocomplete="off" spellcheck={false} onInput={(event) => setName(event.currentTarget.value.trim())} /></label>
+          <Purposes defaults={bucket} edits={typed} onChange={setTyped} />
+          <details><summary>Advanced</summary>{fields}</details>
+        </>
+      )}
       <div class="buttons">
         <Act allowed kind="main" disabled={creates ? !name : !assignments.length} run={() => save(false)}>{creates ? 'Create bucket' : 'Save properties'}</Act>
         <button type="button" onClick={onCancel}>Cancel</button>

@@ -1,13 +1,13 @@
 // A bucket's indexes with the progress of their builds, and a form that creates one.
 
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { put } from '../../api/client';
+import { useEffect, useState } from 'preact/hooks';
+import { bucketPath, put } from '../../api/client';
 import { dropIndex, indexPath, type Index } from '../../api/indexes';
 import { keyText } from '../../model/bytes';
 import { listed } from '../../model/format';
 import { pathsOf } from '../../model/query';
-import type { Asked } from '../../parts/asked';
+import { useAsked } from '../../parts/asked';
 import { Act, Bar, Panel, Refusal, Sign, Table, type Column } from '../../parts/basic';
 import { may } from '../../session';
 import { mayWrite } from '../../state';
@@ -66,7 +66,10 @@ function NewIndex({ bucket, strong, onCreated }: { bucket: string; strong: boole
   );
 }
 
-export function Indexes({ bucket, strong, indexes: { data, problem, again } }: { bucket: string; strong: boolean; indexes: Asked<{ indexes: Index[] }> }): JSX.Element {
+export function Indexes({ bucket, strong }: { bucket: string; strong: boolean }): JSX.Element {
+  const [building, setBuilding] = useState(false);
+  const { data, problem, again } = useAsked<{ indexes: Index[] }>(bucketPath('/v1/indexes', bucket), building ? 1000 : 10_000);
+  useEffect(() => setBuilding(!!data?.indexes.some(({ state }) => state === 'building')), [data]);
   const manages = mayWrite.value && may('bucket_admin', bucket);
   const columns: Column<Index>[] = [
     { name: 'Index', cell: ({ name }) => name },

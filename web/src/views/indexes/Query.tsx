@@ -2,17 +2,19 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { keyWrites } from '../../api/client';
 import { runQuery, type Index, type Match, type QueryResult } from '../../api/indexes';
 import { keyText } from '../../model/bytes';
+import { excerpt } from '../../model/fields';
 import { count, plural } from '../../model/format';
 import { aggregatePaths, aggregates, queryBody, type QueryForm } from '../../model/query';
 import { operands } from '../../model/shell';
 import { useAsked } from '../../parts/asked';
-import { Command, Panel, Refusal, Select, Sign, Table } from '../../parts/basic';
+import { Command, Refusal, Select, Sign, Table } from '../../parts/basic';
+import { FieldTable } from '../../parts/FieldTable';
 import { Missed } from '../../parts/Missed';
 import { adjust, href, place } from '../../router';
 
-const preview_max = 300;
 const aggregateLabels = { sum: 'Sum of', min: 'Minimum of', max: 'Maximum of', group_by: 'Group by' };
 
 interface Run {
@@ -27,8 +29,6 @@ function formInAddress(): QueryForm | null {
   return where === undefined ? null : { index, where, prefix, fields, reverse: !!reverse, ...aggregatePaths(place.value.query) };
 }
 
-const preview = (document: string) => keyText({ key: document.length > preview_max ? `${document.slice(0, preview_max)}…` : document });
-
 function summary({ count: matches, examined, cursor }: QueryResult, counting: boolean): string {
   const found = `${counting && cursor ? 'At least ' : ''}${plural(matches, 'key')}${counting ? ' in total' : ' on this page'}`;
   return `${found}; ${count(examined)} examined.`;
@@ -38,18 +38,18 @@ function Totals({ form, result: { totals, cursor } }: { form: QueryForm; result:
   if (!totals || !aggregates.some((name) => form[name])) return null;
   const rows = [...totals.groups(), { value: 'All matches', ...totals.overall }];
   type Row = (typeof rows)[number];
-  const computed = (['sum', 'min', 'max'] as const).filter((name) => form[name]).map((name) => ({ name: `${aggregateLabels[name]} ${form[name]}`, cell: (row: Row) => <code>{preview(row[name])}</code> }));
+  const computed = (['sum', 'min', 'max'] as const).filter((name) => form[name]).map((name) => ({ name: `${aggregateLabels[name]} ${form[name]}`, cell: (row: Row) => <code>{excerpt(row[name])}</code> }));
   return (
     <>
       {cursor && <p><Sign mood="warning">These totals cover only the keys that were counted so far. The command below covers all.</Sign></p>}
-      <Table label="Totals" rows={rows} id={({ value }) => value} columns={[{ name: 'Group', cell: ({ value }) => preview(value) }, { name: 'Keys', cell: (row) => count(row.count) }, ...computed]} />
+      <Table label="Totals" rows={rows} id={({ value }) => value} columns={[{ name: 'Group', cell: ({ value }) => excerpt(value) }, { name: 'Keys', cell: (row) => count(row.count) }, ...computed]} />
     </>
   );
 }
 
 function Results({ bucket, run: { form, counting } }: { bucket: string; run: Run }) {
   const [cursors, setCursors] = useState<string[]>([]);
-  const { data, problem } = useAsked(`page ${cursors.length}`, 0, () => runQuery(bucket, form, counting, cursors[cursors.length - 1]));
+  const { data, problem } = useAsked(`page ${cursors.length} after ${keyWrites.value} writes`, 0, () => runQuery(bucket, form, counting, cursors[cursors.length - 1]));
   // Takes the focus from a button that is about to disappear.
   const list = useRef<HTMLDivElement>(null);
   const turnTo = (next: string[]) => {
@@ -65,11 +65,12 @@ function Results({ bucket, run: { form, counting } }: { bucket: string; run: Run
       <Missed what="Keys" nodes={data?.missed} />
       {data && <Totals form={form} result={data} />}
       {data && data.matches.length > 0 && (
-        <Table
+        <FieldTable
           label="Matches"
           rows={data.matches}
           id={({ key, key_base64 }) => JSON.stringify([key, key_base64])}
-          columns={[{ name: 'Key', cell: link }, { name: 'Document', cell: ({ document }) => <code>{preview(document)}</code> }]}
+          chosen={({ key, key_base64 }) => key === place.value.query.key && key_base64 === place.value.query.key_base64}
+          columns={[{ name: 'Key', cell: link }]}
         />
       )}
       <div class="buttons">
@@ -88,11 +89,13 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
   const [run, setRun] = useState<Run | null>(shared && { form: shared, counting: false, round: 0 });
   const index = edits.index === undefined ? indexes[0] : indexes.find(({ name }) => name === edits.index);
   const form: QueryForm = { where: '', prefix, fields: '', reverse: false, ...edits, index: index?.name ?? '' };
+  const [expanded, setExpanded] = useState(false);
   const takesPrefix = !index || !!index.delimiter;
   const show = (sent: QueryForm, counting: boolean) => setRun({ form: sent, counting, round: (run?.round ?? 0) + 1 });
   // A link or the browser's history can put another query into the address.
   const sharedText = JSON.stringify(shared);
   useEffect(() => {
+    if (!shared) setRun(null);
     if (!shared || sharedText === JSON.stringify(run?.form)) return;
     setEdits(shared);
     show(shared, false);
@@ -108,26 +111,35 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
   const field = (name: Exclude<keyof QueryForm, 'index' | 'reverse'>, label: string, placeholder: string) => (
     <label class="field"><span>{label}</span><input value={form[name] ?? ''} placeholder={placeholder} autocomplete="off" spellcheck={false} onInput={(event) => setEdits({ ...edits, [name]: event.currentTarget.value })} /></label>
   );
+  const prefixField = field('prefix', 'Keys under', index ? `t1${index.delimiter}` : 'all keys');
+  const optionsSet = [!index && form.prefix, form.fields, form.reverse, ...aggregates.map((name) => form[name])].filter(Boolean).length;
   const choices = [...indexes.map(({ name }) => ({ value: name, label: name })), { value: '', label: 'None: read every key' }];
   return (
-    <Panel title="Query">
-      <form class="fields" aria-label="Query form" onSubmit={submit}>
-        <Select label="Index" value={form.index} choices={choices} onChange={(name) => setEdits({ ...edits, index: name })} />
-        {field('where', 'Conditions', '{"customer": "ann", "total": {"gte": 10}}')}
-        <p class="quiet">Operators: <code>eq, ne, gt, gte, lt, lte, prefix, in, exists, element</code>. Combine conditions with <code>any</code> and <code>all</code>.</p>
-        {takesPrefix && field('prefix', 'Keys under', index ? `t1${index.delimiter}` : 'all keys')}
-        {field('fields', 'Return', 'all fields')}
-        <p class="quiet">The Count button also computes these totals:</p>
-        {aggregates.map((name) => field(name, aggregateLabels[name], 'none'))}
-        <div class="tools">
+    <>
+      <form aria-label="Query form" onSubmit={submit}>
+        <div class="tools query">
+          {field('where', 'Conditions', '{"customer": "ann", "total": {"gte": 10}}')}
+          <Select label="Index" value={form.index} choices={choices} onChange={(name) => setEdits({ ...edits, index: name })} />
+          {index?.delimiter && prefixField}
           <div class="buttons">
             <button class="main">Run query</button>
             <button type="button" onClick={() => start(true)}>Count</button>
+            <button type="button" aria-expanded={expanded} onClick={() => setExpanded(!expanded)}>Options{optionsSet > 0 && ` (${optionsSet})`}</button>
           </div>
-          <label><input type="checkbox" checked={form.reverse} onChange={(event) => setEdits({ ...edits, reverse: event.currentTarget.checked })} /> Reverse order</label>
+          {run && <a href={href('data', { bucket, prefix })}>Clear query</a>}
         </div>
+        {expanded && (
+          <div class="fields query-options">
+            <p>Operators: <code>eq, ne, gt, gte, lt, lte, prefix, in, exists, element</code>. Combine conditions with <code>any</code> and <code>all</code>.</p>
+            {!index && prefixField}
+            {field('fields', 'Return', 'all fields')}
+            <label><input type="checkbox" checked={form.reverse} onChange={(event) => setEdits({ ...edits, reverse: event.currentTarget.checked })} /> Reverse order</label>
+            <p>The Count button also computes these totals:</p>
+            {aggregates.map((name) => field(name, aggregateLabels[name], 'none'))}
+          </div>
+        )}
       </form>
       {run && <Results key={run.round} bucket={bucket} run={run} />}
-    </Panel>
+    </>
   );
 }

@@ -55,7 +55,7 @@ export function ShardRing({ document, bucket, located, tools }: { document: Ring
   const [hovered, setHovered] = useState<number | null>(null);
   const [pretended, setPretended] = useState<string[]>([]);
   const [only, setOnly] = useState(-1);
-  const toolbar = <div key="tools" class="tools">{tools}<a href={href('data', { bucket })}>Open bucket</a>{(problem || !data) && <Refusal problem={problem} what="strong buckets" />}</div>;
+  const toolbar = <div key="tools" class="tools">{tools}<a href={href('data', { bucket, tab: 'shards' })}>Open bucket</a>{(problem || !data) && <Refusal problem={problem} what="strong buckets" />}</div>;
   if (!data || problem) return <div class="ring-view">{toolbar}</div>;
 
   const shards = inTokenOrder(data.shards);

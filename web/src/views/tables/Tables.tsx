@@ -1,29 +1,13 @@
 // The DynamoDB tables of a bucket, with their indexes and sizes.
 
 import type { JSX } from 'preact';
-import { bucketPath } from '../api/client';
-import { keyText } from '../model/bytes';
-import { bytes, count, unknown } from '../model/format';
-import { useAsked } from '../parts/asked';
-import { Panel, Refusal, Sign, Table, type Column } from '../parts/basic';
-import { href } from '../router';
-
-interface KeyAttribute { name: string; type: string }
-
-/** What a table and an index have in common. The sizes are absent until every shard has counted. */
-interface Keyed {
-  name: string;
-  state: 'creating' | 'active' | 'deleting';
-  partition_key: KeyAttribute;
-  sort_key?: KeyAttribute;
-  items?: number;
-  bytes?: number;
-}
-
-interface DynamoTable extends Keyed {
-  ttl_attribute?: string;
-  indexes: (Keyed & { local: boolean })[];
-}
+import { bucketPath } from '../../api/client';
+import { keyAttributes, type DynamoTable, type KeyAttribute, type Keyed } from '../../api/tables';
+import { keyText } from '../../model/bytes';
+import { bytes, count, unknown } from '../../model/format';
+import { useAsked } from '../../parts/asked';
+import { Panel, Refusal, Sign, Table, type Column } from '../../parts/basic';
+import { href } from '../../router';
 
 const refresh_ms = 5000;
 
@@ -31,7 +15,7 @@ const attributeText = ({ name, type }: KeyAttribute) => `${keyText({ key: name }
 
 const sharedColumns: Column<Keyed>[] = [
   { name: 'State', by: (row) => row.state, cell: ({ state }) => <Sign mood={state === 'active' ? 'good' : 'info'}>{state}</Sign> },
-  { name: 'Key', cell: ({ partition_key, sort_key }) => [partition_key, ...(sort_key ? [sort_key] : [])].map(attributeText).join(', ') },
+  { name: 'Key', cell: (row) => keyAttributes(row).map(attributeText).join(', ') },
   { name: 'Items', number: true, by: (row) => row.items, cell: ({ items }) => (items === undefined ? unknown : count(items)) },
   { name: 'Size', number: true, by: (row) => row.bytes, cell: (row) => bytes(row.bytes) },
 ];
@@ -49,7 +33,7 @@ export function Tables({ bucket }: { bucket: string }): JSX.Element {
           id={(row) => row.name}
           empty="No tables yet. Create one through the DynamoDB API."
           columns={[
-            { name: 'Table', by: (row) => row.name, cell: ({ name }) => <a href={href('data', { bucket, prefix: `${name}/` })}>{name}</a> },
+            { name: 'Table', by: (row) => row.name, cell: ({ name }) => <a href={href('data', { bucket, table: name })}>{name}</a> },
             ...sharedColumns,
             { name: 'TTL', cell: (row) => keyText({ key: row.ttl_attribute ?? 'off' }) },
           ]}

@@ -1,9 +1,11 @@
 #include "api/admin/cluster_json.hpp"
 
 #include "api/admin/cluster_request_json.hpp"
+#include "api/http/json.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/plan_hash.hpp"
+#include "cluster/state/state_view.hpp"
 #include "tests/api/fake_administration.hpp"
 
 #include <nlohmann/json.hpp>
@@ -169,6 +171,25 @@ TEST_CASE("a running change counts its arcs by phase and names whom it waits for
   cover(state, arc);
   const Json switching = shown(look_at(state))["change"];
   CHECK(switching["phases"]["read_new"] == 1);
+}
+
+TEST_CASE("a key is located on its new replicas as soon as its arc has moved") {
+  State state = changing();
+  kv::KeyName key{"b", "k"};
+  const auto locate = [&] {
+    return Json::parse(locate_json(cluster::view_of(state, nullptr), key, {}));
+  };
+  while (cluster::ArcLists(state).receivers(locate()["arc"].get<ring::Arc>()).empty())
+    key.key += "k";
+  const Json before = locate();
+  const auto arc = before["arc"].get<ring::Arc>();
+  must_apply(state, cluster::StartArcs{state.change->id, {arc}});
+  CHECK(locate()["preference_list"] == before["preference_list"]);
+  cover(state, arc);
+  const Json moved = locate();
+  CHECK(moved["preference_list"] != before["preference_list"]);
+  CHECK(moved["preference_list"] == moved["reads"]);
+  CHECK(moved["fallbacks"].size() == 1);
 }
 
 TEST_CASE("an arc in read_new waits for the nodes that gave it up to hear of it") {

@@ -48,21 +48,25 @@ struct RegionPlace {
   std::vector<NodeId> fallbacks{};
 };
 
-/// `voters` is null unless the bucket is strong.
+/// `voters` is null unless the bucket is strong. An arc that has moved is on its new replicas,
+/// however long the change waits for other arcs.
 std::vector<RegionPlace> region_places(const cluster::View& view,
                                        const cluster::BucketProperties& bucket, ring::Arc arc,
                                        const std::vector<NodeId>* voters) {
   std::vector<RegionPlace> places;
+  if (voters == nullptr) {
+    for (const auto& part : view.by_region(view.replicas(arc, bucket.family()).reads)) {
+      const cluster::RegionId region = view.region_of(part.front());
+      places.push_back(
+          {region, {part.begin(), part.end()}, view.fallbacks(arc, bucket.family(), region)});
+    }
+    return places;
+  }
   for (const auto& [region, n] : cluster::effective_layout(bucket, view.first_region())) {
     RegionPlace& place = places.emplace_back();
     place.region = region;
-    if (voters != nullptr) {
-      for (const NodeId voter : *voters)
-        if (view.region_of(voter) == region) place.replicas.push_back(voter);
-    } else if (const ring::Ring* const ring = view.ring(region)) {
-      place.replicas = ring->preference_list(arc, n);
-      place.fallbacks = cluster::fallbacks_in(*ring, arc, n, view.parts().holders.fallback_nodes);
-    }
+    for (const NodeId voter : *voters)
+      if (view.region_of(voter) == region) place.replicas.push_back(voter);
   }
   return places;
 }

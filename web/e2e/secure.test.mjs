@@ -85,6 +85,11 @@ describe('a secure cluster', () => {
     await user.getByLabel('Name').fill('ann');
     await user.getByLabel('reader').check();
     await user.getByRole('button', { name: 'Save user' }).click();
+    await admin.getByRole('region', { name: 'Users' }).getByRole('row', { name: /^ann/ }).getByRole('button', { name: 'Edit' }).click();
+    await admin.getByLabel('Requests per second').fill('5000');
+    await json('PATCH', '/v1/auth/users/ann', { byte_rate_limit: 1 << 30 });
+    await admin.getByRole('button', { name: 'Save user' }).click();
+    await admin.getByText('5000/s and 1.0 GiB/s').waitFor();
     const tokens = admin.getByRole('region', { name: 'Tokens' });
     await tokens.getByRole('combobox').first().selectOption('ann');
     await tokens.getByRole('button', { name: 'Create token' }).click();

@@ -118,7 +118,7 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
     <>
       <form aria-label="Query form" onSubmit={submit}>
         <div class="tools query">
-          {field('where', 'Conditions', '{"customer": "ann", "total": {"gte": 10}}')}
+          {field('where', 'Conditions', 'none; for example {"customer": "ann", "total": {"gte": 10}}')}
           <Select label="Index" value={form.index} choices={choices} onChange={(name) => setEdits({ ...edits, index: name })} />
           {index?.delimiter && prefixField}
           <div class="buttons">

@@ -300,6 +300,33 @@ TEST_CASE("replacing the only copy of a corrupt value ends the alarm and removes
   }
 }
 
+TEST_CASE("a value that is corrupt on all replicas fails until it is replaced", "[upkeep][rot]") {
+  Nodes t(3);
+  t.fill(30);
+  t.pass(1s);
+  for (const NodeId node : {n1, n2, n3}) {
+    t.cluster.kill(node);
+    t.cluster.offline_data(node,
+                           [](engine::Db& db, const std::string&) { REQUIRE(db.flush_sync()); });
+    const DiskProbe probe{t.cluster, node};
+    for (const std::string& path : probe.files(DiskProbe::data, ".val"))
+      for (const char* const key : {"7", "8"}) {
+        const std::size_t at = probe.disk().bytes(path).find(t.model.at(key).substr(100, 16));
+        if (at != std::string::npos) probe.disk().flip(path, at);
+      }
+    t.start(node);
+  }
+  t.pass(5s);
+  REQUIRE(t.wrong(n1, 1) == 2);
+  t.pass(20s);
+  CHECK(t.get(n1, "7", 1).find("copy is corrupt") != std::string::npos);
+  CHECK(t.first.says("/readyz", "overwrite or delete the keys of bucket b"));
+  REQUIRE(t.put("7"));
+  t.remove("8");
+  REQUIRE(t.heals());
+  CHECK(t.wrong(n1, 3) == 0);
+}
+
 TEST_CASE("corruption that a read found is reported again after a restart", "[upkeep]") {
   Nodes t(1);
   t.fill(30);

@@ -5,19 +5,24 @@
 #include "cluster/state/identity.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/tables.hpp"
+#include "kv/wire/call.hpp"
+#include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 namespace ouro::node {
 namespace {
 
 constexpr Duration repair_tick = std::chrono::seconds(1);
+constexpr Duration copy_check_timeout = std::chrono::seconds(10);
 
 api::StorageIssue unrepaired(const engine::DamagedFile& file, const Error& why,
                              const std::string& directory, const std::string& bucket) {
@@ -35,6 +40,47 @@ api::StorageIssue unrepaired(const engine::DamagedFile& file, const Error& why,
   if (why.code == ErrorCode::unreachable)
     return {text, "start the other replicas; the node then repairs the file automatically"};
   return {text, "check the disk; the node retries the repair automatically"};
+}
+
+/// Whether a rebuild may discard this unreadable value. Error not_found if it is corrupt on all
+/// other replicas too, because the key would then look deleted. If a replica is down or there is
+/// none, RangeRebuild decides.
+Task<Status> check_other_copies(const kv::RangeRebuild::Parts* parts, std::string data_key) {
+  const Result<kv::DataKey> key = kv::parse_data_key(data_key);
+  if (!key) co_return Status();
+  const NodeId self = parts->node.self;
+  const std::shared_ptr<const cluster::View> view = parts->node.metadata.view();
+  const ring::Arc arc = view->arc_of(key->token);
+  kv::FetchOrder order{view->changed_at(arc), data_key,
+                       view->bucket(key->bucket, key->generation).family()};
+  const cluster::Replicas replicas = view->replicas(arc, order.n);
+  std::vector<NodeId> others(replicas.reads.begin(), replicas.reads.end());
+  const auto is_up = [parts](NodeId node) { return parts->peers.reachable(node); };
+  if (std::erase(others, self) == 0 || others.empty() || !std::ranges::all_of(others, is_up))
+    co_return Status();
+  std::ranges::stable_partition(others, [&](NodeId node) { return view->same_region(node, self); });
+
+  const auto fetch = [&](NodeId node, bool digest_only) {
+    order.digest_only = digest_only;
+    return kv::call(parts->peers, node, PeerLane::foreground, order,
+                    parts->node.clock.now() + copy_check_timeout);
+  };
+  const auto is_unreadable = [](const Error& error) {
+    return error.code == ErrorCode::corruption || error.code == ErrorCode::io;
+  };
+  Error obstacle{ErrorCode::not_found, "no replica has a good copy of a value"};
+  for (const NodeId node : others) {
+    const Result<kv::FetchAnswer> whole = co_await fetch(node, false);
+    if (whole) co_return Status();
+    if (!is_unreadable(whole.error())) {
+      obstacle = {ErrorCode::unreachable, "a replica has not confirmed its copy of a value"};
+      continue;
+    }
+    // A replica that lacks even the digest must rebuild the arc, which this value would block.
+    const Result<kv::FetchAnswer> digest = co_await fetch(node, true);
+    if (!digest && is_unreadable(digest.error())) co_return Status();
+  }
+  co_return obstacle;
 }
 
 }  // namespace
@@ -97,7 +143,8 @@ Task<Status> CorruptionRepair::renew_claim() {
   return on_lane<void>(parts_.lane, work);
 }
 
-// True if the file was removed without a loss, which needs no other replica.
+// True if the file was removed without a loss, which needs no other replica. An error if it must
+// stay.
 Task<Result<bool>> CorruptionRepair::salvage(engine::DamagedFile file) {
   auto work = [this, number = file.number] { return salvage_.step(parts_.node.db, number); };
   auto salvaging = on_lane<engine::SalvageStep>(parts_.lane, work);
@@ -106,9 +153,14 @@ Task<Result<bool>> CorruptionRepair::salvage(engine::DamagedFile file) {
   if (found->quarantined)
     spdlog::warn("msg=\"corrupt value file quarantined\" file={:?}", file.path);
   unreadable_bucket_.clear();
-  if (!found->keys.empty())
-    if (const Result<kv::DataKey> key = kv::parse_data_key(found->keys.front()))
+  for (const std::string& data_key : found->keys) {
+    if (parts_.node.closing) co_return Error{ErrorCode::closed, "this node is shutting down"};
+    if (const Result<kv::DataKey> key = kv::parse_data_key(data_key))
       unreadable_bucket_ = key->bucket;
+    auto checking = check_other_copies(&parts_, data_key);
+    const Status expendable = co_await std::move(checking);
+    if (!expendable) co_return expendable.error();
+  }
   co_return found->quarantined;
 }
 

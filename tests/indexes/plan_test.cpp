@@ -83,7 +83,7 @@ struct Generator {
 
 TEST_CASE("a query reads the row at which a match is listed", "[plan]") {
   Generator make;
-  std::size_t matched = 0;
+  std::size_t matched = 0, proofs = 0;
   for (int round = 0; round < 2000; ++round) {
     Texts paths, declared;
     for (int i = 0; i < 3; ++i) {
@@ -92,7 +92,8 @@ TEST_CASE("a query reads the row at which a match is listed", "[plan]") {
       paths.push_back(path);
       declared.push_back(make.one_of({"", "-"}).append(path));
     }
-    const IndexSchema index = index_on(declared, round % 4 == 0 ? 1 : 2, round % 4 == 1 ? 1 : 0);
+    const std::uint8_t version = round % 4 == 0 ? 1 : 2;
+    const IndexSchema index = index_on(declared, version, round % 4 == 1 ? 1 : 0);
     const std::string conditions = make.conditions(paths);
     const QueryPlan plan(where(conditions), index, round % 3 == 0);
     for (int i = 0; i < 25; ++i) {
@@ -101,8 +102,11 @@ TEST_CASE("a query reads the row at which a match is listed", "[plan]") {
       REQUIRE(document.parse(json));
       const std::optional<std::string> tuple = plan.listed_tuple(document);
       CAPTURE(round, declared, conditions, json);
-      if (const auto proven = proving_row(plan, document))
+      // Strong buckets have no index of version 1, whose rows lack links.
+      if (const auto proven = version > 1 ? proving_row(plan, document) : std::nullopt) {
+        ++proofs;
         REQUIRE(*proven == tuple.value_or("") + "key");
+      }
       if (!tuple) continue;
       ++matched;
       const auto rows = nominating_rows(plan, json);
@@ -110,6 +114,7 @@ TEST_CASE("a query reads the row at which a match is listed", "[plan]") {
     }
   }
   CHECK(matched > 2000);
+  CHECK(proofs > 500);
 }
 
 TEST_CASE("one row of an array nominates its key, however many are in the range", "[links]") {

@@ -194,8 +194,8 @@ bool QueryPlan::proves_match(std::string_view position) const {
     return std::ranges::count(all_, &condition) > 0 && !condition.excluded && !condition.exists &&
            condition.element.empty() && !condition.accepts("null");
   };
-  return index_.layout().per_element && filter_.alternatives.empty() &&
-         std::ranges::all_of(filter_.conditions, is_decided) && fit_of(position, all_) == Fit::yes;
+  return filter_.alternatives.empty() && std::ranges::all_of(filter_.conditions, is_decided) &&
+         fit_of(position, all_) == Fit::yes;
 }
 
 }  // namespace ouro::kv

@@ -142,5 +142,29 @@ TEST_CASE("costly conditions leave the loop, and apply nothing after the timeout
   CHECK(timed_out);
 }
 
+TEST_CASE("readers of large values wait for memory, and those of small ones do not") {
+  ItemBucket bucket;
+  const std::string large = bucket.key_in(0), small = bucket.key_in(0, 1);
+  bucket.apply(put_op(large, std::string(strong_value_size_max, 'x')));
+  bucket.apply(put_op(small, "x"));
+  const auto hold = [&](const std::string& key, std::uint32_t no_wait_bytes = 0) {
+    return bucket.start(0, HoldCall{.reads = {.keys = {{.key = key, .with_value = true}}},
+                                    .lifetime_ms = 60'000,
+                                    .no_wait_bytes = no_wait_bytes});
+  };
+  UniqueId last;
+  for (int i = 0; i < 8; ++i) last = got<Held>(hold(large)).hold;
+  const Awaited first = hold(large), second = hold(large);
+  CHECK(state_of(first) == "waiting");
+  CHECK(got<Verdict>(hold(large, 16 << 20)).aborted);
+  CHECK(got<Held>(hold(small)).read.keys.at(0).row.value.view() == "x");
+
+  bucket.start(0, ReleaseCall{last});
+  CHECK(got<Held>(first).read.keys.at(0).row.value.size() == strong_value_size_max);
+  CHECK(state_of(second) == "waiting");
+  bucket.advance(10s);
+  CHECK(state_of(second) == "overloaded");
+}
+
 }  // namespace
 }  // namespace ouro::strong::items_test

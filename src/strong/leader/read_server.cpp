@@ -13,6 +13,22 @@ namespace {
 constexpr Duration pin_idle_max = std::chrono::seconds(60);
 /// Beyond it, a cut whose list is finished is lost, or else the one that was used least recently.
 constexpr std::size_t pins_max = 1024;
+/// Of the values that readers have. The last reader may exceed it, and small reads do not count.
+constexpr std::size_t held_value_bytes_max = std::size_t{8} << 20;
+constexpr std::size_t small_held_read = std::size_t{32} << 10;
+
+std::size_t held_value_bytes(const ShardRead& read) {
+  std::size_t bytes = 0;
+  for (const KeyState& state : read.keys) bytes += state.row.value.size();
+  for (const RangedKey& each : read.ranged) bytes += each.key.size() + each.state.row.value.size();
+  return bytes;
+}
+
+Failure held_read_timed_out() {
+  return {FailureCode::overloaded,
+          "the timeout expired before the shard could read the values; retry later, or run fewer "
+          "transactions on large values at once"};
+}
 
 }  // namespace
 
@@ -44,16 +60,52 @@ void ReadServer::granted(CallHandle call, const UniqueId& id, const HoldCall& re
     });
     return;
   }
-  term_.reader.read(request.reads, [this, call, id, position, reads = request.reads,
-                                    share = request.no_wait_bytes](Result<SeenRows> seen) {
-    const std::optional<Failure> failure =
-        seen ? term_.remover.check_overdue(call, reads, seen->read) : storage_failure(seen.error());
-    if (!failure && !exceeds_share(seen->read, share))
-      return term_.calls.respond(call, Held{id, position, std::move(seen->read)});
-    drop(id);
-    if (!failure) return term_.calls.respond(call, Verdict{true});
-    term_.calls.respond(call, *failure);
+  holds_.at(id).expires = call.deadline;  // its lifetime begins with the response
+  read({call, id, position, request});
+}
+
+void ReadServer::read(HeldRead reader) {
+  const auto shared = std::make_shared<HeldRead>(std::move(reader));
+  term_.reader.read(shared->request.reads, [this, shared](Result<SeenRows> seen) {
+    finish_read(std::move(*shared), std::move(seen));
   });
+}
+
+// Memory is awaited like a hold, in the order of Gathering, so it adds no deadlock.
+void ReadServer::finish_read(HeldRead reader, Result<SeenRows> seen) {
+  const auto refuse = [&](const ShardResponse& response) {
+    drop(reader.id);
+    term_.calls.respond(reader.call, response);
+  };
+  const HoldCall& request = reader.request;
+  if (!seen) return refuse(storage_failure(seen.error()));
+  if (!holds_.contains(reader.id)) return refuse(held_read_timed_out());
+  if (auto failure = term_.remover.check_overdue(reader.call, request.reads, seen->read))
+    return refuse(*failure);
+  if (exceeds_share(seen->read, request.no_wait_bytes)) return refuse(Verdict{true});
+  ReaderHold& held = holds_.at(reader.id);
+  reader.bytes = held_value_bytes(seen->read);
+  if (held.reserved == 0 && reader.bytes > small_held_read) {
+    if (reserved_ >= held_value_bytes_max) {
+      if (request.no_wait_bytes != 0) return refuse(Verdict{true});
+      return waiting_.push_back(std::move(reader));
+    }
+    held.reserved = reader.bytes;
+    reserved_ += reader.bytes;
+  }
+  held.expires = term_.host.now() + std::chrono::milliseconds(request.lifetime_ms);
+  term_.calls.respond(reader.call, Held{reader.id, reader.position, std::move(seen->read)});
+}
+
+void ReadServer::resume_reads() {
+  for (; !waiting_.empty() && reserved_ < held_value_bytes_max; waiting_.pop_front()) {
+    HeldRead& first = waiting_.front();
+    if (const auto held = holds_.find(first.id); held != holds_.end()) {
+      held->second.reserved = first.bytes;
+      reserved_ += first.bytes;
+    }
+    read(std::move(first));
+  }
 }
 
 void ReadServer::release(CallHandle call, ReleaseCall request) {
@@ -92,6 +144,11 @@ void ReadServer::unpin(CallHandle call, const UnpinCall& request) {
 }
 
 void ReadServer::tick(Instant now) {
+  waiting_.remove_if([&](const HeldRead& reader) {
+    if (reader.call.deadline > now) return false;
+    term_.calls.respond(reader.call, held_read_timed_out());
+    return true;
+  });
   for (auto at = holds_.begin(); at != holds_.end();) {
     const auto [id, held] = *at++;
     if (held.expires > now) continue;
@@ -130,7 +187,10 @@ void ReadServer::keep(const UniqueId& id, Pin pin) {
 
 void ReadServer::drop(const UniqueId& id) {
   const auto held = holds_.extract(id);
-  if (!held.empty()) term_.holds.release(held.mapped().hold);
+  if (held.empty()) return;
+  term_.holds.release(held.mapped().hold);
+  reserved_ -= held.mapped().reserved;
+  resume_reads();
 }
 
 }  // namespace ouro::strong

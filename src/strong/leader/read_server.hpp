@@ -4,6 +4,8 @@
 #include "strong/leader/page_server.hpp"
 #include "strong/leader/term_context.hpp"
 
+#include <cstddef>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -11,6 +13,7 @@
 namespace ouro::strong {
 
 /// Keeps the holds of readers and the snapshots of cuts, in memory and for a limited time.
+/// A reader keeps its values until it releases its hold, so the holds also bound that memory.
 class ReadServer {
  public:
   ReadServer(TermContext& term, PageServer& pages) : term_(term), pages_(pages) {}
@@ -27,6 +30,14 @@ class ReadServer {
   struct ReaderHold {
     HoldId hold = 0;
     Instant expires = Instant::max();
+    std::size_t reserved = 0;  // for large values
+  };
+  struct HeldRead {
+    CallHandle call;
+    UniqueId id;
+    FeedPosition position;
+    HoldCall request;
+    std::size_t bytes = 0;  // of its values, once they were read
   };
   struct Pin {
     std::shared_ptr<const engine::Snapshot> snapshot;
@@ -37,6 +48,10 @@ class ReadServer {
   };
 
   void granted(CallHandle call, const UniqueId& id, const HoldCall& request);
+  void read(HeldRead reader);
+  /// If there is no memory for the values, drops them and queues the reader.
+  void finish_read(HeldRead reader, Result<SeenRows> seen);
+  void resume_reads();
   /// If `id` is a logged pin, keeps it alive and gives it a snapshot in this term.
   void use_logged(const UniqueId& id);
   Pin pin_now() const;
@@ -47,6 +62,8 @@ class ReadServer {
   PageServer& pages_;
   std::map<UniqueId, ReaderHold> holds_;
   std::map<UniqueId, Pin> pins_;
+  std::size_t reserved_ = 0;
+  std::list<HeldRead> waiting_;  // for memory; Calls bounds them
 };
 
 }  // namespace ouro::strong

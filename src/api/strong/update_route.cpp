@@ -47,11 +47,12 @@ class UpdateRun {
     return std::nullopt;
   }
 
-  Task<UpdateResult> run() {
+  Task<UpdateResult> run(Reservation& memory) {
     co_await read_candidates();
     while (may_continue() && (has_pages() || !candidates_.empty())) {
       if (candidates_.has_ready()) {
         co_await change(candidates_.next_key());
+        memory.hold(expected_bytes());
         if (!has_failed()) candidates_.pop();
       } else if (candidates_.open() > 0) {
         co_await reserve_candidates();
@@ -75,6 +76,12 @@ class UpdateRun {
   bool may_continue() const {
     return !has_failed() && result_.items.size() < request_.limit &&
            bytes_ < kv::query_page_bytes_max && call_.services.clock.now() < last_start_;
+  }
+
+  /// Of the response. An update often outlasts the lifetime of its first estimate.
+  std::size_t expected_bytes() const {
+    if (result_.items.empty()) return 0;
+    return std::min(bytes_ / result_.items.size() * request_.limit, kv::query_page_bytes_max);
   }
 
   bool has_pages() const { return !query_.cursor.empty(); }
@@ -191,7 +198,7 @@ Task<HttpResponse> run_update(Call call) {
   // Once keys have changed, the response can no longer be refused.
   if (!memory.granted() || call.unsent.full())
     co_return problem_response(problem_of(too_much_unsent()), call.asked);
-  const UpdateResult result = co_await update.run();
+  const UpdateResult result = co_await update.run(memory);
   if (result.stopped && result.items.empty())
     co_return problem_response(*result.stopped, call.asked);
   charge_operations(call, result.items.size());

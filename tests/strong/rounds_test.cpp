@@ -127,6 +127,21 @@ TEST_CASE("a receipt in a participant is replayed while another is down", "[roun
   CHECK(bucket.read(bucket.key_in(3)) == "1");
 }
 
+TEST_CASE("prepares that have lost their home block a key for one second in all", "[rounds]") {
+  Wide bucket(2);
+  const std::string hot = bucket.key_in(1);
+  const Held held = got<Held>(bucket.start(1, HoldCall{{{{hot}}}, {}, 1000}));
+  for (unsigned each = 0; each < 4; ++each)
+    bucket.start(txn_of({add_op(bucket.key_in(0, each), 1), add_op(hot, 1)}));
+  bucket.change_leader(0);
+  bucket.start(1, ReleaseCall{held.hold});
+  const Awaited write = bucket.start(txn_of({add_op(hot, 1)}));
+  REQUIRE(state_of(write) == "waiting");
+  bucket.advance(1500ms);
+  REQUIRE(state_of(write) == "ok");
+  CHECK(bucket.read(hot) == "5");  // the router has repeated the four
+}
+
 TEST_CASE("a request that runs out of time says so", "[rounds]") {
   Wide bucket(4);
   bucket.delays = [](const FakeBucket::Sent& sent) { return sent.shard == 2; };
@@ -189,6 +204,24 @@ TEST_CASE("a cut is repeated if a pause has not lasted", "[rounds][resume_checks
   bucket.proceed();
   bucket.advance(100ms);
   CHECK(bucket.contents(got<Cut>(cut)).size() == 2);
+}
+
+TEST_CASE("a cut takes holds after three lapses", "[rounds]") {
+  Wide bucket(2);
+  bucket.put("a", "v");
+  std::ptrdiff_t lapses = 0;
+  bucket.delays = [&](const FakeBucket::Sent& each) {
+    return requests_to<PinCall>(0)(each) && bucket.sent<PauseCall>() > 2 * lapses;
+  };
+  const Awaited cut = bucket.cut();
+  while (lapses < 3) {
+    REQUIRE(state_of(cut) == "waiting");
+    bucket.change_leader(1);
+    ++lapses;
+    bucket.advance(400ms);
+  }
+  CHECK(bucket.sent<HoldCall>() == 2);
+  CHECK(bucket.contents(got<Cut>(cut)) == Contents{{"a", "v"}});
 }
 
 TEST_CASE("a pause whose resume is lost lapses", "[rounds]") {

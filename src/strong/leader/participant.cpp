@@ -10,6 +10,7 @@
 namespace ouro::strong {
 namespace {
 
+/// The wait for holds counts, so that queued prepares without a home do not block a key in turn.
 constexpr Duration inquiry_interval = std::chrono::seconds(1);
 
 }  // namespace
@@ -42,7 +43,7 @@ void Participant::prepare(CallHandle call, PrepareCall request) {
                                      hold,
                                      0,
                                      {call},
-                                     Instant::max(),
+                                     term_.host.now() + inquiry_interval,
                                      request.no_wait_bytes});
 }
 
@@ -72,7 +73,7 @@ void Participant::apply_verdict(CallHandle call, ResolveCall request) {
 
 void Participant::tick(Instant now) {
   for (auto& [attempt, prepare] : prepares_)
-    if (prepare.inquire_at <= now) inquire(prepare);
+    if (prepare.row.revision != 0 && prepare.inquire_at <= now) inquire(prepare);
 }
 
 std::vector<const ReadSet*> Participant::unsettled() const {
@@ -88,7 +89,6 @@ void Participant::granted(const UniqueId& attempt) {
   prepare.row.revision = term_.journal.next_revision();
   prepare.ticket =
       term_.journal.write({put_row(row_key(RowKind::hold, to_bytes(attempt)), prepare.row)});
-  prepare.inquire_at = term_.host.now() + inquiry_interval;
   for (const CallHandle call : std::exchange(prepare.waiting, {})) answer(call, prepare);
 }
 

@@ -129,9 +129,21 @@ Task<ManyWritten> write_one_by_one(Coordinator& coordinator, std::vector<Write> 
   co_return outcomes;
 }
 
-/// Stops after the first group of writes that has a failure. `pw` is the request's or the bucket's.
+/// Stops after the first group of writes that has a failure.
+Task<Outcome<Written>> await_member_groups(std::vector<Task<ManyWritten>> groups) {
+  MemberWrites all;
+  for (Task<ManyWritten>& group : groups) {
+    ManyWritten outcomes = co_await std::move(group);
+    for (Outcome<Written>& outcome : outcomes) all.add(std::move(outcome));
+    if (all.failed()) break;
+  }
+  co_return all.outcome();
+}
+
+/// Creates the tasks of all groups at once, which binds them to the bucket's generation. `pw` is
+/// the request's or the bucket's.
 Task<Outcome<Written>> write_members(Coordinator& coordinator, Together* together,
-                                     SetUpdate request, unsigned pw, Journey* journey) {
+                                     const SetUpdate& request, unsigned pw, Journey* journey) {
   const std::size_t adds = request.add.size();
   const std::size_t count = adds + request.remove.size();
   const WriteTerms& terms = request.terms;
@@ -139,8 +151,8 @@ Task<Outcome<Written>> write_members(Coordinator& coordinator, Together* togethe
       count > adds || !terms.idempotency_key.empty() || terms.keep_ttl || pw > 0;
   const std::size_t at_once = read_first ? reading_writes_at_once : count;
   const TraceContext trace = journey != nullptr ? journey->trace : TraceContext();
-  MemberWrites all;
-  for (std::size_t next = 0; next < count && !all.failed();) {
+  std::vector<Task<ManyWritten>> groups;
+  for (std::size_t next = 0; next < count;) {
     std::vector<Write> writes;
     for (; next < count && writes.size() < at_once; ++next) {
       if (next < adds)
@@ -148,13 +160,11 @@ Task<Outcome<Written>> write_members(Coordinator& coordinator, Together* togethe
       else
         writes.emplace_back(removal_of(request, request.remove[next - adds]));
     }
-    Task<ManyWritten> writing =
-        together != nullptr ? together->write_together(std::move(writes), request.deadline, trace)
-                            : write_one_by_one(coordinator, std::move(writes), journey);
-    ManyWritten outcomes = co_await std::move(writing);
-    for (Outcome<Written>& outcome : outcomes) all.add(std::move(outcome));
+    groups.push_back(together != nullptr
+                         ? together->write_together(std::move(writes), request.deadline, trace)
+                         : write_one_by_one(coordinator, std::move(writes), journey));
   }
-  co_return all.outcome();
+  return await_member_groups(std::move(groups));
 }
 
 List scan_of_members(const KeyName& set, Instant deadline) {
@@ -184,7 +194,7 @@ Task<Outcome<Written>> Sets::update(SetUpdate request, Journey* journey) {
     if (!request.add.empty() && metadata_.is_over_quota(request.name.bucket, bucket))
       return rejected<Written>({FailureCode::quota_exceeded, cluster::quota_exceeded_text});
     const unsigned pw = request.terms.pw.value_or(bucket.pw);
-    return write_members(coordinator_, together_, std::move(request), pw, journey);
+    return write_members(coordinator_, together_, request, pw, journey);
   }
   if (request.add.empty())
     return coordinator_.remove(removal_of(request, request.remove.front()), journey);

@@ -50,6 +50,16 @@ GuardedWrite guarded_write(const cluster::View& view, const WriteOrder& order) {
           .idempotency_key = order.terms.idempotency_key};
 }
 
+/// A keyed write is bound to its bucket's generation when its task is created. A check of the
+/// RetryFence between that and the task's start then holds, however long the write waits.
+writing::WritePtr client_write(const cluster::Metadata& metadata, WriteOrder&& order,
+                               Instant deadline) {
+  auto write = std::make_shared<writing::PendingWrite>(std::move(order), deadline, false);
+  if (!write->order.terms.idempotency_key.empty() && !check_name(write->order.name))
+    write->placed = place(metadata.view(), write->order.name);
+  return write;
+}
+
 }  // namespace
 
 void Store::connect(const std::vector<Store*>& loops) {
@@ -133,16 +143,12 @@ WriteOrder Store::order_of(Remove&& request) {
 
 Task<Outcome<Written>> Store::put(Put request, Journey* journey) {
   const Instant deadline = request.deadline;
-  return write(
-      std::make_shared<writing::PendingWrite>(order_of(std::move(request)), deadline, false),
-      journey);
+  return write(client_write(with_.metadata, order_of(std::move(request)), deadline), journey);
 }
 
 Task<Outcome<Written>> Store::remove(Remove request, Journey* journey) {
   const Instant deadline = request.deadline;
-  return write(
-      std::make_shared<writing::PendingWrite>(order_of(std::move(request)), deadline, false),
-      journey);
+  return write(client_write(with_.metadata, order_of(std::move(request)), deadline), journey);
 }
 
 Task<Outcome<Written>> Store::write(writing::WritePtr pending, Journey* asked) {
@@ -217,54 +223,61 @@ Task<Outcome<Written>> Store::put_record(Put request) {
   return write(std::make_shared<writing::PendingWrite>(std::move(order), deadline, false), nullptr);
 }
 
+// Not a coroutine itself: see client_write().
 Task<ManyWritten> Store::write_together(std::vector<Write> writes, Instant deadline,
                                         TraceContext trace) {
-  if (writes.empty()) co_return ManyWritten();
-  const OpenSpan span = tracer_.begin(trace, "coordinate");
-  std::vector<writing::WritePtr> pending;
-  pending.reserve(writes.size());
-  std::size_t bytes = 0;
-  bool remote = false, guarded = false;
-  std::shared_ptr<const cluster::View> view = with_.metadata.view();
-  for (Write& write : writes) {
-    pending.push_back(std::make_shared<writing::PendingWrite>(
-        std::visit([](auto& each) { return order_of(std::move(each)); }, write), deadline, false));
-    WriteOrder& order = pending.back()->order;
-    if (span) order.trace = span.context();
-    const bool looks_up =
-        !order.terms.idempotency_key.empty() || view->bucket(order.name.bucket).pw != 0;
-    bytes += (looks_up ? size_of_lookup : size_of_none) + order.value.size();
-    guarded = guarded || needs_guard(*view, order);
-    remote = remote || (view->has_regions() && waits_for_other_region(*view, order, with_.self));
-  }
-  view.reset();
-  LoopSemaphore& room = remote ? together_remote_ : together_;
-  const Instant began = with_.loop.clock().now();
-  LoopSemaphore::Permit permit = room.try_acquire(bytes);  // saves a coroutine
-  if (!permit.granted())
-    permit = co_await room.acquire(with_.loop.clock(), bytes, began + (deadline - began) / 2);
-  if (!permit.granted()) {
-    const Failure busy = local_failure(
-        {ErrorCode::busy, "too many batches are in progress on this node: try again later"});
-    co_return ManyWritten(writes.size(), Outcome<Written>(busy));
-  }
-  const auto inbox = std::make_shared<WriteResults>(with_.loop.clock());
-  if (guarded) {
-    std::vector<WriteResult> done = co_await write_guarded(std::move(pending));
-    inbox->send(std::move(done));
-  } else {
-    writes_.start(std::move(pending), deliver_to(inbox));
-  }
-  while (inbox->peek() == nullptr) co_await inbox->wait(Instant::max());
-  std::vector<WriteResult>& results = *inbox->peek();
-  const Instant now = with_.loop.clock().now();
-  ManyWritten outcomes;
-  outcomes.reserve(results.size());
-  for (WriteResult& result : results) {
-    with_.governor.served(Served::write, now - began, now);
-    outcomes.emplace_back(std::move(result.outcome));
-  }
-  co_return outcomes;
+  const auto run = [](Store& store, std::vector<writing::WritePtr> pending, Instant until,
+                      TraceContext parent) -> Task<ManyWritten> {
+    if (pending.empty()) co_return ManyWritten();
+    const OpenSpan span = store.tracer_.begin(parent, "coordinate");
+    std::size_t bytes = 0;
+    bool remote = false, guarded = false;
+    std::shared_ptr<const cluster::View> view = store.with_.metadata.view();
+    for (const writing::WritePtr& write : pending) {
+      WriteOrder& order = write->order;
+      if (span) order.trace = span.context();
+      const bool looks_up =
+          !order.terms.idempotency_key.empty() || view->bucket(order.name.bucket).pw != 0;
+      bytes += (looks_up ? size_of_lookup : size_of_none) + order.value.size();
+      guarded = guarded || store.needs_guard(*view, order);
+      remote =
+          remote || (view->has_regions() && waits_for_other_region(*view, order, store.with_.self));
+    }
+    view.reset();
+    LoopSemaphore& room = remote ? store.together_remote_ : store.together_;
+    const Instant began = store.with_.loop.clock().now();
+    LoopSemaphore::Permit permit = room.try_acquire(bytes);  // saves a coroutine
+    if (!permit.granted())
+      permit = co_await room.acquire(store.with_.loop.clock(), bytes, began + (until - began) / 2);
+    if (!permit.granted()) {
+      const Failure busy = local_failure(
+          {ErrorCode::busy, "too many batches are in progress on this node: try again later"});
+      co_return ManyWritten(pending.size(), Outcome<Written>(busy));
+    }
+    const auto inbox = std::make_shared<WriteResults>(store.with_.loop.clock());
+    if (guarded) {
+      std::vector<WriteResult> done = co_await store.write_guarded(std::move(pending));
+      inbox->send(std::move(done));
+    } else {
+      store.writes_.start(std::move(pending), deliver_to(inbox));
+    }
+    while (inbox->peek() == nullptr) co_await inbox->wait(Instant::max());
+    std::vector<WriteResult>& results = *inbox->peek();
+    const Instant now = store.with_.loop.clock().now();
+    ManyWritten outcomes;
+    outcomes.reserve(results.size());
+    for (WriteResult& result : results) {
+      store.with_.governor.served(Served::write, now - began, now);
+      outcomes.emplace_back(std::move(result.outcome));
+    }
+    co_return outcomes;
+  };
+  std::vector<writing::WritePtr> bound;
+  bound.reserve(writes.size());
+  const auto to_order = [](auto& each) { return order_of(std::move(each)); };
+  for (Write& write : writes)
+    bound.push_back(client_write(with_.metadata, std::visit(to_order, write), deadline));
+  return run(*this, std::move(bound), deadline, trace);
 }
 
 }  // namespace ouro::kv

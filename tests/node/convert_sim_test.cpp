@@ -3,6 +3,7 @@
 #include "backup/http_cluster.hpp"
 #include "backup/operations/convert.hpp"
 #include "client/sdk/transport.hpp"
+#include "kv/coordinator/together.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
 #include "tests/backup/fakes.hpp"
@@ -74,9 +75,10 @@ class Conversions {
   }
 
   /// For the layout with regions, whose last node stores nothing of this bucket.
-  void retry_through_lagging_node() {
+  void retry_through_lagging_node(nlohmann::json properties) {
     const std::size_t lagging = cluster_.nodes().size() - 1;
-    must({"PUT", "/v1/buckets/c", R"({"type":"counter","regions":"eu:3"})"});
+    properties["regions"] = "eu:3";
+    must({"PUT", "/v1/buckets/c", properties.dump()});
     await_health();
     RestRequest add("POST", "/v1/kv/c/sum?add=1");
     add.fields.emplace_back("Idempotency-Key", "once");
@@ -97,6 +99,25 @@ class Conversions {
     }
     await_health();
     CHECK(must({"GET", "/v1/kv/c/sum"}).dump() == "1");
+  }
+
+  /// For a bucket of values. The writes are created before a conversion, and started after it.
+  void start_writes_late() {
+    const NodeId at = any_node();
+    sim::SimWorld& world = cluster_.machine(at).world();
+    kv::Coordinator& store = cluster_.node(at).coordinator(0);
+    const Instant deadline = world.loop(0).clock().now() + 10min;
+    kv::Put put{{"b", "k"}, SharedBytes(std::string("1")), "text/plain", {}, {}, deadline};
+    put.terms.idempotency_key = "once";
+    auto single = store.put(put);
+    auto batch = dynamic_cast<kv::Together&>(store).write_together({put}, deadline, {});
+    REQUIRE(command(R"({"placement":"/"})", unlimited).has_value());
+    kv::ManyWritten outcomes =
+        sim::run(cluster_.scheduler(), world.life(), std::move(batch), 10s).value();
+    outcomes.push_back(
+        sim::run(cluster_.scheduler(), world.life(), std::move(single), 10s).value());
+    for (const auto& outcome : outcomes) CHECK((!outcome && outcome.error().retryable));
+    CHECK(ask({"GET", "/v1/kv/b/k"}).status == 404);
   }
 
   /// For a strong bucket.
@@ -222,7 +243,12 @@ TEST_CASE("conversions under faults lose no write and apply none twice", "[conve
 }
 
 TEST_CASE("a node that has missed a conversion applies no retry again", "[convert]") {
-  Conversions(3).retry_through_lagging_node();
+  Conversions(3).retry_through_lagging_node({{"type", "counter"}});
+  Conversions(3).retry_through_lagging_node({{"conflict", "strong"}, {"shards", 1}});
+}
+
+TEST_CASE("a keyed write that waits during a conversion is not applied after it", "[convert]") {
+  Conversions(4).start_writes_late();
 }
 
 }  // namespace

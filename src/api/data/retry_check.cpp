@@ -51,10 +51,6 @@ Task<std::optional<Problem>> problem_with_retry(const Services& with, std::strin
                 cluster::Scope::local};
     const kv::Outcome<kv::Found> listed = co_await with.coordinator.get(std::move(get));
     if (!listed) co_return problem_of(listed.error());
-    if (with.metadata.view()->bucket(bucket).generation != view->bucket(bucket).generation)
-      co_return problem_of(kv::Failure{kv::FailureCode::restoring,
-                                       "the bucket was replaced during the request: retry it",
-                                       true});
     if (listed->values.empty()) co_return std::nullopt;
   }
   Problem problem(409, "attempt_too_old",

@@ -99,18 +99,21 @@ Task<kv::Outcome<kv::Written>> send_write(kv::Coordinator& coordinator, KeyOpera
   return coordinator.put(kv_put(operation.request), &operation.result.journey);
 }
 
-Task<void> write_replicas(const Call& call, KeyOperation& operation) {
-  kv::Outcome<kv::Written> outcome = co_await send_write(call.services.coordinator, operation);
+Task<void> await_write(const Call& call, KeyOperation& operation,
+                       Task<kv::Outcome<kv::Written>> writing) {
+  kv::Outcome<kv::Written> outcome = co_await std::move(writing);
   record_journey(call, operation, operation_status(outcome));
   finish_write(operation, std::move(outcome));
 }
 
+/// A keyed write is bound to its bucket's generation here, and begins when it is awaited. The retry
+/// fence must be checked in between: any earlier, this node could still learn of a conversion.
 Continuation execute_in_store(const Call& call, KeyOperation& operation) {
   const KeyRequest& request = operation.request;
   if (request.kind.is_strong) return execute_on_shard(call, operation);
   if (request.kind.type == cluster::BucketType::set) return execute_on_set(call, operation);
   if (request.verb == KeyVerb::get) return read_replicas(call, operation);
-  return write_replicas(call, operation);
+  return await_write(call, operation, send_write(call.services.coordinator, operation));
 }
 
 bool needs_retry_check(const Services& services, const KeyRequest& request) {
@@ -118,7 +121,7 @@ bool needs_retry_check(const Services& services, const KeyRequest& request) {
          may_be_fenced(services, request.name.bucket, request.fields.idempotency_key);
 }
 
-Task<void> execute_unless_fenced(const Call& call, KeyOperation& operation) {
+Task<void> execute_unless_fenced(const Call& call, KeyOperation& operation, Continuation write) {
   const KeyRequest& request = operation.request;
   std::optional<Problem>& problem = operation.result.problem;
   problem = co_await problem_with_retry(call.services, request.name.bucket,
@@ -127,8 +130,32 @@ Task<void> execute_unless_fenced(const Call& call, KeyOperation& operation) {
     record_journey(call, operation, operation_status(*problem));
     co_return;
   }
-  Continuation rest = execute_in_store(call, operation);
-  if (rest.valid()) co_await std::move(rest);
+  co_await std::move(write);
+}
+
+/// Fails and removes the operations whose bucket was converted since can_execute_together().
+Task<kv::ManyWritten> send_together(const Call& call, std::vector<KeyOperation*>& operations) {
+  const Instant deadline = operations.front()->request.deadline;
+  const auto fail_if_fenced = [&call](KeyOperation* each) {
+    if (!needs_retry_check(call.services, each->request)) return false;
+    each->result.problem = problem_of(
+        kv::Failure{kv::FailureCode::restoring,
+                    "a conversion of the bucket overlapped the request: retry it", true});
+    return true;
+  };
+  while (true) {
+    std::vector<kv::Write> writes;
+    writes.reserve(operations.size());
+    for (const KeyOperation* const each : operations) {
+      if (each->request.verb == KeyVerb::put)
+        writes.emplace_back(kv_put(each->request));
+      else
+        writes.emplace_back(kv_remove(each->request));
+    }
+    Task<kv::ManyWritten> writing =
+        call.services.together->write_together(std::move(writes), deadline, call.asked.trace);
+    if (std::erase_if(operations, fail_if_fenced) == 0) return writing;
+  }
 }
 
 }  // namespace
@@ -144,8 +171,9 @@ Continuation execute(const Call& call, KeyOperation& operation) {
   result.began = true;
   result.journey.arrived = call.request.received;
   result.journey.trace = call.asked.trace;
-  if (needs_retry_check(call.services, request)) return execute_unless_fenced(call, operation);
-  return execute_in_store(call, operation);
+  Continuation rest = execute_in_store(call, operation);
+  if (!rest.valid() || !needs_retry_check(call.services, request)) return rest;
+  return execute_unless_fenced(call, operation, std::move(rest));
 }
 
 bool can_execute_together(const Services& services, const KeyRequest& request) {
@@ -155,22 +183,14 @@ bool can_execute_together(const Services& services, const KeyRequest& request) {
 }
 
 Task<void> execute_together(const Call& call, std::vector<KeyOperation*> operations) {
-  std::vector<kv::Write> writes;
-  writes.reserve(operations.size());
   for (KeyOperation*& each : operations) {
     each->result.problem = decode_options(each->request, call.services, call.request.received);
-    if (each->result.problem)
-      each = nullptr;
-    else if (each->request.verb == KeyVerb::put)
-      writes.emplace_back(kv_put(each->request));
-    else
-      writes.emplace_back(kv_remove(each->request));
+    if (each->result.problem) each = nullptr;
   }
   std::erase(operations, nullptr);
   if (operations.empty()) co_return;
   const OperationTimer timer(call.services);
-  kv::ManyWritten outcomes = co_await call.services.together->write_together(
-      std::move(writes), operations.front()->request.deadline, call.asked.trace);
+  kv::ManyWritten outcomes = co_await send_together(call, operations);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const KeyRequest& request = operations[i]->request;
     timer.record(recorded_as(request.verb), request.name, operation_status(outcomes[i]));

@@ -26,8 +26,8 @@ class SetExecution {
   SetExecution(const Call& call, KeyOperation& operation)
       : call_(call), request_(operation.request), result_(operation.result) {}
 
-  Task<void> run() {
-    if (request_.verb == KeyVerb::remove) return remove();
+  Continuation run() {
+    if (request_.verb == KeyVerb::remove) return await_change(sets_.remove(kv_remove(request_)));
     if (request_.verb == KeyVerb::patch) return update();
     if (const std::string* const member = request_.parameter("member")) return find(*member);
     return read_page();
@@ -90,23 +90,21 @@ class SetExecution {
     found.values.push_back({body, "application/json", to_hex(digest.substr(0, etag_bytes))});
   }
 
-  Task<void> update() {
+  /// Creates the writes before it returns, as execute() requires.
+  Continuation update() {
     kv::Put put = kv_put(request_);
     kv::SetUpdate change{std::move(put.name), {}, {}, put.w, put.deadline, std::move(put.terms),
                          put.ttl_seconds};
     result_.problem = read_set_patch(put.value, change);
     if (!result_.problem && !change.remove.empty())
       result_.problem = check_key(call_, Verb::remove, change.name.bucket, change.name.key);
-    if (result_.problem) co_return;
+    if (result_.problem) return {};
     charge_operations(call_, change.add.size() + change.remove.size());
-    const kv::Outcome<kv::Written> outcome =
-        co_await sets_.update(std::move(change), &result_.journey);
-    finish(outcome);
+    return await_change(sets_.update(std::move(change), &result_.journey));
   }
 
-  Task<void> remove() {
-    kv::Remove removal = kv_remove(request_);
-    const kv::Outcome<kv::Written> outcome = co_await sets_.remove(std::move(removal));
+  Task<void> await_change(Task<kv::Outcome<kv::Written>> writing) {
+    const kv::Outcome<kv::Written> outcome = co_await std::move(writing);
     finish(outcome);
   }
 
@@ -133,11 +131,18 @@ class SetExecution {
   const OperationTimer timer_{call_.services, call_.request.received};
 };
 
+Task<void> await_set_execution([[maybe_unused]] std::unique_ptr<SetExecution> owned,
+                               Continuation rest) {
+  co_await std::move(rest);
+}
+
 }  // namespace
 
 Task<void> execute_on_set(const Call& call, KeyOperation& operation) {
-  SetExecution execution(call, operation);
-  co_await execution.run();
+  auto execution = std::make_unique<SetExecution>(call, operation);
+  Continuation rest = execution->run();
+  if (!rest.valid()) return rest;
+  return await_set_execution(std::move(execution), std::move(rest));
 }
 
 }  // namespace ouro::api

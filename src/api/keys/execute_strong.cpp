@@ -93,14 +93,10 @@ Task<void> read_from_shard(const Call& call, const KeyRequest& request, KeyResul
   if (read.existed) found.values.push_back(found_value(std::move(read.value), found.as_of));
 }
 
-Task<void> write_to_shard(const Call& call, const KeyRequest& request, KeyResult& result) {
-  strong::Txn txn;
-  result.problem = read_conditions(call, request, txn);
-  if (!result.problem && request.verb == KeyVerb::patch)
-    result.problem = problem_with_patch(request.value);
-  if (result.problem) co_return;
+Task<void> await_shard_write(const Call& call, const KeyRequest& request, KeyResult& result,
+                             Task<strong::Outcome<strong::TxnResult>> writing) {
   const OperationTimer timer(call.services, call.request.received);
-  const auto outcome = co_await send_to_shard(call, request, std::move(txn));
+  const auto outcome = co_await std::move(writing);
   timer.record(recorded_as(request.verb), request.name, operation_status(outcome));
   kv::Written& written = result.written;
   if (!outcome) {
@@ -115,6 +111,16 @@ Task<void> write_to_shard(const Call& call, const KeyRequest& request, KeyResult
   if (request.stores_value()) written.etag = strong::format_revision(done.value.etag);
   if (request.verb == KeyVerb::add) written.sum = done.value.bytes.view();
   result.may_return = request.verb == KeyVerb::remove && outcome->may_return;
+}
+
+/// Routes the write before it returns, as execute() requires.
+Continuation write_to_shard(const Call& call, const KeyRequest& request, KeyResult& result) {
+  strong::Txn txn;
+  result.problem = read_conditions(call, request, txn);
+  if (!result.problem && request.verb == KeyVerb::patch)
+    result.problem = problem_with_patch(request.value);
+  if (result.problem) return {};
+  return await_shard_write(call, request, result, send_to_shard(call, request, std::move(txn)));
 }
 
 }  // namespace

@@ -117,14 +117,15 @@ Task<HttpResponse> run_txn(Call call) {
   Reservation memory(call.services.read_budget, txn_demand(call, *txn));
   if (!memory.granted()) co_await memory.wait(target->deadline);
   if (!memory.granted()) co_return problem_response(problem_of(too_much_unsent()), call.asked);
-  if (may_be_fenced(call.services, call.name.bucket, fields->idempotency_key) &&
-      strong::traits_of(*txn).writes) {
+  const bool keyed_write = !txn->idempotency_key.empty() && strong::traits_of(*txn).writes;
+  const Instant deadline = target->deadline;
+  auto executing = execute_recorded(call, *std::move(target), *std::move(txn));
+  if (keyed_write && may_be_fenced(call.services, call.name.bucket, fields->idempotency_key)) {
     const std::optional<Problem> fenced = co_await problem_with_retry(
-        call.services, call.name.bucket, fields->idempotency_key, target->deadline);
+        call.services, call.name.bucket, fields->idempotency_key, deadline);
     if (fenced) co_return problem_response(*fenced, call.asked);
   }
-  const strong::Outcome<strong::TxnResult> outcome =
-      co_await execute_recorded(call, *std::move(target), *std::move(txn));
+  const strong::Outcome<strong::TxnResult> outcome = co_await std::move(executing);
   if (!outcome) co_return timed(failure_response(outcome.error(), call), call);
   HttpResponse response = json_response(call.asked, txn_result_json(*outcome));
   memory.hold(response.body.size());

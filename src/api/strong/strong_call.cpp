@@ -41,15 +41,11 @@ std::vector<std::string> keys_of(const strong::Txn& txn) {
   return keys;
 }
 
-}  // namespace
-
-Task<strong::Outcome<strong::TxnResult>> execute_recorded(const Call& call, strong::Target target,
-                                                          strong::Txn txn) {
+Task<strong::Outcome<strong::TxnResult>> await_recorded(
+    const Call& call, kv::Operation operation, std::vector<std::string> keys,
+    Task<strong::Outcome<strong::TxnResult>> executing) {
   const OperationTimer timer(call.services, call.request.received);
-  const kv::Operation operation = operation_of(txn);
-  std::vector<std::string> keys = keys_of(txn);
-  strong::Outcome<strong::TxnResult> outcome =
-      co_await call.services.strong->execute(std::move(target), std::move(txn));
+  strong::Outcome<strong::TxnResult> outcome = co_await std::move(executing);
   kv::KeyName name{call.name.bucket, keys.empty() ? std::string() : std::move(keys.front())};
   timer.record(operation, name, operation_status(outcome));
   for (std::size_t i = 1; i < keys.size() && call.services.recorder != nullptr; ++i) {
@@ -57,6 +53,17 @@ Task<strong::Outcome<strong::TxnResult>> execute_recorded(const Call& call, stro
     call.services.recorder->note_key(name);
   }
   co_return outcome;
+}
+
+}  // namespace
+
+// Not a coroutine, so that the transaction is routed before its caller checks the retry fence.
+Task<strong::Outcome<strong::TxnResult>> execute_recorded(const Call& call, strong::Target target,
+                                                          strong::Txn txn) {
+  const kv::Operation operation = operation_of(txn);
+  std::vector<std::string> keys = keys_of(txn);
+  return await_recorded(call, operation, std::move(keys),
+                        call.services.strong->execute(std::move(target), std::move(txn)));
 }
 
 bool is_strong_bucket(const Services& services, std::string_view bucket) {

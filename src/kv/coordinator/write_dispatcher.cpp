@@ -26,7 +26,7 @@ WriteDispatcher::WriteDispatcher(Collaborators with, WritePipeline& pipeline)
 
 std::size_t WriteDispatcher::home_of(writing::PendingWrite& write) const {
   if (check_name(write.order.name)) return with_.homes.here();  // where it fails
-  write.placed = place(with_.metadata.view(), write.order.name);
+  if (write.placed.view == nullptr) write.placed = place(with_.metadata.view(), write.order.name);
   return with_.homes.loop_of(write.placed.arc);
 }
 

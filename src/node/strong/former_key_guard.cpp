@@ -45,6 +45,32 @@ Task<Result<GuardedBranch>> prepare_branch(kv::FormerKeys& former, const strong:
   co_return guarded;
 }
 
+struct RoutedTxn {
+  strong::Target target;
+  strong::Txn txn;
+  Task<strong::Outcome<strong::TxnResult>> execution;  ///< Not yet started.
+};
+
+Task<strong::Outcome<strong::TxnResult>> execute_guarded(kv::FormerKeys& former, RoutedTxn routed,
+                                                         std::uint64_t ttl) {
+  using strong::FailureCode;
+  const strong::Target& target = routed.target;
+  const strong::Txn& txn = routed.txn;
+  Result<GuardedBranch> then = co_await prepare_branch(former, target, txn.then, ttl);
+  if (!then) co_return strong::Failure{FailureCode::key_busy, then.error().message};
+  Result<GuardedBranch> otherwise = co_await prepare_branch(former, target, txn.otherwise, ttl);
+  if (!otherwise) co_return strong::Failure{FailureCode::key_busy, otherwise.error().message};
+  strong::Outcome<strong::TxnResult> result = co_await std::move(routed.execution);
+  if (!result) co_return result;
+  GuardedBranch& executed = result->succeeded ? *then : *otherwise;
+  for (kv::GuardedWrite& write : executed.writes) write.idempotency_key = txn.idempotency_key;
+  const Status completed = co_await former.complete(executed.writes, target.deadline);
+  if (!completed) co_return strong::Failure{FailureCode::timeout, completed.error().message, true};
+  result->may_return =
+      !executed.complete || std::ranges::any_of(executed.writes, &kv::GuardedWrite::may_return);
+  co_return result;
+}
+
 }  // namespace
 
 bool FormerKeyGuard::intercepts(const std::string& bucket) const {
@@ -53,23 +79,11 @@ bool FormerKeyGuard::intercepts(const std::string& bucket) const {
 
 Task<strong::Outcome<strong::TxnResult>> FormerKeyGuard::execute(strong::Target target,
                                                                  strong::Txn txn) {
-  using strong::FailureCode;
   const std::uint64_t ttl = metadata_.view()->bucket(target.bucket).ttl_seconds;
-  const std::string idempotency_key = txn.idempotency_key;
-  Result<GuardedBranch> then = co_await prepare_branch(former_, target, txn.then, ttl);
-  if (!then) co_return strong::Failure{FailureCode::key_busy, then.error().message};
-  Result<GuardedBranch> otherwise = co_await prepare_branch(former_, target, txn.otherwise, ttl);
-  if (!otherwise) co_return strong::Failure{FailureCode::key_busy, otherwise.error().message};
   target.direct = true;
-  strong::Outcome<strong::TxnResult> result = co_await service_.execute(target, std::move(txn));
-  if (!result) co_return result;
-  GuardedBranch& executed = result->succeeded ? *then : *otherwise;
-  for (kv::GuardedWrite& write : executed.writes) write.idempotency_key = idempotency_key;
-  const Status completed = co_await former_.complete(executed.writes, target.deadline);
-  if (!completed) co_return strong::Failure{FailureCode::timeout, completed.error().message, true};
-  result->may_return =
-      !executed.complete || std::ranges::any_of(executed.writes, &kv::GuardedWrite::may_return);
-  co_return result;
+  // Routed before any wait, so that a retry cannot follow the bucket past a conversion.
+  auto execution = service_.execute(target, txn);
+  return execute_guarded(former_, {std::move(target), std::move(txn), std::move(execution)}, ttl);
 }
 
 }  // namespace ouro::node

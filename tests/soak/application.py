@@ -7,6 +7,7 @@ import time
 import checks
 from harness import ouro
 from ledger import Read, Registers
+from report import in_parallel
 from schedule import HOME
 
 GROUPS = 5
@@ -146,7 +147,7 @@ class Application:
             cluster.report.guard(what, lambda: compare(what, read_all))
 
     def check_and_drop(self):
-        for machine in self.cluster.running():  # its writes may be sloppy
-            self.cluster.insist("hints", "sync", machine.name)
+        if not self.strong:  # its writes are sloppy
+            in_parallel(lambda machine: self.cluster.insist("hints", "sync", machine.name), self.cluster.running())
         self.verify(self.cluster, self.region)
         self.cluster.insist("bucket", "drop", self.name, "--yes")

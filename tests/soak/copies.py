@@ -5,7 +5,7 @@ import time
 import checks
 from deployment import LINK, Deployment
 from harness import ouro
-from report import Failure
+from report import Failure, in_parallel
 from schedule import HOME
 
 POLL_SECONDS = 5
@@ -83,5 +83,4 @@ class Backups:
         with Deployment(old.root.with_name("restored"), {"n1": HOME}, report, old.options) as new:
             new.bootstrap(["n1"])
             new.admin("backup", "restore", *self.destination, "--backup", chosen, "--first-region")
-            for application in applications:
-                application.verify(new, HOME, self.completed[chosen])
+            in_parallel(lambda each: each.verify(new, HOME, self.completed[chosen]), applications)

@@ -1,4 +1,5 @@
 """The output and the verdict of a run, and the threads that contribute to them."""
+import concurrent.futures
 import threading
 import time
 import traceback
@@ -36,6 +37,11 @@ class Report:
         except Exception:
             self.check(what, [traceback.format_exc()])
         return False
+
+
+def in_parallel(function, items):
+    with concurrent.futures.ThreadPoolExecutor(len(items)) as pool:
+        return list(pool.map(function, items))
 
 
 class Repeater(threading.Thread):

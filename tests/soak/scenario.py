@@ -11,6 +11,7 @@ import pending
 import tenant_events
 from copies import Backups, Mirror
 from deployment import MEMORY_MIB, MEMTABLE_MIB
+from report import in_parallel
 
 BACKUP_PAUSE = 60
 CALLS_MIN = 10
@@ -36,6 +37,8 @@ class Scenario:
             with cluster.repeating(*self.workloads()):
                 self.report.guard("all rounds run", self.run_rounds)
             cluster.round = None
+            if not self.backups.completed:
+                self.backups.step()
             self.report.say("the applications have stopped")
             for mirror in mirrors:
                 cluster.expect(f"the mirror of {mirror.application.name} is exact", mirror.differences)
@@ -57,21 +60,19 @@ class Scenario:
         self.cluster.wait_redundant()
         self.report.say("the cluster serves")
         self.cluster.insist("bucket", "set", "uploads", "quota=256KiB")
-        for application in self.applications:
-            application.deploy()
+        in_parallel(lambda each: each.deploy(), self.applications)
         self.cluster.strong_buckets = [each.name for each in self.applications if each.strong]
         self.cluster.wait_redundant()
-        self.check_data()
 
     def workloads(self):
         jobs = [(each.name, each.step, 1 / self.options.rate) for each in self.applications]
         jobs.append(("backups", self.backups.step, BACKUP_PAUSE))
         if "peak_disk" not in pending.skipped(self.options.pending):
+            self.check_data()  # measures the live data
             jobs.append(("peak disk", lambda: self.report.check("peak disk", self.disk_problems()), 5))
         return jobs
 
     def run_rounds(self):
-        self.cluster.expect("the first backup", lambda: [] if self.backups.completed else ["none is complete"])
         began = time.monotonic()
         for number, each in enumerate(self.plan.rounds, 1):
             if not self.options.no_pauses:
@@ -132,8 +133,7 @@ class Scenario:
 
     def check_data(self, region=None):
         """While an application writes, only its own region is sure to have all its writes."""
-        for each in self.applications:
-            each.verify(self.cluster, region or each.region)
+        in_parallel(lambda each: each.verify(self.cluster, region or each.region), self.applications)
 
     def check_nodes(self):
         bound = self.cluster.contacts()[0].metric("ouro_memory_bound_bytes")

@@ -1,5 +1,4 @@
 """Events that the cluster's users cause. They are like those of events.py."""
-import concurrent.futures
 import contextlib
 import random
 import subprocess
@@ -9,6 +8,7 @@ import checks
 import events
 from applications import Imports, Reports, Votes
 from harness import OURO, ouro
+from report import in_parallel
 
 BURST_CLIENTS = checks.CONNECTIONS_MAX // 2  # of each of the two kinds
 
@@ -33,15 +33,10 @@ def full_quota(cluster, event):
     cluster.retry("the bucket accepts writes again", upload)
 
 
-def in_parallel(calls):
-    with concurrent.futures.ThreadPoolExecutor(len(calls)) as pool:
-        return [future.result() for future in list(map(pool.submit, calls))]
-
-
 def heavy_tenant(cluster, event):
     """A user writes batches as fast as it can. Its calls must succeed in time, like those of the light users."""
     imports = Imports.for_event(cluster, event)
-    in_parallel([lambda part=part: imports.load(part) for part in range(4)])
+    in_parallel(imports.load, range(4))
     return imports.check_and_drop
 
 
@@ -58,7 +53,7 @@ def burst(cluster, event, machine):
         return sum(not isinstance(result, ouro.Error) for result in results)
 
     def unserved():
-        counts = in_parallel([read_batch, lambda: reports.read_all(table)] * BURST_CLIENTS)
+        counts = in_parallel(lambda read: read(), [read_batch, lambda: reports.read_all(table)] * BURST_CLIENTS)
         cluster.report.say(f"the burst got {sum(counts[::2])} values and {sum(counts[1::2])} items")
         return [] if any(counts[::2]) and any(counts[1::2]) else ["one kind of request got nothing"]
 

@@ -132,7 +132,8 @@ def crash_loop(cluster, event, machine):
     def crash_and_check():
         machine.kill()
         machine.launch()
-        time.sleep(rng.uniform(0, 4))  # with the pause between checks, less than half of down_after
+        cluster.retry("the node starts", lambda: machine.request("GET", "/startupz"), pause=0.3)
+        time.sleep(rng.uniform(0, 2))  # with the pause between checks, less than half of down_after
         return healing.not_taken_out(cluster, machine)
 
     with cluster.outage(machine.name):

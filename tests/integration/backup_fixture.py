@@ -19,7 +19,8 @@ def fill(node, bucket, count, value="value"):
         ops = [{"op": "put", "bucket": bucket, "key": f"key{i}", "value": f"{value} {i}"}
                for i in range(first, min(first + 500, count))]
         results = node.ask("POST", "/v1/batch", json.dumps({"ops": ops})).json()["results"]
-        assert all(result["status"] < 300 for result in results), results[:3]
+        failed = [result for result in results if result["status"] >= 300]
+        assert not failed, failed[:3]
 
 
 def contents(node, bucket):

@@ -3,6 +3,7 @@
 #include "cluster/planning/topology_plan.hpp"
 #include "cluster/state/state_view.hpp"
 #include "tests/cluster/autopilot_fixture.hpp"
+#include "tests/cluster/strong_fixture.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -215,12 +216,9 @@ TEST_CASE("a region without a spare node does not keep another from healing", "[
 TEST_CASE("healing one region moves no shard to a dead node of another", "[autopilot]") {
   Fixture f(7, 64, 1, 5);
   const RegionId eu = region_of(f.state, n1), us = region_of(f.state, n7);
-  SetBucket set{"strong", {}};
-  set.content = BucketContent::nothing;
-  set.properties.conflicts = Conflicts::strong;
-  set.properties.shards = 4;
-  set.properties.regions = {{eu, 2}, {us, 1}};
-  done(f.state, set);
+  BucketProperties properties = strong_properties(4);
+  properties.regions = {{eu, 2}, {us, 1}};
+  create_strong_bucket(f.state, "strong", properties);
   for (auto& [bucket_name, strong] : f.state.strong.edit())
     for (ShardPlacement& shard : strong.shards)
       shard.wanted = shard.voters = shard.replicas = {n1, n2, NodeId(5)};

@@ -1,7 +1,7 @@
 import { render } from 'preact';
 import { act } from 'preact/test-utils';
 import { afterEach, expect, it, vi } from 'vitest';
-import { answerWith } from '../src/api/client';
+import { answerWith, keyWrites } from '../src/api/client';
 import { runQuery } from '../src/api/indexes';
 import { unrestricted } from '../src/model/permissions';
 import { documentTexts, pathsOf, queryBody } from '../src/model/query';
@@ -112,6 +112,29 @@ it('follows the address to another query, and runs each query once', async () =>
   await act(() => root.querySelector<HTMLElement>('form button[type="button"]')!.click());
   await vi.waitFor(() => expect(root.textContent).toContain('1 key in total'));
   expect(bodies).toMatchObject([{ where: { n: 1 } }, { where: { n: 2 } }, { where: { n: 3 }, count: true }]);
+});
+
+const press = (name: string) => act(() => [...root.querySelectorAll('button')].find((button) => button.textContent === name)!.click());
+
+it('refreshes matches after a write, but does not count again', async () => {
+  const bodies = showQuery('{"n":1}');
+  await showsMatch('1');
+  await act(() => void ++keyWrites.value);
+  await showsMatch('1');
+  await press('Count');
+  const showsCount = () => vi.waitFor(() => expect(root.textContent).toContain('1 key in total'), 4000);
+  await showsCount();
+  await act(() => void ++keyWrites.value);
+  await showsCount();
+  expect(bodies.map(({ count }) => !!count)).toEqual([false, false, true]);
+});
+
+it('offers a new key while it shows matches', async () => {
+  access.value = 'write';
+  showQuery('{"n":1}');
+  await showsMatch('1');
+  await press('New key');
+  expect(root.textContent).toContain('Key name');
 });
 
 it('shows fields as columns, and quotes only strings that look like other values', async () => {

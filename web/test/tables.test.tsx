@@ -1,6 +1,8 @@
 import { render } from 'preact';
 import { expect, it, vi } from 'vitest';
 import { answerWith } from '../src/api/client';
+import { place } from '../src/router';
+import { Items } from '../src/views/tables/Items';
 import { Tables } from '../src/views/tables/Tables';
 import { Value } from '../src/views/Value';
 
@@ -12,6 +14,26 @@ it('tables link to their items, and list their indexes and attributes as text', 
   render(<Tables bucket="shop" />, root);
   await vi.waitFor(() => expect(root.textContent).toMatch(/orders.*active<b>id \(S\)12.*until.*orders\/by_day.*creating.*day \(N\).*global/), 4000);
   expect(decodeURIComponent(root.querySelector('a')!.href)).toContain('table=orders');
+  render(null, root);
+});
+
+it.each([
+  ['an item beyond the first page', { item: '["ann","7"]' }, '"day": 7'],
+  ['a deleted item', { item: '["bob","7"]' }, 'has no item'],
+  ['a malformed item', { item: '["an' }, 'has no item'],
+  ['an unknown table', { table: 'gone' }, 'There is no table gone.'],
+])('a link to %s shows its result and the table selector', async (_name, query, text) => {
+  const tables = [{ name: 'orders', state: 'active', partition_key: { name: 'id', type: 'S' }, sort_key: { name: 'day', type: 'N' }, indexes: [] }];
+  answerWith(async (path, init) => {
+    if (path.startsWith('/v1/tables')) return Response.json({ tables });
+    const { Key } = JSON.parse(init!.body as string);
+    return Response.json(Key ? { Item: Key.id.S === 'ann' ? Key : undefined } : { Items: [] });
+  });
+  place.value = { view: 'data', query };
+  const root = document.createElement('div');
+  render(<Items bucket="shop" />, root);
+  await vi.waitFor(() => expect(root.textContent).toContain(text), 4000);
+  expect(root.querySelector('select')!.textContent).toContain('orders');
   render(null, root);
 });
 

@@ -41,20 +41,42 @@ function jsonOf(value: AttributeValue): string {
   return value.N ?? JSON.stringify(value.S ?? value.B ?? value.BOOL ?? value.SS ?? value.BS ?? null);
 }
 
-/** A page of the items with this partition key, or of all if it is empty. `after` is the previous page's `last`. */
-export async function readItems(bucket: string, table: DynamoTable, partition: string, after?: Attributes): Promise<{ items: TableItem[]; last?: Attributes }> {
-  const { name, type } = table.partition_key;
-  const condition = { KeyConditionExpression: '#key = :key', ExpressionAttributeNames: { '#key': name }, ExpressionAttributeValues: { ':key': { [type]: type === 'S' ? partition : partition.trim() } } };
+function tableItem(table: DynamoTable, item: Attributes): TableItem {
+  return { key: keyAttributes(table).map(({ name }) => String(Object.values(item[name])[0])), document: jsonOf({ M: item }) };
+}
+
+async function callDynamo<T>(bucket: string, operation: string, request: object): Promise<T> {
   const response = await send(bucketPath('/v1/dynamodb', bucket), {
     method: 'POST',
-    headers: { 'Content-Type': 'application/x-amz-json-1.0', 'X-Amz-Target': `DynamoDB_20120810.${partition ? 'Query' : 'Scan'}` },
-    body: JSON.stringify({ TableName: table.name, Limit: items_per_page, ExclusiveStartKey: after, ...(partition && condition) }),
+    headers: { 'Content-Type': 'application/x-amz-json-1.0', 'X-Amz-Target': `DynamoDB_20120810.${operation}` },
+    body: JSON.stringify(request),
   });
   if (!response.ok) {
     const { message, Message, detail } = await response.json().catch(() => ({}));
     throw problemFrom(response.status, { detail: message ?? Message ?? detail });
   }
-  const { Items, LastEvaluatedKey } = (await response.json()) as { Items: Attributes[]; LastEvaluatedKey?: Attributes };
-  const keyOf = (item: Attributes) => keyAttributes(table).map((attribute) => String(Object.values(item[attribute.name])[0]));
-  return { items: Items.map((item) => ({ key: keyOf(item), document: jsonOf({ M: item }) })), last: LastEvaluatedKey };
+  return response.json();
+}
+
+/** A page of the items with this partition key, or of all if it is empty. `after` is the previous page's `last`. */
+export async function readItems(bucket: string, table: DynamoTable, partition: string, after?: Attributes): Promise<{ items: TableItem[]; last?: Attributes }> {
+  const { name, type } = table.partition_key;
+  const condition = { KeyConditionExpression: '#key = :key', ExpressionAttributeNames: { '#key': name }, ExpressionAttributeValues: { ':key': { [type]: type === 'S' ? partition : partition.trim() } } };
+  const request = { TableName: table.name, Limit: items_per_page, ExclusiveStartKey: after, ...(partition && condition) };
+  const { Items, LastEvaluatedKey } = await callDynamo<{ Items: Attributes[]; LastEvaluatedKey?: Attributes }>(bucket, partition ? 'Query' : 'Scan', request);
+  return { items: Items.map((item) => tableItem(table, item)), last: LastEvaluatedKey };
+}
+
+/** `id` is the item's `key` as JSON. */
+export async function readItem(bucket: string, table: DynamoTable, id: string): Promise<TableItem> {
+  const absent = problemFrom(400, { detail: `Table ${table.name} has no item ${id}.` });
+  let Key: Attributes;
+  try {
+    Key = Object.fromEntries(keyAttributes(table).map(({ name, type }, i) => [name, { [type]: JSON.parse(id)[i] }]));
+  } catch {
+    throw absent;
+  }
+  const { Item } = await callDynamo<{ Item?: Attributes }>(bucket, 'GetItem', { TableName: table.name, Key });
+  if (!Item) throw absent;
+  return tableItem(table, Item);
 }

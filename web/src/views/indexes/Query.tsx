@@ -14,6 +14,7 @@ import { Command, Refusal, Select, Sign, Table } from '../../parts/basic';
 import { FieldTable } from '../../parts/FieldTable';
 import { Missed } from '../../parts/Missed';
 import { adjust, href, place } from '../../router';
+import { useNewKey } from '../keys/NewKey';
 
 const aggregateLabels = { sum: 'Sum of', min: 'Minimum of', max: 'Maximum of', group_by: 'Group by' };
 
@@ -49,7 +50,8 @@ function Totals({ form, result: { totals, cursor } }: { form: QueryForm; result:
 
 function Results({ bucket, run: { form, counting } }: { bucket: string; run: Run }) {
   const [cursors, setCursors] = useState<string[]>([]);
-  const { data, problem } = useAsked(`page ${cursors.length} after ${keyWrites.value} writes`, 0, () => runQuery(bucket, form, counting, cursors[cursors.length - 1]));
+  // A write refreshes a page of matches, but not a count, which may read the whole bucket.
+  const { data, problem } = useAsked(counting ? 'count' : `page ${cursors.length} after ${keyWrites.value} writes`, 0, () => runQuery(bucket, form, counting, cursors[cursors.length - 1]));
   // Takes the focus from a button that is about to disappear.
   const list = useRef<HTMLDivElement>(null);
   const turnTo = (next: string[]) => {
@@ -90,6 +92,7 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
   const index = edits.index === undefined ? indexes[0] : indexes.find(({ name }) => name === edits.index);
   const form: QueryForm = { where: '', prefix, fields: '', reverse: false, ...edits, index: index?.name ?? '' };
   const [expanded, setExpanded] = useState(false);
+  const newKey = useNewKey(bucket, prefix);
   const takesPrefix = !index || !!index.delimiter;
   const show = (sent: QueryForm, counting: boolean) => setRun({ form: sent, counting, round: (run?.round ?? 0) + 1 });
   // A link or the browser's history can put another query into the address.
@@ -127,6 +130,7 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
             <button type="button" aria-expanded={expanded} onClick={() => setExpanded(!expanded)}>Options{optionsSet > 0 && ` (${optionsSet})`}</button>
           </div>
           {run && <a href={href('data', { bucket, prefix })}>Clear query</a>}
+          {run && newKey.button}
         </div>
         {expanded && (
           <div class="fields query-options">
@@ -139,6 +143,7 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
           </div>
         )}
       </form>
+      {run && newKey.form}
       {run && <Results key={run.round} bucket={bucket} run={run} />}
     </>
   );

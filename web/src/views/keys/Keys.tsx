@@ -11,9 +11,8 @@ import { useAsked } from '../../parts/asked';
 import { Refusal, Sign, Table, type Column } from '../../parts/basic';
 import { Missed } from '../../parts/Missed';
 import { go, href } from '../../router';
-import { identity, may, mayKey } from '../../session';
-import { mayWrite } from '../../state';
-import { NewKey } from './NewKey';
+import { identity, mayKey } from '../../session';
+import { useNewKey } from './NewKey';
 import { Preview } from './Preview';
 
 const page = 100;
@@ -62,7 +61,7 @@ export function Keys({ bucket, prefix, chosen }: { bucket: string; prefix: strin
   const [partial, setPartial] = useState(false);
   const query = new URLSearchParams({ limit: String(page), ...(partial && { partial: '1' }), ...(prefix && { prefix }), ...(cursors.length && { cursor: cursors[cursors.length - 1] }) });
   const { data, problem, again } = useAsked<Listing>(`${bucketPath('/v1/kv', bucket)}?${encoded(query)}`, 0, fullPage);
-  const [adding, setAdding] = useState(false);
+  const newKey = useNewKey(bucket, prefix);
   const earlierWrites = useRef(keyWrites.value);
   useEffect(() => {
     if (keyWrites.value !== earlierWrites.current) again();
@@ -92,9 +91,9 @@ export function Keys({ bucket, prefix, chosen }: { bucket: string; prefix: strin
           {cursors.length > 0 && <button type="button" onClick={() => setCursors(cursors.slice(0, -1))}>Back</button>}
           {data?.more && data.cursor && <button type="button" onClick={() => setCursors([...cursors, data.cursor!])}>Next {page}</button>}
         </div>
-        {mayWrite.value && may('write', bucket) && <button type="button" class="last" onClick={() => setAdding(true)}>New key</button>}
+        {newKey.button}
       </div>
-      {adding && <NewKey bucket={bucket} prefix={prefix} onEnd={() => setAdding(false)} />}
+      {newKey.form}
       {prefixes.length > 1 && <p>Your prefixes: {prefixes.map((own) => <a key={own} class="chip" href={href('data', { bucket, prefix: own })}>{own}</a>)}</p>}
       {data?.partial && <Sign mood="warning">Partial result: keys may be missing, and deleted keys may appear.</Sign>}
       <Missed what="Keys" nodes={data?.missed} />

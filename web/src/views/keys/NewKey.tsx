@@ -1,12 +1,13 @@
 // Asks for the name of a new key, and opens it for editing. A key that exists is only shown.
 
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Sign } from '../../parts/basic';
 import { go } from '../../router';
-import { mayKey } from '../../session';
+import { may, mayKey } from '../../session';
+import { mayWrite } from '../../state';
 
-export function NewKey({ bucket, prefix, onEnd }: { bucket: string; prefix: string; onEnd: () => void }): JSX.Element {
+function NewKey({ bucket, prefix, onEnd }: { bucket: string; prefix: string; onEnd: () => void }): JSX.Element {
   const [key, setKey] = useState(prefix);
   const input = useRef<HTMLInputElement>(null);
   useEffect(() => input.current?.focus(), []);
@@ -26,4 +27,13 @@ export function NewKey({ bucket, prefix, onEnd }: { bucket: string; prefix: stri
       {key && !allowed && <Sign mood="warning">Your roles do not allow editing this key.</Sign>}
     </form>
   );
+}
+
+/** The button for a toolbar, and the form that it opens. */
+export function useNewKey(bucket: string, prefix: string): { button: ComponentChildren; form: ComponentChildren } {
+  const [adding, setAdding] = useState(false);
+  return {
+    button: mayWrite.value && may('write', bucket) && <button type="button" class="last" onClick={() => setAdding(true)}>New key</button>,
+    form: adding && <NewKey bucket={bucket} prefix={prefix} onEnd={() => setAdding(false)} />,
+  };
 }

@@ -3,7 +3,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { bucketPath } from '../../api/client';
-import { keyAttributes, readItems, type Attributes, type DynamoTable, type TableItem } from '../../api/tables';
+import { keyAttributes, readItem, readItems, type Attributes, type DynamoTable, type TableItem } from '../../api/tables';
 import { excerpt } from '../../model/fields';
 import { plural } from '../../model/format';
 import { indented } from '../../model/value';
@@ -23,12 +23,15 @@ function ItemPages({ bucket, table, partition }: { bucket: string; table: Dynamo
   const [cursors, setCursors] = useState<Attributes[]>([]);
   const { data, problem } = useAsked(`page ${cursors.length}`, 0, () => readItems(bucket, table, partition, cursors.at(-1)));
   const address = (item?: string) => href('data', { bucket, table: table.name, partition, item });
-  const open = data?.items.find((item) => idOf(item) === place.value.query.item);
+  const { item: id = '' } = place.value.query;
+  const listed = data?.items.find((item) => idOf(item) === id);
+  const unlisted = useAsked(id && !listed ? id : null, 0, () => readItem(bucket, table, id));
+  const open = listed ?? unlisted.data;
   const keyNames = keyAttributes(table).map(({ name }) => name);
   const columns = keyNames.map((name, i) => ({ name: excerpt(name), cell: (item: TableItem) => (i ? excerpt(item.key[i]) : <a href={address(idOf(item))}>{excerpt(item.key[i])}</a>) }));
   const detail = open && <Panel title={open.key.map(excerpt).join(', ')}><pre tabIndex={0} role="group" aria-label="Item">{indented(open.document)}</pre></Panel>;
   return (
-    <Split open={open ? idOf(open) : ''} detail={detail} back={{ to: table.name, href: address() }}>
+    <Split open={id} detail={detail ?? <Refusal problem={unlisted.problem} what="tables" />} back={{ to: table.name, href: address() }}>
       <div class="matches">
         {data ? <p role="status">{plural(data.items.length, 'item')} on this page.</p> : <Refusal problem={problem} what="tables" />}
         {data && <FieldTable label={`Items of ${table.name}`} rows={data.items} id={idOf} chosen={(item) => item === open} columns={columns} omit={keyNames} empty="" />}
@@ -52,7 +55,10 @@ export function Items({ bucket }: { bucket: string }): JSX.Element {
   if (stored) return <Value key={JSON.stringify(stored)} name={stored} readOnly />;
   if (!data) return <Refusal problem={problem} what="tables" />;
   const table = data.tables.find((other) => other.name === name);
-  if (!table) return <p class="quiet">{name ? `There is no table ${name}. Choose another under Tables.` : 'No tables yet. Create one through the DynamoDB API.'}</p>;
+  if (!data.tables.length) return <p class="quiet">No tables yet. Create one through the DynamoDB API.</p>;
+  const choices = [...(table ? [] : [{ value: '', label: 'Choose a table' }]), ...data.tables.map((other) => ({ value: other.name, label: other.name }))];
+  const selector = <Select label="Table" value={table?.name ?? ''} choices={choices} onChange={(other) => go('data', { bucket, table: other })} />;
+  if (!table) return <div class="tools query">{selector}<p class="quiet">There is no table {name}.</p></div>;
   const text = draft.search === search ? draft.text : partition;
   const find = (event: Event) => {
     event.preventDefault();
@@ -63,7 +69,7 @@ export function Items({ bucket }: { bucket: string }): JSX.Element {
   return (
     <div>
       <form class="tools query" aria-label="Find items" onSubmit={find}>
-        <Select label="Table" value={table.name} choices={data.tables.map((other) => ({ value: other.name, label: other.name }))} onChange={(other) => go('data', { bucket, table: other })} />
+        {selector}
         <label class="field">
           <span>Partition key</span>
           <input value={text} placeholder={`${table.partition_key.name}, ${typeNames[table.partition_key.type]}`} autocomplete="off" spellcheck={false} onInput={(event) => setDraft({ search, text: event.currentTarget.value })} />

@@ -1,5 +1,7 @@
 """`ouro bucket convert` on real nodes."""
+import base64
 import concurrent.futures
+import hashlib
 import json
 import subprocess
 import threading
@@ -65,6 +67,18 @@ class ConversionTest(ClusterTest):
 
 class OneNode(ConversionTest):
     size = 1
+
+    def test_an_imported_document_does_not_keep_the_digest_of_its_original_text(self):
+        value, flags = {"b": 1, "a": 2}, self.cluster.cli_flags()
+        digest = base64.b64encode(hashlib.sha256(json.dumps(value).encode()).digest()).decode()
+        self.ask("PUT", "/v1/kv/digested/k", value,
+                 {"Repr-Digest": f"sha-256=:{digest}:", "Ouro-Meta-By": "bo", "Content-Type": "application/json"})
+        self.create("imported", type="document")
+        run_ouro("import", "-", "--bucket", "imported", *flags, stdin=run_ouro("export", "digested", *flags).stdout)
+        self.convert("imported", "conflict=strong")
+        found = self.ask("GET", "/v1/kv/imported/k")
+        self.assertEqual((found.json(), found.headers["ouro-meta-by"]), (value, "bo"))
+        self.assertNotIn("repr-digest", found.headers)
 
     def test_documents_keep_their_metadata_expiry_indexes_and_quota(self):
         self.create("users", type="document", quota=10**9)

@@ -217,6 +217,7 @@ kv::Put kv_put(const KeyRequest& request) {
               write_terms(request),
               request.ttl_seconds,
               request.fields.meta};
+  if (request.kind.is_typed()) put.meta = without_stored_digest(put.meta);
   if (request.verb == KeyVerb::patch)
     put.update = request.renew ? kv::Update::renew : kv::Update::patch;
   if (request.verb == KeyVerb::add) {

@@ -173,7 +173,12 @@ TEST_CASE("a write that comes while a bucket is configured waits, and is in its 
 
 TEST_CASE("a bucket whose configuration was broken off is written to again") {
   Cluster c;
-  REQUIRE(c.world.carry_out(n1, cluster::HoldBucket{"test"}, 10s));
+  const auto held = c.world.carry_out(n1, cluster::HoldBucket{"test"}, 10s);
+  REQUIRE(held);
+  REQUIRE(c.world.wait(1s, [&] {
+    return std::ranges::all_of(c.world.serving(),
+                               [&](NodeId at) { return c.world.state(at)->epoch >= held->epoch; });
+  }));
   CHECK_FALSE(c.put(n2, 1, "v"));
   c.world.scheduler().run_for(15s);
   CHECK(c.put(n2, 1, "v"));

@@ -124,7 +124,7 @@ Result<Applied> end_conversion(State& state, const std::string& name, const Orig
   const std::string staging = conversion.staging();
   bool change_ended = false;
   if (state.buckets.contains(staging)) {
-    const Result<Applied> dropped = carry_out(state, DropBucket{staging}, origin);
+    Result<Applied> dropped = carry_out(state, DropBucket{staging}, origin);
     if (!dropped) return dropped;
     if (!dropped->changed) begin(state);
     change_ended = dropped->change_ended;

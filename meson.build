@@ -59,8 +59,6 @@ curl = dependency('libcurl', version: '>=7.87')
 here = include_directories('.', 'src')
 # For code off the request path: -O1 compiles faster than -O2.
 light_optimization = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
-# For a library whose last unit would have only a few sources, and compile the same headers for little.
-one_unit = ['unity_size=50']
 # The options of libraries that are being edited, and so are compiled without unity (CONTRIBUTING.md).
 no_unity = {}
 foreach name : get_option('no_unity')

@@ -193,7 +193,9 @@ TEST_CASE("scan messages keep their bytes") {
       "76016207080000000000000000 0 1");
   request(BacklogQuery{"b", 2, 3, {NodeId(4)}}, "68 01620201030104/ 0 2");
   reply<BacklogQuery>(Result<Backlog>(Backlog{{NodeId(4)}, false, true}), "69 00010402/ 0 2");
-  request(BucketQuery{true, "p"}, "66 010170/ 0 2");
+  // Since level 6, a further byte begins `archive_of`.
+  request(BucketQuery{true, "p"}, "66 010170/ 0 1");
+  request(BucketQuery{false, "p", "b"}, "66 0001700162/ 1 2");
   reply<BucketQuery>(Result<BucketReply>(BucketReply{{"a", "b"}, "n"}), "67 00/016e0201610162 0 2");
 }
 

@@ -64,6 +64,10 @@ struct StrongBench : Bench {
     for (std::size_t at = target.find('{'); at != target.npos; at = target.find('{'))
       target.replace(at, target.find('}') + 1 - at, "a");
     if (route.parameters == "lock") target += "?lock=1";
+    if (route.path == "/v1/backup/conversions/{bucket}") {
+      administration.now->feature_level = feature_level_max;
+      target += "?step=begin&lock=1";
+    }
     return ask(strong_handler, route.method, target, std::move(body), {});
   }
 

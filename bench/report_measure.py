@@ -171,7 +171,7 @@ def measure_dynamodb(result: Result) -> str:
 
 def measure_tenants(result: Result) -> str:
     options = argparse.Namespace(seconds=result.scaled(2), apart=False)
-    with tenants.loaded_demos(secure=False) as (first, second):
+    with tenants.loaded_demos(secure=True) as (first, second):
         for load in tenants.LOADS:
             for name, read in [("apart", second), ("shared", first)] * result.rounds:
                 figures = tenants.measure(first, read, load, options)

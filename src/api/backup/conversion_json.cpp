@@ -4,6 +4,7 @@
 #include "api/admin/cluster_problem.hpp"
 #include "api/admin/index_json.hpp"
 #include "api/http/json_parts.hpp"
+#include "api/http/json_reader.hpp"
 #include "api/keys/key_options.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/rules.hpp"
@@ -85,16 +86,16 @@ Checked<std::optional<cluster::BucketProperties>> parse_conversion(std::string_v
   if (changes.empty()) return running != nullptr ? Target(running->target) : Target();
   const cluster::BucketProperties source = cluster::conversion_source(state, bucket);
   // Without its shards, a strong bucket reaches the rule that explains why it stays strong.
-  const Json patch = Json::parse(changes, nullptr, false);
+  JsonReader patch(changes);  // parse_bucket_edit() reports its problems
   const bool weakens =
-      source.shards != 0 && patch.contains("conflict") && patch.at("conflict") != "strong";
+      source.shards != 0 && patch.has("conflict") && !patch.is_text("conflict", "strong");
   const auto edited =
       parse_bucket_edit(changes, with_bucket_as(state, bucket, weakens ? state.defaults : source),
                         bucket, EditMethod::patch);
   if (!edited) return edited.error();
   cluster::BucketProperties target = edited->properties;
   if (target.conflicts == cluster::Conflicts::strong) {
-    if (!patch.contains("type")) target.type = cluster::BucketType::value;
+    if (!patch.has("type")) target.type = cluster::BucketType::value;
     target = cluster::within_strong_limits(std::move(target));
   }
   if (const Status able = cluster::check_convertible(source, target); !able)

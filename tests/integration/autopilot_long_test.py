@@ -1,6 +1,4 @@
-"""Twelve nodes with TLS go through every action and refusal of the autopilot while clients write.
-
-Faults that need no further action or refusal, such as a wiped volume or a hung disk, are in tests/soak."""
+"""Twelve nodes with TLS go through every action and refusal of the autopilot while clients write."""
 import re
 import unittest
 
@@ -11,8 +9,8 @@ class TwelveNodes(autopilot_fixture.AutopilotTest):
     def test_every_action_and_refusal(self):
         self.found(3, arcs=64)
         for step in (self.grow, self.claim_a_running_name, self.lose_a_zone, self.lose_two_replicas, self.lose_a_node,
-                     self.lose_two_holders, self.unmount_a_volume, self.lose_a_joiner, self.remove_and_admit,
-                     self.shrink, self.lose_a_needed_node):
+                     self.hang_a_disk, self.lose_a_volume, self.lose_two_holders, self.unmount_a_volume,
+                     self.lose_a_joiner, self.remove_and_admit, self.shrink, self.lose_a_needed_node):
             print(step.__name__, flush=True)
             step()
             self.timers()
@@ -68,6 +66,15 @@ class TwelveNodes(autopilot_fixture.AutopilotTest):
         self.start(*numbers)
         self.acts("restore")
 
+    def hang_a_disk(self):
+        self.timers(down_after=3)
+        (self.root / "hanging-10").touch()
+        self.acts("out")
+        self.until(lambda: self.first.ask("GET", "/v1/cluster").json()["change"] is None)
+        self.assertIn("[cluster_shrunk]", self.doctor())
+        (self.root / "hanging-10").unlink()
+        self.acts("restore")
+
     def lose_a_node(self):
         self.timers(down_after=3, stable_for=3600)
         self.kill(6)
@@ -75,6 +82,11 @@ class TwelveNodes(autopilot_fixture.AutopilotTest):
         self.timers(down_after=3)
         self.acts("out", "remove")
         self.start(6)
+
+    def lose_a_volume(self):
+        self.wipe(2)
+        self.start(2)
+        self.acts("rename", "replace", "remove")
 
     def lose_two_holders(self):
         self.outage((3, 9), "unproven")

@@ -95,6 +95,7 @@ class EveryCommand(unittest.TestCase):
 
     OPERANDS = {"METHOD": "PUT", "PATH": "/v1/x", "JSON": "{}", "FILE": "in.ndjson"}
     ARGUMENTS = {
+        "bucket convert": ["b", "conflict=strong"],
         "bucket recover": ["b", "--accept-data-loss"],
         "bucket set": ["b", "n=3"],
         "certificate reinstate": ["ab" * 32],

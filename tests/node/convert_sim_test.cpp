@@ -129,7 +129,8 @@ class Conversions {
       CHECK(item.at("value") == "1");
       lost.erase(item.at("key").get<std::string>());
     }
-    CHECK(lost == std::set<std::string>());
+    CAPTURE(lost);
+    CHECK(lost.empty());
     CHECK((!acknowledged_.empty() && locked_ > 0 && fenced_ > 0));
   }
 

@@ -110,7 +110,7 @@ Compare costly_compare(ItemBucket& bucket, const std::string& key) {
   return {.key = key,
           .target = Compare::Target::condition,
           .value = SharedBytes(
-              dynamodb::encode_condition(*expression("Condition", text.c_str(), "1")->condition))};
+              dynamodb::encode_condition(*expression("Condition", text, "1")->condition))};
 }
 
 TEST_CASE("costly conditions are served in transactions that read and that write") {

@@ -76,7 +76,8 @@ def measure(binary: str, options: argparse.Namespace) -> list[float]:
         one = seconds_to_start(nodes[:1], binary, buckets)
         for node in nodes:
             node.kill()
-        return [*rates, memory, one, seconds_to_start(nodes, binary, buckets)]
+        three = seconds_to_start(nodes, binary, buckets)
+    return [*rates, memory, one, three]
 
 
 def main() -> None:

@@ -59,6 +59,8 @@ curl = dependency('libcurl', version: '>=7.87')
 here = include_directories('.', 'src')
 # For code off the request path: -O1 compiles faster than -O2.
 light_optimization = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
+# For libraries with a few sources too many for one unit: a second would compile the same headers for little.
+large_units = ['unity_size=@0@'.format(get_option('unity_size') * 4 / 3)]
 # The options of libraries that are being edited, and so are compiled without unity (CONTRIBUTING.md).
 no_unity = {}
 foreach name : get_option('no_unity')

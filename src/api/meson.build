@@ -236,6 +236,6 @@ api_libraries = []
 foreach name, sources : api_units
   api_libraries += static_library(name, sources, dependencies: [kv, security, strong, json, fmt, libcrypto, zlib, zstd],
     cpp_args: '-DOURO_VERSION="@0@"'.format(meson.project_version()),
-    override_options: (name in ['api_http', 'api_data', 'api_query', 'api_dynamodb'] ? [] : light_optimization) + no_unity.get(name, []))
+    override_options: (name in ['api_http', 'api_data', 'api_query', 'api_dynamodb'] ? [] : light_optimization) + no_unity.get(name, large_units))
 endforeach
 api = declare_dependency(link_with: api_libraries, dependencies: [kv, security, strong])

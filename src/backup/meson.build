@@ -13,6 +13,6 @@ backup = declare_dependency(
     'operations/restore_guard.cpp', 'operations/restore_indexes.cpp', 'operations/restore_tables.cpp',
     'format/table_list.cpp', 'operations/table_definitions.cpp',
     'operations/convert.cpp', 'operations/convert_checks.cpp', 'operations/bucket_scan.cpp',
-    override_options: light_optimization + no_unity.get('backup', []),
+    override_options: light_optimization + no_unity.get('backup', large_units),
     dependencies: [client, json, fmt, libcrypto, zstd, expat]),
   dependencies: client)

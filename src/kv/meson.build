@@ -280,6 +280,6 @@ kv_units = {
 kv_libraries = []
 foreach name, sources : kv_units
   kv_libraries += static_library(name, sources, dependencies: [cluster, ring, engine, own_json, runtime, icu],
-    override_options: no_unity.get(name, []))
+    override_options: (name == 'kv_repair' ? light_optimization : []) + no_unity.get(name, []))
 endforeach
 kv = declare_dependency(link_with: kv_libraries, dependencies: [cluster, ring, engine, own_json, runtime])

@@ -22,7 +22,7 @@ namespace ouro::api {
 namespace {
 
 /// Candidates that a page has beyond the limit, for those that concurrent updates take first.
-constexpr std::size_t spare_candidates = 16;
+constexpr std::size_t spare_candidates = 48;
 /// Further pages grow up to this size. An update also skips no more candidates than this.
 constexpr std::size_t candidate_page_max = 1024;
 /// So few that they are changed before their reservations lapse.

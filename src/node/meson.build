@@ -49,6 +49,7 @@ node_units = {
     'upkeep/directory_monitor.cpp',
     'upkeep/disk_monitor.cpp',
     'upkeep/encryption_manager.cpp',
+    'upkeep/good_copies.cpp',
     'upkeep/key_rotation.cpp',
     'upkeep/reclaim_policy.cpp',
     'upkeep/restart_policy.cpp',

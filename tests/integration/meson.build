@@ -47,6 +47,7 @@ other_tests = [
   'burst',
   'command',
   'convert',
+  'corrupt_block',
   'cpp_client',
   'crash',
   'delete_prefix',

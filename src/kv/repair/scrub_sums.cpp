@@ -61,7 +61,7 @@ Result<SumsStep> add_sums(const ArcSnapshot& at, const SumsOrder& order, SumsSte
   step.bytes = 0;
   engine::ReadOptions options;
   options.snapshot = at.snapshot.get();
-  options.fill_cache = order.keys.has_value();  // a whole arc would drive out what clients ask for
+  options.fill_cache = false;  // a cached block would hide a corrupt one on the disk
   const auto rows = at.db->scan(data_table, std::move(range), options);
   for (rows->seek_to_first(); rows->valid(); rows->next()) {
     if (step.listed >= limits.bytes) {

@@ -5,82 +5,37 @@
 #include "cluster/state/identity.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/tables.hpp"
-#include "kv/wire/call.hpp"
-#include "kv/wire/wire.hpp"
+#include "node/upkeep/good_copies.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
-#include <vector>
 
 namespace ouro::node {
 namespace {
 
 constexpr Duration repair_tick = std::chrono::seconds(1);
-constexpr Duration copy_check_timeout = std::chrono::seconds(10);
 
 api::StorageIssue unrepaired(const engine::DamagedFile& file, const Error& why,
                              const std::string& directory, const std::string& bucket) {
   const std::string text = fmt::format("{} is corrupt, and reads of the damaged blocks fail: {}",
                                        file.path, why.message);
-  const std::string rewrite =
-      bucket.empty() ? std::string()
-                     : "overwrite or delete the keys of bucket " + bucket + " whose reads fail, ";
+  const std::string rewrite = bucket.empty() ? std::string()
+                                             : "overwrite or delete the keys of bucket " + bucket +
+                                                   " whose reads fail, or ";
   if (why.code == ErrorCode::not_found)
     return {text,
-            fmt::format("{}restore a backup, or stop the node and run `{}`, "
-                        "which discards the damaged blocks",
+            fmt::format("{}stop the node and run `{}`, which discards the damaged blocks; then "
+                        "restore their keys from a backup",
                         rewrite,
                         shell_command(with_operands({"ouro", "engine", "repair"}, {directory})))};
   if (why.code == ErrorCode::unreachable)
     return {text, "start the other replicas; the node then repairs the file automatically"};
   return {text, "check the disk; the node retries the repair automatically"};
-}
-
-/// Whether a rebuild may discard this unreadable value. Error not_found if it is corrupt on all
-/// other replicas too, because the key would then look deleted. If a replica is down or there is
-/// none, RangeRebuild decides.
-Task<Status> check_other_copies(const kv::RangeRebuild::Parts* parts, std::string data_key) {
-  const Result<kv::DataKey> key = kv::parse_data_key(data_key);
-  if (!key) co_return Status();
-  const NodeId self = parts->node.self;
-  const std::shared_ptr<const cluster::View> view = parts->node.metadata.view();
-  const ring::Arc arc = view->arc_of(key->token);
-  kv::FetchOrder order{view->changed_at(arc), data_key,
-                       view->bucket(key->bucket, key->generation).family()};
-  const cluster::Replicas replicas = view->replicas(arc, order.n);
-  std::vector<NodeId> others(replicas.reads.begin(), replicas.reads.end());
-  const auto is_up = [parts](NodeId node) { return parts->peers.reachable(node); };
-  if (std::erase(others, self) == 0 || others.empty() || !std::ranges::all_of(others, is_up))
-    co_return Status();
-  std::ranges::stable_partition(others, [&](NodeId node) { return view->same_region(node, self); });
-
-  const auto fetch = [&](NodeId node, bool digest_only) {
-    order.digest_only = digest_only;
-    return kv::call(parts->peers, node, PeerLane::foreground, order,
-                    parts->node.clock.now() + copy_check_timeout);
-  };
-  const auto is_unreadable = [](const Error& error) {
-    return error.code == ErrorCode::corruption || error.code == ErrorCode::io;
-  };
-  Error obstacle{ErrorCode::not_found, "no replica has a good copy of a value"};
-  for (const NodeId node : others) {
-    const Result<kv::FetchAnswer> whole = co_await fetch(node, false);
-    if (whole) co_return Status();
-    if (!is_unreadable(whole.error())) {
-      obstacle = {ErrorCode::unreachable, "a replica has not confirmed its copy of a value"};
-      continue;
-    }
-    // A replica that lacks even the digest must rebuild the arc, which this value would block.
-    const Result<kv::FetchAnswer> digest = co_await fetch(node, true);
-    if (!digest && is_unreadable(digest.error())) co_return Status();
-  }
-  co_return obstacle;
 }
 
 }  // namespace
@@ -143,9 +98,8 @@ Task<Status> CorruptionRepair::renew_claim() {
   return on_lane<void>(parts_.lane, work);
 }
 
-// True if the file was removed without a loss, which needs no other replica. An error if it must
-// stay.
-Task<Result<bool>> CorruptionRepair::salvage(engine::DamagedFile file) {
+// An error if the file must stay.
+Task<Result<engine::SalvageStep>> CorruptionRepair::salvage(engine::DamagedFile file) {
   auto work = [this, number = file.number] { return salvage_.step(parts_.node.db, number); };
   auto salvaging = on_lane<engine::SalvageStep>(parts_.lane, work);
   const Result<engine::SalvageStep> found = co_await std::move(salvaging);
@@ -157,17 +111,32 @@ Task<Result<bool>> CorruptionRepair::salvage(engine::DamagedFile file) {
     if (parts_.node.closing) co_return Error{ErrorCode::closed, "this node is shutting down"};
     if (const Result<kv::DataKey> key = kv::parse_data_key(data_key))
       unreadable_bucket_ = key->bucket;
-    auto checking = check_other_copies(&parts_, data_key);
-    const Status expendable = co_await std::move(checking);
+    const Status expendable = co_await check_value_copies(parts_, data_key);
     if (!expendable) co_return expendable.error();
   }
-  co_return found->quarantined;
+  co_return found;
+}
+
+// Only this worker's step changes `assessed_`, so `file` stays valid.
+Task<Status> CorruptionRepair::quarantine_blocks(Assessed& file) {
+  Clock& clock = parts_.node.clock;
+  const Instant began = clock.now();
+  if (!file.outcome && began < file.retry_at) co_return file.outcome;
+  file.outcome = co_await check_block_copies(parts_, *file.damage.lost);
+  file.retry_at = clock.now() + (clock.now() - began);  // a wide range takes long to read
+  if (file.outcome) file.outcome = co_await rebuild_.quarantine(file.damage);
+  if (file.outcome || file.outcome.error().code != ErrorCode::not_found) co_return file.outcome;
+  if (!file.keys) file.keys = co_await count_unreadable_keys(parts_, *file.damage.lost);
+  if (!file.keys->empty())
+    file.outcome = Error{ErrorCode::not_found, file.outcome.error().message +
+                                                   "; the unreadable keys include " + *file.keys};
+  co_return file.outcome;
 }
 
 Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
-  const Result<bool> salvaged = co_await salvage(file);
+  const Result<engine::SalvageStep> salvaged = co_await salvage(file);
   if (!salvaged) co_return salvaged.error();
-  if (*salvaged) co_return Status();
+  if (salvaged->quarantined) co_return Status();
   if (!assessed_.contains(file.number)) {
     auto work = [&db = parts_.node.db, number = file.number] {
       return engine::maintenance(db).assess(number);
@@ -176,12 +145,15 @@ Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
     Result<engine::Damage> damage = co_await std::move(assessing);
     if (!damage && damage.error().code == ErrorCode::not_found) co_return Status();
     if (!damage) co_return damage.error();
-    assessed_.emplace(file.number, std::move(*damage));
+    assessed_[file.number].damage = std::move(*damage);
   }
-  const engine::Damage damage = assessed_.at(file.number);
+  const engine::Damage damage = assessed_.at(file.number).damage;
   Status done;
   if (damage.lost && damage.table == kv::clocks_table) done = co_await renew_claim();
-  if (done) done = co_await rebuild_.quarantine(damage);
+  if (damage.lost && damage.table == kv::data_table && !salvaged->is_value_file)
+    done = co_await quarantine_blocks(assessed_.at(file.number));
+  else if (done)
+    done = co_await rebuild_.quarantine(damage);
   if (done || done.error().code == ErrorCode::corruption) assessed_.erase(file.number);
   if (done)
     spdlog::warn("msg=\"corrupt table file quarantined\" file={:?} entries_lost={}", file.path,

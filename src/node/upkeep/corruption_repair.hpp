@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 
 namespace ouro::node {
@@ -32,16 +33,24 @@ class CorruptionRepair final : public Worker {
   bool is_refilling() const { return rebuild_.is_refilling() && !rebuild_.pending().empty(); }
 
  private:
+  struct Assessed {
+    engine::Damage damage;
+    Status outcome;  // of quarantine_blocks(), which repeats it until `retry_at`
+    Instant retry_at;
+    std::optional<std::string> keys;  // see count_unreadable_keys()
+  };
+
   Task<WorkerStep> step() override;
   Task<Status> repair_files();
   Task<Status> repair(engine::DamagedFile file);
-  Task<Result<bool>> salvage(engine::DamagedFile file);
+  Task<Result<engine::SalvageStep>> salvage(engine::DamagedFile file);
+  Task<Status> quarantine_blocks(Assessed& file);
   Task<Status> renew_claim();
 
   std::uint64_t instance_;
   kv::RangeRebuild::Parts parts_;
   kv::RangeRebuild rebuild_;
-  std::map<std::uint64_t, engine::Damage> assessed_;  // of files that wait for replicas
+  std::map<std::uint64_t, Assessed> assessed_;  // of files that wait for replicas
   engine::ValueSalvage salvage_;
   std::string unreadable_bucket_;  // of a value that the last salvage() has found
   api::StorageIssue obstacle_;     // why a damaged file is still in use

@@ -26,6 +26,8 @@ using tcp = asio::ip::tcp;
 constexpr std::size_t write_size_max = std::size_t{1} << 20;
 // What arrives at once of a frame that takes longer than a heartbeat.
 constexpr std::size_t long_piece = 512;
+// TLS handshakes queue up on a node that is short of CPU, and dialing again only adds to its work.
+constexpr int tls_handshake_patience = 5;  // times silence_max
 
 // The buffers of one write, without copying the list of them.
 struct Gathered {
@@ -501,8 +503,12 @@ Instant PeerConnection::given_up_at() const {
   const RegionLink* const link = region_link();
   const Duration round_trip = link != nullptr ? link->round_trip() : Duration();
   const Duration silence_max = context_.options.silence_max + round_trip;
-  // TCP, TLS and the Hello take a round trip each.
-  if (!open_) return heard_ + silence_max + 2 * round_trip;
+  if (!open_) {
+    // A member's dial must still detect a hung peer. An introduction has its caller's deadline.
+    const bool patient = stream_.tls() != nullptr && (stranger_ || stream_.tls()->heard_tls());
+    // TCP, TLS and the Hello take a round trip each.
+    return heard_ + (patient ? tls_handshake_patience : 1) * silence_max + 2 * round_trip;
+  }
   if (!reading_) return Instant::max();
   const Instant idle = heard_ + silence_max + context_.idle_heartbeat - context_.options.heartbeat;
   return std::max(stall_allowed_until_,

@@ -9,6 +9,7 @@ import unittest
 
 import cluster
 from cluster import START_SECONDS, Process, wait_until
+from secure_nodes import Recorder, SecureNodesTest
 
 
 class Founding(unittest.TestCase):
@@ -98,6 +99,17 @@ class Founding(unittest.TestCase):
         self.launch(survivor)
         for node in self.nodes:
             self.expect_log(node, "belongs to a separately bootstrapped cluster")
+
+
+class SlowFounders(SecureNodesTest):
+    def test_founders_bootstrap_although_each_tls_handshake_takes_over_two_seconds(self):
+        founders = [self.process(name) for name in ("n1", "n2")]
+        ports = [founder.node.port + 1 for founder in founders]
+        self.addCleanup(Recorder(ports, handshake_delay=2.5).close)
+        for founder in founders:
+            founder.launch("--security-dir", str(self.issue(founder.name)), "--advertise", "127.0.0.2",
+                           "--bootstrap-expect", "2", "--join", *(f"127.0.0.2:{port}" for port in ports))
+        wait_until(lambda: all(founder.is_ready() for founder in founders), 2 * START_SECONDS, "both founders serve")
 
 
 if __name__ == "__main__":

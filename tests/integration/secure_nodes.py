@@ -81,7 +81,9 @@ class SecureNodesTest(unittest.TestCase):
 class Recorder:
     """Forwards 127.0.0.2:PORT to 127.0.0.1:PORT, and keeps the bytes of each direction of each connection."""
 
-    def __init__(self, ports):
+    def __init__(self, ports, handshake_delay=0):
+        """`handshake_delay`: seconds for which the second flight of each dialing side is held back."""
+        self.handshake_delay = handshake_delay
         self.listeners = [socket.create_server(("127.0.0.2", port)) for port in ports]
         self.streams, self.threads, self.ending = [], [], threading.Event()
         self.acceptor = threading.Thread(target=self._accept)
@@ -114,10 +116,14 @@ class Recorder:
                 for wire, (_, stream) in routes.items():
                     wire.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                     self.streams.append(stream)
+                delay = self.handshake_delay
                 while not self.ending.is_set():
                     for wire in select.select(list(routes), [], [], 0.1)[0]:
                         if not (part := wire.recv(65536)):
                             return
+                        if delay and wire is near and routes[far][1]:
+                            self.ending.wait(delay)
+                            delay = 0
                         routes[wire][1].extend(part)
                         routes[wire][0].sendall(part)
         except OSError:

@@ -18,7 +18,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration founder_probe_timeout = 2s;
 constexpr Duration founder_poll_interval = 300ms;
 constexpr Duration joiner_poll_interval = 1s;
 /// A majority waits this long for the other founders, one of which may hold the cluster's data.
@@ -168,8 +167,9 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_founding() {
   std::vector<Seed> addresses = co_await prober_.resolve_seeds();
   add_founder_addresses(addresses, config);
   for (const Seed& caller : callers_) add_address(addresses, caller);
+  const Instant deadline = loop_.clock().now() + probe_timeout_;
   const std::vector<PeerReport> reports =
-      co_await prober_.probe(std::move(addresses), describe(), founder_probe_timeout);
+      co_await prober_.probe(std::move(addresses), describe(), probe_timeout_);
   if (const auto bans = prober_.take_bans(); !bans.empty()) co_return bans.front().error;
   FoundingStep step = next_founding_step(config, describe(), record_, reports);
   if (step.cluster_seen)
@@ -179,6 +179,9 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_founding() {
 
   switch (step.action) {
     case FoundingStep::Action::wait:
+      // Each probe has a connection of its own, so a slow peer would time out in every round.
+      if (loop_.clock().now() >= deadline)
+        probe_timeout_ = std::min(2 * probe_timeout_, stranger_time_max);
       log_waiting(step.reason);
       break;
     case FoundingStep::Action::stop:

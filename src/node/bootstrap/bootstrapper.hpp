@@ -7,6 +7,7 @@
 #include "node/bootstrap/founding_voter.hpp"
 #include "node/storage.hpp"
 
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -58,6 +59,7 @@ class Bootstrapper final : private PeerHandler {
   std::unique_ptr<Timer> timer_;
   std::vector<Seed> callers_;  // peers that probed this node and may not be configured here
   std::optional<Instant> quorum_since_;
+  Duration probe_timeout_ = std::chrono::seconds(2);  // grows while founders respond too late
   Boot boot_ = 0;
   std::string logged_reason_;
   Instant logged_at_{};

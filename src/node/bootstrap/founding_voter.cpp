@@ -3,15 +3,9 @@
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace ouro::node {
-namespace {
-
-constexpr Duration vote_timeout = std::chrono::seconds(5);
-
-}  // namespace
 
 Result<Vote> FoundingVoter::vote(const BallotRequest& request) {
   FoundingRecord next = parts_.record;
@@ -30,7 +24,7 @@ Task<std::vector<FoundingVoter::Grant>> FoundingVoter::request_votes(std::vector
     request.acceptor = peer.peer.registration.instance;
     queries.push_back({peer.place, encode_ballot(request)});
   }
-  const auto responses = co_await parts_.prober.send(std::move(queries), vote_timeout);
+  const auto responses = co_await parts_.prober.send(std::move(queries), stranger_time_max);
   std::vector<Grant> grants;
   for (std::size_t i = 0; i < peers.size(); ++i) {
     const std::optional<Message>& response = responses[i];

@@ -11,15 +11,11 @@ namespace {
 
 constexpr Duration barrier_poll = std::chrono::milliseconds(5);
 
-bool is_of_kind(const Message& message, ShardMessage kind) {
-  return message.kind == static_cast<std::uint16_t>(kind);
-}
-
 }  // namespace
 
 bool ShardEndpoint::try_start(NodeId from, Message& request, Instant /*deadline*/,
                               Respond& respond) {
-  if (!is_of_kind(request, ShardMessage::packets)) return false;
+  if (!has_kind(request, ShardMessage::packets)) return false;
   respond(take_packets(from, request));
   return true;
 }
@@ -30,35 +26,35 @@ Message ShardEndpoint::take_packets(NodeId from, const Message& request) {
 }
 
 Task<Message> ShardEndpoint::answer(NodeId from, Message request, Instant deadline) {
-  if (is_of_kind(request, ShardMessage::packets)) co_return take_packets(from, request);
+  if (has_kind(request, ShardMessage::packets)) co_return take_packets(from, request);
   const ShardReply reply = co_await handle(from, std::move(request), deadline);
   co_return to_message(reply);
 }
 
 Task<ShardReply> ShardEndpoint::handle(NodeId from, Message request, Instant deadline) {
-  if (is_of_kind(request, ShardMessage::call)) {
+  if (has_kind(request, ShardMessage::call)) {
     if (auto call = read_call(request)) co_return co_await serve(std::move(*call), deadline);
-  } else if (is_of_kind(request, ShardMessage::chunk)) {
+  } else if (has_kind(request, ShardMessage::chunk)) {
     if (auto chunk = read_chunk(request)) {
       Host& host = host_of(chunk->id);
       auto receiving = on_executor(host.loop().executor(), host.receive(from, std::move(*chunk)));
       co_return co_await std::move(receiving);
     }
-  } else if (is_of_kind(request, ShardMessage::entries)) {
+  } else if (has_kind(request, ShardMessage::entries)) {
     if (auto entries = read_missed_entries(from, parts_.self, request)) {
       Host& host = host_of(entries->id);
       auto receiving = on_executor(host.loop().executor(), host.receive(std::move(*entries)));
       co_return co_await std::move(receiving);
     }
-  } else if (is_of_kind(request, ShardMessage::row)) {
+  } else if (has_kind(request, ShardMessage::row)) {
     if (auto row = read_row_request(request)) {
       Host& host = host_of(row->id);
       auto reading = on_executor(host.loop().executor(), host.read_row(std::move(*row)));
       co_return co_await std::move(reading);
     }
-  } else if (is_of_kind(request, ShardMessage::survey)) {
+  } else if (has_kind(request, ShardMessage::survey)) {
     if (const auto bucket = read_survey_request(request)) co_return co_await survey(*bucket);
-  } else if (is_of_kind(request, ShardMessage::barrier)) {
+  } else if (has_kind(request, ShardMessage::barrier)) {
     if (const auto barrier = read_barrier(request))
       co_return co_await pass_barrier(*barrier, deadline);
   }

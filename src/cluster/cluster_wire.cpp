@@ -44,6 +44,34 @@ Result<T> decode_answer(MessageKind kind, const Message& message) {
   return error;
 }
 
+template <MessageKind kind, class T>
+Message write_described(const T& value) {
+  return make_message(kind, encode_fields(value));
+}
+
+template <MessageKind kind, class T>
+Message write_or_refuse(const Result<T>& response) {
+  return response ? write_described<kind>(*response) : refused_message();
+}
+
+template <MessageKind kind, class T>
+Result<T> read_described(const Message& message) {
+  T value{};
+  if (!has_kind(message, kind) || !decode_fields(message.meta, value)) return damaged();
+  return value;
+}
+
+template <MessageKind kind, class T>
+constexpr MessageCodec<T, T> request_codec() {
+  return {kind, &write_described<kind, T>, &read_described<kind, T>};
+}
+
+/// For a response that has no room for an error.
+template <MessageKind kind, class T>
+constexpr MessageCodec<Result<T>, T> response_codec() {
+  return {kind, &write_or_refuse<kind, T>, &read_described<kind, T>};
+}
+
 }  // namespace
 
 void fields(auto& io, Applied& v) {
@@ -70,6 +98,21 @@ void fields(auto& io, TakeoverRequest& v) {
 void fields(auto& io, ProcessName& v) {
   io(format_byte(wire_format), fixed_width(v.node), fixed_width(v.run));
 }
+void fields(auto& /*io*/, WhoRequest& /*v*/) {}
+void fields(auto& io, ReachRequest& v) { io(format_byte(wire_format), fixed_width(v.epoch)); }
+void fields(auto& io, ReachedEpoch& v) { io(format_byte(wire_format), fixed_width(v.epoch)); }
+
+const Rpc<SurveyRequest, LogEnd> SurveyRequest::rpc{
+    request_codec<MessageKind::survey_log, SurveyRequest>(),
+    response_codec<MessageKind::log_end, LogEnd>()};
+const Rpc<TakeoverRequest, Applied> TakeoverRequest::rpc{
+    request_codec<MessageKind::take_over, TakeoverRequest>(),
+    {MessageKind::outcome, encode_outcome, decode_outcome}};
+const Rpc<WhoRequest, ProcessName> WhoRequest::rpc{request_codec<MessageKind::who, WhoRequest>(),
+                                                   response_codec<MessageKind::me, ProcessName>()};
+const Rpc<ReachRequest, ReachedEpoch> ReachRequest::rpc{
+    request_codec<MessageKind::reach, ReachRequest>(),
+    response_codec<MessageKind::reached, ReachedEpoch>()};
 
 Message encode_request(MessageKind kind, const Command& command) {
   return make_message(kind, encode_command(command));
@@ -104,52 +147,6 @@ std::optional<Register> asker_of(const Message& roster_request) {
   const Result<Command> command = decode_command(roster_request.meta);
   if (!command || !std::holds_alternative<Register>(command->body)) return std::nullopt;
   return std::get<Register>(command->body);
-}
-
-Message encode_who() { return make_message(MessageKind::who, {}); }
-
-Message encode_log_end(const LogEnd& end) {
-  return make_message(MessageKind::log_end, encode_fields(end));
-}
-
-Result<LogEnd> decode_log_end(const Message& message) {
-  LogEnd end;
-  if (!has_kind(message, MessageKind::log_end) || !decode_fields(message.meta, end))
-    return damaged();
-  return end;
-}
-
-Message encode_survey(const SurveyRequest& request) {
-  return make_message(MessageKind::survey_log, encode_fields(request));
-}
-
-Result<SurveyRequest> decode_survey(const Message& message) {
-  SurveyRequest request;
-  if (!has_kind(message, MessageKind::survey_log) || !decode_fields(message.meta, request))
-    return damaged();
-  return request;
-}
-
-Message encode_takeover(const TakeoverRequest& request) {
-  return make_message(MessageKind::take_over, encode_fields(request));
-}
-
-Result<TakeoverRequest> decode_takeover(const Message& message) {
-  TakeoverRequest request;
-  if (!has_kind(message, MessageKind::take_over) || !decode_fields(message.meta, request))
-    return damaged();
-  return request;
-}
-
-Message encode_me(const ProcessName& process) {
-  return make_message(MessageKind::me, encode_fields(process));
-}
-
-Result<ProcessName> decode_me(const Message& message) {
-  ProcessName process;
-  if (!has_kind(message, MessageKind::me) || !decode_fields(message.meta, process))
-    return damaged();
-  return process;
 }
 
 Message encode_epoch(MessageKind kind, Epoch epoch) {

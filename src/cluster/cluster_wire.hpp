@@ -4,6 +4,7 @@
 #pragma once
 
 #include "cluster/apply/apply.hpp"
+#include "cluster/rpc.hpp"
 #include "cluster/state/commands.hpp"
 #include "runtime/message.hpp"
 #include "runtime/message_kinds.hpp"
@@ -44,25 +45,33 @@ struct LogEnd {
   auto operator<=>(const LogEnd&) const = default;
 };
 
-Message encode_log_end(const LogEnd& end);
-Result<LogEnd> decode_log_end(const Message& message);
-
 struct SurveyRequest {
+  static const Rpc<SurveyRequest, LogEnd> rpc;
   /// If there are any, a member without a leader follows only these from now on; see
   /// ReplicatedMetadata::follow_only(). Needs feature level 5.
   std::vector<NodeId> survivors{};
 };
 
-Message encode_survey(const SurveyRequest& request);
-Result<SurveyRequest> decode_survey(const Message& message);
-
 struct TakeoverRequest {
+  static const Rpc<TakeoverRequest, Applied> rpc;
   LogEnd surveyed;
   std::vector<NodeId> lost;  ///< Ascending. Needs feature level 5 unless it is empty.
 };
 
-Message encode_takeover(const TakeoverRequest& request);
-Result<TakeoverRequest> decode_takeover(const Message& message);
+/// Asks which process listens at an address.
+struct WhoRequest {
+  static const Rpc<WhoRequest, ProcessName> rpc;
+};
+
+struct ReachedEpoch {
+  Epoch epoch = 0;
+};
+
+/// Waits until the node has applied `epoch`, at most until the deadline.
+struct ReachRequest {
+  static const Rpc<ReachRequest, ReachedEpoch> rpc;
+  Epoch epoch = 0;
+};
 
 Message encode_request(MessageKind kind, const Command& command);
 Message encode_outcome(const Result<Applied>& outcome);
@@ -72,15 +81,12 @@ Message refused_message();
 Message encode_roster_request(const std::optional<Register>& asker = {});
 /// Nothing of a stranger.
 std::optional<Register> asker_of(const Message& roster_request);
-Message encode_who();
-Message encode_me(const ProcessName& name);
 Message encode_epoch(MessageKind kind, Epoch epoch);
 
 /// Errors: corruption, unsupported; of answers also the error that the other node answered.
 Result<Command> decode_request(const Message& message);
 Result<Applied> decode_outcome(const Message& message);
 Result<Welcome> decode_welcome(const Message& message);
-Result<ProcessName> decode_me(const Message& message);
 Result<Epoch> decode_epoch(MessageKind kind, const Message& message);
 
 }  // namespace ouro::cluster

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/published.hpp"
+#include "cluster/call.hpp"
 #include "cluster/planning/voters.hpp"
 #include "cluster/state/command_codec.hpp"
 #include "cluster/state/state_codec.hpp"
@@ -232,10 +233,9 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     if (!runs) {
       const Instant end = parts.loop.clock().now() +
                           (has_regions(*current) ? asking_time_with_regions : asking_time);
-      const auto reply =
-          co_await parts.loop.peers().introduce(known->host, known->peer_port, encode_who(), end);
-      if (!reply) co_return Status();
-      const Result<ProcessName> found = decode_me(*reply);
+      auto asking =
+          parts.loop.peers().introduce(known->host, known->peer_port, encode(WhoRequest()), end);
+      const Result<ProcessName> found = co_await response_to<WhoRequest>(std::move(asking));
       runs = found && *found == before;
     }
     if (runs)
@@ -346,10 +346,10 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
   }
 
   Task<Message> answer_reach(Message request, Instant deadline) {
-    const Result<Epoch> epoch = decode_epoch(MessageKind::reach, request);
-    if (!epoch) co_return refused_message();
-    co_await reach(*epoch, deadline);
-    co_return encode_epoch(MessageKind::reached, current != nullptr ? current->epoch : 0);
+    const Result<ReachRequest> wanted = decode<ReachRequest>(request);
+    if (!wanted) co_return refused_message();
+    co_await reach(wanted->epoch, deadline);
+    co_return encode_reply<ReachRequest>(ReachedEpoch{current != nullptr ? current->epoch : 0});
   }
 
   Message answer_fetch(NodeId from, const Message& request) const {
@@ -494,7 +494,8 @@ Task<Message> ReplicatedMetadata::answer(NodeId from, Message request, Instant d
     co_return co_await impl_->answer_propose(std::move(request), deadline);
   if (kind == MessageKind::relay && !stranger)
     co_return co_await impl_->answer_relay(std::move(request), deadline);
-  if (kind == MessageKind::who) co_return encode_me({impl_->parts.self, impl_->parts.run});
+  if (kind == MessageKind::who)
+    co_return encode_reply<WhoRequest>(ProcessName{impl_->parts.self, impl_->parts.run});
   if (kind == MessageKind::roster && impl_->current != nullptr) {
     Welcome roster = impl_->welcome_for(NodeId{});
     roster.node = impl_->parts.self;
@@ -507,15 +508,13 @@ Task<Message> ReplicatedMetadata::answer(NodeId from, Message request, Instant d
 }
 
 Task<Result<Epoch>> ReplicatedMetadata::ask_applied(NodeId node, Epoch epoch, Instant deadline) {
-  Message request = encode_epoch(MessageKind::reach, epoch);
-  const auto reply = co_await impl_->parts.loop.peers().call(node, PeerLane::control,
-                                                             std::move(request), deadline);
-  if (!reply) co_return reply.error();
-  const Result<Epoch> applied = decode_epoch(MessageKind::reached, *reply);
+  const ReachRequest request{epoch};
+  const Result<ReachedEpoch> applied =
+      co_await call(impl_->parts.loop.peers(), node, PeerLane::control, request, deadline);
   if (!applied) co_return applied.error();
-  if (*applied < epoch)
+  if (applied->epoch < epoch)
     co_return Error{ErrorCode::timeout, "the node is lagging behind the metadata log"};
-  co_return *applied;
+  co_return applied->epoch;
 }
 
 Task<void> ReplicatedMetadata::announce(Epoch epoch, Instant deadline) {
@@ -529,8 +528,7 @@ Task<void> ReplicatedMetadata::announce(Epoch epoch, Instant deadline) {
   std::size_t pending = 0;
   for (const auto& [id, other] : known->members) {
     if (id == impl_->parts.self || other.lost || !loop.peers().reachable(id)) continue;
-    loop.peers().send(id, PeerLane::control, encode_epoch(MessageKind::reach, epoch), deadline,
-                      on_reply);
+    loop.peers().send(id, PeerLane::control, encode(ReachRequest{epoch}), deadline, on_reply);
     ++pending;
   }
   for (; pending > 0; --pending) {

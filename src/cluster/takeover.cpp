@@ -1,6 +1,7 @@
 #include "cluster/takeover.hpp"
 
 #include "base/feature.hpp"
+#include "cluster/call.hpp"
 #include "cluster/state/command_codec.hpp"
 #include "cluster/state/counter_slots.hpp"
 #include "raft/quorum.hpp"
@@ -109,30 +110,27 @@ Task<Status> Takeover::confirm_loss(std::vector<NodeId> lost, Instant deadline) 
 Task<Result<Applied>> Takeover::appoint(NodeId node, TakeoverRequest request, Instant deadline) {
   if (node == self_) co_return co_await lead(std::move(request), deadline);
   if (!supports(metadata_.state()->feature_level, Feature::atomic_takeover)) request.lost.clear();
-  Message message = encode_takeover(request);
+  Message message = encode(request);
   const auto reply =
       co_await loop_.peers().call(node, PeerLane::control, std::move(message), deadline);
   if (!reply) co_return Error{ErrorCode::connection_lost, reply.error().message};
-  const Result<Applied> applied = decode_outcome(*reply);
+  const Result<Applied> applied = decode_reply<TakeoverRequest>(*reply);
   if (applied) static_cast<void>(co_await metadata_.catch_up(deadline));
   co_return applied;
 }
 
 bool Takeover::takes(const Message& request) {
-  return has_kind(request, MessageKind::survey_log) || has_kind(request, MessageKind::take_over);
+  return is_kind_of<SurveyRequest, TakeoverRequest>(request.kind);
 }
 
 Task<Message> Takeover::answer(Message request, Instant deadline) {
   if (!metadata_.state()) co_return refused_message();
-  if (has_kind(request, MessageKind::survey_log)) {
-    const Result<SurveyRequest> asked = decode_survey(request);
-    if (!asked) co_return refused_message();
-    co_return encode_log_end(answer_survey(*asked));
-  }
-  const Result<TakeoverRequest> takeover = decode_takeover(request);
+  if (const Result<SurveyRequest> asked = decode<SurveyRequest>(request))
+    co_return encode_reply<SurveyRequest>(answer_survey(*asked));
+  const Result<TakeoverRequest> takeover = decode<TakeoverRequest>(request);
   if (!takeover) co_return refused_message();
   const Result<Applied> applied = co_await lead(*takeover, deadline);
-  co_return encode_outcome(applied);
+  co_return encode_reply<TakeoverRequest>(applied);
 }
 
 LogEnd Takeover::log_end() const {
@@ -150,11 +148,8 @@ LogEnd Takeover::answer_survey(const SurveyRequest& request) {
 
 Task<Result<LogEnd>> Takeover::survey(NodeId node, SurveyRequest request, Instant deadline) {
   if (node == self_) co_return answer_survey(request);
-  Message message = encode_survey(request);
   const Instant soon = std::min(deadline, loop_.clock().now() + survey_timeout);
-  const auto reply = co_await loop_.peers().call(node, PeerLane::control, std::move(message), soon);
-  if (!reply) co_return reply.error();
-  co_return decode_log_end(*reply);
+  co_return co_await call(loop_.peers(), node, PeerLane::control, request, soon);
 }
 
 // Two takeovers at once choose the same node, whose log the first one changes.

@@ -71,18 +71,19 @@ TEST_CASE("an answer of another kind is not taken for the right one") {
 }
 
 TEST_CASE("a process says who it is") {
-  const Result<ProcessName> read = decode_me(encode_me({NodeId(3), 77}));
+  const Result<ProcessName> read =
+      decode_reply<WhoRequest>(encode_reply<WhoRequest>(ProcessName{NodeId(3), 77}));
   REQUIRE(read.has_value());
   CHECK(*read == ProcessName{NodeId(3), 77});
-  CHECK(decode_me(encode_who()).has_error());
+  CHECK(decode_reply<WhoRequest>(encode(WhoRequest())).has_error());
 }
 
 TEST_CASE("a takeover request ends with the lost nodes, if it names any") {
   TakeoverRequest request{{3, 4, 5, true}, {}};
-  CHECK(encode_takeover(request).meta == "\3\4\5\1");
+  CHECK(encode(request).meta == "\3\4\5\1");
   request.lost = {NodeId(6), NodeId(7)};
-  CHECK(encode_takeover(request).meta == "\3\4\5\1\2\6\7");
-  CHECK(decode_takeover(encode_takeover(request))->lost == request.lost);
+  CHECK(encode(request).meta == "\3\4\5\1\2\6\7");
+  CHECK(decode<TakeoverRequest>(encode(request))->lost == request.lost);
 }
 
 }  // namespace

@@ -154,12 +154,16 @@ TEST_CASE("cluster messages keep their bytes") {
                 "141 "
                 "0100010000000000000002000000000000000300000001040000000168050006000000010700000008"
                 "00000000000000/ 1 1");
-  check_message(ProcessName{NodeId(1), 2}, encode_me, decode_me,
+  check_message(ProcessName{NodeId(1), 2}, &encode_reply<WhoRequest>, &decode_reply<WhoRequest>,
                 "150 01010000000200000000000000/ 0 1");
   check_message(
       Epoch{300}, [](Epoch epoch) { return encode_epoch(MessageKind::reach, epoch); },
       [](const Message& message) { return decode_epoch(MessageKind::reach, message); },
       "145 012c01000000000000/ 0 1");
+  CHECK(encode(WhoRequest()).meta.empty());
+  check_message(ReachRequest{300}, &encode<ReachRequest>, &decode<ReachRequest>,
+                "145 012c01000000000000/ 0 1");
+  CHECK(*decode_epoch(MessageKind::reached, encode_reply<ReachRequest>(ReachedEpoch{300})) == 300);
   swim::Record record{
       NodeId(3), swim::State::suspect, swim::first_incarnation(4) + 5, {6, 2, 300, 8}, {}};
   record.accusers.add(NodeId(9));

@@ -1,6 +1,7 @@
 #include "cli/interchange/batch_operation.hpp"
 #include "cli/interchange/export_line.hpp"
 #include "cli/interchange/record_input.hpp"
+#include "cli/interchange/spool.hpp"
 #include "cli/terminal_text.hpp"
 #include "tests/support/catch.hpp"
 
@@ -295,6 +296,36 @@ TEST_CASE("an ambiguous number needs a decimal separator") {
   options.decimal_separator = ',';
   CHECK(parse(table, options).pairs == R"(a={"id":"a","n":1.260};b={"id":"b","n":1260};)");
   check_contains(parse("id;n\na;1.5\n", options).error, "such as -1234,5");
+}
+
+TEST_CASE("no fraction is stored that a later row puts in doubt") {
+  ImportOptions options = into("b");
+  options.key_field = "id";
+  options.column_types = {{"n", ColumnType::number}};
+  const std::string table = "id;n\na;1\nb;1.260\nc;2\n";
+  for (const char* const rows : {"d;2,5", "d;2,500", "d;1.000.000", "d;x\n\"e\"e\nf;2,5"}) {
+    const Parsed parsed = parse(table + rows, options);
+    CHECK(parsed.records.size() == 1);
+    check_contains(parsed.error, "line 3: a dot may separate thousands");
+  }
+  const Parsed fractions = parse(table + "d;2.5\ne;x\n", options);
+  CHECK(fractions.records.size() == 4);
+  check_contains(fractions.error, "line 6: column");
+}
+
+TEST_CASE("a spool repeats an input that exceeds its memory") {
+  TextInput input(source_of("0123456789", 3));
+  const Result<ByteSource> spooled = spool_input(input, 4);
+  REQUIRE(spooled.has_value());
+  for (int pass = 0; pass < 2; ++pass)
+    CHECK(std::string(TextInput(*spooled).ahead(99)) == "0123456789");
+}
+
+TEST_CASE("a totals row causes a warning with generated keys too") {
+  ImportOptions options = into("b");
+  options.generate_keys = true;
+  check_contains(parse("id,item,n\n1,tea,2\n2,rice,3\n,Total:,5\n", options).warnings,
+                 "line 4: the row looks like a totals row");
 }
 
 TEST_CASE("an export of DynamoDB tables is recognized by its keys") {

@@ -4,6 +4,7 @@
 #include "api/http/text.hpp"
 #include "cli/interchange/csv_header.hpp"
 #include "cli/interchange/record_builder.hpp"
+#include "cli/interchange/spool.hpp"
 
 #include <fmt/format.h>
 
@@ -13,6 +14,13 @@
 
 namespace ouro::cli {
 namespace {
+
+bool is_totals_label(std::string_view text) {
+  std::string name = column_name(text);
+  if (name.ends_with(':')) name.pop_back();
+  return name == "total" || name == "totals" || name == "grand_total" || name == "subtotal" ||
+         name == "sum";
+}
 
 class CsvRecordReader final : public RecordReader {
  public:
@@ -60,6 +68,9 @@ class CsvRecordReader final : public RecordReader {
       if (const Status valid = check_row(*row); !valid) return valid.error();
       Result<std::string> json = options_.stores_whole_records() ? json_of(*row) : std::string();
       if (!json) return json.error();
+      if (numbers_.has_assumed_point() && !std::exchange(looked_ahead_, true))
+        if (const Status sure = confirm_decimal_point(row->line); !sure) return sure.error();
+      if (options_.generate_keys) warn_about_totals(*row);
       InputObject object = object_of(*std::move(row));
       object.text = *std::move(json);
       Result<ImportRecord> record = builder_.build(std::move(object));
@@ -85,6 +96,44 @@ class CsvRecordReader final : public RecordReader {
       columns_[static_cast<std::size_t>(title - titles_.begin())].type = typed.type;
     }
     return {};
+  }
+
+  /// Reads the numbers of all later rows, before the fraction assumed on `line` is stored.
+  Status confirm_decimal_point(std::uint64_t line) {
+    const std::uint64_t next_line = input_.line();
+    const Result<ByteSource> rest = spool_input(input_);
+    if (!rest)
+      return line_error(line, "to look ahead for decimal commas, the import " +
+                                  rest.error().message +
+                                  "; set TMPDIR, or pass --decimal-separator");
+    input_ = TextInput(*rest, next_line);
+    NumberReader numbers = numbers_;
+    for (TextInput below(*rest, next_line); below.peek();) {
+      // Other errors are reported when the import reaches them.
+      const Result<CsvRow> row = read_csv_row(below, dialect_);
+      for (std::size_t i = 0; row && i < std::min(row->cells.size(), columns_.size()); ++i) {
+        if (columns_[i].type != ColumnType::number) continue;
+        const Result<std::string> number = cell_as_json(row->cells[i], ColumnType::number, numbers);
+        if (!number && numbers.needs_separator())
+          return line_error(line, "a dot may separate thousands, given " +
+                                      unfit_cell(*row, i, number.error()).message);
+      }
+    }
+    return {};
+  }
+
+  Error unfit_cell(const CsvRow& row, std::size_t index, const Error& expected) const {
+    return line_error(row.line,
+                      fmt::format("column {} is {}; expected {}", quoted_excerpt(titles_[index]),
+                                  quoted_excerpt(row.cells[index]), expected.message));
+  }
+
+  void warn_about_totals(const CsvRow& row) {
+    const auto label = std::ranges::find_if(row.cells, [](const std::string& cell) {
+      return !is_blank_cell(cell) && !looks_numeric(cell);
+    });
+    if (label != row.cells.end() && is_totals_label(*label))
+      builder_.warn_once(row.line, "the row looks like a totals row, but is stored as a record");
   }
 
   void observe(const CsvRow& row, std::size_t index) {
@@ -183,10 +232,7 @@ class CsvRecordReader final : public RecordReader {
       text += ':';
       const Result<std::string> value =
           cell_as_json(row.cells[i], columns_[i].type.value_or(ColumnType::string), numbers_);
-      if (!value)
-        return line_error(row.line,
-                          fmt::format("column {} is {}; expected {}", quoted_excerpt(titles_[i]),
-                                      quoted_excerpt(row.cells[i]), value.error().message));
+      if (!value) return unfit_cell(row, i, value.error());
       text += *value;
       observe(row, i);
     }
@@ -197,8 +243,7 @@ class CsvRecordReader final : public RecordReader {
     const std::string& value = record.values.front().bytes;
     if (api::trimmed(record.key) != record.key)
       builder_.warn_once(record.line, "a key starts or ends with a space, which is kept");
-    const std::string name = column_name(record.key);
-    if (name == "total" || name == "totals" || name == "grand_total" || name == "sum")
+    if (is_totals_label(record.key))
       builder_.warn_once(record.line, "the row looks like a totals row, but is stored as key " +
                                           quoted_excerpt(record.key));
     else if (value.empty())
@@ -212,6 +257,7 @@ class CsvRecordReader final : public RecordReader {
   RecordBuilder builder_;
   const CsvDialect dialect_;
   NumberReader numbers_;
+  bool looked_ahead_ = false;
   std::vector<std::string> titles_;  // as written
   std::vector<std::string> names_;   // as the builder knows them
   std::vector<Column> columns_;

@@ -86,7 +86,10 @@ Result<std::string> NumberReader::read(std::string_view text) {
     if (auto number = number_with_separator(ascii, separator_)) return *std::move(number);
     return expected(fmt::format("a number such as -1234{}5, without units", separator_));
   }
-  constexpr std::string_view remedy = "pass --decimal-separator point or --decimal-separator comma";
+  const auto ambiguous = [&](const std::string& what) {
+    needs_separator_ = true;
+    return expected(what + "; pass --decimal-separator point or --decimal-separator comma");
+  };
   const std::string point = number_with_separator(ascii, '.').value_or("");
   const std::string comma = number_with_separator(ascii, ',').value_or("");
   if (point.empty() && comma.empty()) return expected("a number such as -1234.5, without units");
@@ -94,13 +97,12 @@ Result<std::string> NumberReader::read(std::string_view text) {
     with_comma_ = quoted_excerpt(text);
   } else if (!comma.empty() && point != comma) {
     if (ascii.find(',') != ascii.npos)
-      return expected(
-          fmt::format("an unambiguous number, but this is {} or {}; {}", point, comma, remedy));
+      return ambiguous(fmt::format("an unambiguous number, but this is {} or {}", point, comma));
     assumed_point_ = quoted_excerpt(text);
   }
   if (!with_comma_.empty() && !assumed_point_.empty())
-    return expected(fmt::format("unambiguous numbers, but the file has both {} and {}; {}",
-                                assumed_point_, with_comma_, remedy));
+    return ambiguous(fmt::format("unambiguous numbers, but the file has both {} and {}",
+                                 assumed_point_, with_comma_));
   return point.empty() ? comma : point;
 }
 

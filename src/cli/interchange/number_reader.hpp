@@ -17,8 +17,14 @@ class NumberReader {
   /// The JSON text of the number. The error's message says what was expected.
   Result<std::string> read(std::string_view text);
 
+  /// Whether a number such as "1.260" was read as a fraction, which later ones can put in doubt.
+  bool has_assumed_point() const { return !assumed_point_.empty(); }
+  /// Whether a read has failed for lack of a decimal separator.
+  bool needs_separator() const { return needs_separator_; }
+
  private:
   char separator_;
+  bool needs_separator_ = false;
   std::string with_comma_;     // the latest number that needs a decimal comma
   std::string assumed_point_;  // the latest number whose dot could also separate thousands
 };

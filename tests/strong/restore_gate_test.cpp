@@ -22,6 +22,19 @@ TEST_CASE("a leader takes a client's write only without a lock, and a restore's 
   CHECK(state_of(bucket.start(0, restoring)) == "restoring");
 }
 
+TEST_CASE("a leader lets only a restore scan locked keys", "[restore_gate]") {
+  FakeBucket bucket(1);
+  bucket.around.restore_locks = {{1, "a/"}};
+  PageCall page{.items_max = 9, .bytes_max = 999};
+  CutCall cut{.shards = {0}};
+  CHECK(state_of(bucket.start(0, page)) == "restoring");
+  CHECK(state_of(bucket.start(0, cut)) == "restoring");
+  CHECK(state_of(bucket.start(0, PageCall{{"b", "c"}, 9, 999})) == "ok");
+  page.ignores_locks = cut.ignores_locks = true;
+  CHECK(state_of(bucket.start(0, page)) == "ok");
+  CHECK(state_of(bucket.start(0, cut)) == "ok");
+}
+
 TEST_CASE("a transaction that is not decided when its keys are locked has no effect",
           "[restore_gate]") {
   FakeBucket bucket(2);

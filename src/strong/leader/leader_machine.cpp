@@ -225,6 +225,8 @@ class LeaderMachine final : public ShardMachine {
   std::optional<Failure> check_restore(const ShardRequest& request) const {
     if (const auto* const txn = std::get_if<TxnCall>(&request))
       return term_.restore_gate().admit(*txn);
+    if (const auto* const cut = std::get_if<CutCall>(&request))
+      return term_.restore_gate().admit(*cut);
     if (!is_any_of<GrantCall, LeaseCall, AcquireCall, UnlockCall>(request)) return std::nullopt;
     return term_.restore_gate().admit(std::string_view());
   }

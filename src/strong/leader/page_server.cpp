@@ -116,6 +116,7 @@ void PageServer::scan_held(const SharedReading& reading, std::shared_ptr<const E
 // Since the call was admitted, the shard may have split or begun to delete a table.
 bool PageServer::take_snapshot(Reading& reading) {
   std::optional<Failure> failure = term_.ownership.check(reading.call);
+  if (!failure) failure = term_.restore_gate().admit(reading.request);
   if (!failure) failure = tables_.admit(PageCall{.tables = reading.request.tables});
   if (failure) {
     term_.calls.respond(reading.call, *failure);

@@ -178,14 +178,17 @@ void fields(auto& io, ReleaseCall& v) {
 void fields(auto& io, CutCall& v) {
   io(v.range, v.shards);
   io.added(v.watched);
-  if (io.trailing(v.logged)) io(v.logged);
+  if (io.trailing(v.logged || v.ignores_locks)) io(v.logged);
+  if (io.trailing(v.ignores_locks)) io(v.ignores_locks);
 }
 void fields(auto& io, PageCall& v) {
   io(v.range, v.items_max, v.bytes_max, v.values, v.pin);
-  const bool stepped = v.step != PageStep::whole || v.brief || !v.attributes.empty();
+  const bool stepped =
+      v.step != PageStep::whole || v.brief || !v.attributes.empty() || v.ignores_locks;
   if (io.trailing(v.reverse || v.index || stepped)) io(v.reverse);
   if (io.trailing(v.index || stepped)) io(v.index);
   if (io.trailing(stepped)) io(v.step, v.brief, at_most(v.keys, listing_items_max), v.attributes);
+  if (io.trailing(v.ignores_locks)) io(v.ignores_locks);
   io.require(v.pin || (!v.brief && v.step != PageStep::fetch));
 }
 void fields(auto& io, Reserve& v) {

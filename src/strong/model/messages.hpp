@@ -78,8 +78,9 @@ struct ReleaseCall {
 struct CutCall {
   KeyRange range{};
   std::vector<std::uint32_t> shards{};
-  bool watched = false;  ///< See HoldCall.
-  bool logged = false;   ///< The shards log their pins, if they can.
+  bool watched = false;        ///< See HoldCall.
+  bool logged = false;         ///< The shards log their pins, if they can.
+  bool ignores_locks = false;  ///< As in PageCall.
 };
 
 enum class PageStep : std::uint8_t {
@@ -103,6 +104,7 @@ struct PageCall {
   bool brief = false;  ///< `pin` is a PageOutline::snapshot, and not of a cut.
   std::vector<std::string> keys{};
   std::vector<std::string> attributes{};  ///< As in IndexScan.
+  bool ignores_locks = false;  ///< Target::restoring, from Feature::shard_restore_locks on.
 };
 
 /// Waits for events. Without `after`, it returns the current position. Response: Events.

@@ -40,4 +40,14 @@ std::optional<Failure> RestoreGate::admit(const TxnCall& call) const {
                  "the shard's leader knows no restore of these keys; nothing was done"};
 }
 
+std::optional<Failure> RestoreGate::admit(const CutCall& call) const {
+  if (call.ignores_locks) return std::nullopt;
+  return failure_of_lock(bucket, cluster::lock_in_range(locks, call.range.start, call.range.end));
+}
+
+std::optional<Failure> RestoreGate::admit(const PageCall& call) const {
+  if (call.ignores_locks) return std::nullopt;
+  return failure_of_lock(bucket, cluster::lock_in_range(locks, call.range.start, call.range.end));
+}
+
 }  // namespace ouro::strong

@@ -22,6 +22,9 @@ struct RestoreGate {
   /// A restore's own transaction fails unless its keys are locked, so that a delayed one cannot
   /// overwrite what clients have written since.
   [[nodiscard]] std::optional<Failure> admit(const TxnCall& call) const;
+  [[nodiscard]] std::optional<Failure> admit(const CutCall& call) const;
+  /// Only for a page that takes a new snapshot.
+  [[nodiscard]] std::optional<Failure> admit(const PageCall& call) const;
 };
 
 }  // namespace ouro::strong

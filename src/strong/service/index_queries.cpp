@@ -114,7 +114,8 @@ class QueryRun {
             .items_max = 2,
             .bytes_max = std::numeric_limits<std::uint32_t>::max(),
             .reverse = keys_.reverse,
-            .index = range_};
+            .index = range_,
+            .ignores_locks = route_.ignores_locks()};
   }
   PageRead page_read() const {
     PageOrder order{
@@ -203,17 +204,19 @@ class QueryRun {
 Task<Outcome<kv::QueryPage>> query_index(ShardClient& client, Target target, IndexQuery query) {
   Outcome<BucketRoute> route = client.route(target.bucket);
   if (!route) co_return route.error();
+  route->restoring = target.restoring;
   QueryRun page(client, *std::move(route), std::move(query), target.deadline);
   if (auto failure = page.open(target)) co_return *failure;
   co_return co_await page.run();
 }
 
 Task<Outcome<IndexListing>> scan_index_rows(ShardClient& client, Target target, IndexScan scan) {
-  const Outcome<BucketRoute> route = client.route(target.bucket);
+  Outcome<BucketRoute> route = client.route(target.bucket);
   if (!route) co_return route.error();
   const List keys{.prefix = std::move(scan.key_prefix), .limit = scan.limit};
   if (auto failure = check_index_read(*route, target, keys)) co_return *failure;
   const Cursor unpinned;
+  route->restoring = target.restoring;
   PageCall call{.range = range_of(keys),
                 .values = true,
                 .reverse = scan.reverse,

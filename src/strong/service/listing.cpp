@@ -76,9 +76,10 @@ Task<Outcome<void>> take_cut(ShardClient& client, BucketRoute route, const List&
   ShardResponse response;
   do {
     shards = route.layout.shards_of(list.prefix);
-    LeaderCall call{route.address(shards[0]),
-                    route.encode(CutCall{range_of(list), shards, watched, logged}),
-                    RetryState::Kind::read, deadline};
+    LeaderCall call{
+        route.address(shards[0]),
+        route.encode(CutCall{range_of(list), shards, watched, logged, route.ignores_locks()}),
+        RetryState::Kind::read, deadline};
     response = co_await client.call(std::move(call));
   } while (has_moved(response) && client.refresh(route));
   Outcome<Cut> cut = expect_response<Cut>(std::move(response));

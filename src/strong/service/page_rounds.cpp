@@ -42,6 +42,7 @@ Task<Outcome<MergedPage>> gather_page(ShardClient& client, BucketRoute route, Pa
   if (has_cut) route.layout.splits = read.cursor.splits;
   read.order.pins = read.cursor.pins;
   read.order.call.tables = route.listed_tables;
+  read.order.call.ignores_locks = route.ignores_locks();
   if (!supported) read.order.call.attributes.clear();
   for (unsigned lost = 0;;) {
     const bool may_outline = supported && !read.order.aggregates && lost < lost_snapshots_max;

@@ -168,6 +168,7 @@ class RoutingService final : public LoopService {
     if (auto failure = route->check_restore(TxnRange{list.prefix, list.start, list.end});
         failure && !target.restoring)
       return failed<Listing>(std::move(*failure));
+    route->restoring = target.restoring;
     route->listed_tables = std::move(target.tables);
     return list_keys(client_, std::move(*route), std::move(list), target.deadline);
   }

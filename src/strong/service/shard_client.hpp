@@ -32,11 +32,13 @@ struct BucketRoute {
   TxnLimits limits{};
   bool has_tables = false;
   TableIds listed_tables{};  ///< Target::tables of a list.
+  bool restoring = false;    ///< Target::restoring of a list or a query.
 
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
   /// For a request that is routed by `layout`.
   SharedBytes encode(const ShardRequest& request) const;
   bool supports(Feature feature) const { return ouro::supports(feature_level, feature); }
+  bool ignores_locks() const { return restoring && supports(Feature::shard_restore_locks); }
   /// Fails if `extension` is not empty and the cluster does not support `feature`.
   std::optional<Failure> check_level(std::string_view extension,
                                      Feature feature = Feature::strong_v2) const;

@@ -982,6 +982,7 @@ paths:
         Until the restore is deleted, other requests for these keys give 503 restoring. Adds to the locks that the restore has, and takes over
         those of other restores that cover no other keys. A bucket has at most 64 locks. Needs feature level 4.
         Returns 422 if the keys belong to a DynamoDB table that has deletion protection and is not locked already.
+        Returns a retryable 409 busy, with the keys locked, until the reachable holders of the buckets have confirmed the lock.
       requestBody:
         required: true
         content:

@@ -32,6 +32,7 @@ constexpr Duration backup_request_time = std::chrono::seconds(30);
 constexpr Duration backup_record_time = std::chrono::seconds(8);
 /// How long a change of restore locks waits for the other reachable nodes to learn of it.
 constexpr Duration lock_announcement_time = std::chrono::seconds(2);
+constexpr Duration lock_drain_time = std::chrono::seconds(4);
 
 struct BackupQuery {
   kv::RangeRead range{};
@@ -440,17 +441,23 @@ Task<HttpResponse> put_restore(Call call) {
   const Checked<std::uint64_t> id = read_restore_id(call.name.key);
   if (!id) co_return problem_response(id.error(), call.asked);
   restore->restore = *id;
-  cluster::CommandBody command = *std::move(restore);
+  cluster::CommandBody command = *restore;
   HttpResponse response =
       co_await commit_backup_command(call, std::move(command), backup_request_time, true);
-  // The restore then finds the writes that were in flight. It does not wait for nodes that are
-  // down.
   const Services& with = call.services;
-  const Epoch epoch = with.metadata.view()->epoch();
-  if (response.status == 204 && with.strong_admin != nullptr &&
-      with.metadata.view()->supports(Feature::shard_restore_locks))
-    static_cast<void>(
-        co_await with.strong_admin->drain(epoch, with.clock.now() + lock_announcement_time));
+  const auto state = with.administration.state();
+  if (response.status != 204 || with.strong_admin == nullptr ||
+      !with.metadata.view()->supports(Feature::shard_restore_locks))
+    co_return response;
+  // The restore then finds the writes that were in flight. It must work while nodes are down.
+  const std::set<NodeId> drained = co_await with.strong_admin->drain(
+      with.metadata.view()->epoch(), with.clock.now() + lock_drain_time);
+  const auto settled = [&](NodeId node) {
+    return drained.contains(node) || !with.reachable(node) || state->members.at(node).lost;
+  };
+  for (const std::string& bucket : restore->buckets)
+    if (const auto problem = problem_with_drain(*state, bucket, settled))
+      co_return problem_response(*problem, call.asked);
   co_return response;
 }
 

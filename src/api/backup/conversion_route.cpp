@@ -3,12 +3,12 @@
 #include "api/admin/metadata_change.hpp"
 #include "api/backup/conversion_json.hpp"
 #include "api/backup/fenced_requests.hpp"
+#include "api/backup/restore_conflicts.hpp"
 #include "api/http/restore_id.hpp"
 #include "api/http/routes.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
 #include "api/strong/failure_problem.hpp"
 #include "base/base64.hpp"
-#include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/edit_basis.hpp"
 #include "kv/model/sessions.hpp"
 #include "kv/model/write_guard.hpp"
@@ -18,7 +18,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <functional>
 #include <set>
 #include <utility>
 
@@ -36,19 +35,6 @@ Problem conversion_problem(const Error& error) {
   Problem problem = problem_of(error, true);
   problem.retryable = problem.retryable || error.code == ErrorCode::busy;
   return problem;
-}
-
-/// The names of the nodes that may hold or accept writes of the bucket, and are not `present`.
-std::vector<std::string> absent_holders(const cluster::State& state, const std::string& bucket,
-                                        const std::function<bool(NodeId)>& present) {
-  if (!state.strong.contains(bucket)) return cluster::unreachable_holders(state, bucket, present);
-  std::set<NodeId> replicas;
-  for (const cluster::ShardPlacement& shard : state.strong.at(bucket).shards)
-    replicas.insert(shard.replicas.begin(), shard.replicas.end());
-  std::vector<std::string> names;
-  for (const auto& [id, member] : state.members)
-    if (replicas.contains(id) && !member.lost && !present(id)) names.push_back(member.name);
-  return names;
 }
 
 /// Takes the steps up to the replacement on a copy of the metadata.
@@ -145,12 +131,8 @@ class ConversionCall {
     const auto state = with_.administration.state();
     const std::set<NodeId> drained =
         co_await with_.strong_admin->drain(state->epoch, with_.clock.now() + conversion_wait);
-    const std::vector<std::string> absent =
-        absent_holders(*state, bucket_, [&drained](NodeId node) { return drained.contains(node); });
-    if (!absent.empty())
-      co_return conversion_problem({ErrorCode::busy, "node " + absent.front() +
-                                                         " may hold writes of bucket " + bucket_ +
-                                                         ", and has not confirmed the lock"});
+    const auto has_drained = [&drained](NodeId node) { return drained.contains(node); };
+    if (auto waiting = problem_with_drain(*state, bucket_, has_drained)) co_return waiting;
     found_.parts = request_parts(*state, bucket_);
     command_.fence.birth = with_.clock.wall() + kv::birth_lead_max;
     const std::optional<Problem> problem = co_await commit(ConversionStep::fence);

@@ -1,6 +1,10 @@
 #include "api/backup/restore_conflicts.hpp"
 
+#include "api/admin/cluster_problem.hpp"
+#include "cluster/planning/unseen_keys.hpp"
+
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace ouro::api {
@@ -8,8 +12,8 @@ namespace ouro::api {
 std::optional<Problem> problem_with_restore_since(const cluster::State& state, Epoch epoch) {
   if (state.restores.empty() || state.restores.back().epoch <= epoch) return std::nullopt;
   return Problem(409, "restore_conflict",
-                 "restore " + cluster::restore_name(state.restores.back().restore) +
-                     " began during the backup; repeat the backup when the restore has finished");
+                 "conversion or restore " + cluster::restore_name(state.restores.back().restore) +
+                     " began during the backup; repeat the backup when it has finished");
 }
 
 std::optional<Problem> problem_with_restore_lock(const cluster::State& state, std::uint64_t restore,
@@ -31,6 +35,30 @@ std::optional<Problem> problem_with_restore_lock(const cluster::State& state, st
                  "restore " + name + " does not hold the lock of these keys: " +
                      (holder == 0 ? "it was abandoned, or another restore took them over"
                                   : "restore " + cluster::restore_name(holder) + " holds it"));
+}
+
+std::vector<std::string> absent_holders(const cluster::State& state, const std::string& bucket,
+                                        const std::function<bool(NodeId)>& present) {
+  if (!state.strong.contains(bucket)) return cluster::unreachable_holders(state, bucket, present);
+  std::set<NodeId> replicas;
+  for (const cluster::ShardPlacement& shard : state.strong.at(bucket).shards)
+    replicas.insert(shard.replicas.begin(), shard.replicas.end());
+  std::vector<std::string> names;
+  for (const auto& [id, member] : state.members)
+    if (replicas.contains(id) && !member.lost && !present(id)) names.push_back(member.name);
+  return names;
+}
+
+std::optional<Problem> problem_with_drain(const cluster::State& state, const std::string& bucket,
+                                          const std::function<bool(NodeId)>& drained) {
+  const std::vector<std::string> absent = absent_holders(state, bucket, drained);
+  if (absent.empty()) return std::nullopt;
+  Problem problem =
+      problem_of(Error{ErrorCode::busy, "node " + absent.front() + " may hold writes of bucket " +
+                                            bucket + ", and has not confirmed the lock"},
+                 true);
+  problem.retryable = true;
+  return problem;
 }
 
 }  // namespace ouro::api

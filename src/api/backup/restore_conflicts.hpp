@@ -8,9 +8,11 @@
 #include "cluster/state/state.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ouro::api {
 
@@ -22,5 +24,13 @@ std::optional<Problem> problem_with_restore_since(const cluster::State& state, E
 std::optional<Problem> problem_with_restore_lock(const cluster::State& state, std::uint64_t restore,
                                                  const std::string& bucket,
                                                  std::optional<std::string_view> key);
+
+/// The names of the nodes that may hold or accept writes of the bucket, and are not `present`.
+std::vector<std::string> absent_holders(const cluster::State& state, const std::string& bucket,
+                                        const std::function<bool(NodeId)>& present);
+
+/// A retryable problem, unless every such node has `drained` its writes after a lock.
+std::optional<Problem> problem_with_drain(const cluster::State& state, const std::string& bucket,
+                                          const std::function<bool(NodeId)>& drained);
 
 }  // namespace ouro::api

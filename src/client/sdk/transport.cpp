@@ -318,10 +318,16 @@ Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t 
 }
 
 Result<client::Answer> Transport::try_node(const client::Endpoint& node, const Request& request) {
-  Result<net::HttpClientResponse> response =
-      attempt({node, timeout_with_grace(request), request.reconnect}, request).response;
+  Plan plan{node, timeout_with_grace(request), request.reconnect};
+  plan.looks_up_cluster = false;
+  if (nodes().size() > 1) plan.cluster = shared_->identity.current();
+  Result<net::HttpClientResponse> response = attempt(plan, request).response;
   if (!response) return response.error();
-  return client::read_answer(*std::move(response));
+  client::Answer answer = client::read_answer(*std::move(response));
+  if (answer.code == "wrong_cluster" && plan.cluster && !plan.cluster->id.empty())
+    return Error{ErrorCode::unreachable,
+                 node.url() + " is not in the cluster that responded first"};
+  return answer;
 }
 
 Transport::Liveness Transport::probe(const client::Endpoint& node, Milliseconds timeout,
@@ -361,7 +367,7 @@ Transport::Attempt Transport::attempt(const Plan& plan, const Request& request) 
 Transport::Attempt Transport::exchange_verified(NodePool::Connection& connection, const Plan& plan,
                                                 const Request& request) {
   const bool is_seed = shared_->pool.is_seed(plan.node);
-  if (!plan.cluster || request.target == topology_path ||
+  if (!plan.cluster || !plan.looks_up_cluster || request.target == topology_path ||
       !plan.cluster->needs_verification(is_seed))
     return exchange(connection, plan, request, true);
   bool blocked = false;
@@ -416,7 +422,7 @@ Transport::Attempt Transport::exchange(NodePool::Connection& connection, const P
   Result<net::HttpClientResponse> response = send_with_token(*connection.http, std::move(http));
   if (response && plan.cluster) {
     const auto& [id, generation] = *plan.cluster;
-    if (request.target == topology_path && response->status <= 300) {
+    if (plan.looks_up_cluster && request.target == topology_path && response->status <= 300) {
       const Outcome<Topology> topology = decode_topology(response->body);
       if (!topology)
         response = Error{ErrorCode::corruption, topology.error().message};

@@ -117,7 +117,8 @@ class Transport {
   Outcome<Response> send(Request request);
 
   /// One attempt. It lasts up to two seconds longer than the request's timeout, so that the node's
-  /// deadline passes first. The errors are those of net::HttpClient.
+  /// deadline passes first. The errors are those of net::HttpClient. Of several nodes, one that is
+  /// not in the cluster of the first response counts as unreachable.
   Result<client::Answer> try_node(const client::Endpoint& node, const Request& request);
   Milliseconds timeout_with_grace(const Request& request) const;
   /// Fails over without a pause: at most one such attempt on each of nodes(), beginning at index
@@ -180,6 +181,7 @@ class Transport {
     bool reconnect = false;
     bool rerouted = false;  ///< Without routing, it would have gone to another node.
     std::optional<ClusterIdentity::Snapshot> cluster{};  ///< Absent: any cluster will do.
+    bool looks_up_cluster = true;  ///< Otherwise only the header Ouro-Cluster checks it.
   };
 
   /// What the attempts of one send() have left behind.

@@ -2,7 +2,7 @@
 """Measures `ouro bucket convert` against its targets on three local nodes.
 
     OURO_BINARY=build/ouro bench/convert.py                    200,000 and 2,000,000 keys
-    OURO_BINARY=build/ouro bench/convert.py --keys 200000
+    OURO_BINARY=build/ouro bench/convert.py --keys 20000       a short run, in which fixed costs weigh more
 
 Targets: a conversion takes at most 2.5 times as long as a backup and a restore of the bucket, and the
 tool stays under 256 MiB. Exit code 1 if one is missed."""

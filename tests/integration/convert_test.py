@@ -80,6 +80,34 @@ class OneNode(ConversionTest):
         self.assertEqual((found.json(), found.headers["ouro-meta-by"]), (value, "bo"))
         self.assertNotIn("repr-digest", found.headers)
 
+    def test_a_digest_that_an_earlier_release_stored_with_a_document_is_dropped(self):
+        self.create("earlier", type="document")
+        meta = b"\x08:sha-256\x20" + b"x" * 32 + b"\x02by\x02bo"
+        record = b"\x01k\x01\x10application/json" + bytes([len(meta)]) + meta + b'\x00\x07{"a":1}'
+        self.assertEqual(self.node.ask("POST", "/v1/backup/records/earlier", record).status, 200)
+        self.convert("earlier", "conflict=strong")
+        found = self.ask("GET", "/v1/kv/earlier/k")
+        self.assertEqual((found.headers["ouro-meta-by"], found.headers.get("repr-digest")), ("bo", None))
+
+    def test_a_backup_during_a_conversion_names_the_way_to_abort_it(self):
+        fill(self.node, "paused", 3)
+        self.launch("paused", "hang", "POST /v1/backup/conversions/paused?step=drain")[0].kill()
+        self.addCleanup(self.convert, "paused", "--abort")
+        refused = run_ouro("backup", "create", f"{self.temporary}/backup", *self.cluster.cli_flags())
+        self.assertRegex(refused.stderr, rb"bucket paused is being converted.*ouro bucket convert .*--abort")
+
+    def test_a_command_does_not_fail_over_to_another_cluster(self):
+        other = cluster.Cluster(f"{self.temporary}/other", 1)
+        self.addCleanup(other.stop)
+        other.start()
+        own = FaultProxy(self.node)
+        self.addCleanup(own.stop)
+        own.script("refuse*", "POST /v1/batch")
+        nodes = f"{own.url},127.0.0.1:{other.nodes[0].port},127.0.0.1:{self.node.port}"
+        done = run_ouro("import", "-", "--bucket", "kept", "--node", nodes, stdin=b"key,value\nk,v\n")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual((self.node.get("k", "kept").status, other.nodes[0].get("k", "kept").status), (200, 404))
+
     def test_documents_keep_their_metadata_expiry_indexes_and_quota(self):
         self.create("users", type="document", quota=10**9)
         self.ask("PUT", "/v1/indexes/users/city", {"fields": ["city"]})

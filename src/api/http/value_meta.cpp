@@ -88,4 +88,11 @@ std::string_view find_meta(std::string_view meta, std::string_view name) {
   return {};
 }
 
+std::string without_stored_digest(std::string_view meta) {
+  std::string kept;
+  for (const MetaItem& item : read_meta(meta))
+    if (item.name != meta_sha256) add_meta(kept, item.name, item.value);
+  return kept;
+}
+
 }  // namespace ouro::api

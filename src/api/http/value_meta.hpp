@@ -46,4 +46,7 @@ bool fits_json_object(std::string_view meta);
 /// The value of the first item of that name; null data if there is none.
 std::string_view find_meta(std::string_view meta, std::string_view name);
 
+/// For documents and counters: a digest that an import stored is not that of the rendered value.
+std::string without_stored_digest(std::string_view meta);
+
 }  // namespace ouro::api

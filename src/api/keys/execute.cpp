@@ -36,14 +36,6 @@ void record_journey(const Call& call, const KeyOperation& operation, OperationSt
                                    operation.result.journey, status);
 }
 
-/// A digest that was stored, for example by an import, is not that of the rendered value.
-std::string without_stored_digest(std::string_view meta) {
-  std::string kept;
-  for (const MetaItem& item : read_meta(meta))
-    if (item.name != meta_sha256) add_meta(kept, item.name, item.value);
-  return kept;
-}
-
 void finish_read(const Call& call, KeyOperation& operation) {
   kv::Outcome<kv::Found>& found = operation.result.found;
   record_journey(call, operation, operation_status(found));

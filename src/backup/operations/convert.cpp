@@ -24,6 +24,22 @@ namespace {
 constexpr int reads_per_copy = 5;
 constexpr Duration copy_setup_time = std::chrono::seconds(2);
 
+Result<std::string> with_rendered_meta(std::string_view records, const ConvertOptions& options) {
+  std::string changed;
+  RecordIterator each(records);
+  while (each.next()) {
+    BackupRecord record = each.record();
+    std::vector<std::string> metas(record.values.size());
+    for (std::size_t i = 0; i < metas.size(); ++i) {
+      metas[i] = options.rendered_meta(record.values[i].meta);
+      record.values[i].meta = metas[i];
+    }
+    append_record(changed, record);
+  }
+  if (const Status status = each.status(); !status) return status.error();
+  return changed;
+}
+
 class ConvertRun {
  public:
   ConvertRun(Cluster& cluster, Environment& environment, const ConvertOptions& options)
@@ -125,6 +141,12 @@ class ConvertRun {
     KeySurvey survey(limits, info_.time);
     std::mutex mutex;
     const auto visit = [&](std::string_view records) -> Status {
+      Result<std::string> rendered = std::string();
+      if (limits.from_typed && options_.rendered_meta != nullptr) {
+        rendered = with_rendered_meta(records, options_);
+        if (!rendered) return rendered.error();
+        records = *rendered;
+      }
       std::unique_lock lock(mutex);
       RecordIterator each(records);
       while (each.next()) survey.add(each.record());
@@ -153,22 +175,32 @@ class ConvertRun {
     return {};
   }
 
-  /// Succeeds with a verified copy, or with obstacles in the report.
-  Status copy(const char* phase, const BucketScan& from, const BucketInfo& into) {
+  /// Succeeds with a verified copy, or with obstacles in the report. While it verifies, it takes so
+  /// many parts of the step `remember`.
+  Status copy(const char* phase, const BucketScan& from, const BucketInfo& into,
+              std::size_t request_parts = 0) {
     const Result<KeySurvey> source = read(phase, from, &into);
     if (!source) return source.error();
     note(*source);
     if (!report_.obstacles.empty()) return {};
+    const auto follow_up = [&](std::size_t task, const auto&) {
+      return task == 0 ? verify(*source, from.bucket, into) : remember_requests(task - 1);
+    };
+    // After the copy, whose reads have waited for the decided transactions and their receipts.
+    return run_parallel(1 + request_parts, options_.workers, follow_up);
+  }
+
+  Status verify(const KeySurvey& source, const BucketInfo& from, const BucketInfo& into) {
     const Result<KeySurvey> copied = read("verifying", {into, options_.workers});
     if (!copied) return copied.error();
     if (Status timed = refresh_info(); !timed) return timed;
     // The second copy must also match the original, in case its read has missed keys.
-    if (!original_) original_ = *source;
-    if (source->matches(*copied, info_.time) && original_->matches(*copied, info_.time)) return {};
+    if (!original_) original_ = source;
+    if (source.matches(*copied, info_.time) && original_->matches(*copied, info_.time)) return {};
     return Error{ErrorCode::corruption,
                  fmt::format("the copy in bucket {} ({} keys) differs from the original ({} keys); "
                              "bucket {} is kept",
-                             into.name, copied->keys(), original_->keys(), from.bucket.name)};
+                             into.name, copied->keys(), original_->keys(), from.name)};
   }
 
   Status remember_requests(std::size_t part) {
@@ -188,13 +220,9 @@ class ConvertRun {
     if (status) status = advance("drain");
     if (status) report_.obstacles = cluster_obstacles(state_, 0, 0);
     if (!status || !report_.obstacles.empty()) return status;
-    status = copy("copying", {state_.bucket, options_.workers, true}, state_.staging);
+    status = copy("copying", {state_.bucket, options_.workers, true}, state_.staging, state_.parts);
     if (!status || !report_.obstacles.empty()) return status;
-    // After the copy, whose reads have waited for the decided transactions and their receipts.
-    status = run_parallel(state_.parts, options_.workers, [this](std::size_t part, const auto&) {
-      return remember_requests(part);
-    });
-    if (status) status = advance("plan", options_.changes);
+    status = advance("plan", options_.changes);
     if (status) report_.obstacles = cluster_obstacles(state_, report_.bytes, 1);
     return status;
   }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ouro::backup {
@@ -35,6 +36,8 @@ struct ConvertOptions {
   unsigned workers = 4;
   /// Decides after the checks, before anything is changed. Null: it may.
   std::function<bool(const ConvertReport&)> may_start{};
+  /// The metadata that reads of a document or a counter show, given the stored one. Null: the same.
+  std::string (*rendered_meta)(std::string_view) = nullptr;
 };
 
 /// Takes over an interrupted conversion. After an error before the replacement, it unlocks the old

@@ -23,6 +23,7 @@ KeyRules key_rules(const std::string& from, const std::string& to) {
   nlohmann::json source = nlohmann::json::parse(from), target = nlohmann::json::parse(to);
   KeyRules rules{source["type"] == "document", target["type"] == "document",
                  target["type"] == "counter"};
+  rules.from_typed = rules.from_documents || source["type"] == "counter";
   if (from == to) return rules;
   rules.single_value = target["conflict"] != "siblings";
   // Eventually consistent buckets waive the limit for values that they had before.

@@ -31,6 +31,7 @@ struct KeyRules {
   bool to_counters = false;
   bool single_value = false;
   std::uint64_t value_max = std::numeric_limits<std::uint64_t>::max();
+  bool from_typed = false;  ///< The source has documents or counters.
 };
 /// The arguments are JSON objects of properties. A bucket can always hold its own keys.
 KeyRules key_rules(const std::string& from, const std::string& to);

@@ -1,6 +1,8 @@
 #include "backup/operations/journals.hpp"
 
 #include "backup/operations/restore_plan.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 
 #include <fmt/format.h>
 
@@ -9,6 +11,19 @@
 #include <span>
 
 namespace ouro::backup {
+namespace {
+
+/// Null for a restore. A conversion locks its bucket and "converting-" with 16 hexadecimal digits.
+const std::string* bucket_in_conversion(const RestoreInfo& locks) {
+  constexpr std::string_view staging = "converting-";
+  if (locks.buckets.size() != 2) return nullptr;
+  for (std::size_t i = 0; i < 2; ++i)
+    if (locks.buckets[i].starts_with(staging) && locks.buckets[i].size() == staging.size() + 16)
+      return &locks.buckets[1 - i];
+  return nullptr;
+}
+
+}  // namespace
 
 bool UnfinishedRestore::is_into(std::uint64_t identity) const {
   return journal.starts_with(fmt::format("restores/{:016x}-", identity));
@@ -71,6 +86,14 @@ void discard_journals(Repository& repository, std::uint64_t identity, const std:
 Status check_no_restore(const ClusterInfo& now, std::uint64_t epoch) {
   if (!now.restores.empty()) {
     const RestoreInfo& restore = now.restores.front();
+    if (const std::string* const bucket = bucket_in_conversion(restore))
+      return Error{
+          ErrorCode::exists,
+          fmt::format(
+              "bucket {} is being converted, so no backup was made. Wait for the conversion; if it "
+              "was interrupted, repeat its command, or undo it with: {}",
+              *bucket,
+              shell_command(with_operands({"ouro", "bucket", "convert", "--abort"}, {*bucket})))};
     const std::size_t listed = std::min<std::size_t>(restore.buckets.size(), 5);
     const std::size_t others = restore.buckets.size() - listed;
     return Error{
@@ -82,10 +105,12 @@ Status check_no_restore(const ClusterInfo& now, std::uint64_t epoch) {
                     others == 0 ? "" : fmt::format(" and {} more", others))};
   }
   if (!now.last_restore || now.last_restore->epoch <= epoch) return {};
-  return Error{ErrorCode::exists,
-               fmt::format("restore {:016x} ran during the backup, so no backup was made; repeat "
-                           "the command",
-                           now.last_restore->id)};
+  return Error{
+      ErrorCode::exists,
+      fmt::format(
+          "conversion or restore {:016x} ran during the backup, so no backup was made; repeat "
+          "the command",
+          now.last_restore->id)};
 }
 
 bool is_restored_after(const ClusterInfo& now, WallTime time) {

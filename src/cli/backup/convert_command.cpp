@@ -1,5 +1,6 @@
 #include "cli/backup/convert_command.hpp"
 
+#include "api/http/value_meta.hpp"
 #include "backup/operations/convert.hpp"
 #include "cli/backup/backup_commands.hpp"
 #include "cli/backup/backup_report.hpp"
@@ -117,6 +118,7 @@ int run_conversion(const ConvertArguments& arguments) {
   const std::string question = "Convert " + arguments.bucket + "?";
   ProcessEnvironment process;
   backup::ConvertOptions options{arguments.bucket, arguments.changes, arguments.workers};
+  options.rendered_meta = api::without_stored_digest;
   options.may_start = [&](const backup::ConvertReport& checked) {
     if (arguments.dry_run) return false;
     for (const std::string& line : conversion_plan_lines(checked, aborts)) process.notify(line);

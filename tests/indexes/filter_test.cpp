@@ -1,6 +1,7 @@
 #include "json/json_value.hpp"
 #include "kv/model/index/query.hpp"
 #include "kv/model/index/query_plan.hpp"
+#include "kv/scan/query_round.hpp"
 #include "tests/support/catch.hpp"
 
 #include <string>
@@ -175,6 +176,26 @@ TEST_CASE("several conditions on a long array are judged independently") {
   CHECK(matches(R"({"any":[{"a":100},{"a":101},{"a":9.9e1}]})", json));
   CHECK(matches(R"({"all":[{"a":1},{"a":{"ne":100}},{"a":{"element":{"x":1}}}]})", json));
   CHECK(!matches(R"({"any":[{"a":100},{"a":{"gt":4,"lt":5}},{"a":{"ne":7}},{"b":2}]})", json));
+}
+
+TEST_CASE("a query with more conditions tests fewer bytes in one turn of the loop") {
+  CHECK(judged_bytes_per_turn(Filter()) == 256U << 10);
+  Filter filter = where(R"({"a":1,"b":1})");
+  filter.conditions[0].element.push_back(where(R"({"c":1,"d":1})"));
+  filter.alternatives.emplace_back(2, where(R"({"e":1,"f":1})"));
+  const QueryBody query = query_of("{}");
+  const IndexSchema keys;
+  const QueryPlan plan(Filter(), keys, false);
+  const QueryJudge judge{query, plan, false, false, 0, judged_bytes_per_turn(filter)};
+  CHECK(judge.bytes_per_turn == 64U << 10);
+
+  QueryRound round(judge, plan.bounds());
+  std::vector<PageValue> records(1);
+  records[0].value = SharedBytes(std::string(40'000, 'x'));
+  CHECK(round.charge_turn(records));
+  CHECK(!round.charge_turn(records));
+  round.begin_turn();
+  CHECK(round.charge_turn(records));
 }
 
 }  // namespace

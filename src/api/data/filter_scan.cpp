@@ -2,6 +2,7 @@
 #include "api/data/query_source.hpp"
 #include "api/http/reservation.hpp"
 #include "kv/scan/query_cursor.hpp"
+#include "kv/scan/query_judge.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -72,7 +73,8 @@ Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv
       });
     const auto filter = [&] { return add_matches(keys->items, query, limit, page, bytes); };
     Result<std::size_t> examined = std::size_t{0};
-    if (services.needs_lane(read))  // the reservations bound its queue
+    // The reservations bound the lane's queue.
+    if (services.lane != nullptr && read > kv::judged_bytes_per_turn(query.where))
       examined = co_await on_lane<std::size_t>(*services.lane, filter);
     else
       examined = filter();

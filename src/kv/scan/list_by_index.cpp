@@ -6,6 +6,7 @@
 #include "kv/scan/query_cursor.hpp"
 #include "kv/scan/query_round.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 
 #include <algorithm>
 #include <string>
@@ -178,7 +179,12 @@ Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaS
   run.enough = clock.now() + (list.deadline - clock.now()) / 3;
 
   const QueryPlan plan(body.where, schema, body.reverse);
-  const QueryJudge judge{body, plan, order.query.documents, order.query.lww, run.now};
+  const QueryJudge judge{body,
+                         plan,
+                         order.query.documents,
+                         order.query.lww,
+                         run.now,
+                         judged_bytes_per_turn(body.where)};
   QueryRun query{run, body, judge, request.index, plan.bounds()};
   if (index == nullptr) query.range.intersect({body.prefix, prefix_end(body.prefix)});
   // A client can forge a cursor, so it may only narrow the range.
@@ -295,12 +301,14 @@ Task<std::optional<Failure>> ListPath::judge_round(QueryRun& query, NameOrder or
     const std::optional<std::string_view> key = query.judge.plan.index().key_at(row.key.name);
     if (!key) co_return local_failure({ErrorCode::corruption, "an index row is malformed"});
     if (!examined.insert(*key).second) continue;
-    if (!row.agreed)
+    if (!row.agreed) {
       doubtful.push_back(*key);
-    else if (row.key.verdict)
+    } else if (row.key.verdict) {
       round.add(*key, *std::move(row.key.verdict));
-    else if (const Status judged = round.examine(*key, row.key.live); !judged)
-      co_return query_failure(judged.error());
+    } else {
+      const Status judged = co_await examine_records(query.run, round, *key, row.key.live);
+      if (!judged) co_return query_failure(judged.error());
+    }
   }
   if (!doubtful.empty()) {
     auto failure = co_await examine_individually(query.run, round, doubtful);
@@ -328,10 +336,37 @@ Task<std::optional<Failure>> ListPath::examine_individually(Run& run, QueryRound
 Task<void> ListPath::examine_key(Run& run, QueryRound& round, std::string_view key,
                                  std::optional<Failure>& failure) {
   const Outcome<std::vector<PageValue>> records = co_await read_key(run, key, true);
-  if (!records)
+  if (!records) {
     failure = records.error();
-  else if (const Status judged = round.examine(key, *records); !judged)
-    failure = query_failure(judged.error());
+    co_return;
+  }
+  const Status judged = co_await examine_records(run, round, key, *records);
+  if (!judged) failure = query_failure(judged.error());
+}
+
+// The job borrows from the query, which therefore awaits it even after the deadline. The permits of
+// lists_ bound the lane's queue.
+Task<Status> ListPath::examine_records(Run& run, QueryRound& round, std::string_view key,
+                                       const std::vector<PageValue>& records) {
+  Result<KeyVerdict> verdict = KeyVerdict();
+  if (round.charge_turn(records)) {
+    verdict = round.judge(key, records);
+  } else {
+    const Deadline deadline{&parts_.with.loop.clock(), run.request.deadline};
+    const auto work = [&round, &records, key, deadline]() -> Result<KeyVerdict> {
+      if (deadline.expired())
+        return Error{ErrorCode::busy,
+                     "the timeout expired before the query's conditions were tested: raise it, or "
+                     "use fewer conditions"};
+      return round.judge(key, records);
+    };
+    auto judging = on_lane<KeyVerdict>(parts_.source.lane(), work);
+    verdict = co_await std::move(judging);
+    round.begin_turn();
+  }
+  if (!verdict) co_return verdict.error();
+  round.add(key, *std::move(verdict));
+  co_return Status();
 }
 
 }  // namespace ouro::kv

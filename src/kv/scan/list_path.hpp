@@ -81,6 +81,8 @@ class ListPath final : public Lister, public Querier {
   Task<std::optional<Failure>> judge_round(QueryRun& query, NameOrder order);
   Task<std::optional<Failure>> examine_individually(Run& run, QueryRound& round,
                                                     std::vector<std::string_view>& keys);
+  Task<Status> examine_records(Run& run, QueryRound& round, std::string_view key,
+                               const std::vector<PageValue>& records);
   Task<void> examine_key(Run& run, QueryRound& round, std::string_view key,
                          std::optional<Failure>& failure);
 

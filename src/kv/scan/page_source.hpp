@@ -43,6 +43,7 @@ class PageSource {
   Task<Result<Page>> look(LookOrder order, Instant deadline);
   /// Error unsupported too, while this node does not know the order of all names.
   Task<Result<NamePage>> names(NameOrder order, Instant deadline);
+  Lane& lane() const { return parts_.lane; }
 
  private:
   /// What was found right the last time: mostly the next question is about the same arcs.

@@ -6,11 +6,28 @@
 #include "kv/model/types/document.hpp"
 #include "kv/model/types/rendered.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
 
 namespace ouro::kv {
+
+std::size_t judged_bytes_per_turn(const Filter& filter) {
+  // Each condition may visit the whole document. With fewer than two, parsing it dominates.
+  constexpr std::size_t visited_per_turn = std::size_t{512} << 10;
+  std::size_t conditions = 0;
+  std::vector<const Filter*> nested;
+  for (const Filter* next = &filter;; nested.pop_back()) {
+    conditions += next->conditions.size();
+    for (const PathCondition& condition : next->conditions)
+      for (const Filter& element : condition.element) nested.push_back(&element);
+    for (const std::vector<Filter>& any : next->alternatives)
+      for (const Filter& alternative : any) nested.push_back(&alternative);
+    if (nested.empty()) return visited_per_turn / std::max<std::size_t>(conditions, 2);
+    next = nested.back();
+  }
+}
 
 Result<KeyVerdict> QueryJudge::judge(std::string_view key, const std::vector<Sibling>& live,
                                      const PositionRange& range) const {

@@ -7,6 +7,7 @@
 #include "kv/model/object.hpp"
 #include "kv/scan/name_page.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -20,10 +21,14 @@ struct QueryJudge {
   bool documents = false;  ///< The bucket's type.
   bool lww = false;        ///< Its conflict mode.
   std::uint64_t now = 0;
+  std::size_t bytes_per_turn = 0;  ///< See judged_bytes_per_turn().
 
   /// A key that is listed outside `range` is no match. Errors: those of Aggregation::of().
   Result<KeyVerdict> judge(std::string_view key, const std::vector<Sibling>& live,
                            const PositionRange& range) const;
 };
+
+/// The bytes of records that may be tested against `filter` in one turn of an event loop.
+std::size_t judged_bytes_per_turn(const Filter& filter);
 
 }  // namespace ouro::kv

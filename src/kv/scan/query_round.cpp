@@ -7,13 +7,16 @@
 
 namespace ouro::kv {
 
-Status QueryRound::examine(std::string_view key, const std::vector<PageValue>& records) {
+Result<KeyVerdict> QueryRound::judge(std::string_view key,
+                                     const std::vector<PageValue>& records) const {
   const Result<std::vector<Sibling>> live = entries_of(records);
   if (!live) return live.error();
-  Result<KeyVerdict> verdict = judge_.judge(key, *live, range_);
-  if (!verdict) return verdict.error();
-  add(key, *std::move(verdict));
-  return {};
+  return judge_.judge(key, *live, range_);
+}
+
+bool QueryRound::charge_turn(const std::vector<PageValue>& records) {
+  for (const PageValue& record : records) turn_bytes_ += record.value.size();
+  return turn_bytes_ <= judge_.bytes_per_turn;
 }
 
 void QueryRound::add(std::string_view key, KeyVerdict verdict) {

@@ -26,10 +26,13 @@ class QueryRound {
   QueryRound(const QueryJudge& judge, PositionRange range)
       : judge_(judge), range_(std::move(range)) {}
 
-  /// Tests a key, at most once. `records` were read with PageOrder::records. Errors: those of
-  /// decode_record() and QueryJudge::judge().
-  Status examine(std::string_view key, const std::vector<PageValue>& records);
-  /// The same with the verdict of a replica.
+  /// Tests a key. `records` were read with PageOrder::records. It may run on another thread, but
+  /// not during stop_before(). Errors: those of decode_record() and QueryJudge::judge().
+  Result<KeyVerdict> judge(std::string_view key, const std::vector<PageValue>& records) const;
+  /// Counts `records` toward this turn of the event loop. False if they must be judged on a lane.
+  bool charge_turn(const std::vector<PageValue>& records);
+  void begin_turn() { turn_bytes_ = 0; }
+  /// Takes the verdict of judge() or of a replica, at most once for each key.
   void add(std::string_view key, KeyVerdict verdict);
 
   /// Of the documents that match so far.
@@ -47,6 +50,7 @@ class QueryRound {
   PositionRange range_;
   std::vector<Match> matches_;
   std::size_t bytes_ = 0;
+  std::size_t turn_bytes_ = 0;
 };
 
 }  // namespace ouro::kv

@@ -22,7 +22,6 @@ namespace {
 constexpr std::size_t round_result_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t round_read_bytes_base = std::size_t{16} << 20,
                       round_read_bytes_per_key = 4096;
-constexpr std::size_t read_bytes_on_loop_max = std::size_t{256} << 10;
 
 /// Reads nominated records, and judges those of the arcs in NameOrder::full.
 class RecordExaminer {
@@ -52,14 +51,14 @@ class RecordExaminer {
     const ring::Arc arc = ring::arc_of(nominee.token, order_.arc_count);
     engine::ReadOptions options = options_;
     if (!order_.full.contains(arc)) options.body = no_bytes;
-    if (options.mode == ReadMode::cached) options.bytes_max = read_bytes_on_loop_max;
+    if (options.mode == ReadMode::cached) options.bytes_max = judge_.bytes_per_turn;
     const auto record =
         db_.get(data_table,
                 data_key({nominee.token, order_.bucket, order_.generation, nominee.key}), options);
     if (!record) return record.error();
     if (!*record) return {};                     // it has expired
     read_bytes_ += whole_record_size(**record);  // so that all replicas end the round alike
-    if (options_.mode == ReadMode::cached && read_bytes_ > read_bytes_on_loop_max)
+    if (options_.mode == ReadMode::cached && read_bytes_ > judge_.bytes_per_turn)
       return Error{ErrorCode::would_block, "the query needs a lane"};
     Result<Object> object = decode_any_record(**record);
     if (!object) return object.error();
@@ -118,6 +117,7 @@ Result<NamePage> evaluate_query(engine::Db& db, const NameOrder& order, const In
   Outcome<QueryBody> query = parse_query(order.query.text);
   if (!query || (order.query.summarize && !query->aggregation))
     return Error{ErrorCode::invalid_argument, "the query of a peer is malformed"};
+  const std::size_t per_turn = judged_bytes_per_turn(query->where);
   const QueryPlan plan(std::exchange(query->where, {}), index, order.backwards);
   Result<Nominees> nominees = nominate_keys(db, order, plan, options);
   if (!nominees) return nominees.error();
@@ -125,7 +125,7 @@ Result<NamePage> evaluate_query(engine::Db& db, const NameOrder& order, const In
   if (!nominees->oversized.empty() || (order.query.summarize && !nominees->end.empty()))
     return NamePage{{}, nominees->end, nominees->visited, nominees->oversized};
 
-  const QueryJudge judge{*query, plan, order.query.documents, order.query.lww, order.now};
+  const QueryJudge judge{*query, plan, order.query.documents, order.query.lww, order.now, per_turn};
   Result<NamePage> page = RecordExaminer(db, order, judge, options).examine(*std::move(nominees));
   if (!page) return page;
   if (order.query.summarize) {

@@ -35,6 +35,8 @@ namespace ouro::strong {
 
 using cluster::Era;
 
+struct LeaderBudget;
+
 /// Counts the calls of Leadership::write() in one term, from 1.
 using Ticket = std::uint64_t;
 
@@ -123,6 +125,8 @@ class Leadership {
   /// Of the cluster, as far as this node knows. It never decreases.
   virtual std::uint32_t feature_level() const = 0;
   virtual std::shared_ptr<const Rows> rows() const = 0;
+  /// Shared by all leaders on this loop. Not null.
+  virtual std::shared_ptr<LeaderBudget> budget() const = 0;
 
   /// Logs `changes` atomically, after all earlier ones. They are never refused, and are lost only
   /// together with the term. The caller bounds the bytes that are written and not yet applied.

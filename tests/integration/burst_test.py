@@ -16,6 +16,8 @@ API = pathlib.Path(__file__).resolve().parents[2] / "src" / "api"
 MIB = 1 << 20
 # For connections, single values and the engine's buffers, as in docs/operating/resources.md.
 ALLOWANCE = 64 * MIB
+# For the pending writes of the shards that one loop leads.
+LEADERS = 128 * MIB
 VALUE = "v" * (8 * MIB)
 DOCUMENT = json.dumps({"state": 1, "text": "d" * 1_000_000})
 KEYS = [{"p": {"S": "p"}, "s": {"N": str(number)}} for number in range(40)]
@@ -72,6 +74,8 @@ WRITES = [
               {"RequestItems": {"items": [{"PutRequest": {"Item": item}} for item in ITEMS[:25]]}}),
     operation("TransactWriteItems", 16, {"TransactItems": [{"Put": {**TABLE, "Item": item}} for item in ITEMS[:10]]}),
     route("post /v1/txn/{bucket}", 32, "/v1/txn/strong", {"then": operations("put", 2, value=DOCUMENT)}),
+    route("post /v1/txn/{bucket}", 64, "/v1/txn/strong",
+          {"then": [*operations("get", 2), {"op": "put", "key": "read", "value": "1"}]}),
     route("post /v1/update/{bucket}/{name}", 16, "/v1/update/strong/state", {"limit": 8, "patch": {"seen": 1}}),
     route("patch /v1/kv/{bucket}/{key}", 32, "/v1/kv/strong/k0", DOCUMENT),
     route("post /v1/kv/{bucket}/{key}", 32, "/v1/kv/strong/k0?add=1&field=count"),
@@ -113,12 +117,12 @@ class Bursts(process_test.ProcessTest):
     def statuses(self, server, burst):
         body, start = encoded(burst.body), threading.Barrier(burst.clients)
 
-        def send(_):
+        def send(client):
             with contextlib.closing(self.connect(server)) as wire:
                 wire.connect()
                 start.wait(60)
                 try:
-                    wire.request(burst.method, burst.path, body, burst.headers)
+                    wire.request(burst.method, burst.path.replace("{client}", str(client)), body, burst.headers)
                     response = wire.getresponse()
                 except ConnectionError:  # a node that rejects a large body closes the connection
                     return 503
@@ -155,6 +159,22 @@ class Bursts(process_test.ProcessTest):
             print(f"{burst.name}: {dict(statuses)}, {peak // MIB} MiB at the peak so far", flush=True)
             self.assertLess(min(statuses), 300, burst.name)
             self.assertLess(peak, bound, burst.name)
+
+    def test_small_requests_that_rewrite_large_values_of_many_shards_are_served_within_the_bound(self):
+        server = self.server()
+        server.start("--memory-mib", "16")
+        process = pathlib.Path(f"/proc/{server.process.pid}")
+        if "tcmalloc" not in (process / "maps").read_text():
+            self.skipTest("sanitizers multiply memory use")
+        burst = route("post", 160, "/v1/kv/strong/k{client}?add=1&field=count")
+        puts = [("/v1/buckets/strong", {"conflict": "strong", "shards": 16}),
+                *((f"/v1/kv/strong/k{client}", DOCUMENT) for client in range(burst.clients))]
+        for path, body in puts:
+            wait_until(lambda: server.node.ask("PUT", path, encoded(body)).status < 300, 60, path)
+        print(dict(self.statuses(server, burst)), flush=True)
+        peak = int((process / "status").read_text().split("VmHWM:")[1].split()[0]) * 1024
+        self.assertLess(peak, self.metric(server, "ouro_memory_bound_bytes") + ALLOWANCE + LEADERS)
+        wait_until(lambda: max(self.statuses(server, burst._replace(clients=4))) < 300, 60, "writes are served")
 
 
 if __name__ == "__main__":

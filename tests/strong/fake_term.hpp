@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cluster/state/view.hpp"
+#include "strong/leader_memory.hpp"
 #include "strong/machine.hpp"
 
 #include <algorithm>
@@ -43,6 +44,9 @@ struct Surroundings {
   Epoch epoch = 1;
   std::shared_ptr<const cluster::TableSet> tables{};
   std::vector<cluster::RestoreLock> restore_locks{};
+  /// As if all leaders were on one loop.
+  std::shared_ptr<LeaderBudget> budget =
+      std::make_shared<LeaderBudget>(LeaderBudget{.capacity = std::size_t{1} << 30});
 };
 
 class FakeTerm final : public Leadership {
@@ -84,6 +88,7 @@ class FakeTerm final : public Leadership {
   WallReading wall() const override;
   std::uint32_t feature_level() const override { return parts_.around.feature_level; }
   std::shared_ptr<const Rows> rows() const override { return rows_; }
+  std::shared_ptr<LeaderBudget> budget() const override { return parts_.around.budget; }
   Ticket write(std::vector<RowChange> changes) override;
   Ticket proposed() const override { return proposed_; }
   Status writable() const override { return parts_.faults.writable; }

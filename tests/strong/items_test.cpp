@@ -166,5 +166,53 @@ TEST_CASE("readers of large values wait for memory, and those of small ones do n
   CHECK(state_of(second) == "overloaded");
 }
 
+TEST_CASE("the pending writes of a loop's shards share a budget, and each shard keeps a part") {
+  ItemBucket bucket;
+  bucket.around.budget->capacity = 1'000'000;
+  const auto put = [&bucket](unsigned shard, std::size_t size) {
+    return state_of(bucket.start(txn_of({put_op(bucket.key_in(shard), std::string(size, 'x'))})));
+  };
+  bucket.faults(0).commits = false;
+  CHECK(put(0, 600'000) == "waiting");
+  CHECK(put(0, 1) == "overloaded");
+  CHECK(put(1, 600'000) == "overloaded");
+  CHECK(put(1, 1000) == "ok");
+  CHECK(bucket.read(bucket.key_in(0, 1)) == "absent");
+
+  SECTION("the shard catches up") {}
+  SECTION("its term ends") { bucket.change_leader(0); }
+  bucket.faults(0).commits = true;
+  bucket.settle();
+  CHECK(put(1, 600'000) == "ok");
+  CHECK(bucket.around.budget->used == 0);
+}
+
+TEST_CASE("the values that writing transactions read and return count toward the budget") {
+  for (const unsigned read_shard : {0U, 1U}) {
+    for (const unsigned written_shard : {0U, 1U}) {
+      ItemBucket bucket;
+      for (unsigned i = 0; i < 3; ++i)
+        bucket.apply(put_op(bucket.key_in(read_shard, i), std::string(600'000, 'x')));
+      bucket.around.budget->capacity = 1'000'000;
+      const auto run = [&](unsigned i) {
+        return bucket.start(txn_of({get_op(bucket.key_in(read_shard, i)),
+                                    put_op(bucket.key_in(written_shard, 3 + i), "x")}));
+      };
+      bucket.faults(0).commits = bucket.faults(1).commits = false;
+      const Awaited first = run(0);
+      run(1);
+      CHECK(state_of(run(2)) == "overloaded");
+
+      bucket.faults(0).commits = bucket.faults(1).commits = true;
+      bucket.settle();
+      CHECK(state_of(first) == "ok");
+      CHECK(bucket.read(bucket.key_in(written_shard, 5)) == "absent");
+      CHECK(state_of(run(2)) == "ok");
+      CHECK(bucket.quiescent());
+      CHECK(bucket.around.budget->used == 0);
+    }
+  }
+}
+
 }  // namespace
 }  // namespace ouro::strong::items_test

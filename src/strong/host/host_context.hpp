@@ -7,9 +7,11 @@
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 #include "strong/host/replica_store.hpp"
+#include "strong/leader_memory.hpp"
 #include "strong/report.hpp"
 #include "strong/router.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -31,6 +33,9 @@ namespace ouro::strong {
 constexpr Duration host_tick = std::chrono::milliseconds(50);
 constexpr unsigned shard_heartbeat_ticks = 2;
 constexpr unsigned shard_election_ticks = 20;
+/// The LeaderBudget is a multiple of HostParts::log_bytes. Its minimum holds the largest
+/// transaction with all that it reads.
+constexpr std::size_t leader_budget_per_log_byte = 4, leader_budget_min = std::size_t{64} << 20;
 
 /// All references outlive the host. The functions are called on its loop.
 struct HostParts {
@@ -77,7 +82,10 @@ struct Assignment {
 /// For use on its loop only.
 struct HostContext {
   explicit HostContext(HostParts given)
-      : parts(std::move(given)), nursery(parts.loop.executor(), parts.loop.clock()) {}
+      : parts(std::move(given)), nursery(parts.loop.executor(), parts.loop.clock()) {
+    leader_budget->capacity =
+        std::max(leader_budget_per_log_byte * parts.log_bytes, leader_budget_min);
+  }
 
   Instant now() const { return parts.loop.clock().now(); }
   engine::Db& db() const { return *storage.disk.db; }
@@ -98,6 +106,7 @@ struct HostContext {
   std::optional<ShardId> copying;  ///< The parent that has this loop's copy slot.
   bool closing = false;
   HostCounters counters;
+  std::shared_ptr<LeaderBudget> leader_budget = std::make_shared<LeaderBudget>();
   Nursery nursery;  // last: what runs in it refers to all of the above
 };
 

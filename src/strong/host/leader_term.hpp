@@ -61,6 +61,7 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   WallReading wall() const override { return host_.parts.wall(); }
   std::uint32_t feature_level() const override { return assignment_.view->feature_level(); }
   std::shared_ptr<const Rows> rows() const override { return rows_; }
+  std::shared_ptr<LeaderBudget> budget() const override { return host_.leader_budget; }
   Ticket write(std::vector<RowChange> changes) override;
   Ticket proposed() const override { return proposed_; }
   Status writable() const override;

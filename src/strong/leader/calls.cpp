@@ -17,6 +17,7 @@ CallHandle Calls::open(Respond respond, std::size_t size, Instant now, Instant d
   using std::chrono::milliseconds;
   size += open_call_overhead;
   bytes_ += size;
+  memory_.charge(size);
   open_.emplace_hint(open_.end(), ++last_id_, OpenCall{std::move(respond), size});
   // Deadlines are noticed at ticks, so the margin is more than one tick.
   const Duration left = std::max(deadline - now, Duration::zero());
@@ -27,8 +28,22 @@ CallHandle Calls::open(Respond respond, std::size_t size, Instant now, Instant d
 bool Calls::full() const { return bytes_ > open_call_bytes_max; }
 
 void Calls::park(CallHandle call) {
-  if (const auto found = open_.find(call.id); found != open_.end())
-    bytes_ -= std::exchange(found->second.size, 0);
+  const auto found = open_.find(call.id);
+  if (found == open_.end()) return;
+  memory_.release(found->second.size);
+  bytes_ -= std::exchange(found->second.size, 0);
+}
+
+bool Calls::hold_rows(CallHandle call, std::size_t bytes) {
+  const auto found = open_.find(call.id);
+  if (found == open_.end()) return true;
+  set_held(found->second, bytes);
+  return bytes <= open_call_overhead || !memory_.exhausted();
+}
+
+void Calls::set_held(OpenCall& call, std::size_t bytes) {
+  memory_.release(std::exchange(call.held, bytes));
+  memory_.charge(bytes);
 }
 
 void Calls::respond(CallHandle call, const ShardResponse& response) {
@@ -40,9 +55,13 @@ void Calls::depends_on(CallHandle call, Ticket ticket) {
 }
 
 void Calls::respond_written(CallHandle call, Ticket ticket, const ShardResponse& response) {
-  depends_on(call, ticket);
-  journal_.after_commit(
-      ticket, [this, id = call.id, bytes = encode_shard_response(response)] { finish(id, bytes); });
+  SharedBytes bytes = encode_shard_response(response);
+  if (const auto found = open_.find(call.id); found != open_.end()) {
+    found->second.ticket = ticket;
+    set_held(found->second, bytes.size());
+  }
+  journal_.after_commit(ticket,
+                        [this, id = call.id, bytes = std::move(bytes)] { finish(id, bytes); });
 }
 
 void Calls::respond_read(CallHandle call, Ticket seen, const ShardResponse& response) {
@@ -51,11 +70,14 @@ void Calls::respond_read(CallHandle call, Ticket seen, const ShardResponse& resp
   SharedBytes bytes = encode_shard_response(response);
   found->second.size += bytes.size();
   bytes_ += bytes.size();
+  memory_.charge(bytes.size());
+  set_held(found->second, 0);
   journal_.confirm(seen, [this, id = call.id, bytes = std::move(bytes)] { finish(id, bytes); });
 }
 
 void Calls::stop(Ticket proposed) {
   for (auto& [id, call] : std::exchange(open_, {})) {
+    memory_.release(call.size + call.held);
     if (call.ticket == 0 || call.ticket > proposed)
       call.respond(Error{ErrorCode::not_leader, "the shard's leader has changed"});
     else
@@ -68,7 +90,14 @@ void Calls::finish(std::uint64_t id, SharedBytes response) {
   auto call = open_.extract(id);
   if (call.empty()) return;
   bytes_ -= call.mapped().size;
+  memory_.release(call.mapped().size + call.mapped().held);
   call.mapped().respond(std::move(response));
+}
+
+Failure leader_memory_exhausted() {
+  return {FailureCode::overloaded,
+          "the shard's node has too many pending writes; retry later, or run fewer writes on "
+          "large values at once"};
 }
 
 }  // namespace ouro::strong

@@ -20,7 +20,7 @@ struct CallHandle {
 /// Sends each response once it is safe to, and settles the remaining calls when the term ends.
 class Calls {
  public:
-  explicit Calls(Journal& journal) : journal_(journal) {}
+  Calls(Journal& journal, LeaderMemory& memory) : journal_(journal), memory_(memory) {}
 
   CallHandle open(Respond respond, std::size_t size, Instant now, Instant deadline);
   /// Whether open calls take up so much memory that new work should be refused.
@@ -28,6 +28,8 @@ class Calls {
   /// The call waits for a change or a lock, and no longer counts toward full(). The holder of such
   /// calls bounds their number.
   void park(CallHandle call);
+  /// Records that the call now holds `bytes` of rows. False if they do not fit the leader's memory.
+  [[nodiscard]] bool hold_rows(CallHandle call, std::size_t bytes);
 
   /// For a response that reveals nothing, or whose barrier has passed.
   void respond(CallHandle call, const ShardResponse& response);
@@ -46,14 +48,22 @@ class Calls {
     Respond respond;
     std::size_t size = 0;
     Ticket ticket = 0;
+    /// Of its rows, or of the response to its write. They do not count toward full(), which would
+    /// refuse reads.
+    std::size_t held = 0;
   };
 
+  void set_held(OpenCall& call, std::size_t bytes);
   void finish(std::uint64_t id, SharedBytes response);
 
   Journal& journal_;
+  LeaderMemory& memory_;
   std::map<std::uint64_t, OpenCall> open_;
   std::uint64_t last_id_ = 0;
   std::size_t bytes_ = 0;
 };
+
+/// The failure of a write that does not fit LeaderMemory. The node that received it retries.
+Failure leader_memory_exhausted();
 
 }  // namespace ouro::strong

@@ -34,9 +34,11 @@ void Coordinator::admit(Attempt attempt) {
   const TxnPlan& plan = attempt.plan;
   if (auto failure = term_.ownership.check(call, plan.shards[0].reads))
     return term_.calls.respond(call, *failure);
-  if (plan.traits.writes)
+  if (plan.traits.writes) {
     if (auto failure = term_.journal.check_writable(plan.traits.grows))
       return term_.calls.respond(call, *failure);
+    if (term_.memory.exhausted()) return term_.calls.respond(call, leader_memory_exhausted());
+  }
   // The common case needs no holds: nothing can happen between its read and its write.
   const ReadSet& reads = attempt.plan.shards[0].reads;
   const bool meets_cut = plan.traits.writes && (term_.pins.any() || term_.pause.covers(reads));
@@ -113,6 +115,13 @@ void Coordinator::gather(const UniqueId& id, ShardRead home) {
 
 void Coordinator::gathered(const UniqueId& id, std::size_t index, Gathering::Response response) {
   Attempt& attempt = running_.at(id);
+  // Waiting for memory with holds could deadlock. Reads go on, because nothing retries them.
+  if (const auto* const read = std::get_if<ShardRead>(&response);
+      read != nullptr && !attempt.gathering.has_ended()) {
+    attempt.gathered_bytes += gathered_size(*read);
+    if (!term_.calls.hold_rows(attempt.call, attempt.gathered_bytes) && attempt.plan.traits.writes)
+      return fail(take(id), leader_memory_exhausted());
+  }
   switch (attempt.gathering.record(index, std::move(response), attempt.plan, attempt.reads)) {
     case Gathering::Step::wait:
       return;
@@ -134,6 +143,7 @@ void Coordinator::retry(const UniqueId& id) {
   ShardRead home = std::move(attempt.reads.front());
   attempt.reads.clear();
   attempt.gathering.restart();
+  attempt.gathered_bytes = 0;
   // Under the same id, a late abort would release a prepare of the new attempt.
   const UniqueId next = attempt.id = term_.next_id();
   running_.emplace(next, std::move(attempt));

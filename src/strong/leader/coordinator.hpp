@@ -51,6 +51,7 @@ class Coordinator {
     HoldId hold = 0;
     std::vector<ShardRead> reads{};
     Gathering gathering{};
+    std::size_t gathered_bytes = 0;
     std::optional<WritePause::Pass> pass{};
     Ticket seen = 0;
     EndedLeases ended{};

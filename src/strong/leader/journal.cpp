@@ -137,6 +137,7 @@ Ticket Journal::log(RowChanges changes) {
     row->second = {change.value, last_};
   }
   pending_bytes_ += pending.bytes;
+  memory_.charge(pending.bytes);
   writes_.push_back(std::move(pending));
   const Ticket ticket = host_.write(std::move(changes));
   check(ticket == last_);
@@ -180,6 +181,7 @@ void Journal::applied(Ticket ticket) {
     for (const Overlay::iterator& row : done.rows)
       if (row->second.ticket == done.ticket) overlay_.erase(row);
     pending_bytes_ -= done.bytes;
+    memory_.release(done.bytes);
     check(done.position >= applied_position_);
     applied_position_ = done.position;
     writes_.pop_front();

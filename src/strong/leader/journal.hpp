@@ -3,6 +3,7 @@
 
 #include "base/feature.hpp"
 #include "strong/leader/effects.hpp"
+#include "strong/leader_memory.hpp"
 #include "strong/model/commit.hpp"
 #include "strong/model/rows.hpp"
 #include "strong/model/shard_clock.hpp"
@@ -27,7 +28,8 @@ class Journal {
     Ticket ticket = 0;
   };
 
-  Journal(Leadership& host, Effects& effects) : host_(host), effects_(effects) {}
+  Journal(Leadership& host, Effects& effects, LeaderMemory& memory)
+      : host_(host), effects_(effects), memory_(memory) {}
 
   /// Resumes from the stored state. Required before any other call.
   void start(StateRow stored);
@@ -114,6 +116,7 @@ class Journal {
 
   Leadership& host_;
   Effects& effects_;
+  LeaderMemory& memory_;
   StateRow state_;
   ShardClock clock_;
   bool anchor_moved_ = false;

@@ -32,6 +32,7 @@ void Participant::prepare(CallHandle call, PrepareCall request) {
     return term_.calls.respond(call, *failure);
   if (auto failure = term_.journal.check_writable(request.grows))
     return term_.calls.respond(call, *failure);
+  if (term_.memory.exhausted()) return term_.calls.respond(call, leader_memory_exhausted());
   if (request.no_wait_bytes != 0 && !term_.holds.is_free(request.reads))
     return term_.calls.respond(call, Verdict{true});
   const HoldId hold = term_.holds.acquire(
@@ -101,6 +102,8 @@ void Participant::answer(CallHandle call, const Prepare& prepare) {
     if (auto failure = term_.remover.check_overdue(call, reads, seen->read))
       return term_.calls.respond(call, *failure);
     if (exceeds_share(seen->read, share)) return term_.calls.respond(call, Verdict{true});
+    if (!term_.calls.hold_rows(call, gathered_size(seen->read)))
+      return term_.calls.respond(call, leader_memory_exhausted());
     seen->read.revision = revision;
     term_.journal.after_commit(ticket, [this, call, rows = std::move(seen->read)]() mutable {
       term_.calls.respond(call, std::move(rows));

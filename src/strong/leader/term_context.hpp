@@ -33,8 +33,9 @@ struct TermContext {
   KeyLayout layout;  ///< For the leader's own requests. A client's request brings its layout.
   Ownership ownership{layout, shard()};
   Effects effects{host, layout};
-  Journal journal{host, effects};
-  Calls calls{journal};
+  LeaderMemory memory{host.budget()};
+  Journal journal{host, effects, memory};
+  Calls calls{journal, memory};
   HoldQueue holds{effects};
   WritePause pause{effects};
   LoggedPins pins{host, effects, journal};

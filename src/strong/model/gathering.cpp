@@ -93,8 +93,7 @@ std::size_t Gathering::count(State state) const {
   return static_cast<std::size_t>(std::ranges::count(shards_, state, &Shard::state));
 }
 
-bool exceeds_share(const ShardRead& read, std::uint32_t no_wait_bytes) {
-  if (no_wait_bytes == 0) return false;
+std::size_t gathered_size(const ShardRead& read) {
   const auto row_size = [](const KeyRow& row) {
     return gathered_row_overhead + row.content_type.size() + row.meta.size() + row.value.size();
   };
@@ -103,7 +102,11 @@ bool exceeds_share(const ShardRead& read, std::uint32_t no_wait_bytes) {
   for (const RangedKey& each : read.ranged) size += each.key.size() + row_size(each.state.row);
   if (read.indexed)
     for (const IndexedKey& each : read.indexed->keys) size += each.entries.bytes();
-  return size > no_wait_bytes;
+  return size;
+}
+
+bool exceeds_share(const ShardRead& read, std::uint32_t no_wait_bytes) {
+  return no_wait_bytes != 0 && gathered_size(read) > no_wait_bytes;
 }
 
 }  // namespace ouro::strong

@@ -46,6 +46,8 @@ class Gathering {
   [[nodiscard]] bool was_asked(std::size_t index) const {
     return index < shards_.size() && shards_[index].state != State::unasked;
   }
+  /// Whether record() ignores further responses.
+  [[nodiscard]] bool has_ended() const { return ended_; }
   /// Of the lowest shard that has failed. Requires Step::fail.
   [[nodiscard]] Failure failure() const;
 
@@ -65,6 +67,8 @@ class Gathering {
   bool ended_ = false;  // the attempt ignores further responses
 };
 
+/// The bytes of its rows and index entries.
+std::size_t gathered_size(const ShardRead& read);
 /// Whether a shard must refuse a request with `no_wait_bytes`, because `read` is larger.
 bool exceeds_share(const ShardRead& read, std::uint32_t no_wait_bytes);
 

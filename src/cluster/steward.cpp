@@ -212,7 +212,8 @@ Task<void> Steward::carry_on_change() {
     co_return;
   }
   const auto is_gone = [this, now = parts_.loop.clock().now()](NodeId node) {
-    return health_of(node, now) == VoterHealth::gone;
+    return health_of(node, now) == VoterHealth::gone ||
+           parts_.sightings.health(node, now).is_down(voter_grace);
   };
   if (may_finish && should_defer_shards(*state, unreachable_regions(*state, is_gone))) {
     CommandBody body = DeferShardMoves{state->change->id};

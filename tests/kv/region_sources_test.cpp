@@ -87,6 +87,22 @@ TEST_CASE("a replacement can do without an unreachable region, unless its own ma
   CHECK_FALSE(fetch({u1}).lacks_only_unreachable_regions());
 }
 
+TEST_CASE("a replacement can do without a sick region, except its own") {
+  State state = two_regions(4);
+  const unsigned family = spread(state, cluster::BucketContent::nothing);
+  cluster::LivenessView view;
+  for (const auto& [node, member] : state.members) {
+    view.members.emplace_back().id = node;
+    view.members.back().state = cluster::swim::State::alive;
+    view.members.back().health = cluster::swim::health_disk_hangs;
+  }
+  OldOwners owners(state, view, {family, {e1, e2, e3, u1, u2, u3}, u4});
+  owners.told(u1);
+  CHECK_FALSE(owners.lacks_only_unreachable_regions());
+  owners.told(u2);
+  CHECK(owners.lacks_only_unreachable_regions());
+}
+
 TEST_CASE("after a region is lost a receiver needs all that may have a global write") {
   State state = two_regions(3);
   const unsigned family = spread(state, cluster::BucketContent::nothing);

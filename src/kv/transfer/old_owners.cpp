@@ -3,6 +3,7 @@
 #include "cluster/planning/outage_remedy.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/quorum_needs.hpp"
+#include "cluster/swim/health.hpp"
 
 #include <algorithm>
 
@@ -15,7 +16,9 @@ OldOwners::OldOwners(const cluster::State& state, const cluster::LivenessView& l
       quorums_(cluster::source_quorums(state, arc.family, arc.owners, arc.excused)) {
   for (const cluster::MemberLiveness& member : liveness.members)
     if (member.state == cluster::swim::State::dead) dead_.insert(member.id);
-  unreachable_ = unreachable_regions(state, [this](NodeId node) { return dead_.contains(node); });
+  unreachable_ = unreachable_regions(state, [&](NodeId node) {
+    return dead_.contains(node) || (node != arc.self && cluster::is_sick(liveness, node));
+  });
   for (const NodeId node : arc.owners) {
     const bool is_here = node == arc.self || told.contains(node);
     const cluster::Member* const known = member(state, node);

@@ -172,12 +172,7 @@ class Decider {
     if (is_lost(*old) || (facts_.is_dead(*old) && is_due(*old, AutoAction::rename, stable_for_)))
       offer(command);
     else if (facts_.is_healthy(*old) || facts_.is_sick(*old))
-      refuse(*old, AutoAction::rename,
-             {RefusalReason::name_in_use,
-              "an empty node at " + claim.registration.host + ":" +
-                  std::to_string(claim.registration.peer_port) +
-                  " wants the name of this running member: give it another",
-              join_command(state_, facts_, *old) + " --name NAME"});
+      refuse(*old, AutoAction::rename, claim_objection(state_, facts_, claim));
   }
 
   void consider_return(NodeId node) {
@@ -186,11 +181,7 @@ class Decider {
     if (!successor || is_lost(*successor) || facts_.is_dead(*successor, stable_for_)) {
       if (is_due(node, AutoAction::take_back, stable_for_)) offer(node, AutoAction::take_back);
     } else if (facts_.is_healthy(*successor) && is_drained(state_, node)) {
-      refuse(node, AutoAction::take_back,
-             {RefusalReason::name_in_use,
-              "it has handed over its data, and its successor " + name_of(*successor) +
-                  " is running: stop it",
-              "ouro node list"});
+      refuse(node, AutoAction::take_back, return_objection(state_, node, *successor));
     }
   }
 

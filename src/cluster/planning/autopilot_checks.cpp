@@ -1,5 +1,6 @@
 #include "cluster/planning/autopilot_checks.hpp"
 
+#include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/layouts.hpp"
@@ -101,16 +102,48 @@ std::map<NodeId, Objection> space_objections(const State& state, const Autopilot
 }
 
 std::optional<Objection> staging_objection(const State& state) {
+  std::set<NodeId> changed, joined;
   for (const auto& [node, action] : state.staged) {
-    const bool joins = action.kind == ActionKind::join;
-    if (joins && action.origin.who != joined_without_region) continue;
-    return Objection{RefusalReason::operator_staged,
-                     state.members.at(node).name +
-                         (joins ? " has joined without --region" : " has a staged change") +
-                         ": commit or unstage it",
-                     "ouro cluster plan"};
+    if (action.kind != ActionKind::join)
+      changed.insert(node);
+    else if (action.origin.who == joined_without_region)
+      joined.insert(node);
   }
-  return std::nullopt;
+  if (changed.empty() && joined.empty()) return std::nullopt;
+  std::string text = "all arcs wait, because ";
+  if (!changed.empty()) text += "a change is staged for " + members_text(state, changed);
+  if (!changed.empty() && !joined.empty()) text += ", and ";
+  if (!joined.empty()) text += members_text(state, joined) + " joined without --region";
+  const std::string& first = state.members.at(*(changed.empty() ? joined : changed).begin()).name;
+  return Objection{RefusalReason::operator_staged,
+                   text + ": run ouro cluster plan and commit the plan, or unstage each node",
+                   shell_command(with_operands({"ouro", "cluster", "unstage"}, {first}))};
+}
+
+Objection claim_objection(const State& state, const AutopilotFacts& facts, const Join& claim) {
+  const NodeId holder = member_named(state, claim.name).value();
+  const auto is_taken = [&](const std::string& wanted) {
+    return member_named(state, wanted) || std::ranges::count(facts.claims, wanted, &Join::name) > 0;
+  };
+  std::size_t number = state.members.size() + state.removed.size() + 1;
+  const auto numbered = [&number] { return std::string("n").append(std::to_string(number)); };
+  while (is_taken(numbered())) ++number;
+  return {RefusalReason::name_in_use,
+          "an empty node at " + claim.registration.host + ":" +
+              std::to_string(claim.registration.peer_port) +
+              " wants the name of this running member, which keeps " +
+              arc_list_text(state, {holder}) +
+              ": stop the member to have it replaced, or start the empty node under another name",
+          join_command(state, facts, holder) + " --name " + numbered()};
+}
+
+Objection return_objection(const State& state, NodeId node, NodeId successor) {
+  const std::string& former = state.members.at(node).name;
+  return {RefusalReason::name_in_use,
+          "its successor " + state.members.at(successor).name + " is running and keeps " +
+              arc_list_text(state, {successor}) + ": " + former +
+              " has handed over its data, so retire and stop it",
+          shell_command(with_operands({"ouro", "cluster", "autopilot", "retire"}, {former}))};
 }
 
 Objections outage_objections(const State& state, const AutopilotFacts& facts, NodeId node) {

@@ -15,6 +15,10 @@ using Objections = std::vector<Objection>;
 
 /// operator_staged.
 std::optional<Objection> staging_objection(const State& state);
+/// name_in_use, against a claim to the name of a running member.
+Objection claim_objection(const State& state, const AutopilotFacts& facts, const Join& claim);
+/// name_in_use, against the return of a replaced member whose successor is running.
+Objection return_objection(const State& state, NodeId node, NodeId successor);
 /// zone_down and too_many_down, against taking out `node`.
 Objections outage_objections(const State& state, const AutopilotFacts& facts, NodeId node);
 

@@ -213,6 +213,78 @@ TEST_CASE("a region without a spare node does not keep another from healing", "[
         "ouro serve --join 10.0.0.1:7170 --region us");
 }
 
+TEST_CASE("a sloppy bucket with r=1 and w=n holds back no arc", "[autopilot]") {
+  Fixture f(6);
+  BucketProperties bucket;
+  bucket.r = 1;
+  bucket.w = 3;
+  done(f.state, SetBucket{"b", bucket});
+  carry_through(f.state);
+  f.down(n1);
+  CHECK(f.step() == "out n1");
+  CHECK(f.move_without({n1}).empty());
+}
+
+TEST_CASE("a region heals while another is down, unless a read there could miss a write",
+          "[autopilot]") {
+  Fixture f(7, 64, 1, 5);
+  BucketProperties global;
+  global.n = 6;
+  global.regions = {{region_of(f.state, n1), 3}, {region_of(f.state, n7), 3}};
+  bool heals = false;
+  SECTION("equal halves") { heals = true; }
+  SECTION("a majority in this region") {
+    global.n = 5;
+    global.regions.back().n = 2;
+  }
+  SECTION("a write quorum in this region") {
+    global.scope = Scope::global;
+    global.w = 3;
+  }
+  done(f.state, SetBucket{"global", global});
+  carry_through(f.state);
+  const std::set dead{n4, NodeId(5), NodeId(6), n7};
+  for (const NodeId node : dead) f.down(node);
+  if (heals) {
+    CHECK(f.step() == "out n4");
+    CHECK(f.move_without(dead).empty());
+  } else {
+    REQUIRE(f.refusals().contains("sole_copy"));
+    CHECK(f.decision().report.refusals.back().detail.starts_with("without n4, arcs "));
+  }
+}
+
+TEST_CASE("the commands of operator_staged end that refusal", "[autopilot]") {
+  Fixture f(6);
+  f.down(n1);
+  for (const NodeId node : {n2, n4}) done(f.state, StageWeight{node, 2});
+  CHECK(f.decision().report.refusals.at(0).detail.find("for n2, n4:") != std::string::npos);
+  for (const NodeId node : {n2, n4}) {
+    CHECK(f.decision().report.refusals.at(0).command ==
+          "ouro cluster unstage " + f.state.members.at(node).name);
+    done(f.state, Unstage{node});
+  }
+  CHECK(f.step() == "out n1");
+}
+
+TEST_CASE("the commands of name_in_use end that refusal", "[autopilot]") {
+  Fixture f(3);
+  f.facts.claims = {request(9, "n1")};
+  CHECK(f.decision().report.refusals.at(0).command == "ouro serve --join 10.0.0.1:7170 --name n4");
+  f.down(n1);
+  CHECK(f.step() == "rename old-1");
+  f.facts.claims.clear();
+  CHECK(f.step() == "replace old-1, join n1");
+  carry_through(f.state);
+  f.up(n1);
+  done(f.state, Settled{n1, f.state.epoch});
+  const AutoRefusal refusal = f.decision().report.refusals.at(0);
+  CHECK(refusal.detail.find("arcs 0, ") != std::string::npos);
+  CHECK(refusal.command == "ouro cluster autopilot retire old-1");
+  done(f.state, RetireMembers{{n1}});
+  CHECK(f.refusals().empty());
+}
+
 TEST_CASE("healing one region moves no shard to a dead node of another", "[autopilot]") {
   Fixture f(7, 64, 1, 5);
   const RegionId eu = region_of(f.state, n1), us = region_of(f.state, n7);

@@ -1,4 +1,4 @@
-// Decides the autopilot's next step. Pure. The rules P1 to P11 are in docs/internals/autopilot.md.
+// Decides the autopilot's next step. Pure. The rules P1 to P12 are in docs/internals/autopilot.md.
 #pragma once
 
 #include "cluster/planning/autopilot_report.hpp"

@@ -63,8 +63,14 @@ std::set<NodeId> BlockedMoves::awaited(ring::Arc arc, unsigned family) {
   if (nodes.empty()) return nodes;
   const bool can_copy =
       pair.reads_new() || (has_sources(arc, family) && has_witnesses(arc, family));
-  if (can_copy && confirmations_.is_met(arc, family, [this](NodeId node) { return is_up(node); }))
-    nodes.clear();
+  if (!can_copy) return nodes;
+  if (confirmations_.is_met(arc, family, [this](NodeId node) { return is_up(node); })) return {};
+  // A refusal must not advise giving up a region if the nodes outside it would do.
+  const auto is_near = [this](NodeId node) {
+    return !unreachable_.contains(region_of(state_, node));
+  };
+  if (confirmations_.is_met(arc, family, is_near))
+    std::erase_if(nodes, [&is_near](NodeId node) { return !is_near(node); });
   return nodes;
 }
 

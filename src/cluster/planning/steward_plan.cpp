@@ -28,6 +28,19 @@ bool is_changed_region(const CountedList& list, const std::vector<NodeId>& outgo
          std::ranges::find_first_of(list.nodes, outgoing) != list.nodes.end();
 }
 
+// Whether each write quorum of the whole list has a node of a region in which no replica `knows`.
+bool writes_need_unaware_region(const State& state, unsigned family,
+                                const std::vector<CountedList>& counted,
+                                const std::function<bool(NodeId)>& knows) {
+  std::size_t all = 0, elsewhere = 0;
+  for (const CountedList& list : counted) {
+    if (list.span != Span::region) continue;
+    all += list.nodes.size();
+    if (std::ranges::any_of(list.nodes, knows)) elsewhere += list.nodes.size();
+  }
+  return elsewhere < std::min(majority_of(all), least_writes(state, family, all, Span::regions));
+}
+
 bool family_relies_on_every_replica(const State& state, unsigned family) {
   for (const auto& [name, bucket] : bucket_classes(state))
     if (!bucket.dropped && bucket.properties.family() == family &&
@@ -99,15 +112,21 @@ bool ConfirmationRule::is_met(ring::Arc arc, unsigned family,
   if (keyless_.contains(family) || !needs_confirmations(state_, lists_, arc, family)) return true;
   const auto knows = [&](NodeId node) { return is_lost(state_, node) || confirmed(node); };
   const std::vector<NodeId> old_list = lists_.lists(arc, family).old_list;
-  // If only nodes that stay can be unaware, any of their read quorums meets a new write quorum.
   const std::vector<NodeId> outgoing = lists_.outgoing(arc, family);
+  const bool outgoing_know = std::ranges::all_of(outgoing, knows);
   const bool regional = supports(state_.feature_level, Feature::region_autonomy) &&
                         lists_.is_regional_move(arc, family) &&
-                        std::ranges::all_of(outgoing, knows);
-  return std::ranges::all_of(counted_lists(state_, old_list), [&](const CountedList& list) {
-    if (regional && !is_changed_region(list, outgoing)) return true;
+                        (outgoing_know || has_automatic_change(state_));
+  const std::vector<CountedList> counted = counted_lists(state_, old_list);
+  return std::ranges::all_of(counted, [&](const CountedList& list) {
     const auto know = static_cast<std::size_t>(std::ranges::count_if(list.nodes, knows));
-    return list.nodes.size() - know < enough_to_read(family, list);
+    const std::size_t unaware = list.nodes.size() - know, reads = enough_to_read(family, list);
+    if (unaware < reads) return true;
+    if (!regional || is_changed_region(list, outgoing)) return false;
+    // If only nodes that stay can be unaware, any of their read quorums meets a new write quorum.
+    if (outgoing_know || list.span == Span::region) return true;
+    // P12: a stale read needs all unaware nodes, and each new write informs one of them.
+    return unaware == reads && writes_need_unaware_region(state_, family, counted, knows);
   });
 }
 

@@ -30,7 +30,6 @@ HOLDS = {
     "regions-small-r": Move("abc|xyz dbc|xyz", r=3, w=4),
     "one-down": Move("abc dbc", down="a"),
     "w1-one-down": Move("abc dbc", down="a", **CACHE),
-    "sloppy-r1-one-down": Move("abc dbc", r=1, w=3, sloppy=True, down="a"),
     "equal-region-down": Move("abc|xyz dbc|xyz", down="axyz"),
     "third-region-down": Move("abc|pqr|xyz dbc|pqr|xyz", down="axyz"),
 }
@@ -56,7 +55,7 @@ WEAKENED = [
     Move("abc|xyz dbc|xyz", r=4, w=3, weak="ignore-global-w"),
     Move("abc|xyz dbc|xyz", r=3, w=4, weak="any-number-unaware"),
 ]
-VIOLATED = {model.weak: model for model in WEAKENED} | {"sloppy-r1-without-change": Move("abc", r=1, w=3, sloppy=True)}
+VIOLATED = {model.weak: model for model in WEAKENED}
 
 
 def search(model):

@@ -2,6 +2,7 @@
 
 A node is a letter, and a list is a string with "|" between regions. A node applies an epoch only when a step needs
 that, since a newer view only rejects more. Witnesses and anti-entropy only add copies, and are left out.
+So are writes that count a hint, which a read may miss.
 """
 from collections import namedtuple
 from dataclasses import dataclass
@@ -47,7 +48,6 @@ class Move:
     scope: str = "global"  # Or "local", in the first region.
     absent: str = "a"  # The nodes that are dead or sick when they are taken out. They may resume at any moment.
     down: str = ""  # These never take a step.
-    sloppy: bool = False
     aborted: bool = False  # The second change is a rollback from read_new.
     weak: str = None
 
@@ -120,7 +120,7 @@ class Move:
         """ConfirmationRule::is_met()."""
         whole, regions = nodes(epoch.old), [nodes(part) for part in epoch.old.split("|")]
         outgoing = whole - nodes(epoch.new)
-        relies_on_all = self.r == 1 and not self.sloppy and self.weak != "strict-r1-unconfirmed"
+        relies_on_all = self.r == 1 and self.weak != "strict-r1-unconfirmed"
 
         def excess(among, spans_regions):
             least = 1 if relies_on_all else min(2, len(among))
@@ -143,8 +143,7 @@ class Move:
 
     @cache
     def write_quorums(self, epoch):
-        hints = 1 if self.sloppy else 0
-        old, new = (subsets(among, self.votes(self.w, among) - hints) for among in map(self.counted, epoch[1:]))
+        old, new = (subsets(among, self.votes(self.w, among)) for among in map(self.counted, epoch[1:]))
         return minimal(sorted({one | other for one, other in product(old, new)}, key=text))
 
     def steps(self, s):

@@ -213,18 +213,6 @@ TEST_CASE("a region without a spare node does not keep another from healing", "[
         "ouro serve --join 10.0.0.1:7170 --region us");
 }
 
-TEST_CASE("a sloppy bucket with r=1 and w=n holds back no arc", "[autopilot]") {
-  Fixture f(6);
-  BucketProperties bucket;
-  bucket.r = 1;
-  bucket.w = 3;
-  done(f.state, SetBucket{"b", bucket});
-  carry_through(f.state);
-  f.down(n1);
-  CHECK(f.step() == "out n1");
-  CHECK(f.move_without({n1}).empty());
-}
-
 TEST_CASE("a region heals while another is down, unless a read there could miss a write",
           "[autopilot]") {
   Fixture f(7, 64, 1, 5);

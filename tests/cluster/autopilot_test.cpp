@@ -104,11 +104,9 @@ TEST_CASE("the autopilot says why it moves no arcs", "[autopilot]") {
     f.state.feature_level = 5;
     bucket.w = 1;
   }
-  SECTION("r=1 and w=3 without hints") {
+  SECTION("r=1 and w=3") {
     bucket.r = 1;
     bucket.w = 3;
-    SECTION("sloppy=false") { bucket.sloppy = false; }
-    SECTION("pw=3") { bucket.pw = 3; }
   }
   SECTION("two replicas") {
     f.down(n2, 1s);

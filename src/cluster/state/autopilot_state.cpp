@@ -82,9 +82,7 @@ std::vector<NodeId> former_key_owners(const State& state, NodeId owner) {
 bool relies_on_every_replica(const State& state, const BucketProperties& bucket) {
   return bucket.r == 1 &&
          std::ranges::any_of(actual_layout(bucket, state.table), [&](const RegionReplicas& part) {
-           // A sloppy write already goes on without a replica that is cut off.
-           return primary_votes(bucket.pw, part.n) >= part.n ||
-                  (!bucket.sloppy && votes(bucket.w, part.n) >= part.n);
+           return votes(bucket.w, part.n) >= part.n;
          });
 }
 

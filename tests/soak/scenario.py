@@ -34,14 +34,15 @@ class Scenario:
         self.deploy()
         mirrors = [Mirror(each) for each in self.applications if each.watched]
         with cluster.repeating(*((f"the mirror of {each.application.name}", each.step, 2) for each in mirrors)):
+            if "first_copy" in pending.skipped(self.options.pending):
+                self.check_mirrors(mirrors)
             with cluster.repeating(*self.workloads()):
                 self.report.guard("all rounds run", self.run_rounds)
             cluster.round = None
             if not self.backups.completed:
                 self.backups.step()
             self.report.say("the applications have stopped")
-            for mirror in mirrors:
-                cluster.expect(f"the mirror of {mirror.application.name} is exact", mirror.differences)
+            self.check_mirrors(mirrors)
         self.check_calls()
         cluster.expect("the replicas are equal", self.differing_replicas)
         cluster.expect("the disk keeps its bound", self.disk_problems)
@@ -134,6 +135,10 @@ class Scenario:
     def check_data(self, region=None):
         """While an application writes, only its own region is sure to have all its writes."""
         in_parallel(lambda each: each.verify(self.cluster, region or each.region), self.applications)
+
+    def check_mirrors(self, mirrors):
+        for mirror in mirrors:
+            self.cluster.expect(f"the mirror of {mirror.application.name} is exact", mirror.differences)
 
     def check_nodes(self):
         bound = self.cluster.contacts()[0].metric("ouro_memory_bound_bytes")

@@ -122,6 +122,14 @@ void skip_unchanged(State& state) {
   }
 }
 
+// Most arcs wait for an arrival, which is much cheaper to find than all of uncovered().
+bool awaits_arrival(const State& state, const ArcLists& lists, ring::Arc arc) {
+  return std::ranges::any_of(lists.arrivals(arc, lists.examples().front()), [&](NodeId node) {
+    const Member* const known = member(state, node);
+    return known != nullptr && !known->lost && !state.change->arcs[arc].covered.contains(node);
+  });
+}
+
 void record_outcome(State& state, const Change& change, ChangeOutcome outcome) {
   if (!supports(state.feature_level, Feature::change_outcomes)) return;
   std::vector<EndedChange>& ended = state.ended_changes;
@@ -214,7 +222,8 @@ bool settle(State& state) {
   for (ring::Arc arc = 0; arc < state.arc_count(); ++arc) {
     const ArcPhase phase = state.change->arcs[arc].phase;
     over = over && phase == ArcPhase::after;
-    if (phase == ArcPhase::write_both && !waits && uncovered(state, lists, arc).empty())
+    if (phase == ArcPhase::write_both && !waits && !awaits_arrival(state, lists, arc) &&
+        uncovered(state, lists, arc).empty())
       advance(state, arc, ArcPhase::read_new);
   }
   over = over && (state.change->bucket || !shards_are_moving(state));

@@ -209,6 +209,11 @@ bool ArcLists::stands_still() const {
   const auto ends = [&](const std::vector<NodeId>& from, const std::vector<NodeId>& to) {
     return std::ranges::all_of(to, is_lost()) && !std::ranges::all_of(from, is_lost());
   };
+  // The lists of a family have the same length in every arc.
+  const auto may_end = [&](unsigned family) {
+    return lists(0, family).new_list.size() <= lost_.size();
+  };
+  if (std::ranges::none_of(examples_, may_end)) return false;
   bool onward = false;
   for (ring::Arc arc = 0; arc < phases_.size(); ++arc) {
     for (const unsigned family : examples_) {
@@ -241,8 +246,12 @@ bool ArcLists::is_regional_move(ring::Arc arc, unsigned family) const {
 }
 
 bool ArcLists::changes(ring::Arc arc, unsigned family) const {
-  if (!receivers(arc, family).empty() || !outgoing(arc, family).empty()) return true;
   const Family& changes = families_.at(family);
+  if (!changes.all_receive && !changes.quorums) {
+    const ListPair pair = lists(arc, family);
+    return !std::ranges::is_permutation(pair.old_list, pair.new_list);
+  }
+  if (!receivers(arc, family).empty() || !outgoing(arc, family).empty()) return true;
   return changes.quorums &&
          std::ranges::any_of(sizes(lists(arc, family), changes), [&](const ListSizes& list) {
            return changes.quorums && changes.quorums->may_lag(list.before);

@@ -146,7 +146,8 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     if (next && next->epoch != current->epoch) publish(std::move(next));
   }
 
-  std::string snapshot() override { return encode_state(*current); }
+  // After an unreadable entry the state is incomplete, and the log must stay for a newer build.
+  std::string snapshot() override { return health ? encode_state(*current) : std::string(); }
 
   Status restore(std::string_view bytes, raft::Index) override {
     Result<State> state = decode_state(bytes);

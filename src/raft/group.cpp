@@ -23,6 +23,22 @@ namespace {
 /// send everything that is in flight again.
 constexpr Duration packet_idle_timeout = std::chrono::seconds(10);
 
+/// The number of entries between two snapshots, and of those kept behind one. Even a small entry
+/// can be slow to apply, and a node that catches up applies them without a pause. The number grows
+/// with a large state, which takes longer to write and to send.
+std::size_t entries_kept(std::size_t state_size) {
+  constexpr std::size_t entries_min = 256, state_bytes_per_entry = 2048;
+  return std::max(entries_min, state_size / state_bytes_per_entry);
+}
+
+/// The cost of the last `count` applied entries and of all later ones.
+std::size_t tail_cost(const Log& log, Index applied, std::size_t count) {
+  std::size_t bytes = 0;
+  for (Index index = log.last(); index >= log.first() && index + count > applied; --index)
+    bytes += cost(log.at(index));
+  return bytes;
+}
+
 CoreOptions core_options(NodeId self, const GroupOptions& options) {
   CoreOptions core;
   core.self = self;
@@ -90,7 +106,8 @@ struct Group::Impl {
   std::uint64_t last_read;  // random at first: an answer may be meant for an earlier run
   bool started = false, closing = false;
   std::string stopped_by, not_compacted;
-  std::size_t bytes_since_snapshot = 0;
+  std::size_t bytes_since_snapshot = 0, entries_since_snapshot = 0;
+  std::size_t state_size = 0;  // at the last snapshot, even if that was too large
   std::uint64_t last_forgot = 0;
   unsigned rollbacks = 0;
   std::tuple<Role, Term, NodeId, Index, Index, Index> seen{};
@@ -168,21 +185,30 @@ Status Group::Impl::applied_all(const raft::Committed& committed) {
     if (const Status done = parts.machine.restore(snapshot.state, snapshot.index); !done)
       return done;
     waiters.skipped(snapshot.index);
-    bytes_since_snapshot = 0;
+    bytes_since_snapshot = entries_since_snapshot = 0;
+    state_size = snapshot.state.size();
   }
   for (const Entry& entry : committed.entries) {
     if (entry.kind == EntryKind::command)
       parts.machine.apply(entry.index, entry.term, entry.data.view());
     bytes_since_snapshot += cost(entry);
+    ++entries_since_snapshot;
     waiters.applied(entry.index, entry.term);
   }
   return {};
 }
 
 void Group::Impl::compact() {
-  if (bytes_since_snapshot <= options.log_bytes_kept || is_over()) return;
-  bytes_since_snapshot = 0;
-  const Status done = core->compact(SharedBytes(parts.machine.snapshot()), options.log_bytes_kept);
+  const bool is_due = bytes_since_snapshot > options.log_bytes_kept ||
+                      entries_since_snapshot >= entries_kept(state_size);
+  if (!is_due || is_over()) return;
+  bytes_since_snapshot = entries_since_snapshot = 0;
+  std::string state = parts.machine.snapshot();
+  if (state.empty()) return;  // the state machine has nothing that could replace the log
+  state_size = state.size();
+  const std::size_t tail = tail_cost(core->log(), core->applied(), entries_kept(state_size));
+  const Status done =
+      core->compact(SharedBytes(std::move(state)), std::min(tail, options.log_bytes_kept));
   not_compacted = done ? std::string() : done.error().message;
 }
 

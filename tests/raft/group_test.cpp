@@ -165,6 +165,21 @@ TEST_CASE("who was away long gets a snapshot in place of the log") {
   CHECK(all_equal(groups));
 }
 
+TEST_CASE("many small entries are compacted, so a returning node replays few") {
+  SimGroups groups(8, 3, 3);
+  groups.kill(n3);
+  const NodeId leader = groups.wait_for_leader();
+  for (int i = 0; i < 800; ++i) REQUIRE(*groups.propose(leader, std::to_string(i), 5s));
+  const GroupStatus status = groups.group(leader).status();
+  CHECK(status.last + 1 - status.first >= 256);
+  CHECK(status.last + 1 - status.first < 512);
+  groups.start(n3);
+  groups.scheduler().run_for(5s);
+  const GroupStatus returned = groups.group(n3).status();
+  CHECK(returned.last + 1 - returned.first < 256);
+  CHECK(all_equal(groups));
+}
+
 TEST_CASE("a group that is shut down ends those who wait, and comes back with its state") {
   SimGroups groups(9, 3, 3);
   const NodeId leader = groups.wait_for_leader();

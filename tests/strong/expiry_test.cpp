@@ -119,6 +119,26 @@ TEST_CASE("after a reboot an overdue key is unavailable until the wall clock is 
   CHECK(ttl_of(bucket, "new") == 180);
 }
 
+TEST_CASE("only an overdue key makes a cut unavailable") {
+  FakeBucket bucket(2, false, {.feature_level = 2});
+  Txn txn = txn_of({put_op(bucket.key_in(1), "value")});
+  // At level 2 its receipt goes into the expiry index.
+  if (GENERATE(true, false)) txn.idempotency_key = "once";
+  REQUIRE(state_of(bucket.start(txn)) == "ok");
+  bucket.around.feature_level = GENERATE(3U, 6U);  // by holds, and in rounds
+  const std::string key = bucket.key_in(1, 1);
+  put_for(bucket, key, 1800);
+  put_for(bucket, bucket.key_in(1, 2), 7200);
+  bucket.around.wall_steady = false;
+  bucket.restart(1, 10s);
+  bucket.advance(200ms);
+  const bool replaced = GENERATE(true, false);
+  if (replaced) REQUIRE(state_of(bucket.start(txn_of({put_op(key, "lasting")}))) == "ok");
+  bucket.around.wall_error = 1h;
+  bucket.advance(100ms);
+  CHECK(state_of(bucket.start(0, CutCall{{}, {0, 1}})) == (replaced ? "ok" : "expiry_unconfirmed"));
+}
+
 TEST_CASE("a gap of less than a second makes no key unavailable") {
   FakeBucket bucket(1);
   put_for(bucket, "key", 1);

@@ -26,6 +26,7 @@
 #include "strong/model/key_head.hpp"
 #include "strong/model/row_owner.hpp"
 
+#include <functional>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -42,6 +43,8 @@ constexpr ShardTime idle_stamp_interval_ms = 4950;
 constexpr ShardTime stamp_interval_min_ms = 1000;
 constexpr ShardTime stamp_interval_max_ms = 60'000;
 constexpr Duration load_retry_interval = std::chrono::seconds(1);
+/// After so many other rows of the expiry index, a cut assumes that an overdue key follows.
+constexpr std::size_t overdue_search_rows_max = std::size_t{1} << 18;
 
 template <class... Kinds>
 bool is_any_of(const ShardRequest& request) {
@@ -70,6 +73,22 @@ KeyLayout layout_of(const Leadership& host) {
   const TermFacts& facts = host.facts();
   return {facts.bucket, host.properties().placement, facts.hash_seed, facts.shards,
           splits_of(host.bucket())};
+}
+
+Result<bool> has_overdue_key(const Rows& rows, const OwnerFilter& owned, ShardTime time) {
+  bool overdue = false;
+  std::size_t examined = 0;
+  const auto visit = [&](std::string_view key, const SharedBytes&) {
+    const std::optional<NumberedKey> index = split_row_key(key);
+    if (!index || index->rest.empty()) return ScanStep::corrupt;
+    if (index->number > time) return ScanStep::stop;
+    const bool is_key = static_cast<RowKind>(index->rest.front()) == RowKind::key;
+    overdue = (is_key && owned.owns(index->rest.substr(1))) || ++examined > overdue_search_rows_max;
+    return overdue ? ScanStep::stop : ScanStep::next;
+  };
+  const Status scanned = scan_rows(rows, rows_of(RowKind::expiry), nullptr, visit);
+  if (!scanned) return scanned.error();
+  return overdue;
 }
 
 class LeaderMachine final : public ShardMachine {
@@ -213,9 +232,20 @@ class LeaderMachine final : public ShardMachine {
       journal.write(RowChanges());
   }
 
-  /// A cut is read later, so it cannot look for overdue keys by itself.
-  bool has_overdue_key(CallHandle call) const {
-    return call.arrived != 0 && sweeper_.next_expiry() <= call.arrived;
+  /// A cut is read later, so it cannot look for overdue keys by itself. The sweeper's bound can
+  /// only rule them out: it may stem from a receipt, or from a key that was replaced or has moved.
+  void admit_cut(CallHandle call, const std::function<void()>& admitted) {
+    if (call.arrived == 0 || sweeper_.next_expiry() > call.arrived) return admitted();
+    term_.journal.after_apply([this, call, admitted] {
+      auto search = [call, owned = term_.ownership.filter()](const Rows& rows) {
+        return has_overdue_key(rows, owned, call.arrived);
+      };
+      term_.effects.offload(std::move(search), [this, call, admitted](Result<bool> overdue) {
+        if (!overdue) return term_.calls.respond(call, storage_failure(overdue.error()));
+        if (*overdue) return term_.calls.respond(call, overdue_key());
+        admitted();
+      });
+    });
   }
 
   void refuse(CallHandle call, FailureCode code, const char* detail) {
@@ -285,16 +315,15 @@ class LeaderMachine final : public ShardMachine {
   void handle(CallHandle call, ResolveCall& it) { participant_.resolve(call, std::move(it)); }
   void handle(CallHandle call, InquireCall& it) { coordinator_.inquire(call, it); }
   void handle(CallHandle call, HoldCall& request) {
-    if (request.range && has_overdue_key(call)) return term_.calls.respond(call, overdue_key());
-    reads_.hold(call, std::move(request));
+    if (!request.range) return reads_.hold(call, std::move(request));
+    admit_cut(call, [this, call, request] { reads_.hold(call, request); });
   }
   void handle(CallHandle call, ReleaseCall& it) { reads_.release(call, std::move(it)); }
   void handle(CallHandle call, CutCall& it) {
     cut_coordinator_.cut(call, std::move(it), caller_layout_);
   }
   void handle(CallHandle call, PauseCall& request) {
-    if (has_overdue_key(call)) return term_.calls.respond(call, overdue_key());
-    cuts_.pause(call, std::move(request));
+    admit_cut(call, [this, call, request] { cuts_.pause(call, request); });
   }
   void handle(CallHandle call, PinCall& it) { cuts_.pin(call, std::move(it)); }
   void handle(CallHandle call, ResumeCall& it) { cuts_.resume(call, it); }

@@ -90,6 +90,22 @@ TEST_CASE("a request waits for memory that is in use, but not for stalled reads"
   CHECK(loop.all.back().granted());
 }
 
+TEST_CASE("slow batches of large values hold up only their own source", "[reservations]") {
+  Budgeted loop;
+  const auto batch = [&loop](std::string_view source) -> Reservation& {
+    return loop.all.emplace_back(loop.budget,
+                                 ReadDemand{ReadDemand::Kind::batch, source, 16, mib, 16 * mib});
+  };
+  const bool size_is_known = GENERATE(false, true);
+  if (size_is_known) batch("b").hold(16 * mib);
+  loop.all.clear();
+  CHECK(batch("b").granted());
+  loop.scheduler.run_for(2 * Reservation::lifetime);
+  CHECK(batch("b").granted() != size_is_known);
+  CHECK_FALSE(batch("b").granted());
+  CHECK(batch("other").granted());
+}
+
 TEST_CASE("slow clients hold up only requests that are expected to be large", "[reservations]") {
   Budgeted loop;
   loop.complete(4 * mib);

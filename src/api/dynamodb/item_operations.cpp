@@ -9,9 +9,11 @@
 #include "api/strong/strong_call.hpp"
 #include "base/coding.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/on_lane.hpp"
 #include "runtime/when_all.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <span>
 #include <utility>
@@ -97,23 +99,34 @@ std::size_t returned_bytes(std::span<const ItemAction> actions) {
   return bytes;
 }
 
-Task<void> run_batch_action(const Context& context, ItemRequest& request, ItemAction& action) {
+struct BatchProgress {
+  Reservation& memory;
+  std::size_t arrived = 0, bytes = 0;
+};
+
+Task<void> run_batch_action(const Context& context, ItemRequest& request, ItemAction& action,
+                            BatchProgress& progress) {
   action.failure = co_await run_actions(context, request, std::span(&action, 1));
+  if (action.failure) co_return;
+  ++progress.arrived;
+  progress.bytes += action.result.value.bytes.size();
+  // The remaining items count at the mean size so far.
+  const std::size_t expected = progress.bytes * request.actions.size() / progress.arrived;
+  progress.memory.hold(std::max(progress.bytes, std::min(expected, batch_read_size_max)));
 }
 
 Task<std::optional<ApiError>> run_batch(const Context& context, ItemRequest& request,
                                         Reservation& memory) {
   std::span<ItemAction> rest = request.actions;
-  for (std::size_t bytes = 0;
-       !rest.empty() && bytes <= batch_read_size_max && !memory.overdrawn();) {
+  BatchProgress progress{memory};
+  while (!rest.empty() && progress.bytes <= batch_read_size_max && !memory.overdrawn()) {
     const std::span<ItemAction> wave = rest.first(std::min(rest.size(), batch_wave_size));
     rest = rest.subspan(wave.size());
     std::vector<Task<void>> tasks;
     tasks.reserve(wave.size());
-    for (ItemAction& action : wave) tasks.push_back(run_batch_action(context, request, action));
+    for (ItemAction& action : wave)
+      tasks.push_back(run_batch_action(context, request, action, progress));
     co_await when_all(context.services().clock, std::move(tasks));
-    bytes += returned_bytes(wave);
-    memory.hold(bytes);
   }
   for (ItemAction& action : rest) action.failure = unavailable("The response is full");
   co_return batch_error(request, context.call.asked.retried);
@@ -139,12 +152,24 @@ Task<void> measure_collections(const Context& context, ItemRequest& request) {
   }
 }
 
-/// For reads only, because its 503 says that nothing was applied.
-Task<Expected<std::string>> large_response(const Context& context, const ItemRequest& request) {
+/// For reads only. Items that have arrived are rendered even after the deadline, which a single
+/// slow item uses up. The response then waits for room, because a retry would read them again.
+Task<Expected<std::string>> large_response(const Context& context, const ItemRequest& request,
+                                           Reservation& memory) {
   Expected<std::string> response;
-  const auto work = [&] { response = item_response(request); };
-  const std::optional<ApiError> late = co_await run_on_lane(context.call, work);
-  if (late) co_return *late;
+  const auto work = [&]() -> Status {
+    response = item_response(request);
+    return {};
+  };
+  Task<Status> rendering = on_lane<void>(*context.services().lane, work);
+  const Status rendered = co_await std::move(rendering);
+  if (!rendered) co_return unavailable(rendered.error().message);
+  if (!response) co_return response;
+  memory.hold(response->size());
+  constexpr Duration poll_interval = std::chrono::milliseconds(2);
+  Clock& clock = context.services().clock;
+  while (context.call.unsent.refuses(*response) && clock.now() < context.deadline())
+    co_await sleep_until(clock, clock.now() + poll_interval);
   co_return response;
 }
 
@@ -193,7 +218,7 @@ Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemReq
   if (request.collection_metrics) co_await measure_collections(context, request);
   Expected<std::string> response;
   if (request.reads() && context.call.services.needs_lane(returned_bytes(request.actions)))
-    response = co_await large_response(context, request);
+    response = co_await large_response(context, request, memory);
   else
     response = item_response(request);
   if (response) memory.hold(response->size());

@@ -39,6 +39,7 @@ struct Reservation::Source {
   std::size_t credits = 0;  // requests that may reserve by `recent` alone
   Instant last_grant{};
   std::size_t running = 0;
+  bool is_batch = false;
   LoopSemaphore queue{1, 4096};
 };
 
@@ -63,8 +64,12 @@ struct ReadBudget {
     for (; !unexpired.empty() && unexpired.front()->expires_ <= now; unexpired.pop_front()) {
       Reservation& oldest = *unexpired.front();
       oldest.expired_ = true;
-      if (oldest.held_ == 0) oldest.source_->earn(credits_per_stall);
+      // Batches that may be large can be the cause of their own stall.
+      if (oldest.held_ == 0 &&
+          !(oldest.source_->is_batch && oldest.estimate_ > opening_reservation_max))
+        oldest.source_->earn(credits_per_stall);
       oldest.resize(read_copies * oldest.held_);
+      oldest.estimate_ = std::clamp(oldest.reserved_, oldest.least_, oldest.estimate_);
     }
   }
 };
@@ -83,6 +88,7 @@ Reservation::Reservation(const std::shared_ptr<ReadBudget>& budget, const ReadDe
   if (bytes <= Unsent::small) return;
   budget_ = budget;
   source_ = budget_->source_of(demand);
+  source_->is_batch = demand.kind == ReadDemand::Kind::batch;
   is_value_ = demand.kind == ReadDemand::Kind::value;
   most_ = is_value_ ? bytes : read_copies * bytes;
   opening_ = std::min(bytes, opening_reservation_max);
@@ -123,6 +129,9 @@ bool Reservation::try_grant(bool ignores_unsent) {
   estimate_ =
       recent || has_credit ? std::clamp(read_copies * recent.value_or(0), least_, most_) : most_;
   is_large_ = estimate_ > least_;
+  // The values of expired batches may still arrive, so these count against their own source.
+  if (source_->is_batch && is_large_ && recent && source_->running * estimate_ >= budget_->capacity)
+    return false;
   if (!has_credit) estimate_ = std::max(estimate_, opening_);
   const bool needs_unsent = !ignores_unsent && !is_value_ && recent.value_or(0) > Unsent::small &&
                             (is_large_ || !refusable_);

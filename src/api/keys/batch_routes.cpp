@@ -53,18 +53,24 @@ Problem answers_too_large() {
 struct Batch {
   const Call& call;
   Reservation& memory;
+  std::size_t gets;
+  std::size_t arrived = 0;   // gets that have succeeded
   std::size_t answered = 0;  // bytes
   bool full = false;
+  bool had_room = false;  // Unsent has accepted a large value
 
   /// Keeps what a get has found, or says in its place that there is enough.
   void keep(BatchItem& item) {
     constexpr std::size_t meta_item_overhead = std::string_view("Ouro-Meta-: \r\n").size();
     const std::vector<kv::FoundValue>& values = item.result.found->values;
+    ++arrived;
     if (values.empty()) return;
     std::string siblings;
     if (values.size() > 1) put_siblings(siblings, values);
     SharedBytes body = siblings.empty() ? values.front().value : SharedBytes(std::move(siblings));
-    if (call.unsent.refuses(body)) return omit(item, problem_of(too_much_unsent()));
+    if (call.unsent.refuses(body) && (!had_room || memory.overdrawn()))
+      return omit(item, problem_of(too_much_unsent()));
+    had_room = had_room || body.size() > Unsent::small;
     std::size_t size = body.size();
     if (values.size() == 1)
       for (const MetaItem& meta : read_meta(values.front().meta))
@@ -72,7 +78,8 @@ struct Batch {
     full = full || (answered > 0 && answered + size > batch_answers_max);
     if (full) return omit(item, answers_too_large());
     answered += size;
-    memory.hold(answered);
+    // Values in flight count at the mean size so far.
+    memory.hold(std::min(answered * gets / std::max(arrived, gets / 16), batch_answers_max));
     item.body = call.unsent.count(std::move(body));
     for (kv::FoundValue& value : item.result.found->values) value.value = {};
   }
@@ -293,13 +300,13 @@ Task<HttpResponse> run_batch(Call call) {
   if (!memory.granted())  // its writes need time too
     co_await memory.wait(call.request.received + admitted.front()->request.terms.timeout / 2);
   if (!memory.granted()) co_return refuse(call, batch, problem_of(too_much_unsent()));
-  Batch running{call, memory};
+  Batch running{call, memory, demand.items};
   std::vector<Task<void>> tasks = batch_tasks(running, admitted);
   const kv::Outcome<void> done = co_await call.services.batcher.run(std::move(tasks));
   if (!done) co_return refuse(call, batch, problem_of(done.error()));
   if (call.services.meter != nullptr) charge_buckets(*call.services.meter, batch);
   HttpResponse response = json_response(call.asked, results_json(batch, call.asked.trace));
-  memory.hold(response.body.size());
+  if (running.arrived > 0) memory.hold(response.body.size());  // failures say nothing about sizes
   if (batch.warning) add_warning(response, *batch.warning);
   response.body =
       call.unsent.count(std::move(response.body));  // some of it may have changed things

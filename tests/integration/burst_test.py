@@ -171,8 +171,9 @@ class Bursts(process_test.ProcessTest):
                 *((f"/v1/kv/strong/k{client}", DOCUMENT) for client in range(burst.clients))]
         for path, body in puts:
             wait_until(lambda: server.node.ask("PUT", path, encoded(body)).status < 300, 60, path)
-        print(dict(self.statuses(server, burst)), flush=True)
+        statuses = self.statuses(server, burst)
         peak = int((process / "status").read_text().split("VmHWM:")[1].split()[0]) * 1024
+        print(f"{dict(statuses)}, {peak // MIB} MiB at the peak", flush=True)
         self.assertLess(peak, self.metric(server, "ouro_memory_bound_bytes") + ALLOWANCE + LEADERS)
         wait_until(lambda: max(self.statuses(server, burst._replace(clients=4))) < 300, 60, "writes are served")
 

@@ -44,6 +44,17 @@ constexpr std::size_t reserve_bytes_min = std::size_t{256} << 10;
 constexpr std::size_t reserve_divisor = 16;
 constexpr std::size_t bytes_per_space_check = std::size_t{1} << 20;
 constexpr unsigned pressure_to_reject = 900;
+/// A batch of this size takes no further replica. The engine accepts one batch of any size and
+/// copies it into a log frame and a memtable, so its memory limits hold only for small batches.
+constexpr std::size_t batch_bytes_max = std::size_t{2} << 20;
+
+/// The replica that writes first. It varies with the tick, so that a busy engine does not always
+/// refuse the same ones.
+std::ptrdiff_t first_writer(Instant now, std::size_t count) {
+  constexpr std::uint64_t fibonacci_multiplier = 0x9e3779b97f4a7c15;
+  const auto tick = static_cast<std::uint64_t>((now - Instant{}) / host_tick);
+  return count == 0 ? 0 : static_cast<std::ptrdiff_t>((tick * fibonacci_multiplier >> 32) % count);
+}
 
 /// Where a request waits for its machine.
 struct PendingCall {
@@ -224,6 +235,7 @@ void Host::turn(bool thin) {
       replicas.push_back(replica->shared_from_this());
   for (const auto& replica : replicas) replica->advance();
   send_packets(replicas, thin);
+  std::ranges::rotate(replicas, replicas.begin() + first_writer(context_.now(), replicas.size()));
   write(replicas);
   publish_leaders(replicas);
   // Most stages of a split are shorter than the interval of reports.
@@ -241,7 +253,9 @@ void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
   const std::size_t allowance = std::clamp<std::size_t>(reserve.bytes / reserve_divisor,
                                                         reserve_bytes_min, reserve_bytes_max);
   bool must_sync = false, any_limited = false;
-  for (const auto& replica : replicas) {
+  auto next = replicas.begin();
+  while (next != replicas.end() && batch.size() < batch_bytes_max) {
+    const std::shared_ptr<Replica>& replica = *next++;
     const bool limited = full && !stores_no_new_values(context_, *replica);
     if (limited && reserve_used_ >= allowance) continue;
     const bool ran = !replica->is_stopped();
@@ -274,6 +288,7 @@ void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
     unmeasured_bytes_ += bytes;
     for (const auto& [replica, write] : writes) replica->queued(write);
     writes_.push_back(std::move(writes));
+    if (next != replicas.end()) write({next, replicas.end()});
   } else if (queued.error().code != ErrorCode::busy && queued.error().code != ErrorCode::no_space) {
     for (const auto& [replica, write] : writes) replica->stop(queued.error().message);
   }

@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::size_t unapplied_bytes_max = std::size_t{32} << 20;
 constexpr std::size_t pending_row_overhead = 64;
+/// An unapplied row is held by the overlay and by its Raft entry.
+constexpr std::size_t pending_row_copies = 2;
 /// A new era is requested with so many revisions left, and writes are refused with so many.
 constexpr Revision revisions_low = Revision{1} << 36;
 constexpr Revision revisions_reserved = Revision{1} << 30;
@@ -137,7 +139,7 @@ Ticket Journal::log(RowChanges changes) {
     row->second = {change.value, last_};
   }
   pending_bytes_ += pending.bytes;
-  memory_.charge(pending.bytes);
+  memory_.charge(pending_row_copies * pending.bytes);
   writes_.push_back(std::move(pending));
   const Ticket ticket = host_.write(std::move(changes));
   check(ticket == last_);
@@ -181,7 +183,7 @@ void Journal::applied(Ticket ticket) {
     for (const Overlay::iterator& row : done.rows)
       if (row->second.ticket == done.ticket) overlay_.erase(row);
     pending_bytes_ -= done.bytes;
-    memory_.release(done.bytes);
+    memory_.release(pending_row_copies * done.bytes);
     check(done.position >= applied_position_);
     applied_position_ = done.position;
     writes_.pop_front();

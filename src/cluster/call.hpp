@@ -38,7 +38,7 @@ template <PeerRequest Request, class Handler, class... Extra>
 Task<Message> serve(Message message, Handler handler, Extra... extra) {
   Result<Request> request = decode<Request>(message);
   if (!request && Request::rpc.if_malformed == IfMalformed::refuse)
-    co_return make_message(MessageKind::refused);
+    co_return make_message(refusal_kind);
   if (!request) co_return encode_reply<Request>(request.error());
   auto handling = handler(std::move(*request), extra...);
   const ResponseTo<Request> response = co_await std::move(handling);

@@ -28,7 +28,11 @@ struct MessageCodec {
   Result<Decoded> (*decode)(const Message&);
 };
 
-/// The response to a request that does not decode: the decoder's error, or MessageKind::refused.
+/// The refusal of Rpc::if_malformed and Rpc::if_refused. Only requests of the layer kv set them;
+/// this layer's own MessageKind::refused has another number.
+constexpr auto refusal_kind = kv::MessageKind::refused;
+
+/// The response to a request that does not decode: the decoder's error, or refusal_kind.
 enum class IfMalformed : std::uint8_t { report, refuse };
 
 /// `Value` is void if the response is only a status.
@@ -75,7 +79,7 @@ Message encode_reply(const ResponseTo<Request>& response) {
 /// Errors: the one that the peer returned; corruption; unsupported as in Rpc::if_refused.
 template <PeerRequest Request>
 ResponseTo<Request> decode_reply(const Message& message) {
-  if (Request::rpc.if_refused != nullptr && has_kind(message, MessageKind::refused))
+  if (Request::rpc.if_refused != nullptr && has_kind(message, refusal_kind))
     return Error{ErrorCode::unsupported, Request::rpc.if_refused};
   return Request::rpc.response.decode(message);
 }

@@ -85,7 +85,7 @@ TEST_CASE("a backup fails if a restore begins and ends between two of its reads"
   };
   const auto created = world.create();
   REQUIRE(!created);
-  CHECK(created.error().message.starts_with("restore 000000000000001f ran"));
+  CHECK(created.error().message.starts_with("conversion or restore 000000000000001f ran"));
   CHECK(world.store.names("manifests/").size() == 1);
 
   // The checkpoint has keys from before the restore.

@@ -17,8 +17,8 @@ namespace {
 constexpr std::size_t read_copies = 3;
 /// The least reservation is this much for each item, up to an eighth of the most that can be read.
 constexpr std::size_t reserved_item_min = std::size_t{32} << 10;
-/// Only batches read more, and they stop when their values no longer fit.
-constexpr std::size_t opening_reservation_max = std::size_t{8} << 20;
+/// A batch that reserves more can be the cause of its own stall.
+constexpr std::size_t light_batch_max = std::size_t{8} << 20;
 /// Stalled reads must soon let the requests for healthy shards pass.
 constexpr std::size_t credits_per_completion = 2, credits_per_stall = 4;
 /// Beyond it, idle sources are forgotten.
@@ -64,9 +64,7 @@ struct ReadBudget {
     for (; !unexpired.empty() && unexpired.front()->expires_ <= now; unexpired.pop_front()) {
       Reservation& oldest = *unexpired.front();
       oldest.expired_ = true;
-      // Batches that may be large can be the cause of their own stall.
-      if (oldest.held_ == 0 &&
-          !(oldest.source_->is_batch && oldest.estimate_ > opening_reservation_max))
+      if (oldest.held_ == 0 && !(oldest.source_->is_batch && oldest.estimate_ > light_batch_max))
         oldest.source_->earn(credits_per_stall);
       oldest.resize(read_copies * oldest.held_);
       oldest.estimate_ = std::clamp(oldest.reserved_, oldest.least_, oldest.estimate_);
@@ -91,7 +89,7 @@ Reservation::Reservation(const std::shared_ptr<ReadBudget>& budget, const ReadDe
   source_->is_batch = demand.kind == ReadDemand::Kind::batch;
   is_value_ = demand.kind == ReadDemand::Kind::value;
   most_ = is_value_ ? bytes : read_copies * bytes;
-  opening_ = std::min(bytes, opening_reservation_max);
+  opening_ = bytes;  // all values of a batch can be in flight before the first shows their size
   least_ = std::min(bytes / 8, demand.items * reserved_item_min);
   refusable_ = demand.refusable;
   granted_ = source_->queue.used() == 0 && try_grant(false);

@@ -41,6 +41,9 @@ Task<Status> HintShelf::count() {
     Task<Result<HintCount>> counting =
         parts_.reader.count(before_, std::move(next), parts_.loop, parts_.loop_count);
     Result<HintCount> count = co_await std::move(counting);
+    // The quarantine of a file has expired the snapshot. The next one also has the hints of this
+    // run, which count twice until settle().
+    if (!count && count.error().code == ErrorCode::busy) before_ = parts_.db.snapshot();
     if (!count) co_return count.error();
     for (const auto& [target, sum] : count->targets) {
       HintCount::Sum& all = found[target];

@@ -1,6 +1,7 @@
 // A hint is known for as long as it is on the disk, however slow that is.
 #include "kv/hints/hint_shelf.hpp"
 
+#include "engine/maintenance.hpp"
 #include "kv/storage/tables.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/kv/transfer_steps.hpp"
@@ -103,6 +104,30 @@ TEST_CASE("hints of earlier runs are counted once, also if the disk fails while 
   REQUIRE(hints.t.a().run(hints.shelf->count()));
   CHECK(hints.shelf->tallies().at(away).hints == EarlierHints::count);
   CHECK(hints.reader.keeps_for(away));
+}
+
+TEST_CASE("hints of earlier runs are counted after a file of another table was quarantined") {
+  EarlierHints hints;
+  engine::Db& db = hints.t.a().db();
+  const auto newest = std::make_shared<std::string>();
+  hints.t.a().machine().disk().fail_when([newest](sim::Operation, const std::string& path) {
+    if (path.ends_with(".sst") && path > *newest) *newest = path;
+    return std::optional<ErrorCode>();
+  });
+  engine::Batch batch;
+  batch.put(names_table, "key", "value");
+  REQUIRE(db.commit_sync(std::move(batch), engine::Durability::disk));
+  REQUIRE(db.flush_sync());
+  hints.t.a().machine().disk().flip(*newest, 4);
+  REQUIRE_FALSE(db.scrub(SIZE_MAX).damage.empty());
+  auto& upkeep = engine::maintenance(db);
+  const Result<engine::Damage> damage = upkeep.assess(upkeep.health().damaged.at(0).number);
+  REQUIRE(damage);
+  REQUIRE(upkeep.quarantine(*damage, true));
+
+  REQUIRE_FALSE(hints.t.a().run(hints.shelf->count()));
+  REQUIRE(hints.t.a().run(hints.shelf->count()));
+  CHECK(hints.shelf->tallies().at(away).hints == EarlierHints::count);
 }
 
 TEST_CASE("a round that ends while a hint is on its way to the disk does not forget it") {
